@@ -31,7 +31,9 @@ const headBytes = 16
 const maxContentsBytes = 1024 * 1024
 const empty = new Uint8Array(0)
 
-const Contents = Schema.fromJsonString(Schema.Array(Schema.Struct({ id: Schema.String, last: Schema.Natural })))
+const Contents = Schema.fromJsonString(
+  Schema.Array(Schema.Struct({ id: Schema.String, last: Schema.Natural, term: Schema.optional(Schema.Natural) }))
+)
 
 /**
  * An entry in the table of contents.
@@ -43,6 +45,8 @@ export interface Entry {
   readonly id: string
   /** The index of the part's last command; 0 for the typed services. */
   readonly last: number
+  /** The term of that command, if it is known. */
+  readonly term?: number | undefined
 }
 
 /**
@@ -75,7 +79,7 @@ const framed = (chunk: Uint8Array): Uint8Array => {
  * @since 0.1.0
  */
 export const write = <E>(sections: ReadonlyArray<Section<E>>): Stream.Stream<Uint8Array, E> => {
-  const contents = Text.encode(Schema.encodeSync(Contents)(sections.map(({ id, last }) => ({ id, last }))))
+  const contents = Text.encode(Schema.encodeSync(Contents)(sections.map(({ id, last, term }) => ({ id, last, term }))))
   // An empty chunk is a keepalive. Framing it would end the section.
   const frames = ({ bytes }: Section<E>) =>
     Stream.concat(Stream.map(bytes, (chunk) => chunk.length === 0 ? chunk : framed(chunk)), Stream.make(framed(empty)))

@@ -1,6 +1,7 @@
 /** Snapshots and restarts of a node whose part keeps its state on its own disk. */
 import { assert, it } from "@effect/vitest"
 import { Effect, Exit, Stream } from "effect"
+import { LastResort } from "effect-raft/engine"
 import * as SnapshotSections from "effect-raft/shared/SnapshotSections"
 import * as Text from "effect-raft/shared/Text"
 import { Failed, StorageError } from "effect-raft/Storage"
@@ -60,6 +61,31 @@ it.effect.each(names)(
       const { disk, words } = yield* start("n1")
       assert.strictEqual(yield* run(words.propose("b")), 2)
       assert.deepStrictEqual([disk.resets, disk.content.items], [1, ["a", "b"]])
+    }))
+)
+
+it.effect.each([[0, 0], [1, 1]] as const)(
+  "after a disaster recovery and a snapshot, only a part with another history is reset (%j)",
+  ([otherTerm, resets]) =>
+    seeded(Effect.gen(function*() {
+      const { followers, leader, start, stop } = yield* MixedCluster.make({ config: { entriesKept: 1 } })
+      yield* run(leader.words.propose("a"))
+      for (const { id } of followers) yield* stop(id)
+      yield* TestClock.adjust(3000)
+      const plan = LastResort.plan([yield* leader.raft.summary])
+      if (typeof plan === "string") return assert.fail(plan)
+      yield* run(leader.raft.forceMembership(plan))
+      yield* run(Effect.replicateEffect(leader.counter.Add({ amount: 1 }), 5))
+      yield* run(leader.raft.snapshot)
+      const { content } = leader.disk
+      content.position = { ...content.position, term: content.position.term + otherTerm }
+      for (let restarts = 0; restarts < 2; restarts++) {
+        yield* stop(leader.id)
+        const { counter, raft, words } = yield* start(leader.id)
+        assert.deepStrictEqual(yield* run(words.read(undefined)), ["a"])
+        yield* run(Effect.andThen(counter.Add({ amount: 1 }), raft.snapshot))
+      }
+      assert.deepStrictEqual([leader.disk.resets, leader.disk.restores], [resets, resets])
     }))
 )
 

@@ -17,19 +17,22 @@ export const isInLog = (log: Log.Log, position: LogPosition): boolean =>
   position.index === 0 || Log.holds(log, position) ||
   position.index < log.boundary.index && epochOf(position.term) === epochOf(log.boundary.term)
 
+/** `Compacted`: only the snapshot can show whether the entry was committed. */
+type Outcome = "Committed" | "Lost" | "Compacted"
+
 /** Waits until the committed log shows whether it contains `position`. */
-export const isCommitted = Effect.fnUntraced(
-  function*(raft: Pick<Raft["Service"], "outcomeOf" | "summary">, position: LogPosition) {
+export const outcomeOf = Effect.fnUntraced(
+  function*(raft: Pick<Raft["Service"], "outcomeOf" | "summary">, position: LogPosition): Effect.fn.Return<Outcome> {
     /** An entry of a later term at a lower index. If it commits, `position` never will. */
     let rival: LogPosition | undefined
     while (true) {
       const outcome = yield* raft.outcomeOf(position)
       const { last } = yield* raft.summary
       // A snapshot covers the index and replaces the state. Only a disaster recovery can have dropped the entry.
-      if (outcome === "Unknown") return epochOf(last.term) === epochOf(position.term)
-      if (outcome !== "InProgress") return outcome === "Committed"
+      if (outcome === "Unknown") return epochOf(last.term) === epochOf(position.term) ? "Committed" : "Compacted"
+      if (outcome !== "InProgress") return outcome === "Committed" ? outcome : "Lost"
       const ofRival = rival && (yield* raft.outcomeOf(rival))
-      if (ofRival === "Committed") return false
+      if (ofRival === "Committed") return "Lost"
       if (ofRival !== "InProgress") rival = last.term > position.term && last.index < position.index ? last : undefined
       yield* Effect.sleep(pollInterval)
     }

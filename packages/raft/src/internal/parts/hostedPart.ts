@@ -5,8 +5,9 @@
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as Stream from "effect/Stream"
-import type { Index, LogPosition } from "../../engine/data/LogPosition.ts"
+import type { Index, LogPosition, Term } from "../../engine/data/LogPosition.ts"
 import type { Raft } from "../../Raft.ts"
+import type { Entry } from "../../shared/SnapshotSections.ts"
 import * as Text from "../../shared/Text.ts"
 import type { Command } from "../../StateMachine.ts"
 import type { StorageError } from "../../Storage.ts"
@@ -25,15 +26,18 @@ export class HostedPart {
   readonly recognizes: Definition<unknown, unknown>["recognizes"]
   /** The index of the last command that the node has dispatched to this part; 0 if it has had none. */
   last: Index = 0
+  #lastTerm: Term | undefined
   /** Set once the part is connected. */
   onRequest: Connected<unknown>["onRequest"]
   readonly #prefix: Uint8Array
   readonly #report: Opened<unknown>["report"]
   /** The last command that was on the disk at startup, or after the last restore. */
-  #stored: Index = 0
+  #stored: LogPosition = { term: 0, index: 0 }
   /** Closed while the committed log has not shown whether it contains `#unconfirmed`. */
   readonly #isConfirmed = Latch.makeUnsafe(true)
   #unconfirmed: LogPosition | undefined
+  /** The disk's last command, if only a snapshot can confirm it. Any other call resets the state. */
+  #compacted: LogPosition | undefined
   #trust: "Trusted" | "Diverged" | "Discarded" = "Trusted"
 
   constructor({ id, recognizes }: Definition<unknown, unknown>, { machine, report }: Opened<unknown>) {
@@ -42,6 +46,17 @@ export class HostedPart {
     this.recognizes = recognizes
     this.#prefix = recognizes === undefined ? CommandFormat.prefixOf(id) : new Uint8Array(0)
     this.#report = report
+  }
+
+  /** Records the last command that the node has dispatched. */
+  dispatched({ index, term }: LogPosition): void {
+    this.last = index
+    this.#lastTerm = term
+  }
+
+  /** The part's entry in the table of contents of a snapshot that is taken now. */
+  get entry(): Entry {
+    return { id: this.id, last: this.last, term: this.#lastTerm }
   }
 
   /** Returns a command as the log stores it. */
@@ -64,7 +79,7 @@ export class HostedPart {
     if (disk === undefined) return
     yield* disk.bind(log)
     const position = yield* disk.position
-    this.#stored = position.index
+    this.#stored = { ...position }
     if (DiskHistory.isInLog(log.loaded.log, position)) return
     this.#unconfirmed = position
     this.#isConfirmed.closeUnsafe()
@@ -79,26 +94,37 @@ export class HostedPart {
       (defect) => Effect.logError(`the state of ${this.id} cannot be set aside: restart this node`, defect)
     )
     return Effect.logInfo(`${this.id} has applied entry ${position.index}, and waits until the log confirms it`).pipe(
-      Effect.andThen(DiskHistory.isCommitted(raft, position)),
-      Effect.flatMap((isCommitted) => isCommitted ? Effect.void : reset),
+      Effect.andThen(DiskHistory.outcomeOf(raft, position)),
+      Effect.flatMap((outcome) => {
+        if (outcome === "Compacted") this.#compacted = position
+        return outcome === "Lost" ? reset : Effect.void
+      }),
       Effect.map(() => void this.#isConfirmed.openUnsafe())
     )
   }
 
-  /** Calls the state machine once the log has confirmed the history on the disk. */
-  call<A, E>(use: (machine: Machine) => Effect.Effect<A, E>): Effect.Effect<A, E> {
-    const run = Effect.suspend(() => use(this.machine))
+  /** Calls the state machine once the log, or this `entry` of a snapshot, has confirmed the history on the disk. */
+  call<A, E>(use: (machine: Machine) => Effect.Effect<A, E>, entry?: Entry): Effect.Effect<A, E> {
+    const run = Effect.suspend(() => {
+      const position = this.#compacted
+      if (position === undefined) return use(this.machine)
+      const isConfirmed = position.index === entry?.last && position.term === entry.term
+      return Effect.flatMap(isConfirmed ? Effect.void : this.#reset, () => {
+        this.#compacted = undefined
+        return use(this.machine)
+      })
+    })
     return this.#isConfirmed.isOpen() ? run : this.#isConfirmed.whenOpen(run)
   }
 
   isAhead(applied: Index): boolean {
-    return this.#stored > applied || !this.#isConfirmed.isOpen()
+    return this.#stored.index > applied || !this.#isConfirmed.isOpen()
   }
 
   /** Applies the commands that the disk does not contain yet. */
   apply(commands: ReadonlyArray<Command>): Effect.Effect<ReadonlyArray<unknown>> {
     return this.call((machine) => {
-      const known = commands.findIndex(({ position }) => position.index > this.#stored)
+      const known = commands.findIndex(({ position }) => position.index > this.#stored.index)
       if (known === 0) return machine.apply(commands)
       if (known < 0) return Effect.succeed(commands.map(() => lostReply))
       return Effect.map(machine.apply(commands.slice(known)), (replies) => [
@@ -109,23 +135,26 @@ export class HostedPart {
   }
 
   /**
-   * Restores a snapshot whose last command of this part is at index `last`, unless the disk contains that command. The
-   * snapshot's own index must not decide: commands of other services would make every restart copy the state.
+   * Restores a section of a snapshot, unless the disk contains the last command that its `entry` names. The snapshot's
+   * own index must not decide: commands of other services would make every restart copy the state.
    */
-  restore<E>(bytes: Stream.Stream<Uint8Array, E>, last: Index | undefined): Effect.Effect<void, E> {
-    return this.call(Effect.fnUntraced({ self: this }, function*({ disk }) {
+  restore<E>(bytes: Stream.Stream<Uint8Array, E>, entry: Entry | undefined): Effect.Effect<void, E> {
+    const last = entry?.last
+    const restore = Effect.fnUntraced({ self: this }, function*({ disk }: Machine) {
       yield* this.discardIfDiverged
       const isKept = disk !== undefined && last !== undefined && this.#trust === "Trusted" &&
         (yield* disk.position).index >= last
       if (!isKept) yield* this.machine.restore(bytes)
       yield* this.#readPosition
-      this.last = last ?? Math.max(1, this.#stored)
-    }))
+      this.last = last ?? Math.max(1, this.#stored.index)
+      this.#lastTerm = entry === undefined ? this.#stored.term : entry.term
+    })
+    return this.call(restore, entry)
   }
 
   /** Handles a snapshot that has no section of this part, because the part had had no command. */
   get restoreEmpty(): Effect.Effect<void> {
-    return Effect.suspend(() => this.#trust === "Trusted" ? Effect.void : this.call(() => this.#reset))
+    return Effect.suspend(() => this.call(() => this.#trust === "Trusted" ? Effect.void : this.#reset))
   }
 
   get isTrusted(): boolean {
@@ -148,7 +177,7 @@ export class HostedPart {
 
   readonly #readPosition: Effect.Effect<void> = Effect.suspend(() => {
     const { disk } = this.machine
-    return disk === undefined ? Effect.void : Effect.map(disk.position, ({ index }) => void (this.#stored = index))
+    return disk === undefined ? Effect.void : Effect.map(disk.position, (position) => void (this.#stored = { ...position }))
   })
 
   readonly #reset: Effect.Effect<void> = Effect.andThen(

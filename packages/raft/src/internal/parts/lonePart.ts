@@ -20,7 +20,8 @@ const applyPrefixed = (part: HostedPart, commands: ReadonlyArray<Command>): Effe
   const applied = own.length === 0
     ? Effect.succeed([])
     : part.apply(own.map((command) => ({ ...command, payload: part.decode(command.payload) })))
-  part.last = own.at(-1)?.position.index ?? part.last
+  const last = own.at(-1)
+  if (last !== undefined) part.dispatched(last.position)
   if (foreign === undefined) return applied
   return Effect.map(
     applied,
@@ -36,13 +37,13 @@ export const make = (part: HostedPart): Machine => {
     const open = new PartSnapshots.OpenSnapshot()
     return Effect.map(open.take(part), (bytes) =>
       open.releasedWith(
-        part.recognizes === undefined ? SnapshotSections.write([{ id, last: part.last, bytes }]) : bytes
+        part.recognizes === undefined ? SnapshotSections.write([{ ...part.entry, bytes }]) : bytes
       ))
   })
   const target: PartSnapshots.Target = {
     id,
     reads: () => part.recognizes !== undefined,
-    restore: (bytes, last) => part.restore(bytes, last),
+    restore: (bytes, entry) => part.restore(bytes, entry),
     restoreEmpty: part.restoreEmpty
   }
   const unprefixed: Machine = {

@@ -8,7 +8,6 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
-import type { Index } from "../../engine/data/LogPosition.ts"
 import * as SnapshotSections from "../../shared/SnapshotSections.ts"
 import { SnapshotUnavailable, SnapshotUnsupported } from "../../StateMachine.ts"
 import { snapshotRelease } from "../driver/partSet.ts"
@@ -20,8 +19,8 @@ export interface Target {
   readonly id: string
   /** Whether it can read a snapshot without sections that starts with these bytes. */
   readonly reads: (head: Uint8Array) => boolean
-  /** `last` is undefined for a snapshot without sections. */
-  readonly restore: <E>(bytes: Stream.Stream<Uint8Array, E>, last: Index | undefined) => Effect.Effect<void, E>
+  /** `entry` is undefined for a snapshot without sections. */
+  readonly restore: <E>(bytes: Stream.Stream<Uint8Array, E>, entry: SnapshotSections.Entry | undefined) => Effect.Effect<void, E>
   /** Runs if the snapshot has no state of this state machine. */
   readonly restoreEmpty: Effect.Effect<void>
 }
@@ -48,8 +47,9 @@ export const restore = Effect.fnUntraced(
     if (unknown !== undefined) {
       return yield* unsupported(unknown.id === SnapshotSections.typedId ? "typed services" : unknown.id)
     }
-    for (const { bytes, id, last } of sections) {
-      yield* targets.find((target) => target.id === id)?.restore(bytes, last) ?? Effect.void
+    for (const section of sections) {
+      const entry = section.last === undefined ? undefined : section
+      yield* targets.find(({ id }) => id === section.id)?.restore(section.bytes, entry) ?? Effect.void
     }
     for (const target of targets) if (!sections.some(({ id }) => id === target.id)) yield* target.restoreEmpty
   },
@@ -75,9 +75,9 @@ export class OpenSnapshot {
 
   /** Queues the snapshot of a part, without waiting for it. */
   enqueue(queue: ApplyQueue): SnapshotSections.Section {
-    const { id, last } = queue.part
+    const { entry } = queue.part
     const taken = queue.run(this.take(queue.part))
-    return { id, last, bytes: Stream.unwrap(Effect.catch(taken, ({ reason = "" }) => unavailable(reason))) }
+    return { ...entry, bytes: Stream.unwrap(Effect.catch(taken, ({ reason = "" }) => unavailable(reason))) }
   }
 
   /** Lets the node release the resources once it has written these bytes, or has failed to. */

@@ -147,7 +147,7 @@ export class Router {
       shares.set(owner, share)
       share.offsets.push(i)
       share.commands.push({ position, payload: owner.part.decode(payload), now })
-      owner.part.last = position.index
+      owner.part.dispatched(position)
       replies.push(undefined)
     }
     for (const [queue, share] of shares) {
