@@ -38,6 +38,7 @@ export class FakeDisk {
   /** The capabilities, with the number of items at the time. */
   readonly agreements: Array<readonly [ReadonlyArray<string>, number]> = []
   control: RepairControl | undefined
+  reads = 0
   restores = 0
   resets = 0
   discards = 0
@@ -117,7 +118,7 @@ export const machineOf = (disk: FakeDisk, { abilities, checkFor, files, isVolati
   files,
   disk: isVolatile === true ? undefined : diskOf(disk),
   agree: (agreed) => Effect.sync(() => void disk.agreements.push([agreed, disk.content.items.length])),
-  read: () => Effect.sync(() => [...disk.content.items]),
+  read: () => Effect.sync(() => (disk.reads++, [...disk.content.items])),
   snapshot: Effect.sync(() => {
     const bytes = Text.encode(mark + JSON.stringify(disk.content))
     // Like a database, it holds a resource from now on, and sends a keepalive before its bytes.

@@ -192,3 +192,28 @@ it.effect("the files of a part count in the node's disk usage, and can raise ala
     assert.isAtLeast((yield* leader.raft.status).dataBytes ?? 0, 1e12)
     assert.deepStrictEqual(yield* alarms, ["n1: it is almost full"])
   })))
+
+it.effect("a graceful shutdown waits for the callers of a part, but not for the rest of its backlog", () =>
+  seeded(Effect.gen(function*() {
+    const { followers: [follower], leader, stop } = yield* MixedCluster.make({ config: { shutdownTimeout: 5000 } })
+    yield* run(follower!.words.propose("a"))
+    const command = yield* fork(follower!.words.propose("slow 1000"))
+    yield* TestClock.adjust(100)
+    const query = yield* fork(follower!.words.read(undefined))
+    yield* TestClock.adjust(100)
+    yield* fork(leader.words.propose("slow 2000"))
+    yield* TestClock.adjust(100)
+    yield* stop(follower!.id)
+    assert.deepStrictEqual(yield* Fiber.awaitAll([command, query]), [Exit.succeed(2), Exit.succeed(["a", "slow 1000"])])
+    assert.lengthOf(follower!.disk.content.items, 2)
+  })))
+
+it.effect("a queued query whose caller has given up is not run", () =>
+  seeded(Effect.gen(function*() {
+    const { leader: { disk, words } } = yield* MixedCluster.make({ ids: ["n1"], config: { requestTimeout: 500 } })
+    yield* errorOf(words.propose("slow 3000"))
+    assert.deepInclude(yield* errorOf(words.read(undefined)), { kind: "Lagging" })
+    yield* run(Effect.timeoutOption(words.read(undefined), 100))
+    yield* TestClock.adjust(3000)
+    assert.deepStrictEqual([yield* run(words.read(undefined)), disk.reads], [["slow 3000"], 1])
+  })))

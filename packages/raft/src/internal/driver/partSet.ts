@@ -48,6 +48,8 @@ export interface Queues extends ComparedMachines {
   readonly listen: (events: QueueEvents) => void
   /** The IDs of the parts whose oldest queued command has waited for at least `millis`. */
   readonly lagging: (millis: number) => ReadonlyArray<string>
+  /** Whether a caller on this node waits for a queued command or query. */
+  readonly hasWaiters: () => boolean
 }
 
 export interface PartSet {

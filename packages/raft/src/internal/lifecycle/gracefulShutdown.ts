@@ -7,6 +7,7 @@
 import * as Effect from "effect/Effect"
 import * as Engine from "../../engine/Engine.ts"
 import { Fatal } from "../../RaftError.ts"
+import type { Applier } from "../driver/applier.ts"
 import type { CommandSource } from "../driver/commandSource.ts"
 import type { EngineClock } from "../driver/engineClock.ts"
 import type { Current } from "../driver/loop.ts"
@@ -16,6 +17,7 @@ import type { Reads } from "../driver/requests/reads.ts"
 export interface Options {
   readonly clock: EngineClock
   readonly current: Current
+  readonly applier: Pick<Applier, "parts">
   readonly commands: CommandSource
   readonly reads: Reads
   readonly operations: AdminRequests
@@ -47,7 +49,7 @@ const waitUntil = Effect.fnUntraced(function*(clock: EngineClock, isDone: () => 
 
 /** Shuts down gracefully, and completes when the node may stop. */
 export const shutDownGracefully = Effect.fnUntraced(function*(options: Options) {
-  const { clock, commands, current, operations, reads, shutdownTimeout } = options
+  const { applier, clock, commands, current, operations, reads, shutdownTimeout } = options
   const end = clock.now() + shutdownTimeout
   if (shutdownTimeout === 0) return
   const successor = Engine.successor(current.state)
@@ -62,5 +64,6 @@ export const shutDownGracefully = Effect.fnUntraced(function*(options: Options) 
   }
   const callers = [commands, reads, operations].map((each) => each.callers)
   for (const each of callers) each.close(new Fatal({ reason: "Stopped", cause: new Error("its scope is closing") }))
-  yield* waitUntil(clock, () => callers.every(({ isIdle }) => isIdle), end)
+  const isDrained = () => callers.every(({ isIdle }) => isIdle) && applier.parts?.queues?.hasWaiters() !== true
+  yield* waitUntil(clock, isDrained, end)
 })

@@ -17,7 +17,7 @@ import type { PartStatus, QueueEvents } from "../driver/partSet.ts"
 import * as Eager from "../primitives/eager.ts"
 import { SerialTasks } from "../primitives/serialTasks.ts"
 import type { HostedPart } from "./hostedPart.ts"
-import { lostReply, QueuedReply, QueuedResult } from "./replies.ts"
+import { lostReply, QueuedReply, QueuedResult, Waiters } from "./replies.ts"
 
 /** At these limits, this node rejects the part's new commands. */
 export const limits = { commands: 16_384, bytes: 16 * 1024 * 1024 }
@@ -47,6 +47,7 @@ interface Task {
 
 export class ApplyQueue {
   readonly part: HostedPart
+  readonly waiters: Waiters
   events: QueueEvents | undefined
   readonly #now: () => number
   /** The unfinished tasks in order. The first one may be running. */
@@ -66,6 +67,7 @@ export class ApplyQueue {
 
   constructor(part: HostedPart, now: () => number) {
     this.part = part
+    this.waiters = new Waiters(part.id)
     this.#now = now
   }
 
@@ -132,7 +134,7 @@ export class ApplyQueue {
     batch.replies = replies
     return commands.map(({ position }, i) =>
       new QueuedReply(
-        this.part.id,
+        this.waiters,
         position,
         Effect.matchCause(replies, { onSuccess: (all) => all[start + i], onFailure: () => lostReply })
       )
@@ -141,19 +143,24 @@ export class ApplyQueue {
 
   /**
    * Returns the result of a query, or a `QueuedResult`. The query follows all earlier commands. It may also follow
-   * later ones, which are committed too, so that queries do not split batches.
+   * later ones, which are committed too, so that queries do not split batches. It is skipped if its caller stops
+   * waiting, because retries would otherwise add to the backlog that caused them.
    */
   read(query: (applied: Index) => Effect.Effect<unknown>, dispatched: Index): unknown {
     const { id } = this.part
     if (this.#queries >= maxQueries) {
       const reason = `${id} has ${maxQueries} queries waiting on this node`
-      return new QueuedResult(id, Effect.fail(new Busy({ kind: "Overloaded", retryAfter: 1000, reason })))
+      return new QueuedResult(this.waiters, Effect.fail(new Busy({ kind: "Overloaded", retryAfter: 1000, reason })))
     }
     const joinable = this.#open
-    const call = this.part.call(() => query(Math.max(dispatched, joinable?.commands.at(-1)?.position.index ?? 0)))
+    let isAbandoned = false
+    const call = this.part.call(() =>
+      isAbandoned ? Effect.void : query(Math.max(dispatched, joinable?.commands.at(-1)?.position.index ?? 0))
+    )
     this.#queries++
     const result = this.#enqueue(call, () => this.#queries--)
-    return Eager.hasSucceeded(result) ? result.value : new QueuedResult(id, result)
+    if (Eager.hasSucceeded(result)) return result.value
+    return new QueuedResult(this.waiters, Effect.onInterrupt(result, () => Effect.sync(() => isAbandoned = true)))
   }
 
   /** Captures the part's state at this position of the queue. At most one capture waits behind a slow command. */

@@ -86,7 +86,7 @@ const restoreOf = ({ queues, replayLimit, router, typed }: Options): Machine["re
   const targets: Array<PartSnapshots.Target> = queues.map(({ part }) => ({
     id: part.id,
     reads: (head) => part.recognizes?.(head) === true,
-    restore: (bytes, last) => part.restore(bytes, last),
+    restore: (bytes, entry) => part.restore(bytes, entry),
     restoreEmpty: part.restoreEmpty
   }))
   if (typed !== undefined) {
@@ -144,7 +144,8 @@ const queuesOf = ({ queues, router, typed }: Options): Queues => {
         queue.part.machine.repair?.attach?.(events.controlOf(queue.part.id))
       }
     },
-    lagging: (millis) => queues.filter(({ delay }) => delay >= millis).map(({ part }) => part.id)
+    lagging: (millis) => queues.filter(({ delay }) => delay >= millis).map(({ part }) => part.id),
+    hasWaiters: () => queues.some(({ waiters }) => waiters.count > 0)
   }
 }
 

@@ -8,25 +8,39 @@ import { PendingReply } from "../primitives/pendingReply.ts"
 /** Replaces the reply to a committed command that the part has skipped, or has stopped before. */
 export const lostReply = Symbol("effect-raft/lostReply")
 
+/** Counts this node's callers that wait for the apply queue of a part, so that a graceful shutdown can drain them. */
+export class Waiters {
+  readonly part: string
+  count = 0
+
+  constructor(part: string) {
+    this.part = part
+  }
+
+  during<A, E>(wait: Effect.Effect<A, E>): Effect.Effect<A, E> {
+    return Effect.acquireUseRelease(Effect.sync(() => this.count++), () => wait, () => Effect.sync(() => this.count--))
+  }
+}
+
 /** The reply to a command that is still in an apply queue. */
 export class QueuedReply extends PendingReply {
-  readonly part: string
+  readonly waiters: Waiters
   readonly position: LogPosition
 
-  constructor(part: string, position: LogPosition, reply: Effect.Effect<unknown>) {
+  constructor(waiters: Waiters, position: LogPosition, reply: Effect.Effect<unknown>) {
     super(reply)
-    this.part = part
+    this.waiters = waiters
     this.position = position
   }
 }
 
 /** The result of a query that is still in an apply queue, or that the queue has rejected. */
 export class QueuedResult {
-  readonly part: string
+  readonly waiters: Waiters
   readonly result: Effect.Effect<unknown, Busy>
 
-  constructor(part: string, result: Effect.Effect<unknown, Busy>) {
-    this.part = part
+  constructor(waiters: Waiters, result: Effect.Effect<unknown, Busy>) {
+    this.waiters = waiters
     this.result = result
   }
 }
@@ -34,7 +48,7 @@ export class QueuedResult {
 const lost = (position: LogPosition | undefined) =>
   Effect.fail(new Unknown({ position, reason: "the command is committed, but this node does not have its reply" }))
 
-const late = ({ part, position }: QueuedReply) =>
+const late = ({ position, waiters: { part } }: QueuedReply) =>
   Effect.fail(
     new Unknown({
       position,
@@ -46,7 +60,7 @@ const late = ({ part, position }: QueuedReply) =>
 export const awaitReply = (reply: unknown, timeout: number): Effect.Effect<unknown, Unknown> => {
   if (!(reply instanceof QueuedReply)) return reply === lostReply ? lost(undefined) : Effect.succeed(reply)
   return Effect.flatMap(
-    Effect.timeoutOrElse(reply.reply, { duration: timeout, orElse: () => late(reply) }),
+    reply.waiters.during(Effect.timeoutOrElse(reply.reply, { duration: timeout, orElse: () => late(reply) })),
     (value) => value === lostReply ? lost(reply.position) : ofReply(value)
   )
 }
@@ -54,7 +68,7 @@ export const awaitReply = (reply: unknown, timeout: number): Effect.Effect<unkno
 /** Returns a query's result, after waiting up to `timeout` milliseconds if the query is queued. */
 export const awaitResult = (result: unknown, timeout: number): Effect.Effect<unknown, Busy> => {
   if (!(result instanceof QueuedResult)) return Effect.succeed(result)
-  const reason = `${result.part} is still applying earlier commands on this node`
+  const reason = `${result.waiters.part} is still applying earlier commands on this node`
   const orElse = () => Effect.fail(new Busy({ kind: "Lagging", retryAfter: 1000, reason }))
-  return Effect.timeoutOrElse(result.result, { duration: timeout, orElse })
+  return result.waiters.during(Effect.timeoutOrElse(result.result, { duration: timeout, orElse }))
 }
