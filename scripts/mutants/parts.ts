@@ -59,5 +59,13 @@ export const parts: ReadonlyArray<Row> = [
     replace: "",
     removes: "avoids a member whose part has a backlog as the next leader",
     test: testOf("applyQueue")
+  },
+  {
+    name: "snapshot-confirms-a-part-of-another-term",
+    file: "raft/hostedPart.ts",
+    find: " && position.term === entry.term",
+    replace: "",
+    removes: "resets a part whose last command differs from that in the snapshot after a disaster recovery",
+    test: testOf("partSnapshots")
   }
 ]
