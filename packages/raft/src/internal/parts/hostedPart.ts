@@ -177,7 +177,9 @@ export class HostedPart {
 
   readonly #readPosition: Effect.Effect<void> = Effect.suspend(() => {
     const { disk } = this.machine
-    return disk === undefined ? Effect.void : Effect.map(disk.position, (position) => void (this.#stored = { ...position }))
+    return disk === undefined
+      ? Effect.void
+      : Effect.map(disk.position, (position) => void (this.#stored = { ...position }))
   })
 
   readonly #reset: Effect.Effect<void> = Effect.andThen(

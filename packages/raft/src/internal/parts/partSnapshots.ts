@@ -20,7 +20,10 @@ export interface Target {
   /** Whether it can read a snapshot without sections that starts with these bytes. */
   readonly reads: (head: Uint8Array) => boolean
   /** `entry` is undefined for a snapshot without sections. */
-  readonly restore: <E>(bytes: Stream.Stream<Uint8Array, E>, entry: SnapshotSections.Entry | undefined) => Effect.Effect<void, E>
+  readonly restore: <E>(
+    bytes: Stream.Stream<Uint8Array, E>,
+    entry: SnapshotSections.Entry | undefined
+  ) => Effect.Effect<void, E>
   /** Runs if the snapshot has no state of this state machine. */
   readonly restoreEmpty: Effect.Effect<void>
 }
