@@ -120,7 +120,7 @@ it.live("the writes of a remote client fail while an entry is stuck", () =>
   }).pipe(Effect.scoped), 60_000)
 
 it.live(
-  "a stuck member that gets a snapshot instead of the skip command advises a restart, which helps",
+  "a stuck member that gets a snapshot instead of the skip command abandons the entry and restores the snapshot",
   () =>
     Effect.gen(function*() {
       const ids = ["n1", "n2", "n3"]
@@ -141,10 +141,11 @@ it.live(
       }
       for (const { raft } of others) yield* raft.snapshot
       yield* network.heal
-      yield* until(stuckAlarms(away), ([alarm]) => alarm?.message.includes("restart this node") === true)
-      yield* away.stop
-      const { sql } = yield* nodes.start(away.id)
-      assert.lengthOf(yield* Effect.retry(sql`SELECT n FROM t`, Schedule.spaced(200)), 2)
+      yield* until(stuckAlarms(away), ({ length }) => length === 0)
+      assert.lengthOf(yield* Effect.retry(away.sql`SELECT n FROM t`, Schedule.spaced(200)), 2)
+      yield* away.sql`INSERT INTO t VALUES (2)`
+      assert.lengthOf(yield* away.sql`SELECT n FROM t`, 3)
+      assert.isEmpty((yield* away.raft.status).alarms ?? [])
     }).pipe(Effect.scoped),
   90_000
 )

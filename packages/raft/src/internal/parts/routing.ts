@@ -80,6 +80,8 @@ export const stuckOf = (all: ReadonlyArray<HostedPart>): StuckEntries | undefine
       const { part, stuck } = parts.find(({ stuck }) => stuck.current()?.position.index === position.index) ?? first
       return part.encode(stuck.skipCommand(position))
     },
+    abandon: (position) =>
+      parts.find(({ stuck }) => stuck.current()?.position.index === position.index)?.stuck.abandon?.(position),
     lookAhead: (payload) => {
       const owner = parts.find(({ part }) => part.owns(payload))
       owner?.stuck.lookAhead(owner.part.decode(payload))

@@ -11,6 +11,7 @@ import { headBytes, headOf, indexIn, startsSnapshot } from "../protocol/snapshot
 import { Pending } from "../workers/applyPipeline.ts"
 import type { Image } from "../workers/snapshotProcess.ts"
 import { StatementTimeout } from "../workers/statementTimeout.ts"
+import { awaitsRestore } from "../workers/stuckApply.ts"
 import type { Replica } from "./replica.ts"
 
 /** Whether the bytes start a command or a snapshot of a database. */
@@ -25,6 +26,12 @@ const replyOf = (result: Result): unknown => {
   if ("unsupported" in result) return new CommandUnsupported({ detail: `a newer version wrote the command: ${advice}` })
   return result
 }
+
+/** Commands that follow an abandoned entry take effect through the snapshot, so their results are lost. */
+const orRestored = (count: number) => (defect: unknown): Effect.Effect<ReadonlyArray<Result>> =>
+  defect instanceof Error && defect.message === awaitsRestore
+    ? Effect.succeed(Array.from({ length: count }, () => ({ alreadyApplied: true })))
+    : Effect.die(defect)
 
 /** The image of an in-memory database. */
 const serialized = (call: Replica["call"]): Effect.Effect<Image> =>
@@ -90,7 +97,7 @@ export const make = (
         if (!pipeline.isFull) return Effect.succeed(replies)
         // Unlike a caller, the node waits for a stuck entry indefinitely.
         return Effect.as(Effect.provideService(applied, StatementTimeout, Number.POSITIVE_INFINITY), replies)
-      }),
+      }).pipe(Effect.catchDefect(orRestored(commands.length))),
     // The divergence check compares the members' latest samples.
     keep: () => {
       if (last === undefined) return undefined

@@ -71,7 +71,10 @@ export class ApplyPipeline {
 
   /** Waits until the writer has applied every command sent so far. */
   get drained(): Effect.Effect<unknown> {
-    return Effect.suspend(() => this.#last === undefined ? Effect.void : this.#await(this.#last))
+    return Effect.suspend(() => {
+      if (this.failure !== undefined) return Effect.die(new Error(this.failure))
+      return this.#last === undefined ? Effect.void : this.#await(this.#last)
+    })
   }
 
   /** A background loop that flushes the buffered commands that no local caller is waiting for. */

@@ -19,6 +19,9 @@ const maxCrashes = 2
 /** The number of characters of SQL in a description. */
 const maxSqlLength = 200
 
+/** The error of the calls between an abandoned entry and the restore. */
+export const awaitsRestore = "this node is replacing a stuck entry with a snapshot"
+
 /** The entry that a call is applying. */
 interface Running {
   readonly call: number
@@ -58,6 +61,8 @@ const sqlOf = (command: LogCommand | undefined): string => {
 export class StuckApply implements StuckEntries {
   /** The indexes that each new writer process must skip. */
   readonly skipped: Array<number> = []
+  /** The index of an entry that a snapshot replaces. A new writer process that lacks it waits for the restore. */
+  abandoned = 0
   /** The duration after which an entry is stuck, in milliseconds. */
   readonly stuckMillis: number
   readonly #worker: Worker
@@ -99,6 +104,14 @@ export class StuckApply implements StuckEntries {
     if (running === undefined || command === undefined || !("kind" in command) || command.kind !== "skip") return
     if (command.index !== running.position.index || command.term !== running.position.term) return
     this.skipped.push(command.index)
+    this.#last = undefined
+    this.#worker.restartDuring(running.call)
+  }
+
+  readonly abandon = ({ index }: SlowEntry["position"]): void => {
+    const running = this.#running
+    if (running?.position.index !== index) return
+    this.abandoned = index
     this.#last = undefined
     this.#worker.restartDuring(running.call)
   }

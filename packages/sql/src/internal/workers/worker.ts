@@ -15,6 +15,7 @@ import { SnapshotReader } from "../files/snapshotReader.ts"
 import { TransferTasks } from "../transfer/tasks.ts"
 import { callByName } from "./callByName.ts"
 import * as Frames from "./frames.ts"
+import { awaitsRestore } from "./stuckApply.ts"
 import { Watchdog } from "./watchdog.ts"
 
 export interface Role {
@@ -26,6 +27,8 @@ export interface Role {
   readonly scans?: boolean
   /** The log indexes that an operator has skipped. */
   readonly skipped?: ReadonlyArray<number>
+  /** See `StuckApply.abandoned`. */
+  readonly abandoned?: number
   /** The applied index that the previous writer process has reported. */
   readonly applied?: number
 }
@@ -96,10 +99,16 @@ const targetOf = ({ file, scans, skipped = [], transfers, writes }: Role, onEntr
   return new Database(new FileStore(file), { onEntry, skipped, now: () => Number(process.hrtime.bigint()) / 1e6 })
 }
 
+/** The calls that work after an abandoned entry. */
+const beforeRestore: ReadonlySet<string> = new Set(
+  ["position", "markForDiscard", "discardDamaged", "beginRestore", "close"]
+)
+
 class Server {
   readonly #target: ReturnType<typeof targetOf>
   /** After a node-local error in `apply`, such as a full disk, calls fail, so that no command is skipped. */
   #broken: unknown
+  #awaitsRestore = false
   #suspect: number | undefined
   #stamp: Stamp | undefined
 
@@ -109,7 +118,10 @@ class Server {
       if (this.#suspect !== undefined) send([{ started: this.#suspect, entry }])
     }
     this.#target = targetOf(role, onEntry)
-    if (this.#target instanceof Database) this.#target.assertApplied(role.applied ?? 0)
+    if (!(this.#target instanceof Database)) return
+    const { abandoned = 0, applied = 0 } = role
+    this.#target.assertApplied(applied)
+    this.#awaitsRestore = abandoned > 0 && this.#target.position().index < abandoned
   }
 
   readonly serve = (calls: ReadonlyArray<CallRequest>): void => {
@@ -131,6 +143,8 @@ class Server {
 
   /** Returns undefined if the response is asynchronous. */
   #handle({ args, id, name }: CallRequest): CallResponse<unknown> | undefined {
+    if (this.#awaitsRestore && !beforeRestore.has(name)) return { id, thrown: awaitsRestore }
+    if (name === "beginRestore") this.#awaitsRestore = false
     if (name === "discardDamaged") this.#broken = undefined
     if (this.#broken !== undefined && name !== "close") return failureOf(id, this.#broken)
     try {

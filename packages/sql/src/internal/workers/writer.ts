@@ -13,7 +13,7 @@ import type { Applied, Batch, Database } from "../database/database.ts"
 import { ApplyPipeline } from "./applyPipeline.ts"
 import type { Call, NameIn } from "./calls.ts"
 import { isOverdue, timeoutIn } from "./statementTimeout.ts"
-import { StuckApply } from "./stuckApply.ts"
+import { awaitsRestore, StuckApply } from "./stuckApply.ts"
 import type { CallResponse } from "./worker.ts"
 import { effectOf, type Resume, WorkerClient } from "./workerClient.ts"
 import * as WorkerProcess from "./workerProcess.ts"
@@ -73,8 +73,9 @@ export class Writer {
       batchOf: (call) => this.#batches.get(call),
       restartDuring: (call) => this.worker.restartDuring(call)
     }, timeout)
-    const role = { file, writes: true, skipped: this.stuck.skipped }
-    this.worker = new WorkerClient((events) => WorkerProcess.start({ ...role, applied: this.#applied }, events), {
+    const { stuck } = this
+    const role = () => ({ file, writes: true, skipped: stuck.skipped, abandoned: stuck.abandoned, applied: this.#applied })
+    this.worker = new WorkerClient((events) => WorkerProcess.start(role(), events), {
       onIdle: () => this.#onOpened?.(),
       onProgress: ({ entry, id, millis }) => {
         if (this.#isClosing && millis >= shutdownGrace) return this.worker.stop({ thrown: "the database is closed" })
@@ -168,7 +169,7 @@ export class Writer {
       if ("value" in response) {
         this.#applied = response.applied ?? this.#applied
         this.#observe(name, response.value)
-      }
+      } else if (response.thrown === awaitsRestore) this.pipeline.failure = awaitsRestore
       resume(response)
     }, timeout)
     const [batch] = args
@@ -180,6 +181,10 @@ export class Writer {
   #observe(name: string, result: unknown): void {
     if (name === "beginRestore" || name === "finishRestore") {
       this.#isRestoring = this.#hasPartialSnapshot = name === "beginRestore" && result === true
+    }
+    if (name === "finishRestore") {
+      this.stuck.abandoned = 0
+      if (this.pipeline.failure === awaitsRestore) this.pipeline.reset()
     }
     if (name === "finishRestore" || name === "apply" && has(result, "hasChangedSchema")) this.proven.clear()
     // A batch that was sent again reports only a schema change.

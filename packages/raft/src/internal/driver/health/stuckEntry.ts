@@ -60,6 +60,8 @@ export const run = Effect.fnUntraced(function*(options: Options) {
   let [slow, next] = [0, 0]
   while (true) {
     yield* Effect.sleep(pollInterval)
+    const found = stuck.current()
+    if (found?.isStuck === true && found.position.index <= snapshot()) stuck.abandon?.(found.position)
     const entry = stuck.current()
     yield* updateAlarm(alarms, entry, snapshot())
     if (entry === undefined) continue
