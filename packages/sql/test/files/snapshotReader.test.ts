@@ -99,6 +99,20 @@ it("the integrity check finds an invalid page, and a changed value that an index
   assert.include(findCorruption(deserialize(value)), "missing from index")
 })
 
+it.each(["index_list", "index_xinfo", "table_xinfo"])("a table named pragma_%s does not hide corruption", (name) => {
+  const database = new DatabaseSync(":memory:")
+  database.exec(`CREATE TABLE named (name UNIQUE); INSERT INTO named VALUES ('needle'); CREATE TABLE pragma_${name} (n)`)
+  const bytes = Buffer.from(database.serialize())
+  bytes.write("noodle", bytes.indexOf("needle"))
+  assert.include(findCorruption(deserialize(bytes)), "missing from index")
+})
+
+it("a generated column whose value is too large does not fail the check, and with it every snapshot", () => {
+  const database = new DatabaseSync(":memory:")
+  database.exec("CREATE TABLE t (n); INSERT INTO t VALUES (3e9); ALTER TABLE t ADD COLUMN padding TEXT AS (zeroblob(n))")
+  assert.isUndefined(findCorruption(database))
+})
+
 it.each([
   "CREATE TABLE t (n CHECK (abs(n) > 5))",
   "CREATE TABLE t (n); CREATE INDEX i ON t (abs(n))",

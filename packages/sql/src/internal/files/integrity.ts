@@ -12,6 +12,9 @@ const corruptionCodes = [11, 26]
 /** `SQLITE_CORRUPT_VTAB`, which an application can cause, and `SQLITE_IOERR_SHORT_READ`, from a truncated WAL. */
 const [corruptVirtualTable, shortRead] = [267, 522] as const
 
+/** The errors of an expression or a virtual table in an intact file. 18 is `SQLITE_TOOBIG`. */
+const expressionCodes = [1, 18, corruptVirtualTable]
+
 /** The check stops after this many findings, harmless ones included. Those about pages come first. */
 const maxFindings = 10_000
 
@@ -21,11 +24,14 @@ export const isCorruption = (error: unknown): error is Error => {
   return code === shortRead || code !== corruptVirtualTable && corruptionCodes.includes(code & 0xff)
 }
 
-/** The indexes that contain only stored values, of every row. Other indexes depend on SQL functions. */
-const plainIndexes = `SELECT i.name FROM sqlite_schema AS t, pragma_index_list(t.name) AS i
+/**
+ * The indexes that contain only stored values, of every row. Other indexes depend on SQL functions. Without `temp.`, an
+ * application table could hide a pragma function.
+ */
+const plainIndexes = `SELECT i.name FROM sqlite_schema AS t, temp.pragma_index_list(t.name) AS i
   WHERE t.type = 'table' AND t.rootpage > 0 AND NOT i.partial AND NOT EXISTS (
-    SELECT 1 FROM pragma_index_xinfo(i.name) AS k
-    WHERE k.cid = -2 OR k.cid IN (SELECT cid FROM pragma_table_xinfo(t.name) WHERE hidden = 2))`
+    SELECT 1 FROM temp.pragma_index_xinfo(i.name) AS k
+    WHERE k.cid = -2 OR k.cid IN (SELECT cid FROM temp.pragma_table_xinfo(t.name) WHERE hidden = 2))`
 
 const pageFinding = /^\*\*\* in database main \*\*\*\n(.*)/
 const indexFinding = /^(?:row \d+ missing from|wrong # of entries in) index (.*)$/s
@@ -49,7 +55,7 @@ export const findCorruption = (database: DatabaseSync): string | undefined => {
   } catch (error) {
     if (isCorruption(error)) return error.message
     // An expression or a virtual table has failed, after all pages were checked.
-    if (error instanceof Error && "errcode" in error && [1, corruptVirtualTable].includes(Number(error.errcode))) {
+    if (error instanceof Error && "errcode" in error && expressionCodes.includes(Number(error.errcode))) {
       return undefined
     }
     throw error
