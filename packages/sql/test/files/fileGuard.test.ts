@@ -41,3 +41,24 @@ it.effect("with auto_vacuum, DROP TABLE may move the internal table, and an over
     assert.throws(() => one.database.checkFile(), "was overwritten")
     one.database.close()
   }))
+
+it.effect("another connection's commit is an external write, and a checkpoint or a rollback is not", () =>
+  Effect.gen(function*() {
+    const file = join(yield* temporaryDirectory, "app.db")
+    const one = new OneDatabase(new FileStore(file), 2)
+    one.run("CREATE TABLE t (n)")
+    using other = new DatabaseSync(file)
+    const isNoticed = (sql: string) => {
+      one.begin().execute("INSERT INTO t VALUES (zeroblob(5000000))")
+      one.database.truncateWal()
+      one.run("INSERT INTO t VALUES (1)")
+      assert.isFalse(one.database.pollWrites())
+      other.exec(sql)
+      return one.database.pollWrites()
+    }
+    const truncate = "PRAGMA wal_checkpoint(TRUNCATE)"
+    const harmless = [truncate, "PRAGMA wal_checkpoint(RESTART)", "BEGIN; DELETE FROM t; ROLLBACK"]
+    assert.deepStrictEqual(harmless.filter(isNoticed), [])
+    assert.isTrue(["DELETE FROM t", `DELETE FROM t; ${truncate}`].every(isNoticed))
+    one.database.close()
+  }))

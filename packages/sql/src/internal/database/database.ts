@@ -361,6 +361,11 @@ export class Database {
     if (this.#opened !== undefined) this.#store.assertInPlace()
   }
 
+  /** See `Store.pollWrites`. */
+  pollWrites(): boolean {
+    return this.#opened !== undefined && this.#store.pollWrites?.() === true
+  }
+
   /** See `Store.stamp`. */
   get stamp(): Stamp | undefined {
     return this.#store.stamp

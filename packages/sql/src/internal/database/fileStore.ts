@@ -25,6 +25,7 @@ import { ownTable } from "../determinism/authorizer.ts"
 import { FileGuard, type Stamp } from "../files/fileGuard.ts"
 import { inspectFile, sizeOfFile } from "../files/inspectFile.ts"
 import { type Category, setAside } from "../files/setAside.ts"
+import { WriteDetector } from "../files/writeDetector.ts"
 import type { Inspection, Replacement, Store } from "./store.ts"
 
 /** Owner-only permissions, because the files contain application data. */
@@ -66,6 +67,7 @@ export class FileStore implements Store {
   readonly #file: string
   readonly #lock: DatabaseSync
   #guard: FileGuard | undefined
+  #detector: WriteDetector | undefined
   #hasOpened = false
   readonly #pinned = new Map<number, DatabaseSync>()
 
@@ -100,6 +102,7 @@ export class FileStore implements Store {
       PRAGMA synchronous = NORMAL;
       PRAGMA journal_size_limit = ${maxJournalBytes}`)
     this.#guard = new FileGuard(this.#file, database)
+    this.#detector = new WriteDetector(this.#file, database)
     return database
   }
 
@@ -121,6 +124,10 @@ export class FileStore implements Store {
 
   assertInPlace(): void {
     this.#guard?.check()
+  }
+
+  pollWrites(): boolean {
+    return this.#detector?.poll() === true
   }
 
   get stamp(): Stamp | undefined {
@@ -184,7 +191,8 @@ export class FileStore implements Store {
   #release(): void {
     for (const id of this.#pinned.keys()) this.unpin(id)
     this.#guard?.close()
-    this.#guard = undefined
+    this.#detector?.close()
+    this.#guard = this.#detector = undefined
   }
 
   /** The path of a complete replacement, which the next `open` installs. */

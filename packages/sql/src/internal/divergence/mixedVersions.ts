@@ -9,12 +9,13 @@ import type { Raft } from "effect-raft/Raft"
 import { Unknown } from "effect-raft/RaftError"
 import * as Effect from "effect/Effect"
 import type { Backend } from "../client/backend.ts"
+import type { Database } from "../database/database.ts"
 import { attribute, version } from "../determinism/sqliteVersions.ts"
 import { encodeV2 } from "../protocol/commandCodec.ts"
-import type { Command } from "../protocol/statement.ts"
+import type { Command, Reply } from "../protocol/statement.ts"
 import type { Member } from "../remote/deduplication.ts"
 import type { FormatUpgrade } from "../replica/formatUpgrade.ts"
-import type { Replica } from "../replica/replica.ts"
+import type { Call } from "../workers/calls.ts"
 
 type Node = Pick<Raft["Service"], "peers" | "propose" | "status">
 
@@ -25,6 +26,8 @@ export interface Options {
   readonly awaitAgreement: Effect.Effect<boolean>
   /** How long a write waits for the other members' hashes, in milliseconds. */
   readonly timeout: number
+  /** Whether writes are checked although the versions are equal. See `externalWrites.ts`. */
+  readonly isSuspect?: (() => boolean) | undefined
 }
 
 /** The interval at which the leader checks whether a comparison of all rows is due, in milliseconds. */
@@ -55,6 +58,11 @@ const unconfirmed = new Unknown({
   reason: "the members run different SQLite versions, and no quorum has reported the same outcome as this node"
 })
 
+const modified = new Unknown({
+  position: undefined,
+  reason: "another process has written to this node's database file, and no quorum has reported the same outcome"
+})
+
 const isAgreed = ({ awaitAgreement, timeout }: Options): Effect.Effect<boolean> =>
   Effect.timeoutOrElse(awaitAgreement, { duration: timeout, orElse: () => Effect.succeed(false) })
 
@@ -63,7 +71,8 @@ export const checkRepeats = (member: Member, options: Options): Member => ({
   ...member,
   firstReply: Effect.fnUntraced(function*(id) {
     const reply = yield* member.firstReply(id)
-    return reply === undefined || !(yield* isMixed(options.raft)) || (yield* isAgreed(options)) ? reply : undefined
+    const needsQuorum = reply !== undefined && (options.isSuspect?.() === true || (yield* isMixed(options.raft)))
+    return !needsQuorum || (yield* isAgreed(options)) ? reply : undefined
   })
 })
 
@@ -79,9 +88,19 @@ export const checkWrites = (backend: Backend, options: Options): Backend => {
     // An error needs a quorum too: another version may have accepted the statement.
     return (yield* isAgreed(options)) ? reply : yield* unconfirmed
   })
+  const isSuspect = () => options.isSuspect?.() === true && format.version === 2
+  const confirm = (reply: Reply) =>
+    isSuspect()
+      ? Effect.flatMap(isAgreed(options), (agreed) => agreed ? Effect.succeed(reply) : Effect.fail(modified))
+      : Effect.succeed(reply)
+  // The command itself may be the first to notice an external write. A transaction's statements have noticed it before.
+  const unchecked = (command: Command) => {
+    const { id, ignoresForeignKeys, steps } = command
+    return Effect.flatMap(backend.commit(isSuspect() ? { base: 0, id, ignoresForeignKeys, steps } : command), confirm)
+  }
   return {
     ...backend,
-    commit: (command) => Effect.flatMap(isMixed(raft), (mixed) => mixed ? checked(command) : backend.commit(command))
+    commit: (command) => Effect.flatMap(isMixed(raft), (mixed) => mixed ? checked(command) : unchecked(command))
   }
 }
 
@@ -92,7 +111,7 @@ export const checkWrites = (backend: Backend, options: Options): Backend => {
 export const verify = ({ propose }: Pick<Node, "propose">) => propose(encodeV2({ kind: "verify" }))
 
 /** On the leader, runs `verify` once the versions are equal after checked writes. */
-export const verifyWhenEqual = (raft: Node, call: Replica["call"]): Effect.Effect<never> =>
+export const verifyWhenEqual = (raft: Node, call: Call<Database>): Effect.Effect<never> =>
   Effect.gen(function*() {
     const { id, leader } = yield* raft.status
     if (leader !== id || !(yield* versionsOf(raft)).every((each) => each === version)) return

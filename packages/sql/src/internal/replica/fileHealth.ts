@@ -12,6 +12,7 @@ import * as Exit from "effect/Exit"
 import * as Latch from "effect/Latch"
 import type { Scope } from "effect/Scope"
 import type { View } from "../client/backend.ts"
+import { ExternalWrites } from "../divergence/externalWrites.ts"
 import { diskUsage, lackOfSpace } from "../files/diskUsage.ts"
 import { type Damage, isSame, type Stamp, stampOf } from "../files/fileGuard.ts"
 import type { Writer } from "../workers/writer.ts"
@@ -59,11 +60,13 @@ export class FileHealth {
   #repair: RepairControl | undefined
   /** The disk usage at the last poll, in bytes. */
   diskBytes: number
+  readonly externalWrites = new ExternalWrites()
 
   constructor(options: Options) {
     this.#options = options
     this.diskBytes = diskUsage(options.file)
     options.writer.onResponse = (response) => {
+      if ("value" in response && response.hasExternalWrite === true) this.externalWrites.onDetected()
       if ("value" in response) this.#onStamp(response.stamp)
       else if (response.damage !== undefined) this.#onDamage(response.damage, response.thrown)
       else if (suspicious.test(response.thrown)) this.#isSuspect.openUnsafe()

@@ -72,7 +72,10 @@ const open = Effect.fnUntraced(function*(options: Options) {
     const format = yield* FormatUpgrade.make(raft, call)
     const config = yield* RaftConfig
     const propose = statements.trackProposals(slowApply.extend(raft.propose, config.requestTimeout, replica.isOverdue))
-    const mixed = { raft, format, awaitAgreement: repair.awaitAgreement, timeout: config.requestTimeout }
+    const { awaitAgreement } = repair
+    const isSuspect = health?.externalWrites.isSuspect
+    const mixed = { raft, format, awaitAgreement, isSuspect, timeout: config.requestTimeout }
+    if (health !== undefined) yield* Effect.forkScoped(health.externalWrites.run({ propose }, mixed))
     const unchecked = LocalBackend.make({ ...raft, propose }, call, readers, config, format)
     const local = MixedVersions.checkWrites(unchecked, mixed)
     yield* Effect.forkScoped(MixedVersions.verifyWhenEqual({ ...raft, propose }, call))

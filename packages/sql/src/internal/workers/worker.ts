@@ -53,6 +53,8 @@ export type CallResponse<A> =
     readonly applied?: number | undefined
     /** The stamp of the writer's files, if it has changed. */
     readonly stamp?: Stamp | undefined
+    /** Whether another connection has written to the writer's file, before or during the call. */
+    readonly hasExternalWrite?: boolean
   }
   | {
     readonly id: number
@@ -104,11 +106,15 @@ const beforeRestore: ReadonlySet<string> = new Set(
   ["position", "markForDiscard", "discardDamaged", "beginRestore", "close"]
 )
 
+/** The calls whose results can be acknowledged. */
+const executing: ReadonlySet<string> = new Set(["apply", "speculate", "execute", "trial"])
+
 class Server {
   readonly #target: ReturnType<typeof targetOf>
   /** After a node-local error in `apply`, such as a full disk, calls fail, so that no command is skipped. */
   #broken: unknown
   #awaitsRestore = false
+  #hasExternalWrite = false
   #suspect: number | undefined
   #stamp: Stamp | undefined
 
@@ -149,10 +155,14 @@ class Server {
     if (this.#broken !== undefined && name !== "close") return failureOf(id, this.#broken)
     try {
       const start = process.hrtime.bigint()
+      this.#pollWrites(name)
       const value = callByName(this.#target, name, args)
       if (!(value instanceof Promise)) {
         const applied = this.#target instanceof Database ? this.#target.applied : undefined
-        return { id, value, isSlow: process.hrtime.bigint() - start >= slowNanos, applied, stamp: this.#newStamp() }
+        const isSlow = process.hrtime.bigint() - start >= slowNanos
+        const hasExternalWrite = this.#pollWrites(name)
+        if (hasExternalWrite) this.#hasExternalWrite = false
+        return { id, value, isSlow, applied, stamp: this.#newStamp(), ...hasExternalWrite && { hasExternalWrite } }
       }
       value.then((value) => send([{ id, value }]), (error) => send([failureOf(id, error)]))
       return undefined
@@ -163,6 +173,13 @@ class Server {
         ? { id, thrown: error.message, damage: "corrupt" }
         : failureOf(id, error)
     }
+  }
+
+  /** Returns whether there is an external write to report. Polling before a call too excludes earlier checkpoints. */
+  #pollWrites(name: string): boolean {
+    if (!(this.#target instanceof Database) || !executing.has(name)) return false
+    if (this.#target.pollWrites()) this.#hasExternalWrite = true
+    return this.#hasExternalWrite
   }
 
   #newStamp(): Stamp | undefined {

@@ -1,0 +1,44 @@
+/**
+ * Responds to a transaction that another SQLite connection has committed to this member's file.
+ *
+ * The member acknowledges a write only once a quorum has the same outcome, until a quorum has the same hash of all
+ * rows. If the rows differ, the divergence check rebuilds the member. The file is not treated as damaged, because the
+ * transaction may be harmless, or may have run on every member.
+ */
+import type { Raft } from "effect-raft/Raft"
+import * as Effect from "effect/Effect"
+import * as Latch from "effect/Latch"
+import { type Options, verify } from "./mixedVersions.ts"
+
+/** The delay before each comparison of all rows, in milliseconds. It doubles while the file keeps changing. */
+const [firstDelay, maxDelay] = [100, 60_000] as const
+
+const warning = "another process has written to the database file. Writes through this node wait for a quorum " +
+  "until all rows have been compared. Open the file only with `sqlite3 -readonly`"
+
+export class ExternalWrites {
+  readonly #isSuspect = Latch.makeUnsafe()
+  #count = 0
+
+  /** Whether the file may differ from the other members' files. */
+  readonly isSuspect = (): boolean => this.#isSuspect.isOpen()
+
+  onDetected(): void {
+    this.#count++
+    this.#isSuspect.openUnsafe()
+  }
+
+  /** Format version 1 has no comparison of all rows, so the suspicion lasts until the upgrade. */
+  run(raft: Pick<Raft["Service"], "propose">, { awaitAgreement, format }: Options): Effect.Effect<never> {
+    const compare = Effect.orElseSucceed(Effect.andThen(Effect.suspend(() => verify(raft)), awaitAgreement), () => false)
+    return Effect.forever(Effect.gen({ self: this }, function*() {
+      yield* this.#isSuspect.await
+      yield* Effect.logWarning(warning)
+      for (let delay: number = firstDelay; this.isSuspect(); delay = Math.min(maxDelay, 2 * delay)) {
+        yield* Effect.sleep(delay)
+        const count = this.#count
+        if (format.version === 2 && (yield* compare) && count === this.#count) this.#isSuspect.closeUnsafe()
+      }
+    }))
+  }
+}

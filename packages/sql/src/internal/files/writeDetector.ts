@@ -1,0 +1,51 @@
+/**
+ * Detects transactions that another SQLite connection has committed to an open database.
+ *
+ * `PRAGMA data_version` alone also changes when another process truncates the WAL. The WAL index has a counter of
+ * commits that a checkpoint leaves alone: see https://sqlite.org/walformat.html. That counter includes this
+ * connection's commits, so a checkpoint is mistaken for a write if one of them happened since the last poll.
+ */
+import { Buffer } from "node:buffer"
+import { closeSync, openSync, readSync } from "node:fs"
+import type { DatabaseSync, StatementSync } from "node:sqlite"
+
+/** The offset of `iChange` in the WAL index. */
+const counterOffset = 8
+
+export class WriteDetector {
+  readonly #dataVersion: StatementSync
+  readonly #descriptor: number
+  readonly #bytes = Buffer.alloc(4)
+  #version: unknown
+  #commits: number
+
+  constructor(file: string, database: DatabaseSync) {
+    this.#dataVersion = database.prepare("PRAGMA main.data_version")
+    this.#version = this.#readVersion()
+    this.#descriptor = openSync(`${file}-shm`, "r")
+    this.#commits = this.#readCommits()
+  }
+
+  /** Whether another connection has committed since the last poll. */
+  poll(): boolean {
+    const [commits, version] = [this.#commits, this.#version]
+    // In this order, a concurrent commit cannot become part of the baseline unnoticed.
+    this.#commits = this.#readCommits()
+    this.#version = this.#readVersion()
+    return this.#version !== version && this.#readCommits() !== commits
+  }
+
+  /** Call it only once the database is closed: closing a descriptor releases SQLite's locks. */
+  close(): void {
+    closeSync(this.#descriptor)
+  }
+
+  #readVersion(): unknown {
+    return this.#dataVersion.get()?.["data_version"]
+  }
+
+  #readCommits(): number {
+    readSync(this.#descriptor, this.#bytes, 0, 4, counterOffset)
+    return this.#bytes.readUInt32LE()
+  }
+}
