@@ -51,24 +51,28 @@ it.live("a modified database is set aside and rebuilt without a restart, althoug
     assert.strictEqual(valueIn(aside), 3)
   }).pipe(Effect.scoped))
 
-it.live("a member whose file was modified does not acknowledge a write that the majority rejects", () =>
-  Effect.gen(function*() {
-    const directory = yield* temporaryDirectory
-    const network = Layer.succeedContext(yield* Layer.build(MemoryNetwork.layer()))
-    const nodes = yield* Effect.forEach(members, ({ id }) => start(directory, network, id), { concurrency: 3 })
-    const { sql } = nodes[2]!
-    yield* sql`CREATE TABLE t (id INTEGER PRIMARY KEY, n); INSERT INTO t VALUES (1, 1), (2, 2)`
-    yield* sql`SELECT * FROM t`
-    modify(join(directory, "n3.db"), "ANALYZE sqlite_schema; DROP TABLE sqlite_stat1")
-    yield* sql`INSERT INTO t VALUES (3, 3)`
-    yield* sql`SELECT * FROM t`
-    modify(join(directory, "n3.db"), "DELETE FROM t WHERE id = 2")
-    assert.strictEqual((yield* Effect.flip(sql`INSERT INTO t VALUES (2, 7)`)).reason._tag, "ConnectionError")
-    yield* eventually(Effect.sync(() => existsSync(join(directory, "n3.db-raft-replaced-1"))))
-    yield* eventually(hasNoAlarm(nodes))
-    yield* sql`INSERT INTO t VALUES (4, 4)`
-    assert.deepStrictEqual(yield* sql`SELECT n FROM t`.values, [[1], [2], [3], [4]])
-  }).pipe(Effect.scoped), 60_000)
+it.live(
+  "a member whose file was modified does not acknowledge a write that the majority rejects",
+  () =>
+    Effect.gen(function*() {
+      const directory = yield* temporaryDirectory
+      const network = Layer.succeedContext(yield* Layer.build(MemoryNetwork.layer()))
+      const nodes = yield* Effect.forEach(members, ({ id }) => start(directory, network, id), { concurrency: 3 })
+      const { sql } = nodes[2]!
+      yield* sql`CREATE TABLE t (id INTEGER PRIMARY KEY, n); INSERT INTO t VALUES (1, 1), (2, 2)`
+      yield* sql`SELECT * FROM t`
+      modify(join(directory, "n3.db"), "ANALYZE sqlite_schema; DROP TABLE sqlite_stat1")
+      yield* sql`INSERT INTO t VALUES (3, 3)`
+      yield* sql`SELECT * FROM t`
+      modify(join(directory, "n3.db"), "DELETE FROM t WHERE id = 2")
+      assert.strictEqual((yield* Effect.flip(sql`INSERT INTO t VALUES (2, 7)`)).reason._tag, "ConnectionError")
+      yield* eventually(Effect.sync(() => existsSync(join(directory, "n3.db-raft-replaced-1"))))
+      yield* eventually(hasNoAlarm(nodes))
+      yield* sql`INSERT INTO t VALUES (4, 4)`
+      assert.deepStrictEqual(yield* sql`SELECT n FROM t`.values, [[1], [2], [3], [4]])
+    }).pipe(Effect.scoped),
+  60_000
+)
 
 it.live("a lone member continues to write after its file was modified", () =>
   Effect.gen(function*() {

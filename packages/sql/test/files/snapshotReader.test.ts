@@ -101,7 +101,9 @@ it("the integrity check finds an invalid page, and a changed value that an index
 
 it.each(["index_list", "index_xinfo", "table_xinfo"])("a table named pragma_%s does not hide corruption", (name) => {
   const database = new DatabaseSync(":memory:")
-  database.exec(`CREATE TABLE named (name UNIQUE); INSERT INTO named VALUES ('needle'); CREATE TABLE pragma_${name} (n)`)
+  database.exec(
+    `CREATE TABLE named (name UNIQUE); INSERT INTO named VALUES ('needle'); CREATE TABLE pragma_${name} (n)`
+  )
   const bytes = Buffer.from(database.serialize())
   bytes.write("noodle", bytes.indexOf("needle"))
   assert.include(findCorruption(deserialize(bytes)), "missing from index")
@@ -109,7 +111,9 @@ it.each(["index_list", "index_xinfo", "table_xinfo"])("a table named pragma_%s d
 
 it("a generated column whose value is too large does not fail the check, and with it every snapshot", () => {
   const database = new DatabaseSync(":memory:")
-  database.exec("CREATE TABLE t (n); INSERT INTO t VALUES (3e9); ALTER TABLE t ADD COLUMN padding TEXT AS (zeroblob(n))")
+  database.exec(
+    "CREATE TABLE t (n); INSERT INTO t VALUES (3e9); ALTER TABLE t ADD COLUMN padding TEXT AS (zeroblob(n))"
+  )
   assert.isUndefined(findCorruption(database))
 })
 

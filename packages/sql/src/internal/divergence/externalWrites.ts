@@ -30,7 +30,10 @@ export class ExternalWrites {
 
   /** Format version 1 has no comparison of all rows, so the suspicion lasts until the upgrade. */
   run(raft: Pick<Raft["Service"], "propose">, { awaitAgreement, format }: Options): Effect.Effect<never> {
-    const compare = Effect.orElseSucceed(Effect.andThen(Effect.suspend(() => verify(raft)), awaitAgreement), () => false)
+    const compare = Effect.orElseSucceed(
+      Effect.andThen(Effect.suspend(() => verify(raft)), awaitAgreement),
+      () => false
+    )
     return Effect.forever(Effect.gen({ self: this }, function*() {
       yield* this.#isSuspect.await
       yield* Effect.logWarning(warning)

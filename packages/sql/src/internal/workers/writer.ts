@@ -74,7 +74,13 @@ export class Writer {
       restartDuring: (call) => this.worker.restartDuring(call)
     }, timeout)
     const { stuck } = this
-    const role = () => ({ file, writes: true, skipped: stuck.skipped, abandoned: stuck.abandoned, applied: this.#applied })
+    const role = () => ({
+      file,
+      writes: true,
+      skipped: stuck.skipped,
+      abandoned: stuck.abandoned,
+      applied: this.#applied
+    })
     this.worker = new WorkerClient((events) => WorkerProcess.start(role(), events), {
       onIdle: () => this.#onOpened?.(),
       onProgress: ({ entry, id, millis }) => {
