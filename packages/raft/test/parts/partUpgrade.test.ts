@@ -140,3 +140,14 @@ it("a node rejects services that cannot share it", () => {
   assert.throws(() => Part.make({ ...words.definition, id: "é".repeat(128) }), "1 to 255 bytes, but has 256")
   assert.hasAllKeys(Replicated.describe([words, MixedCluster.counter()]).payloads, ["Add"])
 })
+
+it.effect("a typed command that waits for the upgrade fails when its node stops", () =>
+  seeded(Effect.gen(function*() {
+    const { restart, stop } = yield* MixedCluster.make({ node: plain })
+    const { counter } = yield* restart("n1", upgraded)
+    const waiting = yield* Effect.forkChild(counter.Add({ amount: 1 }), { startImmediately: true })
+    yield* stop("n1")
+    for (const call of [Fiber.join(waiting), counter.Add({ amount: 1 })]) {
+      assert.deepInclude(yield* errorOf(call), { _tag: "Fatal", reason: "Stopped" })
+    }
+  })))

@@ -2,7 +2,6 @@
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as FiberSet from "effect/FiberSet"
 import * as Layer from "effect/Layer"
 import type { Scope } from "effect/Scope"
 import * as Stream from "effect/Stream"
@@ -95,7 +94,8 @@ export interface Gate {
 }
 
 const gated = Effect.fnUntraced(function*(propose: TypedClient.Propose, { isOpen, wait }: Gate) {
-  const run = yield* FiberSet.makeRuntime<never, void, never>()
+  // Not in the node's scope: an interrupted fiber would never resume its caller. `wait` ends when the node stops.
+  const run = Effect.runForkWith(yield* Effect.context<never>())
   const later: TypedClient.Propose = (command, applied) => Effect.andThen(wait, propose(command, applied))
   const submit: TypedClient.Propose["submit"] = (command, resume, applied) =>
     isOpen() && propose.submit !== undefined
