@@ -33,5 +33,13 @@ export const sqlFiles: ReadonlyArray<Row> = [
     replace: "last: before",
     removes: "stops a point-in-time recovery before the given entry",
     test: "packages/cli/test/sqlRecovery.test.ts"
+  },
+  {
+    name: "recovery-accepts-another-clusters-backup",
+    file: "sql/recoveryBase.ts",
+    find: "origin !== logOrigin",
+    replace: "false",
+    removes: "rejects a backup of an earlier cluster with the same name in a point-in-time recovery",
+    test: "packages/cli/test/sqlRecovery.test.ts"
   }
 ]
