@@ -154,3 +154,13 @@ it.effect("apply waits while the pipeline is full, and dies after the database h
     pipeline.failure = "the disk is full"
     assert.include(String(yield* Effect.exit(apply)), "the disk is full")
   }))
+
+it.effect("a snapshot that is abandoned after its header releases the database file", () =>
+  Effect.gen(function*() {
+    const call = Calls.inThread(new Database(new MemoryStore()))
+    let isReleased = false
+    const release = Effect.sync(() => void (isReleased = true))
+    const image = Effect.map(call("describe"), (described) => ({ ...described, bytes: Stream.never, release }))
+    yield* Stream.runHead(yield* Machine.make({ call, image, onReplaced: () => {} }, () => {}).snapshot)
+    assert.isTrue(isReleased)
+  }))

@@ -108,7 +108,8 @@ export const make = (
     read: () => Effect.void,
     snapshot: Effect.map(
       image ?? serialized(call),
-      ({ bytes, version, ...position }) => Stream.concat(Stream.succeed(headOf(position, version)), bytes)
+      ({ bytes, release = Effect.void, version, ...position }) =>
+        Stream.ensuring(Stream.concat(Stream.succeed(headOf(position, version)), bytes), release)
     ),
     restore: (snapshot) =>
       Effect.flatMap(receive(call, snapshot), (isNeeded) => {

@@ -19,6 +19,8 @@ import type { Events, WorkerProcess } from "./workerProcess.ts"
 /** One state of a database, and the bytes of its file. */
 export interface Image extends Described {
   readonly bytes: Stream.Stream<Uint8Array>
+  /** Ends the capture. Run it when the snapshot ends, even if `bytes` was never read. */
+  readonly release?: Effect.Effect<void>
 }
 
 export interface Options {
@@ -119,7 +121,7 @@ export class SnapshotProcesses {
       return keepaliveDuring(locate).pipe(Stream.concat(pages), Stream.concat(keepaliveDuring(check)))
     })
     const failing = Stream.onError(bytes, (cause) => this.#fail(worker, cause))
-    return { ...described, bytes: Stream.ensuring(failing, this.#stop(worker)) }
+    return { ...described, bytes: failing, release: this.#stop(worker) }
   })
 
   #fail(worker: WorkerClient, cause: Cause.Cause<unknown>): Effect.Effect<void> {
