@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Schema, SchemaTransformation } from "effect"
+import { BigDecimal, DateTime, Effect, Schema, SchemaTransformation } from "effect"
 import * as Codecs from "../src/internal/service/codec/codecs.ts"
 
 const tags = ["Add", "a,b", `"`, "\\", "höher", "", "Add more", "__proto__"]
@@ -154,5 +154,34 @@ describe("a union whose first member also matches the values of a later one", ()
     for (const value of [wide, { a: 1 }]) {
       assert.deepStrictEqual(reordered.decodeCommand(reordered.encodeCommand("Put", { value })), ["Put", { value }])
     }
+  })
+})
+
+describe("a payload that matches its schema, but whose JSON does not", () => {
+  const Item = Schema.Struct({ id: Schema.Int })
+  const contact = Schema.optional(Schema.NullOr(Schema.String))
+  const Contact = Schema.Struct({ mail: contact, phone: contact }).check(
+    Schema.makeFilter(({ mail, phone }) => (mail === undefined) !== (phone === undefined))
+  )
+
+  it.each<readonly [string, Schema.Codec<unknown, unknown>, unknown, unknown]>([
+    ["undefined becomes null", Contact, { mail: "a", phone: undefined }, { mail: "a" }],
+    [
+      "elements differ only in an undeclared field",
+      Schema.Array(Item).check(Schema.isUnique()),
+      [{ id: 1, note: "a" }, { id: 1, note: "b" }],
+      [{ id: 1 }, { id: 2 }]
+    ],
+    ["two members of oneOf match", Schema.Union([Schema.String, Schema.Date], { mode: "oneOf" }), new Date(0), "a"],
+    ["an exponent is out of range", Schema.BigDecimal, BigDecimal.make(1n, 1e9), BigDecimal.make(1n, 2)],
+    ["an offset is not a number", Schema.TimeZone, DateTime.zoneMakeOffset(Number.NaN), DateTime.zoneMakeOffset(0)],
+    ["an empty struct has no JSON", Schema.Struct({}), () => {}, { any: 1 }]
+  ])("is rejected before it is logged: %s", (_, value, undecodable, valid) => {
+    const { decodeCommand, encodeCommand } = Codecs.make({
+      state: Schema.Int,
+      commands: { Put: { payload: Schema.Struct({ value }) } }
+    })
+    assert.throws(() => encodeCommand("Put", { value: undecodable }), /its schema cannot decode it/)
+    assert.deepStrictEqual(decodeCommand(encodeCommand("Put", { value: valid })), ["Put", { value: valid }])
   })
 })

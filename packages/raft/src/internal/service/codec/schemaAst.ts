@@ -49,13 +49,26 @@ export const isUnbounded = (ast: SchemaAST.AST): boolean =>
  * Whether a schema can always decode its own output. Payloads of other schemas are test-decoded before they are
  * appended, because an undecodable payload would stay in the log permanently.
  *
- * `Any` is not trusted, because `JSON.stringify` drops undefined and functions. Neither are user-defined
- * transformations and declarations, or recursive schemas.
+ * `Any` and an empty struct are not trusted, because `JSON.stringify` drops undefined and functions. Neither are
+ * user-defined transformations, recursive schemas, or most declarations.
  */
 export const isTrusted = (ast: SchemaAST.AST): boolean =>
   !some(ast, (each) =>
-    each.encoding !== undefined || openTypes.includes(each._tag) || isUserDeclared(each)
+    each.encoding !== undefined || openTypes.includes(each._tag) || dependsOnExactParts(each)
+    || (each._tag === "Declaration" && !trustedDeclarations.has(idOf(each)))
+    || (each._tag === "Objects" && partsOf(each).length === 0)
     || (each._tag === "Objects" && each.indexSignatures.some(({ parameter }) => parameter.encoding !== undefined)))
+
+/** Other declarations, such as `BigDecimal` and `TimeZone`, encode values that they cannot decode. */
+const trustedDeclarations: ReadonlySet<unknown> = new Set([
+  schemaId,
+  ...["Date", "HashMap", "HashSet", "Json", "Option", "ReadonlyMap", "ReadonlySet", "Uint8Array"]
+    .map((name) => `effect/schema/${name}`)
+])
+
+/** Whether a schema may reject a value once its parts have lost undeclared fields or become another union member. */
+const dependsOnExactParts = (ast: SchemaAST.AST): boolean =>
+  (ast.checks !== undefined && partsOf(ast).length > 0) || (ast._tag === "Union" && ast.options?.mode === "oneOf")
 
 /** Whether the type is a user-defined declaration. */
 const isUserDeclared = (ast: SchemaAST.AST): boolean => {
