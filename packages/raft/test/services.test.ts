@@ -258,6 +258,28 @@ describe("the snapshot of several services", () => {
     }))
 })
 
+describe("a state whose JSON starts like a snapshot envelope", () => {
+  const Numbers = Schema.Record(Schema.String, Schema.Int)
+
+  it.effect.each<readonly [string, Schema.Codec<unknown, unknown>, unknown]>([
+    ["several services", Schema.Array(Schema.String), ["effect-raft/services", "x"]],
+    ["a newer state version", Numbers, { "effect-raft/state": 2, other: 1 }],
+    ["the current state version", Schema.Json, { "effect-raft/state": 1, value: 2 }]
+  ])("is restored as it is: %s", ([, state, value]) =>
+    Effect.gen(function*() {
+      class Texts extends Replicated.Service<Texts>()("app/Texts", { state, commands: {}, queries: {} }) {}
+      const first = partOf(Texts)
+      for (const retired of [[], ["app/Old"]]) {
+        const machine = Machine.make(optionsOf({ first: { ...first, initial: value }, others: [], retired }))
+        const other = Machine.make(optionsOf({ first, others: [], retired }))
+        yield* other.restore(yield* machine.snapshot)
+        const text = yield* Stream.mkString(Stream.decodeText(Stream.unwrap(other.snapshot)))
+        const expected = retired.length === 0 ? value : ["effect-raft/services", { "app/Texts": value }, retired]
+        assert.deepStrictEqual(JSON.parse(text), expected)
+      }
+    }))
+})
+
 describe("a follower", () => {
   it.effect("forwards commands to the leader unless forwarding is disabled", () =>
     seeded(Effect.gen(function*() {

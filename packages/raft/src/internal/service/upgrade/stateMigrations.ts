@@ -36,6 +36,20 @@ export interface StateCodec {
 
 const opening = `{"effect-raft/state":`
 
+/** The start of an envelope after its bracket: this module's, or that of `multiService.ts`. */
+const reserved = Text.encode(`"effect-raft/`)
+
+/** Inserts a space into plain JSON that starts like an envelope, so that all versions read it as plain JSON. */
+function* withoutEnvelope(chunks: Iterable<Uint8Array>): Iterable<Uint8Array> {
+  let isFirst = true
+  for (const chunk of chunks) {
+    const isAmbiguous = isFirst && reserved.every((byte, index) => chunk[index + 1] === byte)
+    if (isAmbiguous) yield* [chunk.slice(0, 1), Text.encode(" ")]
+    yield isAmbiguous ? chunk.slice(1) : chunk
+    isFirst = false
+  }
+}
+
 interface Service {
   readonly id: string
   readonly codecs: Pick<Codecs, "hashState" | "rules" | "state" | "stateFingerprint">
@@ -48,7 +62,7 @@ export const make = (
 ): StateCodec => {
   const { state: current, stateFingerprint } = codecs
   const chunks = earlier.length === 0
-    ? StreamingEncoder.make(current)
+    ? (state: unknown) => withoutEnvelope(StreamingEncoder.make(current)(state))
     : StreamingEncoder.make(current, `${opening}${earlier.length + 1},"value":`, "}")
   const versions = [...earlier, { form: current, migrate: (state: unknown) => state }]
   const newest = versions.length
