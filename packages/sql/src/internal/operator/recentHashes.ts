@@ -54,9 +54,13 @@ export class RecentHashes {
   }
 
   /** Appends a `verify` command, and returns its index once this member has its hash. */
-  readonly verify = Effect.fnUntraced(
+  readonly verify: (
+    raft: Pick<Raft["Service"], "propose">,
+    format: FormatUpgrade,
+    key: string
+  ) => Effect.Effect<number, Failure> = Effect.fnUntraced(
     { self: this },
-    function*(raft: Pick<Raft["Service"], "propose">, format: FormatUpgrade, key: string) {
+    function*(raft, format, key) {
       yield* format.ensure
       if (format.version === 1) {
         const reason = "a comparison needs format version 2: upgrade all members, and start each at least once"
