@@ -3,7 +3,7 @@ import * as Simulation from "@effect-raft/testing/Simulation"
 import * as StateMachineTest from "@effect-raft/testing/StateMachineTest"
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, describe, it } from "@effect/vitest"
-import { Clock, Duration, Effect, Exit, Layer } from "effect"
+import { Clock, Duration, Effect, Exit, Fiber, Layer } from "effect"
 import * as Locks from "effect-raft/Locks"
 import type * as Raft from "effect-raft/Raft"
 import * as Replicated from "effect-raft/Replicated"
@@ -222,4 +222,32 @@ StateMachineTest.suite("Locks", {
   queries: [...["a", "b"].map((name) => ({ name })), { name: "a", ticket: "t3" }].map((payload) => (
     { tag: "Token", payload }
   ))
+})
+
+describe("an interrupted holder", () => {
+  type Hold = (work: Effect.Effect<void>) => Effect.Effect<unknown, unknown, Locks.Locks>
+  const holders: Record<string, Hold> = {
+    withLock: Locks.withLock("mail"),
+    withLockIfAvailable: Locks.withLockIfAvailable("mail"),
+    singleton: (work) => Locks.singleton("mail", () => work)
+  }
+  const longerThanLease = Effect.sleep("25 seconds")
+  const slowToStop = {
+    "finalizer": Effect.ensuring(Effect.never, longerThanLease),
+    "uninterruptible region": Effect.uninterruptible(longerThanLease)
+  }
+
+  for (const [name, hold] of Object.entries(holders)) {
+    it.effect.each(Object.entries(slowToStop))(`of ${name} keeps the lock until its %s ends`, ([, work]) =>
+      TestCluster.scenario(Locks.layer, (cluster) =>
+        cluster.leader.run(Effect.gen(function*() {
+          let stoppedAt = Infinity
+          const recordStop = Effect.map(Clock.currentTimeMillis, (now) => stoppedAt = now)
+          const holder = yield* Effect.forkChild(hold(Effect.ensuring(work, recordStop)))
+          yield* Effect.sleep("1 second")
+          yield* Effect.forkChild(Fiber.interrupt(holder))
+          const acquiredAt = yield* Locks.withLock(Clock.currentTimeMillis, "mail")
+          assert.closeTo(acquiredAt - stoppedAt, 50, 50)
+        }))))
+  }
 })
