@@ -29,8 +29,10 @@ const Exit = Schema.Struct({
 })
 const Reply = Schema.Struct({ exit: Schema.Unknown })
 const Result = Schema.Struct({ value: Schema.Struct({ exit: Schema.Unknown }) })
-const readReply = (text: string) =>
-  Option.flatMap(Option.liftThrowable(Json.parse)(text), Schema.decodeUnknownOption(Reply))
+const ActivityRequest = Schema.Struct({ payload: Schema.Struct({ name: Schema.String, attempt: Schema.Int }) })
+const parse = Option.liftThrowable(Json.parse)
+const readReply = (text: string) => Option.flatMap(parse(text), Schema.decodeUnknownOption(Reply))
+const readActivity = (text: string) => Option.flatMap(parse(text), Schema.decodeUnknownOption(ActivityRequest))
 const readExit = Schema.decodeUnknownOption(Exit)
 const readResult = Schema.decodeUnknownOption(Result)
 
@@ -106,9 +108,30 @@ export const failures = (state: MailboxesState, { after }: Query<"Failures">): R
   return { failures: found, next: null }
 }
 
+/**
+ * Omits the attempts of an activity that `Activity.retry` has superseded. Rerunning one would repeat an activity that
+ * later succeeded, or leave the later attempts waiting for a workflow that no longer reaches them.
+ */
+const withoutEarlierAttempts = (state: MailboxesState, ids: ReadonlyArray<string>): ReadonlyArray<string> => {
+  const requests = ids.map((id) => {
+    const stored = find(state, id)
+    const activity = stored?.tag === "activity" ? Option.getOrUndefined(readActivity(stored.text))?.payload : undefined
+    return { id, activity }
+  })
+  const last = new Map<string, number>()
+  for (const { activity } of requests) {
+    if (activity !== undefined) last.set(activity.name, Math.max(activity.attempt, last.get(activity.name) ?? 0))
+  }
+  return requests
+    .filter(({ activity }) => activity === undefined || activity.attempt === last.get(activity.name))
+    .map(({ id }) => id)
+}
+
 /** A retried workflow reuses the results of its activities, so failed activities must be retried first. */
 export const failed = (state: MailboxesState, { entity, type }: Query<"Failed">): Response<"Failed"> => {
-  const ids = isOfWorkflow({ type }) ? idsOf(state, entity, "Workflow/", true) : idsOf(state, entity, type)
+  const ids = isOfWorkflow({ type })
+    ? withoutEarlierAttempts(state, idsOf(state, entity, "Workflow/", true))
+    : idsOf(state, entity, type)
   const found = ids.flatMap((request) => {
     const stored = find(state, request)
     const expected = stored?.replies.at(-1)?.id
