@@ -233,21 +233,24 @@ describe("an interrupted holder", () => {
   }
   const longerThanLease = Effect.sleep("25 seconds")
   const slowToStop = {
-    "finalizer": Effect.ensuring(Effect.never, longerThanLease),
+    finalizer: Effect.ensuring(Effect.never, longerThanLease),
     "uninterruptible region": Effect.uninterruptible(longerThanLease)
   }
 
   for (const [name, hold] of Object.entries(holders)) {
-    it.effect.each(Object.entries(slowToStop))(`of ${name} keeps the lock until its %s ends`, ([, work]) =>
-      TestCluster.scenario(Locks.layer, (cluster) =>
-        cluster.leader.run(Effect.gen(function*() {
-          let stoppedAt = Infinity
-          const recordStop = Effect.map(Clock.currentTimeMillis, (now) => stoppedAt = now)
-          const holder = yield* Effect.forkChild(hold(Effect.ensuring(work, recordStop)))
-          yield* Effect.sleep("1 second")
-          yield* Effect.forkChild(Fiber.interrupt(holder))
-          const acquiredAt = yield* Locks.withLock(Clock.currentTimeMillis, "mail")
-          assert.closeTo(acquiredAt - stoppedAt, 50, 50)
-        }))))
+    it.effect.each(Object.entries(slowToStop))(
+      `of ${name} keeps the lock until its %s ends`,
+      ([, work]) =>
+        TestCluster.scenario(Locks.layer, (cluster) =>
+          cluster.leader.run(Effect.gen(function*() {
+            let stoppedAt = Infinity
+            const recordStop = Effect.map(Clock.currentTimeMillis, (now) => stoppedAt = now)
+            const holder = yield* Effect.forkChild(hold(Effect.ensuring(work, recordStop)))
+            yield* Effect.sleep("1 second")
+            yield* Effect.forkChild(Fiber.interrupt(holder))
+            const acquiredAt = yield* Locks.withLock(Clock.currentTimeMillis, "mail")
+            assert.closeTo(acquiredAt - stoppedAt, 50, 50)
+          })))
+    )
   }
 })
