@@ -49,7 +49,12 @@ it.effect("members exchange their SQLite versions", () =>
     (cluster) =>
       Effect.gen(function*() {
         const peers = yield* cluster.leader.run(Effect.flatMap(Raft.Raft, ({ peers }) => peers))
-        const attributes = { zone: "a", [SqliteVersions.attribute]: SqliteVersions.version, "sql-format": "2" }
+        const attributes = {
+          zone: "a",
+          [SqliteVersions.attribute]: SqliteVersions.version,
+          "sql-format": "2",
+          "sql-vacuum": "1"
+        }
         assert.deepStrictEqual(peers.map((peer) => peer.attributes), [attributes, attributes])
       })
   ))
