@@ -27,6 +27,22 @@ export const states: ReadonlyArray<Row> = [
     test: "test/states/states.test.ts"
   },
   {
+    name: "union-drops-a-field-of-a-state",
+    file: "raft/stateRule.ts",
+    find: "agreed.includes(unionCapability)",
+    replace: "agreed.length < 0",
+    removes: "fails a command whose state would lose a field to a union",
+    test: "packages/raft/test/overlappingUnions.test.ts"
+  },
+  {
+    name: "invalid-state-is-restored-without-any-check",
+    file: "raft/uncheckedCodec.ts",
+    find: "if (byParts !== undefined) return byParts(input)",
+    replace: "byParts?.(input)",
+    removes: "disables checks only for the part of a snapshot that fails one",
+    test: "packages/raft/test/overlappingUnions.test.ts"
+  },
+  {
     name: "order-of-a-hash-collection-is-hashed",
     file: "raft/stateHash.ts",
     find: "HashMap.isHashMap(value) || HashSet.isHashSet(value)",

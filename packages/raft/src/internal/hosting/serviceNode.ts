@@ -19,7 +19,7 @@ import * as RequestFraming from "../remote/protocol/requestFraming.ts"
 import { RequestServer } from "../remote/server/clientServer.ts"
 import type { ServedParts } from "../remote/server/partCalls.ts"
 import { copyOf } from "../service/determinism/resultCopy.ts"
-import { Rejection } from "../service/determinism/stateRule.ts"
+import { type Findings, Rejection } from "../service/determinism/stateRule.ts"
 import * as TypedClient from "../service/localClient.ts"
 import {
   checkNames,
@@ -166,7 +166,11 @@ const machineOf = Effect.fnUntraced(function*(parts: HostedServices) {
   let hasLossyInitial = false
   for (const { described: { codecs, id }, initial } of [parts.first, ...parts.others]) {
     try {
-      codecs.rules.normalize(undefined, initial, { invalid: undefined })
+      const findings: Findings = { invalid: undefined }
+      codecs.rules.normalize(undefined, initial, findings)
+      if (findings.lostField !== undefined) {
+        yield* Effect.logWarning(`the initial state of ${id}: ${findings.lostField}`)
+      }
     } catch (error) {
       if (!Rejection.is(error)) throw error
       hasLossyInitial = true

@@ -299,7 +299,8 @@ const codecsOf = (parts: HostedServices, replace: Replace): Codecs.Codecs => {
     ...codecs,
     decodeCommand: (text, isStrict) =>
       retired.some((head) => text.startsWith(head)) ? [ignored, undefined] : codecs.decodeCommand(text, isStrict),
-    rules: { normalize: acceptBy("normalize"), legacy: acceptBy("legacy") }
+    rules: { normalize: acceptBy("normalize"), lossless: acceptBy("lossless"), legacy: acceptBy("legacy") },
+    hasAmbiguousUnion: all.some(({ described }) => described.codecs.hasAmbiguousUnion)
   }
 }
 

@@ -17,7 +17,15 @@ import { messageOf } from "../primitives/defects.ts"
 import * as Eager from "../primitives/eager.ts"
 import { type Codecs, Unsupported } from "./codec/codecs.ts"
 import { MutationCheck } from "./determinism/mutationCheck.ts"
-import { capability, type Findings, Rejection, ruleFor, type Rules, stableCapability } from "./determinism/stateRule.ts"
+import {
+  capability,
+  type Findings,
+  Rejection,
+  ruleFor,
+  type Rules,
+  stableCapability,
+  unionCapability
+} from "./determinism/stateRule.ts"
 import * as HandlerResult from "./handlerResult.ts"
 import { isQueryRequest, noResult, type QueryRequest, type QueryResult, RerunBatch } from "./localQueries.ts"
 import { isExhaustion } from "./resourceErrors.ts"
@@ -239,13 +247,13 @@ class Machine {
     const isRestored = this.restoredRevision === this.revision
     const select = Effect.sync(() => {
       const { normalizeOmitted, stabilize } = this.options
-      if (rule === "normalize" && normalizeOmitted !== undefined) this.setState(normalizeOmitted(this.state))
-      const isStable = rule === "normalize" && agreed.includes(stableCapability)
+      if (rule !== "legacy" && normalizeOmitted !== undefined) this.setState(normalizeOmitted(this.state))
+      const isStable = rule !== "legacy" && agreed.includes(stableCapability)
       if (isStable && (isRestored || !this.isStable) && stabilize !== undefined) this.setState(stabilize(this.state))
       this.rule = rule
       this.isStable = isStable
     })
-    if (rule === before || rule === "legacy" || isRestored) return select
+    if (before !== "legacy" || rule === "legacy" || isRestored) return select
     return this.restore(Stream.fromIterable(this.snapshot(), { chunkSize: 1 })).pipe(
       // Only an initial state or the legacy rule can cause this, on every member alike.
       Effect.catchDefect((defect) =>
@@ -284,7 +292,7 @@ class Machine {
     let name = "a command"
     try {
       const command = codecs.readCommand(commands.bytes, commands.startOf(offset), commands.endOf(offset))
-        ?? codecs.decodeCommand(textOf(offset), this.rule === "normalize")
+        ?? codecs.decodeCommand(textOf(offset), this.rule !== "legacy")
       name = command[0]
       const outcome = this.run(name, command[1], position, commands.nowOf(offset))
       if (!HandlerResult.isPair(outcome)) {
@@ -371,7 +379,8 @@ export const make = (options: Options, normalizes = true): StateMachine.StateMac
     abilities: [
       ...options.abilities ?? [],
       normalizes ? capability : `-${capability}`,
-      normalizes && options.hasLossyInitial === true ? stableCapability : `-${stableCapability}`
+      normalizes && options.hasLossyInitial === true ? stableCapability : `-${stableCapability}`,
+      normalizes && options.codecs.hasAmbiguousUnion ? unionCapability : `-${unionCapability}`
     ],
     agree: (agreed) => Effect.suspend(() => machine.agree(agreed)),
     ...(options.due !== undefined && {

@@ -1,5 +1,6 @@
 /** JSON codecs for the payloads, replies and errors of a service, as exchanged with remote clients. */
 import * as Schema from "effect/Schema"
+import { isAmbiguous } from "../../service/codec/ambiguousUnions.ts"
 import * as CompiledParsers from "../../service/codec/compiledParsers.ts"
 import * as PayloadEncoder from "../../service/codec/payloadEncoder.ts"
 import { closestIn } from "../../service/codec/uncheckedCodec.ts"
@@ -24,8 +25,8 @@ interface Coder {
 const coderOf = (schema: Schema.Codec<unknown, unknown>): Coder => {
   const codec = Schema.toCodecJson(schema)
   return {
-    encode: closestIn(schema, CompiledParsers.encoder(codec)),
-    decode: closestIn(schema, CompiledParsers.decoder(codec))
+    encode: closestIn(schema, CompiledParsers.encoder(codec), isAmbiguous(schema)),
+    decode: closestIn(schema, CompiledParsers.decoder(codec), isAmbiguous(schema))
   }
 }
 

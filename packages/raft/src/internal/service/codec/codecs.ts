@@ -17,15 +17,16 @@ import * as Normalize from "../determinism/normalize.ts"
 import * as RoundTripCheck from "../determinism/roundTripCheck.ts"
 import { confusesNumbers } from "../determinism/schemaCheck.ts"
 import * as StateHash from "../determinism/stateHash.ts"
-import type { Rules } from "../determinism/stateRule.ts"
+import { rejectingLostFields, type Rules } from "../determinism/stateRule.ts"
 import * as LegacyCheck from "../legacy/stateCheck.ts"
 import { isExhaustion } from "../resourceErrors.ts"
 import * as ChunkPlan from "../snapshot/chunkPlan.ts"
+import { hasAmbiguousUnion, isAmbiguous } from "./ambiguousUnions.ts"
 import type * as CompiledParsers from "./compiledParsers.ts"
 import { isTooDeep, tooDeep } from "./depthLimit.ts"
 import * as FastCommandCodec from "./fastCommandCodec.ts"
 import * as PayloadEncoder from "./payloadEncoder.ts"
-import { hasOverlap, idOf, isTrusted, isUnbounded, partsOf } from "./schemaAst.ts"
+import { idOf, isTrusted, isUnbounded, partsOf } from "./schemaAst.ts"
 import * as StrictDecoder from "./strictDecoder.ts"
 
 // Schema fingerprints. Members compare their states only if their fingerprints match, because another version of the
@@ -98,6 +99,8 @@ export interface Codecs {
   /** Returns the tag of an encoded command, or undefined if the bytes are not a command. */
   readonly tagOf: (command: Uint8Array) => string | undefined
   readonly rules: Rules
+  /** Whether a union in the state can drop fields. */
+  readonly hasAmbiguousUnion: boolean
   /** Hashes a normalized state in steps. */
   readonly hashState: (state: unknown) => Iterable<Uint8Array>
   /** The chunk plan for writing the state to a snapshot. */
@@ -246,7 +249,7 @@ export const make = ({ commands, nameOf = (tag) => tag, state }: Definition): Co
       hasShadowedFields: PayloadEncoder.shadowedFieldsTest(payload),
       decode: StrictDecoder.decoder(payload),
       // The encoder and the decoder may select different members of an overlapping union.
-      isTrusted: isTrusted(payload.ast) && !hasOverlap(payload),
+      isTrusted: isTrusted(payload.ast) && !isAmbiguous(payload),
       test: confusesNumbers(payload.ast) ? RoundTripCheck.make(payload.ast) : undefined,
       isUnbounded: isUnbounded(payload.ast)
     }
@@ -254,6 +257,7 @@ export const make = ({ commands, nameOf = (tag) => tag, state }: Definition): Co
     byHead.set(head, command)
   }
   const fast = [...byTag.values()].filter((command) => command.fast !== undefined)
+  const normalize = Normalize.make(state.ast)
   return {
     encodeCommand: (tag, payload) => encodeCommand(byTag.get(tag), tag, payload),
     decodeCommand: (text, isStrict = false) => {
@@ -288,7 +292,8 @@ export const make = ({ commands, nameOf = (tag) => tag, state }: Definition): Co
         return undefined
       }
     },
-    rules: { normalize: Normalize.make(state.ast), legacy: LegacyCheck.rule(state.ast) },
+    rules: { normalize, lossless: rejectingLostFields(normalize), legacy: LegacyCheck.rule(state.ast) },
+    hasAmbiguousUnion: hasAmbiguousUnion(state.ast),
     hashState: StateHash.make(state.ast),
     state: ChunkPlan.make(state.ast),
     stateFingerprint: fingerprint(state)

@@ -11,8 +11,9 @@
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
 import { isExhaustion } from "../resourceErrors.ts"
+import { findLostField, hasAmbiguousUnion, isAmbiguous } from "./ambiguousUnions.ts"
 import * as CompiledParsers from "./compiledParsers.ts"
-import { hasCheckedKeys, hasOverlap, some } from "./schemaAst.ts"
+import { hasCheckedKeys, some } from "./schemaAst.ts"
 import { isObject } from "./shape.ts"
 import { closestIn } from "./uncheckedCodec.ts"
 
@@ -70,9 +71,9 @@ export const nestedFieldsTest = (payload: Codec): ((json: unknown) => boolean) |
  * schema rules that out.
  */
 export const shadowedFieldsTest = (payload: Codec): ((json: unknown) => boolean) | undefined => {
-  if (!hasOverlap(payload)) return undefined
+  if (!isAmbiguous(payload)) return undefined
   const decode = CompiledParsers.decoder(Schema.toCodecJson(payload))
-  const encode = make(payload)
+  const encode = encoderOf(payload)
   const textOf = (value: unknown) => JSON.stringify(encode(value))
   return (json) => {
     try {
@@ -85,9 +86,30 @@ export const shadowedFieldsTest = (payload: Codec): ((json: unknown) => boolean)
   }
 }
 
-/** Creates the encoder for a payload. It throws if the payload does not match the schema. */
+/** Creates the encoder for a payload. It throws if the payload does not match the schema, or would lose a field. */
 export const make = (payload: Codec): (value: unknown) => unknown => {
-  const encode = closestIn(payload, CompiledParsers.encoder(Schema.toCodecJson(payload)))
+  const encode = encoderOf(payload)
+  if (!hasAmbiguousUnion(payload.ast)) return encode
+  const decode = closestIn(payload, CompiledParsers.decoder(Schema.toCodecJson(payload)), true)
+  const decoded = (json: unknown, otherwise: unknown): unknown => {
+    try {
+      return decode(json)
+    } catch (error) {
+      if (isExhaustion(error)) throw error
+      // The strict decoder reports this.
+      return otherwise
+    }
+  }
+  return (value) => {
+    const json = encode(value)
+    const lost = findLostField(payload.ast, value, decoded(json, value))
+    if (lost !== undefined) throw new TypeError(`it ${lost}`)
+    return json
+  }
+}
+
+const encoderOf = (payload: Codec): (value: unknown) => unknown => {
+  const encode = closestIn(payload, CompiledParsers.encoder(Schema.toCodecJson(payload)), isAmbiguous(payload))
   const pruned = prunerOf(payload) ?? ((json) => json)
   if (!hasCheckedKeys(payload.ast)) return (value) => pruned(encode(value))
   return (value) => {

@@ -10,6 +10,8 @@ import * as CompiledParsers from "./compiledParsers.ts"
 import { hasCheckedKeys, hasOverlap } from "./schemaAst.ts"
 import * as StrictDecoder from "./strictDecoder.ts"
 
+type Convert = (input: unknown) => unknown
+
 export interface Codec {
   /** Returns a JSON value, not a string. */
   readonly encode: (value: unknown) => unknown
@@ -18,12 +20,18 @@ export interface Codec {
 
 /**
  * Retries with checks disabled if parsing fails. If that fails too, throws the first error, which is more informative.
+ * `byParts` is tried before checks are disabled for the whole input.
  */
-export const retryUnchecked = (parse: CompiledParsers.Parse): (input: unknown) => unknown => (input) => {
+export const retryUnchecked = (parse: CompiledParsers.Parse, byParts?: Convert): Convert => (input) => {
   try {
     return parse(input)
   } catch (error) {
     if (isExhaustion(error)) throw error
+    try {
+      if (byParts !== undefined) return byParts(input)
+    } catch (second) {
+      if (isExhaustion(second)) throw second
+    }
     try {
       return parse(input, { disableChecks: true })
     } catch {
@@ -34,13 +42,15 @@ export const retryUnchecked = (parse: CompiledParsers.Parse): (input: unknown) =
 
 /**
  * Makes a parser prefer the union member that declares all of a value's fields. If there is none, it takes the first
- * matching member, as schemas normally do.
+ * matching member, as schemas normally do. The default of `isNeeded` misses wrapped members, and is frozen, because
+ * logged entries depend on it.
  */
 export const closestIn = (
   schema: Schema.Codec<unknown, unknown>,
-  parse: CompiledParsers.Parse
+  parse: CompiledParsers.Parse,
+  isNeeded = hasOverlap(schema)
 ): CompiledParsers.Parse => {
-  if (!hasOverlap(schema)) return parse
+  if (!isNeeded) return parse
   return (input, options) => {
     try {
       return parse(input, { ...options, onExcessProperty: "error" })
@@ -51,8 +61,11 @@ export const closestIn = (
   }
 }
 
-const decoderOf = (schema: Schema.Codec<unknown, unknown>): Codec["decode"] =>
-  retryUnchecked(StrictDecoder.decoder(schema, closestIn(schema, CompiledParsers.decoder(Schema.toCodecJson(schema)))))
+const decoderOf = (schema: Schema.Codec<unknown, unknown>, byParts?: Convert): Convert =>
+  retryUnchecked(
+    StrictDecoder.decoder(schema, closestIn(schema, CompiledParsers.decoder(Schema.toCodecJson(schema)))),
+    byParts
+  )
 
 export const make = (schema: Schema.Codec<unknown, unknown>): Codec => ({
   encode: retryUnchecked(closestIn(schema, CompiledParsers.encoder(Schema.toCodecJson(schema)))),
@@ -65,19 +78,21 @@ export const make = (schema: Schema.Codec<unknown, unknown>): Codec => ({
  */
 export const retainingKeys = (
   schema: Schema.Codec<unknown, unknown>,
-  parse: CompiledParsers.Parse
-): (input: unknown) => unknown => {
+  parse: CompiledParsers.Parse,
+  byParts?: Convert
+): Convert => {
   const closest = closestIn(schema, parse)
   return retryUnchecked(
     hasCheckedKeys(schema.ast)
       ? (input, options) =>
         options === undefined ? parse(input, { onExcessProperty: "error" }) : closest(input, options)
-      : closest
+      : closest,
+    byParts
   )
 }
 
 /** Like `make`, but also encodes the record keys that fail their check. Snapshots use this codec. */
-export const lossless = (schema: Schema.Codec<unknown, unknown>): Codec => ({
-  encode: retainingKeys(schema, CompiledParsers.encoder(Schema.toCodecJson(schema))),
-  decode: decoderOf(schema)
+export const lossless = (schema: Schema.Codec<unknown, unknown>, byParts?: Codec): Codec => ({
+  encode: retainingKeys(schema, CompiledParsers.encoder(Schema.toCodecJson(schema)), byParts?.encode),
+  decode: decoderOf(schema, byParts?.decode)
 })

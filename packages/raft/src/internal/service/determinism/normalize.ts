@@ -8,6 +8,8 @@
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
+import { findLostField, hasAmbiguousUnion } from "../codec/ambiguousUnions.ts"
+import { classCodecOf } from "../codec/classCodec.ts"
 import * as CompiledParsers from "../codec/compiledParsers.ts"
 import { isCollection } from "../codec/isCollection.ts"
 import { hasOverlap } from "../codec/schemaAst.ts"
@@ -55,10 +57,11 @@ const ofShape = (ast: SchemaAST.AST, shape: Shape): Accept => {
 
 /** Calls `accept` for the field `name`, and adds the name to its findings. */
 const within = (name: string, accept: Accept, before: unknown, after: unknown, findings: Findings): unknown => {
-  const { invalid } = findings
+  const { invalid, lostField } = findings
   try {
     const kept = accept(before, after, findings)
     if (findings.invalid !== invalid) findings.invalid = `${name}: ${findings.invalid}`
+    if (findings.lostField !== lostField) findings.lostField = `${name}: ${findings.lostField}`
     return kept
   } catch (error) {
     throw error instanceof Rejection ? new Rejection(`${name}: ${error.message}`) : error
@@ -154,10 +157,9 @@ const ofOption = (accept: Accept): Accept => (before, after, findings) => {
 /** An instance is rebuilt from its fields by the class's own decoder. */
 const ofClass = (ast: SchemaAST.AST, accept: Accept): Accept => {
   const acceptWhole = ofOpaque(ast)
-  const transformation = ast.encoding?.[0].transformation
-  if (transformation?._tag !== "Transformation") return acceptWhole
-  const codec = Schema.make<Schema.Codec<unknown, unknown>>(Schema.decodeTo(Schema.Any, transformation)(Schema.Any).ast)
-  const [encode, decode] = [CompiledParsers.encoder(codec), CompiledParsers.decoder(codec)]
+  const codec = classCodecOf(ast)
+  if (codec === undefined) return acceptWhole
+  const { decode, encode } = codec
   const isInstance = CompiledParsers.guard(Schema.make(ast))
   return (before, after, findings) => {
     if (!isInstance(after)) return acceptWhole(before, after, findings)
@@ -174,8 +176,19 @@ const ofUnion = ({ indexOf, members }: Of<"Union">, acceptScalar: Accept): Accep
   }
 }
 
-/** Encodes and decodes the whole value. */
+/** Encodes and decodes the whole value, and reports a field that a union drops. */
 const ofOpaque = (ast: SchemaAST.AST): Accept => {
+  const accept = byRoundTrip(ast)
+  if (!hasAmbiguousUnion(ast)) return accept
+  return (before, after, findings) => {
+    const kept = accept(before, after, findings)
+    const lost = findLostField(ast, after, kept)
+    if (lost !== undefined) findings.lostField = lost
+    return kept
+  }
+}
+
+const byRoundTrip = (ast: SchemaAST.AST): Accept => {
   const restore = RoundTripCheck.restorer(ast)
   const schema = Schema.make<Schema.Codec<unknown, unknown>>(ast)
   if (!hasOverlap(schema)) return (_, after, findings) => restore(after, findings)

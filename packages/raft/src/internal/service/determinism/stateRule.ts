@@ -15,6 +15,12 @@ export const capability = "effect-raft/normalized-states"
  */
 export const stableCapability = "effect-raft/stable-states"
 
+/**
+ * The capability of failing a command whose state would lose a field to a union; see `ambiguousUnions.ts`. Only a node
+ * whose state schema has such a union requests it.
+ */
+export const unionCapability = "effect-raft/union-fields"
+
 /** A state that a snapshot cannot restore. The message starts with the path of the offending value. */
 export class Rejection extends Error {
   readonly #isRejection = true
@@ -28,6 +34,8 @@ export class Rejection extends Error {
 export interface Findings {
   /** Why the state fails a schema check; undefined if it passes. */
   invalid: string | undefined
+  /** Describes a declared field that a union dropped. */
+  lostField?: string
 }
 
 /**
@@ -36,12 +44,23 @@ export interface Findings {
  */
 export type Accept = (before: unknown, after: unknown, findings: Findings) => unknown
 
-/** The two rules for the states of one schema. */
+/** The rules for the states of one schema. */
 export interface Rules {
   readonly normalize: Accept
+  /** Like `normalize`, but rejects a state from which a union drops a declared field. */
+  readonly lossless: Accept
   readonly legacy: Accept
+}
+
+/** Derives the rule `lossless` from `normalize`. */
+export const rejectingLostFields = (normalize: Accept): Accept => (before, after, findings) => {
+  const own: Findings = { invalid: findings.invalid }
+  const kept = normalize(before, after, own)
+  if (own.lostField !== undefined) throw new Rejection(own.lostField)
+  findings.invalid = own.invalid
+  return kept
 }
 
 /** Selects the rule for the capabilities that the cluster has enabled. */
 export const ruleFor = (agreed: ReadonlyArray<string>): keyof Rules =>
-  agreed.includes(capability) ? "normalize" : "legacy"
+  agreed.includes(capability) ? (agreed.includes(unionCapability) ? "lossless" : "normalize") : "legacy"

@@ -8,7 +8,8 @@
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
 import { type Kind, kindOf } from "../codec/shape.ts"
-import { type Codec, lossless } from "../codec/uncheckedCodec.ts"
+import type { Codec } from "../codec/uncheckedCodec.ts"
+import { make as codecOf } from "./partCodec.ts"
 
 export type Plan = Whole | Elements | Entries | Pair | Fields | Nullable
 
@@ -59,8 +60,6 @@ export interface Nullable {
   readonly nullish: Codec
   readonly value: Plan
 }
-
-const codecOf = (ast: SchemaAST.AST): Codec => lossless(Schema.make<Schema.Codec<unknown, unknown>>(ast))
 
 const whole = (ast: SchemaAST.AST): Whole => ({ _tag: "Whole", codec: codecOf(ast) })
 

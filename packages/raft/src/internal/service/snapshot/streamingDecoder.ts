@@ -2,16 +2,12 @@
  * Streaming state decoder. It decodes a few collection elements at a time, so that no step blocks for long and the
  * whole JSON is never in memory.
  */
-import * as HashMap from "effect/HashMap"
-import * as HashSet from "effect/HashSet"
 import * as Json from "../../../shared/Json.ts"
-import * as SortedMap from "../../../SortedMap.ts"
-import type { Key } from "../../sortedMap/keyOrder.ts"
-import type { Kind } from "../codec/shape.ts"
 import { UnknownField } from "../codec/strictDecoder.ts"
 import { setField } from "../codec/strictJson.ts"
 import type { Codec } from "../codec/uncheckedCodec.ts"
 import type { Elements, Entries, Fields, Pair, Plan } from "./chunkPlan.ts"
+import { collect } from "./collectionBuilder.ts"
 import type { JsonScanner, Reading } from "./jsonScanner.ts"
 
 /** Elements are decoded in batches of about this many bytes. See `chunkLength` in `streamingEncoder.ts`. */
@@ -167,61 +163,5 @@ function* withFieldName<A>(name: string, reading: Reading<A>): Reading<A> {
   } catch (cause) {
     const message = `in the field ${name}: ${cause instanceof Error ? cause.message : String(cause)}`
     throw cause instanceof UnknownField ? new UnknownField(message) : new Error(message, { cause })
-  }
-}
-
-interface Collection {
-  readonly add: (elements: ReadonlyArray<unknown>) => void
-  readonly end: () => unknown
-}
-
-/** A map's codec returns key-value pairs. */
-type AnyPair = readonly [unknown, unknown]
-
-const collect = (kind: Kind): Collection => {
-  switch (kind) {
-    case "Array": {
-      const array: Array<unknown> = []
-      return { add: (elements) => elements.forEach((element) => array.push(element)), end: () => array }
-    }
-    case "HashMap": {
-      let map: HashMap.HashMap<unknown, unknown> | undefined
-      let isMutating = false
-      const add = (elements: ReadonlyArray<unknown>) => {
-        if (map === undefined) {
-          map = HashMap.fromIterable(elements as ReadonlyArray<AnyPair>)
-          return
-        }
-        // From the second batch on, entries are added by mutation, which is faster.
-        if (!isMutating) map = HashMap.beginMutation(map)
-        isMutating = true
-        for (const element of elements) map = HashMap.set(map, ...(element as AnyPair))
-      }
-      return { add, end: () => map === undefined ? HashMap.empty() : isMutating ? HashMap.endMutation(map) : map }
-    }
-    case "SortedMap": {
-      let map = SortedMap.empty<Key, unknown>()
-      const add = (elements: ReadonlyArray<unknown>) => {
-        for (const [key, value] of elements as ReadonlyArray<readonly [Key, unknown]>) {
-          map = SortedMap.set(map, key, value)
-        }
-      }
-      return { add, end: () => map }
-    }
-    case "HashSet": {
-      let set = HashSet.empty<unknown>()
-      const add = (elements: ReadonlyArray<unknown>) => {
-        for (const element of elements) set = HashSet.add(set, element)
-      }
-      return { add, end: () => set }
-    }
-    case "ReadonlyMap": {
-      const map = new Map<unknown, unknown>()
-      return { add: (elements) => elements.forEach((element) => map.set(...(element as AnyPair))), end: () => map }
-    }
-    case "ReadonlySet": {
-      const set = new Set<unknown>()
-      return { add: (elements) => elements.forEach((element) => set.add(element)), end: () => set }
-    }
   }
 }

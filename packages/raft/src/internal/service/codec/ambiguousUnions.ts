@@ -1,0 +1,129 @@
+/**
+ * Detects the fields that a union drops. A union takes the first member that matches, and that member ignores the
+ * fields that only another member declares.
+ */
+import * as Chunk from "effect/Chunk"
+import * as Schema from "effect/Schema"
+import * as SchemaAST from "effect/SchemaAST"
+import * as SchemaParser from "effect/SchemaParser"
+import { isExhaustion } from "../resourceErrors.ts"
+import { isCollection } from "./isCollection.ts"
+import { hasOverlap, idOf, partsOf, some, structOf } from "./schemaAst.ts"
+import { isObject } from "./shape.ts"
+
+type AST = SchemaAST.AST
+
+/** Flattens unions and recursive schemas. */
+const membersOf = (ast: AST, seen = new Set<AST>()): ReadonlyArray<AST> => {
+  if (ast._tag !== "Union" && ast._tag !== "Suspend") return [ast]
+  return seen.has(ast) ? [] : partsOf(ast).flatMap((part) => membersOf(part, seen.add(ast)))
+}
+
+/** Whether a type retains every field of an object. */
+const isOpen = (ast: AST): boolean =>
+  ["Any", "Unknown", "ObjectKeyword"].includes(ast._tag) || idOf(ast) === "effect/schema/Json"
+  || (ast._tag === "Objects" && partsOf(ast).length === 0)
+
+/** Whether two structs require different literals for one field. */
+const haveDiscriminant = (one: SchemaAST.Objects, other: SchemaAST.Objects): boolean =>
+  one.propertySignatures.some(({ name, type }) => {
+    const second = other.propertySignatures.find((field) => field.name === name)?.type
+    if (second === undefined || (SchemaAST.isOptional(type) && SchemaAST.isOptional(second))) return false
+    return membersOf(type).every((a) =>
+      membersOf(second).every((b) => a._tag === "Literal" && b._tag === "Literal" && a.literal !== b.literal)
+    )
+  })
+
+const canDropFields = (ast: AST): boolean => !isOpen(ast) && some(ast, ({ _tag }) => _tag === "Objects")
+
+/** Conservative: whether the member `first` may drop fields from a value that also matches `later`. */
+const mayShadow = (first: AST, later: AST): boolean => {
+  if (isOpen(later)) return true
+  const [one, other] = [structOf(first) ?? first, structOf(later) ?? later]
+  if (one._tag === "Objects" && other._tag === "Objects") return !haveDiscriminant(one, other)
+  return one._tag === other._tag && idOf(one) === idOf(other)
+}
+
+/** Whether a type has a union whose members can match the same value and retain different fields of it. */
+export const hasAmbiguousUnion = (ast: AST): boolean =>
+  some(ast, (each) =>
+    each._tag === "Union" &&
+    membersOf(each).some((first, index, all) =>
+      canDropFields(first) && all.slice(index + 1).some((later) => mayShadow(first, later))
+    ))
+
+/** Whether encoding or decoding may select a union member that drops fields. */
+export const isAmbiguous = (schema: Schema.Codec<unknown, unknown>): boolean =>
+  hasOverlap(schema) || hasAmbiguousUnion(schema.ast)
+  || hasAmbiguousUnion(SchemaAST.toEncoded(Schema.toCodecJson(schema).ast))
+
+const validators = new WeakMap<AST, (value: unknown, options: SchemaAST.ParseOptions) => unknown>()
+
+/** Ignores checks: to TypeScript, a field is declared even if its value fails one. */
+const matches = (ast: AST, value: unknown): boolean => {
+  const validate = validators.get(ast)
+    ?? SchemaParser.decodeUnknownSync(Schema.toType(Schema.make<Schema.Codec<unknown, unknown>>(ast)))
+  validators.set(ast, validate)
+  try {
+    validate(value, { disableChecks: true })
+    return true
+  } catch (error) {
+    if (isExhaustion(error)) throw error
+    return false
+  }
+}
+
+/** Returns the types that an object's schema declares for the field or element `name`. */
+const typesAt = (ast: AST, name: string): ReadonlyArray<AST> => {
+  if (isOpen(ast)) return [Schema.Any.ast]
+  if (ast._tag === "Arrays") return [ast.elements[Number(name)] ?? ast.rest].flat()
+  const struct = structOf(ast) ?? ast
+  if (struct._tag !== "Objects") return partsOf(ast)
+  const declared = struct.propertySignatures.filter((field) => field.name === name)
+  return (declared.length > 0 ? declared : struct.indexSignatures).map(({ type }) => type)
+}
+
+/** The type of a collection's elements. A map's elements are pairs. */
+const elementOf = (ast: AST): ReadonlyArray<AST> => {
+  if (ast._tag !== "Declaration") return []
+  const types = ast.typeParameters
+  return types.length > 1 ? [new SchemaAST.Arrays(false, types, [])] : types
+}
+
+/**
+ * Counts by path the fields of `root` that a matching union member declares. The elements of a map or set share one
+ * path, because their order may change. Without `countsAll`, counts only in values that match several members.
+ */
+const countFields = (ast: AST, root: unknown, countsAll: boolean): ReadonlyMap<string, number> => {
+  const counts = new Map<string, number>()
+  const visit = (types: ReadonlyArray<AST>, value: unknown, path: string, isCounted: boolean): void => {
+    if (types.length === 0 || value === undefined) return
+    if (isCounted) counts.set(path, (counts.get(path) ?? 0) + 1)
+    if (!isObject(value)) return
+    const members = [...new Set(types.flatMap((type) => membersOf(type)))]
+      .filter((type) => isOpen(type) || partsOf(type).length > 0)
+    const matching = members.length > 1 ? members.filter((type) => matches(type, value)) : members
+    if (matching.length === 0) return
+    const areCounted = isCounted || matching.length > 1
+    if ((isCollection(value) && !Array.isArray(value)) || Chunk.isChunk(value)) {
+      const elements = matching.flatMap(elementOf)
+      for (const element of value) visit(elements, element, `${path}.*`, areCounted)
+    } else {
+      for (const [name, field] of Object.entries(value)) {
+        visit(matching.flatMap((type) => typesAt(type, name)), field, `${path}.${name}`, areCounted)
+      }
+    }
+  }
+  visit([ast], root, "", countsAll)
+  return counts
+}
+
+/** Describes a field of `value` that a matching union member declares and that its converted form `result` lacks. */
+export const findLostField = (ast: AST, value: unknown, result: unknown): string | undefined => {
+  const declared = countFields(ast, value, false)
+  const retained = declared.size === 0 ? declared : countFields(ast, result, true)
+  const [path] = [...declared].find(([path, count]) => (retained.get(path) ?? 0) < count) ?? []
+  return path === undefined
+    ? undefined
+    : `would lose the field ${path.slice(1)}, because several members of a union match. Use tagged members`
+}

@@ -1,0 +1,121 @@
+/**
+ * The snapshot codec of a value. If the value fails a check, the codec converts each of its parts separately, as
+ * normalization does. With checks disabled for the whole value, a union in a valid part could select another member.
+ */
+import * as Option from "effect/Option"
+import * as Schema from "effect/Schema"
+import * as SchemaAST from "effect/SchemaAST"
+import { classCodecOf } from "../codec/classCodec.ts"
+import { isCollection } from "../codec/isCollection.ts"
+import { isObject, type Of, shapeOf } from "../codec/shape.ts"
+import { type Codec, lossless } from "../codec/uncheckedCodec.ts"
+import { collect } from "./collectionBuilder.ts"
+
+type AST = SchemaAST.AST
+type Direction = keyof Codec
+/** Throws on a mismatch. The caller then reports the schema's own error. */
+type Convert = (input: unknown) => unknown
+
+const schemaOf = (ast: AST) => Schema.make<Schema.Codec<unknown, unknown>>(ast)
+
+/** Creates the codec. The converters for the parts are created on first use, because most states are valid. */
+export const make = (ast: AST): Codec => {
+  if (shapeOf(ast)._tag === "Opaque") return lossless(schemaOf(ast))
+  const lazily = (direction: Direction): Convert => {
+    let convert: Convert | undefined
+    return (input) => (convert ??= byParts(ast, direction))(input)
+  }
+  return lossless(schemaOf(ast), { encode: lazily("encode"), decode: lazily("decode") })
+}
+
+const whole = (ast: AST, direction: Direction): Convert => lossless(schemaOf(ast))[direction]
+
+const mismatch = (): never => {
+  throw new TypeError("the value does not match its schema")
+}
+
+const entriesOf = (input: unknown): ReadonlyMap<string, unknown> =>
+  isObject(input) && !isCollection(input) ? new Map(Object.entries(input)) : mismatch()
+
+const byParts = (ast: AST, direction: Direction): Convert => {
+  const shape = shapeOf(ast)
+  switch (shape._tag) {
+    case "Struct":
+      return ofStruct(shape, direction)
+    case "Record": {
+      const convert = byParts(shape.value, direction)
+      return (input) => Object.fromEntries([...entriesOf(input)].map(([name, value]) => [name, convert(value)]))
+    }
+    case "Array":
+      return ofArray(shape, direction)
+    case "Collection":
+      return ofCollection(shape, direction)
+    case "Option":
+      return ofOption(shape, direction)
+    case "Class": {
+      const [codec, convert] = [classCodecOf(ast), byParts(shape.struct, direction)]
+      if (codec === undefined) return whole(ast, direction)
+      return direction === "encode" ? (value) => convert(codec.encode(value)) : (json) => codec.decode(convert(json))
+    }
+    case "Union": {
+      const [members, scalar] = [shape.members.map((member) => byParts(member, direction)), whole(ast, direction)]
+      return (input) => (members[shape.indexOf(input)] ?? scalar)(input)
+    }
+    case "Opaque":
+      return whole(ast, direction)
+  }
+}
+
+const ofStruct = ({ fields }: Of<"Struct">, direction: Direction): Convert => {
+  const names = new Set(fields.map(({ name }) => name))
+  const converters = fields.map((field) => ofField(field, direction))
+  return (input) => {
+    const entries = entriesOf(input)
+    if (direction === "decode" && [...entries.keys()].some((name) => !names.has(name))) return mismatch()
+    return Object.fromEntries(converters.flatMap((convert) => convert(entries)))
+  }
+}
+
+/** Converts one field of a struct to an entry, or to none. */
+type Field = (struct: ReadonlyMap<string, unknown>) => ReadonlyArray<readonly [string, unknown]>
+
+const ofField = (field: SchemaAST.PropertySignature, direction: Direction): Field => {
+  const [name, type] = [String(field.name), field.type]
+  if (type.encoding !== undefined && shapeOf(type)._tag === "Opaque") {
+    // A transformation may add or omit the field itself.
+    const convert = whole(new SchemaAST.Objects([field], []), direction)
+    return (struct) => [...entriesOf(convert(struct.has(name) ? { [name]: struct.get(name) } : {}))]
+  }
+  const convert = byParts(type, direction)
+  return (struct) =>
+    struct.has(name) ? [[name, convert(struct.get(name))]] : SchemaAST.isOptional(type) ? [] : mismatch()
+}
+
+const ofArray = (shape: Of<"Array">, direction: Direction): (input: unknown) => ReadonlyArray<unknown> => {
+  const elements = shape.elements.map((element) => byParts(element, direction))
+  const rest = shape.rest === undefined ? mismatch : byParts(shape.rest, direction)
+  return (input) =>
+    Array.isArray(input) && input.length >= elements.length
+      ? Array.from(input, (element, index) => (elements[index] ?? rest)(element))
+      : mismatch()
+}
+
+const ofCollection = ({ key, kind, value }: Of<"Collection">, direction: Direction): Convert => {
+  const rest = value === undefined ? key : new SchemaAST.Arrays(false, [key, value], [])
+  const convert = ofArray({ _tag: "Array", elements: [], rest }, direction)
+  if (direction === "encode") {
+    return (input) => isObject(input) && isCollection(input) ? convert([...input]) : mismatch()
+  }
+  return (json) => {
+    const collection = collect(kind)
+    collection.add(convert(json))
+    return collection.end()
+  }
+}
+
+/** Effect's codec converts the `Option` itself, and passes its value through. */
+const ofOption = (shape: Of<"Option">, direction: Direction): Convert => {
+  const [outer, convert] = [whole(Schema.Option(Schema.Any).ast, direction), byParts(shape.value, direction)]
+  const map: Convert = (option) => Option.isOption(option) ? Option.map(option, convert) : mismatch()
+  return direction === "encode" ? (value) => outer(map(value)) : (json) => map(outer(json))
+}
