@@ -5,7 +5,7 @@ import * as Stores from "@effect-raft/stores"
 import * as Nemesis from "@effect-raft/testing/Nemesis"
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Random, Schema } from "effect"
+import { Effect, Fiber, Random, Schema } from "effect"
 import type * as Replicated from "effect-raft/Replicated"
 import { KeyValueStore, PersistedQueue } from "effect/persistence"
 import { join } from "node:path"
@@ -32,6 +32,13 @@ const layer = Object.assign(Stores.layer, { machine: Effect.die("unused") })
 /** Unwraps a store error. Only its cause shows whether the request may have happened. */
 const causeOf = <A>(request: Effect.Effect<A, { readonly cause?: unknown }>) =>
   Effect.mapError(request, ({ cause }) => cause as Replicated.RequestError)
+
+/**
+ * An older worker waits uninterruptibly for its result to be recorded. If its node is killed meanwhile, a real worker
+ * dies with it, but this one runs outside the simulated process and would wait forever.
+ */
+const withoutAwaitingInterruption = <A, E, R>(work: Effect.Effect<A, E, R>) =>
+  Effect.acquireUseRelease(Effect.forkDetach(work), Fiber.join, (fiber) => Effect.sync(() => fiber.interruptUnsafe()))
 
 /** The versions that include the package. */
 const released = releases.slice(releases.indexOf("0a2bae3"))
@@ -94,7 +101,8 @@ describe.each(released)("stores on nodes of %s and the current version", async (
               Effect.provide(PersistedQueue.layer),
               Effect.provideService(PersistedQueue.PersistedQueueStore, store),
               Effect.catchTag("SchemaError", Effect.die),
-              causeOf
+              causeOf,
+              withoutAwaitingInterruption
             )
         },
         { seed, ...options }
