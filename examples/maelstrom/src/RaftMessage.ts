@@ -60,7 +60,8 @@ export const RaftMessage = Schema.Union([
     last: Count,
     runs: Schema.Array(Run),
     commit: Count,
-    sequence: Count
+    sequence: Count,
+    waivesLease: Schema.optional(Schema.Literal(true))
   }).check(runsIncrease),
   Schema.TaggedStruct("AppendReply", {
     ...header,
@@ -93,7 +94,13 @@ export const RaftMessage = Schema.Union([
     received: Count,
     stored: Count
   }),
-  Schema.TaggedStruct("RequestRead", { ...header, read: Count, round: Count, isLease: Schema.Boolean }),
+  Schema.TaggedStruct("RequestRead", {
+    ...header,
+    read: Count,
+    round: Count,
+    isLease: Schema.Boolean,
+    isOptimistic: Schema.optional(Schema.Literal(true))
+  }),
   Schema.TaggedStruct("ReadReply", { ...header, read: Count, round: Count, index: Count }),
   Schema.TaggedStruct("Disowned", {
     ...header,
