@@ -181,7 +181,9 @@ describe("an admin request", () => {
       chunks++
       admin.expire(requestTimeout)
       assert.deepStrictEqual([taking.pollUnsafe(), changing.pollUnsafe()], [undefined, Exit.fail(unknown)])
-      assert.strictEqual(admin.expiry, 2 * requestTimeout)
+      assert.isAtMost(admin.expiry, 2 * requestTimeout)
+      admin.expire(2 * requestTimeout - 1)
+      assert.isUndefined(taking.pollUnsafe())
       admin.expire(2 * requestTimeout)
       assert.deepStrictEqual(taking.pollUnsafe(), Exit.fail(unknown))
     }))

@@ -395,7 +395,7 @@ describe("§6.4.1 Using clocks to reduce messaging for read-only queries", () =>
     const [, outputs] = step(state, { _tag: "Read", now: state.now, read: 9, isLease: true })
     return outputLines(outputs).filter((line) => line.startsWith("read"))
   }
-  const [leader] = receiveMessage(leading(), accepted("n2", 1, 1))
+  const [leader] = receiveMessage(Nodes.leasing(leading()), accepted("n2", 1, 1))
 
   it("a leader extends its lease from the time at which it sent the round that a majority acknowledged", () => {
     const [beating] = timer(leader, leader.now + 75)
@@ -405,7 +405,7 @@ describe("§6.4.1 Using clocks to reduce messaging for read-only queries", () =>
   })
 
   it("the lease is shorter than an election timeout by the maximum clock drift", () => {
-    const [exact] = receiveMessage(leading({ settings: { maxClockDrift: 20 } }), accepted("n2", 1, 1))
+    const [exact] = receiveMessage(Nodes.leasing(leading({ settings: { maxClockDrift: 20 } })), accepted("n2", 1, 1))
 
     assert.strictEqual(read({ ...exact, now: exact.now + 399 }).length, 1)
     assert.deepStrictEqual(read({ ...exact, now: exact.now + 400 }), [])

@@ -31,15 +31,17 @@ class Second extends Replicated.Service<Second>()("test/Counter", {
   },
   queries: { Total, Count: Replicated.query({ success: Schema.Int }) }
 }) {
-  static readonly layer = Second.toLayer(
-    { total: 0, count: 0 },
-    {
-      Add: ({ count, total }, { amount }) => [{ total: total + amount, count: count + 1 }, total + amount],
-      Total: ({ total }) => total,
-      Count: ({ count }) => count
-    },
-    { earlier: [Replicated.migrateFrom(Schema.Int, (total) => ({ total, count: 0 }))] }
-  )
+  static readonly layerWith = (countOf: (total: number) => number) =>
+    Second.toLayer(
+      { total: 0, count: 0 },
+      {
+        Add: ({ count, total }, { amount }) => [{ total: total + amount, count: count + 1 }, total + amount],
+        Total: ({ total }) => total,
+        Count: ({ count }) => count
+      },
+      { earlier: [Replicated.migrateFrom(Schema.Int, (total) => ({ total, count: countOf(total) }))] }
+    )
+  static readonly layer = Second.layerWith(() => 0)
 }
 
 /** All fields of the state are optional, so its schema accepts the JSON of any struct. */
@@ -125,7 +127,8 @@ describe("the state of another version", () => {
       for (const id of ["n1", "n2", "n3"]) {
         yield* nodes.stop(id)
         yield* load(25)
-        versions.set(id, Second.layer)
+        // Nodes migrate at different entries, so the result must not depend on the entry. Each command adds 1.
+        versions.set(id, Second.layerWith((total) => total))
         yield* nodes.start(id)
         yield* load(25)
       }
