@@ -78,7 +78,7 @@ const exemptLines = ({ comments, text }: Module): ReadonlySet<number> => {
   const isComment = (line: number) => lines[line - 1]?.trimStart().startsWith("//") === true
   const exempt = new Set<number>()
   for (const comment of comments) {
-    if (!/^\s*(Untested|Faster|Quicker): /.test(comment.text)) continue
+    if (!/^\s*(Untested|Faster): /.test(comment.text)) continue
     let { line } = comment
     exempt.add(line)
     if (!isComment(line)) continue

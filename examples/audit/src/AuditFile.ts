@@ -20,7 +20,7 @@ const [encodeLine, decodeLine] = [Schema.encodeSync(Line), Schema.decodeOption(L
 const headerBytes = 21
 const headerOf = (log: number | "discarded") => `${String(log).padEnd(headerBytes - 1)}\n`
 
-/** What the state machine keeps in memory about the records in the file. */
+/** The in-memory summary of the records in the file. */
 class Summary {
   position = { term: 0, index: 0 }
   count = 0
@@ -36,7 +36,7 @@ class Summary {
   }
 }
 
-/** Reads the records up to the first invalid or incomplete line, which a crash has torn. */
+/** Reads the records up to the first invalid or incomplete line (a torn write). */
 async function* recordsOf(file: string) {
   let rest = ""
   for await (const chunk of fs.createReadStream(file, { start: headerBytes, encoding: "utf8" })) {
@@ -91,7 +91,7 @@ class AuditFile {
   /** Later commands only append, and the open handle outlives a replacement of the file. */
   async snapshot(): Promise<Stream.Stream<Uint8Array>> {
     const { size } = this.summary
-    // A node warns of an empty snapshot.
+    // A node logs a warning if a snapshot is empty.
     if (size === headerBytes) return Stream.make(Buffer.from("\n"))
     const handle = await open(this.#file)
     return Stream.suspend(() => {
@@ -123,7 +123,10 @@ class AuditFile {
   }
 }
 
-/** A command is the text of a record, and its reply is the record's number. A query counts the records with a text. */
+/**
+ * A command is the text of a record, and its reply is the record's number. A query counts the records that contain a
+ * string.
+ */
 export const machineOf = (path: string): Part.Machine => {
   const file = new AuditFile(path)
   return {

@@ -76,7 +76,10 @@ const isIntact = ({ damage, isRestorationInterrupted }: Inspection.Report): bool
 const examine = (path: string, disk: number | undefined) =>
   Progress.during(Examine.examine(path, disk), Effect.succeed(`checking the database ${path}`))
 
-/** A path that names a SQL database, or the directory that contains one, looks like a corrupt `SqliteStorage`. */
+/**
+ * Detects a path that names a SQL database or its directory, which would otherwise be reported as a corrupt
+ * `SqliteStorage`.
+ */
 const databaseInsteadOfLog = (path: string, report: Inspection.Report | undefined) => {
   const file = report?.damage[0]?.path ?? path
   return statSync(file, { throwIfNoEntry: false })?.isFile() === true && existsSync(`${realpathSync(file)}-lock`)

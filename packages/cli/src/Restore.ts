@@ -8,7 +8,7 @@ import * as Command from "effect/cli/Command"
 import * as Restore from "./internal/backup/restore.ts"
 
 /**
- * The `restore` subcommand. That of `Program.command` also has the flag `--skip-database-check`.
+ * The `restore` subcommand. The version in `Program.command` also has the flag `--skip-database-check`.
  *
  * @category commands
  * @since 0.1.0

@@ -1,6 +1,6 @@
 /**
  * Runs Drizzle's Effect driver, `drizzle-orm/effect-sqlite-node`, on the replicated database. It needs the package
- * `@effect/sql-sqlite-node`, whose service the driver asks for.
+ * `@effect/sql-sqlite-node`, whose service the driver requires.
  *
  * @since 0.1.0
  */

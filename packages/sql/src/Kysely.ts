@@ -20,7 +20,9 @@ import * as Driver from "./internal/kysely/driver.ts"
  */
 export interface Options extends Omit<KyselyConfig, "dialect"> {}
 
-/** The current services, outside any transaction: Kysely outlives the one in which it is created. */
+/**
+ * The current services, outside any transaction: a `Kysely` instance outlives the transaction in which it is created.
+ */
 const services: Effect.Effect<Driver.Services, never, SqlClient.SqlClient> = Effect.gen(function*() {
   const sql = yield* SqlClient.SqlClient
   const context = yield* Effect.context<SqlClient.SqlClient>()
@@ -48,7 +50,7 @@ const inTransaction = <DB, A>(callback: (transaction: Transaction<DB>) => Promis
     return Effect.promise(() => database.transaction().execute(callback))
   })
 
-/** Replaces a builder's `execute` by one that retries. Every isolation level is serializable. */
+/** Replaces a builder's `execute` with a version that retries. Every isolation level is serializable. */
 const withRetries = <DB>(
   builder: TransactionBuilder<DB>,
   context: Driver.Services,

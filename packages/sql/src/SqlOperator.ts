@@ -29,7 +29,7 @@ export type { OnRows, Rows, Totals } from "./internal/operator/consoleSession.ts
 export type { Cancellation, Failure, Session }
 
 /**
- * `Sql.StatementTimeout`, which also applies to a session. No member limits it for an operator.
+ * `Sql.StatementTimeout`, which also applies to a session. Members do not cap it for operators.
  *
  * @category references
  * @since 0.1.0
@@ -45,7 +45,7 @@ export const StatementTimeout: typeof Timeout = Timeout
 export interface SessionOptions {
   /** The members to use, in order of preference. */
   readonly nodes: readonly [string, ...Array<string>]
-  /** Without it, the member rejects every statement that is not a query. Default: `false`. */
+  /** Allows writes. Otherwise the member rejects every statement that is not a query. Default: `false`. */
   readonly mayWrite?: boolean | undefined
   /** The read consistency. Default: linearizable. */
   readonly consistency?: ReadOptions["consistency"] | undefined
@@ -126,8 +126,8 @@ export const hashRows = Effect.fnUntraced(function*(
 })
 
 /**
- * Returns a member's hash from `hashRows`, or null if it has passed that position by a snapshot or a restart. It waits
- * for as long as the member is behind, so give it a timeout.
+ * Returns a member's hash from `hashRows`, or null if the member skipped that position by restoring a snapshot, or has
+ * restarted since. It waits for as long as the member is behind, so give it a timeout.
  *
  * @category comparison
  * @since 0.1.0

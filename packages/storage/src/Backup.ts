@@ -101,7 +101,10 @@ export interface Made {
  * @since 0.1.0
  */
 export interface Reading<E = StorageError> extends Made {
-  /** Each block is verified as it is read. If one is corrupt, the stream fails and its output is not a valid backup. */
+  /**
+   * The backup's bytes. Each block is verified as it is read. If one is corrupt, the stream fails and its output is not
+   * a valid backup.
+   */
   readonly bytes: Stream.Stream<Uint8Array, E>
 }
 

@@ -1,7 +1,7 @@
 /**
  * A cache of data derived from a map or set in a replicated state, such as an index that snapshots must not contain.
  *
- * A `WeakMap` cannot serve: normalization replaces the collection that a handler returns with an equal one. This cache
+ * A `WeakMap` is not enough: normalization replaces the collection that a handler returns with an equal one. This cache
  * follows that replacement.
  *
  * @since 0.1.0

@@ -286,7 +286,7 @@ export const probe = (turns: Turns, name: string, now: number): Turns => {
   return { ...wakeFirst(turns, name, count, now), probes: HashMap.set(turns.probes, name, now + timeouts.woken) }
 }
 
-/** Whether a woken waiter's expiry is the result of the latest probe, so that it is no reason for another. */
+/** Whether a woken waiter expired because of the latest probe. Such an expiry does not trigger another probe. */
 const wasProbed = ({ probes }: Turns, name: string, { until }: Waiter): boolean =>
   probes !== undefined && Option.exists(HashMap.get(probes, name), (deadline) => until <= deadline)
 

@@ -55,7 +55,10 @@ export const write = Effect.fnUntraced(function*(reading: Reading, { keep, patte
   return saved.description
 })
 
-/** Deletes a new backup whose database is corrupt. Older backups may be deleted only for one that is known intact. */
+/**
+ * Deletes a new backup whose database is corrupt. Older backups may be pruned only after the new backup has passed this
+ * check.
+ */
 const assertIntact = Effect.fnUntraced(function*(file: string, node: string, prunes: boolean) {
   const checking = Effect.flatMap(Backup.open(file), (backup) => Verify.checkDatabase(backup, dirname(file)))
   const verdict = yield* Progress.onTerminal(Effect.scoped(checking), Effect.succeed("checking the backup"))

@@ -14,12 +14,14 @@ import * as FormatUnits from "../terminal/formatUnits.ts"
 import * as Output from "../terminal/output.ts"
 import * as Progress from "../terminal/progress.ts"
 
-/** `unchecked`: the backup has a database, but the check could not run. */
+/** The result of the check. `unchecked` means that the backup has a database, but the check could not run. */
 export type Verdict =
   | { readonly database: "none" | "intact" }
   | { readonly database: "corrupt" | "unchecked"; readonly reason: string }
 
-/** The first bytes of a database's snapshot. They are known here, because `@effect-raft/sql` may not be installed. */
+/**
+ * The first bytes of a database's snapshot. They are duplicated here, because `@effect-raft/sql` may not be installed.
+ */
 const magic = "RAFTSQL"
 
 const isDatabase = <E>(state: Stream.Stream<Uint8Array, E>) =>

@@ -16,7 +16,10 @@ export interface MemberHash {
   readonly error?: string
 }
 
-/** `differing` are the members outside the majority, or all that have a hash if those differ and there is none. */
+/**
+ * Compares the hashes. `differing` lists the members outside the majority. If the hashes differ and there is no
+ * majority, it lists all members that have a hash.
+ */
 export const judge = (index: number, members: ReadonlyArray<MemberHash>) => {
   const hashed = members.filter(({ hash }) => hash !== undefined)
   const groups = [...Map.groupBy(hashed, ({ hash }) => hash).values()]

@@ -25,7 +25,7 @@ const literalOf = (value: number | bigint | Uint8Array): string => {
 
 // ---- table ----
 
-/** Text that would read as another value, or whose ends would be invisible. */
+/** Whether a string could be mistaken for another value, or has invisible leading or trailing whitespace. */
 const isAmbiguous = /^$|^NULL$|^x?'|^\s|\s$/
 
 const cellOf = (value: Value): string => {
@@ -34,7 +34,7 @@ const cellOf = (value: Value): string => {
   return escaped(text.replaceAll("\n", "\\n").replaceAll("\t", "\\t"))
 }
 
-/** A longer cell is printed whole, and shifts the rest of its row. */
+/** The maximum column width. A longer cell is printed in full, and shifts the rest of its row. */
 const maxWidth = 60
 
 const wide = /[\p{Script=Han}\p{Script=Hangul}\p{Emoji_Presentation}\u3000-\u30ff\uff01-\uff60]/u
@@ -112,7 +112,10 @@ const json = (): Printer => {
 
 // ---- CSV ----
 
-/** Text that a spreadsheet could evaluate, or that starts with the apostrophe that prevents that. */
+/**
+ * Whether a spreadsheet could evaluate a string as a formula, or the string already starts with the escaping
+ * apostrophe.
+ */
 const needsApostrophe = /^(?:['\t\r\n]|[\s\p{Cc}\p{Cf}]*[=+\-@＝＋－＠])/u
 
 /** Text is always quoted, and NULL is an empty field. */

@@ -1,4 +1,7 @@
-/** `effect-raft sql running` and `effect-raft sql cancel`. A statement's ID is its member, a colon and its ID there. */
+/**
+ * `effect-raft sql running` and `effect-raft sql cancel`. A statement's ID is `member:id`, where `id` is local to that
+ * member.
+ */
 import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
 import * as Console from "effect/Console"
@@ -12,7 +15,7 @@ import * as Output from "../terminal/output.ts"
 import * as Table from "../terminal/table.ts"
 import * as DataMembers from "./dataMembers.ts"
 
-/** The characters of SQL in the table. */
+/** The maximum number of SQL characters shown in the table. */
 const shownLength = 200
 
 const list = Effect.fnUntraced(function*(cluster: Connect.Cluster, only: string | undefined, json: boolean) {

@@ -11,7 +11,7 @@ export interface Streams {
   readonly prompts: Writable & { readonly isTTY?: boolean }
 }
 
-/** Tests override it. */
+/** The console's streams. Tests override them. */
 export const Streams = Context.Reference<Streams>("@effect-raft/cli/Streams", {
   defaultValue: () => ({ input: process.stdin, output: process.stdout, prompts: process.stderr })
 })

@@ -3,7 +3,7 @@ import type { Point } from "@effect-raft/sql/PointInTime"
 import * as Flag from "effect/cli/Flag"
 import * as Option from "effect/Option"
 
-/** A time needs its zone, because a guess could be wrong by hours. */
+/** A time must include its time zone, because a default zone could be wrong by hours. */
 const timePattern = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d{1,3})?)?)(Z|[+-]\d\d:\d\d)$/
 
 export const parse = (text: string): Option.Option<Point> => {

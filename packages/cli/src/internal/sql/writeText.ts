@@ -1,11 +1,11 @@
-/** Formats logged writes. SQL and parameters are user-supplied, so nothing in them may act on a terminal. */
+/** Formats logged writes. SQL and parameters are user-supplied, so terminal control characters in them are escaped. */
 import type { Write } from "@effect-raft/sql/PointInTime"
 import { escaped, oneLine } from "../terminal/escape.ts"
 
 type Statement = Write["statements"][number]
 type Value = Statement["params"][number]
 
-/** The characters shown of a statement and of a value, and the values and statements shown of an entry. */
+/** The display limits: characters per statement and per value, and values and statements per entry. */
 const limits = { sql: 300, value: 40, values: 10, statements: 10 }
 
 const shortened = (text: string, length: number): string =>
@@ -37,7 +37,7 @@ const indexWidth = 9
 
 export const heading = `${"entry".padStart(indexWidth)}  ${"time".padEnd(timeOf(0).length)}  statements`
 
-/** One line per statement. Of a long transaction, it shows the statements that match. */
+/** One line per statement. For a long transaction, only the matching statements are shown. */
 export const print = ({ index, statements, time }: Write, matches: (statement: Statement) => boolean): string => {
   const shown = (statements.length > limits.statements ? statements.filter(matches) : statements)
     .slice(0, limits.statements)

@@ -1,4 +1,4 @@
-/** Makes a user's text safe to print: nothing in the result acts on a terminal. */
+/** Escapes user-supplied text, so that it cannot inject terminal control sequences. */
 
 /** Control characters, line separators, and the characters that reorder bidirectional text. */
 const unsafe = /[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu

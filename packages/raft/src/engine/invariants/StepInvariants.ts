@@ -202,7 +202,7 @@ export const ofStep: InvariantSet<Step> = {
   ) => {
     if (!isLeader(after) || after.commit === before.commit) return true
     const { durability, id, log, role } = after
-    // Use the old membership: one appended in this step came after the count, or needs more votes.
+    // Use the old membership. A membership appended in this step either follows the commit, or needs more votes.
     const held = Quorum.reached(
       Log.membership(before.log),
       (voter) => voter === id ? durability.durable : Progress.find(role.progress, voter)?.match ?? 0

@@ -19,7 +19,10 @@ export interface Options {
   readonly onBusy: (reason: string) => void
 }
 
-/** `Busy` means that the command cannot be admitted now. The other errors are permanent. */
+/**
+ * The reason for rejecting a command. `Busy` means that the command cannot be admitted now. The other errors are
+ * permanent.
+ */
 export type Rejection = Busy | RangeError | TypeError
 
 /** The retry delay suggested to callers while members run another version, in milliseconds. */

@@ -109,7 +109,7 @@ const waitInQueue = <A>(ref: Ref<A>, ticket: string): Effect.Effect<void, Reques
     Effect.andThen(Effect.void)
   )
 
-/** Sends a keep-alive every second. A woken waiter expires after three seconds without one. */
+/** Sends a keep-alive every second. A woken waiter expires after three seconds without a keep-alive. */
 const keepAlive = <A>(ref: Ref<A>, ticket: string): Effect.Effect<never> =>
   Effect.forever(Effect.delay(Effect.ignore(ref.Stay({ ticket })), "1 second"))
 

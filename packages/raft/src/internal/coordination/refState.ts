@@ -35,7 +35,7 @@ const updateQueue = <A>(state: State<A>, now: number, change: (turns: Turns.Turn
   return next === turns ? state : { ...state, turns: next }
 }
 
-/** Whether a caller may start an update. A caller that is not in the queue may only if the queue is empty. */
+/** Whether a caller may start an update. A caller outside the queue may start only if the queue is empty. */
 export const isTurn = <A>({ turns = Turns.empty }: State<A>, ticket: string): boolean =>
   Turns.isTurn(turns, queue, ticket, 1)
 
@@ -66,7 +66,8 @@ export const write = <A>(
   { after, name, value }: Write<A>,
   now: number
 ): readonly [State<A>, isWritten: boolean] => {
-  // A write out of turn would make the first waiter compute again. Entries before `EnableProbes` replay without this.
+  // An out-of-order write would force the first waiter to recompute. Entries before `EnableProbes` replay without this
+  // check.
   const isOutOfTurn = state.turns !== undefined && Turns.hasProbes(state.turns) && !isTurn(state, name)
   if (after !== undefined && (after !== state.write || isOutOfTurn)) return [state, false]
   const written = { ...state, value, write: name }

@@ -89,7 +89,10 @@ export class Applier {
   private lastApplied: Index = 0
   /** The last index passed to the state machine, which may reveal its result before `lastApplied` follows. */
   private lastStarted: Index = 0
-  /** The last index reported to the engine. After a rebuild it follows `applyLimit` until it reaches `lastApplied`. */
+  /**
+   * The last index reported to the engine. After a rebuild, it tracks `applyLimit` until that limit catches up with
+   * `lastApplied`.
+   */
   private reported: Index = 0
   private persisted: WriteId = 0
   private restoring: RestoreSnapshot | undefined

@@ -158,7 +158,7 @@ export interface AnswerOptions {
 }
 
 /**
- * The response that an older member gives when it opens no session. The client then sends its command without a session
+ * The response of an older member that does not open a session. The client then sends its command without a session
  * and receives the rejection reason. This keeps clients that may send no commands from filling the session table.
  */
 const withoutSession = "{\"seen\":0}"

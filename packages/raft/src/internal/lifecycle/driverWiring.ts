@@ -82,7 +82,10 @@ const partitionedAfter = 3
  */
 const maxEntriesPastSnapshot = 1_000_000
 
-/** A snapshot is one position of the log, so it is postponed by this many milliseconds while a part's disk is ahead. */
+/**
+ * The delay before a snapshot is retried while a part's disk is ahead of the log, in milliseconds. All state in a
+ * snapshot must be at the same log position.
+ */
 const aheadInterval = 100
 
 /** Creates the applier, which applies entries and takes and restores snapshots. */

@@ -19,16 +19,19 @@ import { SerialTasks } from "../primitives/serialTasks.ts"
 import type { HostedPart } from "./hostedPart.ts"
 import { lostReply, QueuedReply, QueuedResult, Waiters } from "./replies.ts"
 
-/** At these limits, this node rejects the part's new commands. */
+/** The queue limits. Above them, this node rejects the part's new commands. */
 export const limits = { commands: 16_384, bytes: 16 * 1024 * 1024 }
 
-/** Other members still admit commands. At this multiple of the limits, the applier waits for the part. */
+/**
+ * The multiple of `limits` at which the applier waits for the part. The queue can exceed `limits`, because other
+ * members still admit commands.
+ */
 export const overflowFactor = 4
 
-/** At this many queued queries, the node rejects the part's new queries. */
+/** The maximum number of queued queries. Further queries are rejected. */
 export const maxQueries = 16_384
 
-/** Commands join a queued batch until it has this many bytes. */
+/** The size in bytes at which a queued batch stops accepting commands. */
 const maxBatchBytes = 1024 * 1024
 
 interface Batch {
@@ -252,7 +255,7 @@ export class ApplyQueue {
     return commands.map((_, i) => i < replies.length ? replies[i] : lostReply)
   }
 
-  /** A call that interrupts itself counts too: its commands may be applied in part. */
+  /** Stops the node on a defect, and on a self-interruption, which may leave a batch partially applied. */
   #fatalOnDefect<A>(call: Effect.Effect<A>): Effect.Effect<A> {
     return Effect.tapCause(call, (cause) =>
       Effect.sync(() => {

@@ -78,7 +78,7 @@ export interface Disk {
 export interface Access extends Pick<Raft["Service"], "propose" | "read"> {}
 
 /**
- * The figures that a part adds to the node's status.
+ * The statistics that a part adds to the node's status.
  *
  * @category models
  * @since 0.1.0
@@ -86,7 +86,7 @@ export interface Access extends Pick<Raft["Service"], "propose" | "read"> {}
 export interface Report {
   /** The size of the part's own files, in bytes. */
   readonly diskBytes?: number | undefined
-  /** Anything else for operators. It is omitted if its JSON is longer than 4,096 characters. */
+  /** Additional data for operators. It is omitted if its JSON is longer than 4,096 characters. */
   readonly details?: Schema.Json | undefined
 }
 
@@ -121,7 +121,7 @@ export interface Opened<Client> {
   readonly machine: Machine
   /** Runs once the node has started. */
   readonly connect: (access: Access) => Effect.Effect<Connected<Client>, never, Raft | Scope>
-  /** Returns the part's figures for `Raft.status` and the metrics. It is called often, so it must be cheap. */
+  /** Returns the part's statistics for `Raft.status` and the metrics. It is called often, so it must be cheap. */
   readonly report?: (() => Report) | undefined
   /** The part's own metrics. They get the prefix and the labels of the node's metrics, and are removed with them. */
   readonly metrics?: ReadonlyArray<Series> | undefined

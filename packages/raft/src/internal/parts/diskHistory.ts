@@ -17,10 +17,13 @@ export const isInLog = (log: Log.Log, position: LogPosition): boolean =>
   position.index === 0 || Log.holds(log, position) ||
   position.index < log.boundary.index && epochOf(position.term) === epochOf(log.boundary.term)
 
-/** `Compacted`: only the snapshot can show whether the entry was committed. */
+/**
+ * Whether the committed log contains a position. `Compacted` means that only the snapshot can show whether the entry
+ * was committed.
+ */
 type Outcome = "Committed" | "Lost" | "Compacted"
 
-/** Waits until the committed log shows whether it contains `position`. */
+/** Waits until `position` is either committed or can no longer commit. */
 export const outcomeOf = Effect.fnUntraced(
   function*(raft: Pick<Raft["Service"], "outcomeOf" | "summary">, position: LogPosition): Effect.fn.Return<Outcome> {
     /** An entry of a later term at a lower index. If it commits, `position` never will. */

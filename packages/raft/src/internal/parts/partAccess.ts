@@ -24,7 +24,7 @@ export interface Options {
 /** The retry delay suggested to callers, in milliseconds. */
 const retryAfter = 1000
 
-/** Lets the commands of a state machine wait until all members run it. */
+/** Holds the commands of a state machine until all members run it. */
 export const gateOf = ({ feed, raft, requestTimeout, router }: Options, id: string): Gate => {
   const isOpen = () => router?.isCommon(id) !== false
   const opened: Effect.Effect<void, Fatal> = Effect.suspend(() =>

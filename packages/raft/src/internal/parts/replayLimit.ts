@@ -9,7 +9,10 @@ import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import type { Fatal, Unknown } from "../../RaftError.ts"
 
-/** The limit, as a multiple of `snapshotEntries`. Each snapshot copies the database, so it is not lower. */
+/**
+ * The limit, as a multiple of `snapshotEntries`. Each snapshot copies the database, so a lower limit would be
+ * expensive.
+ */
 export const factor = 20
 
 export class ReplayLimit {

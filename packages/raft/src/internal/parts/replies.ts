@@ -5,7 +5,7 @@ import { Busy, Unknown } from "../../RaftError.ts"
 import { ofReply } from "../commands/commandResult.ts"
 import { PendingReply } from "../primitives/pendingReply.ts"
 
-/** Replaces the reply to a committed command that the part has skipped, or has stopped before. */
+/** The placeholder reply to a committed command that the part skipped, or did not reach before it stopped. */
 export const lostReply = Symbol("effect-raft/lostReply")
 
 /** Counts this node's callers that wait for the apply queue of a part, so that a graceful shutdown can drain them. */

@@ -120,7 +120,7 @@ export class Router {
       if (owner === undefined && (isTyped || CommandFormat.idIn(payload) !== undefined)) {
         return [...owners, Routing.unsupported(payload)]
       }
-      // A part that ran alone received such bytes, so it still does.
+      // A part that ran alone received unrecognized commands, so it must still receive them.
       const isUsed = (queue: ApplyQueue) => queue.part.last > 0 || owners.includes(queue)
       owners.push(owner ?? queues.find((queue) => queue.part.recognizes !== undefined && isUsed(queue)) ?? foreign)
     }

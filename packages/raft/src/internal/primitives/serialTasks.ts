@@ -19,7 +19,7 @@ export interface Options<E> {
   readonly uninterruptible?: boolean
 }
 
-/** The facilities that tasks borrow from the `run` fiber. */
+/** The functions with which tasks use the context of the `run` fiber. */
 interface Runner<E> {
   readonly fork: (effect: Effect.Effect<void, E>) => Fiber.Fiber<void, E>
   readonly dispatcher: SchedulerDispatcher

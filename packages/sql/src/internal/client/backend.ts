@@ -9,7 +9,7 @@ import type { Command, Outcome, Reply, Request, Step } from "../protocol/stateme
 
 export type Failure = NotLeader | Busy | Unknown | Fatal
 
-/** What the attempts of one transaction share. See `transactions/reservations.ts`. */
+/** The state shared by all attempts of one transaction. See `transactions/reservations.ts`. */
 export interface Contention {
   /** The name of the transaction's reservation, unique in the cluster. */
   readonly name: string
@@ -33,7 +33,10 @@ export class Transaction implements TransactionState {
   /** The time that a replay of its statements takes, in milliseconds. Only a member measures it. */
   replayCost = 0
   contention: Contention | undefined
-  /** On a member, the name that a remote client gave all attempts, even if they get no `contention`. */
+  /**
+   * On a member, the name that a remote client assigned to all attempts of the transaction. It is set even without
+   * `contention`.
+   */
   name: string | undefined
   /** The ID of its commit. See `protocol/commitId.ts`. */
   id: string | undefined

@@ -1,5 +1,5 @@
 /**
- * The client's side of a transaction, on every backend. Its statements and its commit hold one permit in turn, so they
+ * The client's side of a transaction, on every backend. A mutex serializes its statements and its commit, so they
  * run in the order in which they were issued, and nothing runs after the transaction has ended.
  */
 import type { ReadOptions } from "effect-raft/Raft"

@@ -26,7 +26,7 @@ const plain = (sql: string): Parsed => ({ sql, slots: [] })
 
 /**
  * A string is atomic anyway, so a `BEGIN` and its `COMMIT` are dropped, and a `BEGIN` and its `ROLLBACK` become a
- * savepoint. An unmatched one stays, and the member rejects it.
+ * savepoint. An unmatched `BEGIN` is left in place, and the member rejects it.
  */
 const withoutTransactions = (statements: ReadonlyArray<Parsed>): ReadonlyArray<Parsed> => {
   const replaced = new Map<Parsed, ReadonlyArray<string>>()

@@ -29,10 +29,10 @@ export interface Readers {
 const isReply = (reply: unknown): reply is Reply =>
   typeof reply === "object" && reply !== null && !("alreadyApplied" in reply)
 
-/** A node that restored a snapshot containing the command does not have the command's result. */
+/** The error if this node restored a snapshot that contains the command, and so does not have the result. */
 const resultLost = new Unknown({ position: undefined, reason: "the command was committed, but its result was lost" })
 
-/** The caller stopped waiting for a logged command, which an operator may still skip. */
+/** The error if the caller stopped waiting for a logged command, which an operator may still skip. */
 const unapplied = (cause: unknown) => {
   const detail = cause instanceof Error ? cause.message : String(cause)
   return Effect.fail(

@@ -1,6 +1,7 @@
 /**
  * Decides from a statement's bytecode whether its work is at most linear in the size of the data, whatever its
- * parameters are. The bytecode includes views, triggers and foreign key actions. Any doubt counts as unbounded.
+ * parameters are. The bytecode includes views, triggers and foreign key actions. The analysis is conservative: an
+ * unrecognized plan counts as unbounded.
  */
 import type { DatabaseSync } from "node:sqlite"
 

@@ -2,8 +2,9 @@
  * The replicated record of remote clients' commits, which makes them exactly-once: a repeated commit gets its first
  * reply. A record is written in the same SQLite transaction as the commit, so it survives restarts and snapshots.
  *
- * Eviction raises a horizon. A commit that has no record and is not provably newer than its horizon may have been
- * applied, so it is rejected as unknown. Safety therefore depends on no clock. See `protocol/commitId.ts`.
+ * Evicting a record advances a watermark, the horizon. A commit that has no record and is not provably newer than the
+ * horizon may have been applied, so it is rejected as unknown. Safety therefore depends on no clock. See
+ * `protocol/commitId.ts`.
  */
 import type { DatabaseSync, StatementSync } from "node:sqlite"
 import { ownTable } from "../determinism/authorizer.ts"
@@ -49,7 +50,7 @@ const inlineBytes = 32
 /** Eviction runs after every `period` commits, and removes at most `batch` records. */
 const [period, batch] = [64, 1024] as const
 
-/** The scopes of the horizons other than those of clients, which are base64url. */
+/** The keys of the shared horizons. They cannot collide with the keys of clients, which are base64url. */
 const [bySequence, byTime] = ["#sequence", "#time"] as const
 
 const rejection = (errcode: number, message: string): Reply => ({ rejection: { errcode, message } })

@@ -77,7 +77,7 @@ export interface SetAside {
   readonly category: Category
 }
 
-/** The means to find and to skip an entry that does not finish. */
+/** Hooks that detect and skip a stuck entry. */
 export interface Supervision {
   readonly onEntry?: (index: number) => void
   /** The log indexes whose commands are rejected without running them. */
@@ -118,7 +118,10 @@ export class Database {
     return this.#store.inspect()
   }
 
-  /** Gives up the database, so that the next call starts an empty one. Returns the paths of the files that are kept. */
+  /**
+   * Sets the database aside, so that the next call creates an empty database. Returns the paths of the files that are
+   * kept.
+   */
   setAside(category: Category): ReadonlyArray<string> {
     this.#closeDatabase()
     return this.#store.setAside(category)
@@ -201,7 +204,7 @@ export class Database {
       entries.push({ term, index, now: times[at] ?? 0, command: effective, bytes })
       offsets.push(at)
     }
-    // Once per second, because it costs a sixth of a lone write.
+    // Runs once per second, because it adds a sixth to the cost of a single write.
     if (secondOf(times.at(-1) ?? 0) > this.#executor.appliedIndex.sampled.second) this.#store.assertInPlace()
     if (entries.length > 0) this.#hasApplied = true
     const { replies, tables } = this.#applyEntries(entries)
@@ -239,8 +242,8 @@ export class Database {
   }
 
   /**
-   * Returns why the file could not be rewritten. Stopping instead would stop every member whose disk is too small, at
-   * each restart. If the outcomes differ, the divergence check rebuilds the minority.
+   * Rewrites the file, or returns why it could not. A fatal error would stop every member with too little disk space,
+   * again at each restart. If the outcomes differ, the divergence check rebuilds the minority.
    */
   #vacuum(): string | undefined {
     this.#store.assertInPlace()
@@ -343,7 +346,7 @@ export class Database {
     return checkpointed === total
   }
 
-  /** Returns whether the main file has stayed frozen, which it has not if this is a new process. */
+  /** Ends a `freeze`. Returns false if the freeze was lost because the process has been replaced. */
   thaw(id: number): boolean {
     return this.#store.unpin(id)
   }
@@ -379,7 +382,7 @@ export class Database {
     // SQLite checkpoints into a file when it closes it, unless the file has moved.
     if (damage === "corrupt") database.close()
     const found = damage === "corrupt" ? this.#store.inspect().found : undefined
-    // Any other file may be somebody's only copy.
+    // Any other file may be the only copy of some data.
     const category = found?.kind === "replica" && !found.isAdopted ? "replaced" : "orphaned"
     const paths = this.#store.setAside(category)
     if (database.isOpen) database.close()

@@ -91,7 +91,7 @@ const skipped: Reply = {
   rejection: { errcode: 1, message: "an operator skipped this command because it did not finish; it changed nothing" }
 }
 
-/** A faster write cannot have stored a row that takes long to read. In milliseconds. */
+/** The duration from which a write may have stored a large row, in milliseconds. */
 const slowWrite = 1
 
 export class Executor {
@@ -189,7 +189,7 @@ export class Executor {
   /** Replays the transaction's statements. Throws `Conflict` if a result has changed. */
   resume(transaction: OpenTransaction): void {
     const { index } = this.appliedIndex
-    // Quicker: the transaction is still loaded. SQLite rolls back by itself after some errors, such as a full disk.
+    // Faster: the transaction is still loaded. SQLite rolls back by itself after some errors, such as a full disk.
     if (this.#loaded === transaction && transaction.base === index && this.#isTransaction) return
     try {
       this.#replay(transaction)
@@ -210,7 +210,7 @@ export class Executor {
     // The results may come from a node that is ahead of this one.
     const isUnchanged = transaction.base >= this.#changed && transaction.base <= this.appliedIndex.index
     for (const step of transaction.steps) {
-      if (isUnchanged && this.#connection.kindOf(step.sql) === "read") continue // Quicker: the result is unchanged.
+      if (isUnchanged && this.#connection.kindOf(step.sql) === "read") continue // Faster: the result is unchanged.
       const outcome = this.#runOptimistically(transaction, step)
       if (!isUnchanged && this.#digest(outcome) !== step.resultDigest) throw new Conflict(describeStatement(step))
     }
@@ -247,7 +247,7 @@ export class Executor {
   /** Rolls back earlier uncommitted work. Interleaved transactions reuse one SQLite transaction. */
   #resetFor(transaction: OpenTransaction): void {
     const { ignoresForeignKeys } = transaction
-    // Quicker: SQLite keeps its locks and pages, so this takes a third of the time of a new transaction.
+    // Faster: SQLite keeps its locks and pages, so this takes a third of the time of a new transaction.
     if (this.#isPlain && !ignoresForeignKeys) return this.#connection.control(`ROLLBACK TO ${transactionStart}`)
     this.rollBack()
     // Set first, so that `rollBack` restores the pragma if a statement below fails.
@@ -318,7 +318,7 @@ export class Executor {
       this.#connection.touched = new Set()
     }
     const remaining = entries.slice(reused.length)
-    // Quicker: with no entries there is nothing to commit.
+    // Faster: with no entries there is nothing to commit.
     const batched = remaining.length === 0 ? [] : this.#executeBatch(remaining, (entry) => this.#applyEntry(entry))
     if (this.#isTransaction) this.#commit()
     const replies = batched ?? remaining.map((entry) => this.#applyAlone(entry))
@@ -412,7 +412,7 @@ export class Executor {
     if (ignoresForeignKeys) this.#connection.control("PRAGMA foreign_keys = ON")
     if (rejected === undefined) this.outcomes.settle()
     else this.#persistRejection(entry.command, rejected)
-    // Quicker: scanning 800 tables takes four times as long as an insert.
+    // Faster: scanning 800 tables takes four times as long as an insert.
     if (hasChangedPlans) this.#defersWork = defersWork(this.#connection.database)
     return rejected ?? reply
   }

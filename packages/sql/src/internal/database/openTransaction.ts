@@ -21,9 +21,9 @@ export class OpenTransaction implements TransactionState {
   readonly ignoresForeignKeys: boolean
   base: number
   /**
-   * Whether a statement has read internal tables. The record of a conflict changes those without counting as a change,
-   * so only members that have restarted since would validate the result. The transaction's command therefore has base
-   * 0, which makes every member validate every result.
+   * Whether a statement has read internal tables. Recording a conflict modifies these tables without counting as a data
+   * change, so only members that have restarted since would validate the result. The transaction's command therefore
+   * has base 0, which makes every member validate every result.
    */
   readsInternals = false
 

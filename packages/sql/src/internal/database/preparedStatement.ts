@@ -21,7 +21,7 @@ function* withHeader(names: Row, rows: Iterable<Row>): Iterator<Row> {
   yield* rows
 }
 
-/** It must be discarded when the schema changes, because it keeps the column names. */
+/** A prepared statement. Discard it when the schema changes, because it caches the column names. */
 export class PreparedStatement {
   readonly #statement: StatementSync
   readonly #names: ReadonlyArray<string>

@@ -9,7 +9,7 @@ const internalTable = new RegExp(`^(?:${ownTable}|sqlite_(?:master|schema)$)`, "
 export class StatementAccess {
   /** The tables that the statement may change, including through triggers and foreign keys. */
   readonly tables = new Set<string>()
-  /** Those in which it may insert rows, and those in which it may insert or update rows. */
+  /** The tables in which it may insert rows (`inserted`), and those in which it may insert or update rows. */
   readonly inserted = new Set<string>()
   readonly filled = new Set<string>()
   readonly created = new Set<string>()

@@ -1,4 +1,4 @@
-/** Runs a command that is not in the log yet and rolls it back, to find out whether it ends. */
+/** Runs a command that is not in the log yet and rolls it back, to test whether it terminates. */
 import type { DatabaseSync } from "node:sqlite"
 import { kindOf } from "../parsing/statementKind.ts"
 import { tokenize } from "../parsing/tokenizer.ts"
@@ -7,7 +7,7 @@ import { hasBoundedPlan } from "./boundedPlan.ts"
 import type { Executor } from "./executor.ts"
 import { OpenTransaction } from "./openTransaction.ts"
 
-/** A slower statement is tried every time, in nanoseconds. */
+/** The maximum duration of a proven statement, in nanoseconds. A slower statement gets a trial on every call. */
 const maxProvenNanos = 100_000_000n
 
 const isExplainable = (sql: string): boolean =>
@@ -25,7 +25,7 @@ export const runTrial = (
     for (const step of steps) {
       const start = process.hrtime.bigint()
       const { hasEnded, outcome, resultDigest } = executor.execute(transaction, step)
-      // The log stops at the same statement.
+      // The logged command would fail at the same statement.
       const fails = step.resultDigest === undefined ? "rejection" in outcome : resultDigest !== step.resultDigest
       if (fails || hasEnded) break
       // A statement whose error the client has handled may not even compile.
@@ -34,7 +34,7 @@ export const runTrial = (
   } finally {
     executor.rollBack()
   }
-  // Other commands would get other plans.
+  // These plans may differ from those of later commands, so they prove nothing.
   if (ignoresForeignKeys || steps.some(({ sql }) => kindOf(sql) === "schema")) return []
   return [...fast].filter((sql) => isExplainable(sql) && hasBoundedPlan(database, sql))
 }

@@ -134,7 +134,7 @@ const numberOf = (value: SQLOutputValue): number => {
   return typeof value === "string" && isNumber.test(value) ? Number(value) : Number.NaN
 }
 
-/** Coerces any value as `CAST(… AS REAL)` does: a string counts up to its first character that is not numeric. */
+/** Coerces any value as `CAST(… AS REAL)` does: a string is parsed up to its first non-numeric character. */
 const realOf = (value: SQLOutputValue): number => {
   const text = value instanceof Uint8Array ? Buffer.from(value).toString() : value
   return typeof text === "string" ? Number.parseFloat(text.replace("Infinity", "")) || 0 : Number(text)

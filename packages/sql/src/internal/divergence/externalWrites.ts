@@ -28,7 +28,9 @@ export class ExternalWrites {
     this.#isSuspect.openUnsafe()
   }
 
-  /** Format version 1 has no comparison of all rows, so the suspicion lasts until the upgrade. */
+  /**
+   * Compares all rows after each external write. Format version 1 cannot, so the file stays suspect until the upgrade.
+   */
   run(raft: Pick<Raft["Service"], "propose">, { awaitAgreement, format }: Options): Effect.Effect<never> {
     const compare = Effect.orElseSucceed(
       Effect.andThen(Effect.suspend(() => verify(raft)), awaitAgreement),

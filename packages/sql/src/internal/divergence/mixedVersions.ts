@@ -47,7 +47,7 @@ const versionsOf = ({ peers, status }: Node): Effect.Effect<ReadonlyArray<string
 const isOther = (each: string | undefined): boolean => each !== undefined && each !== version
 
 const isMixed = (raft: Node): Effect.Effect<boolean> =>
-  // Quicker: the status is needed only to exclude witnesses and former members.
+  // Faster: the status is needed only to exclude witnesses and former members.
   Effect.flatMap(raft.peers, (peers) =>
     peers.some(({ attributes }) => isOther(attributes[attribute]))
       ? Effect.map(versionsOf(raft), (versions) => versions.some(isOther))
@@ -93,7 +93,8 @@ export const checkWrites = (backend: Backend, options: Options): Backend => {
     isSuspect()
       ? Effect.flatMap(isAgreed(options), (agreed) => agreed ? Effect.succeed(reply) : Effect.fail(modified))
       : Effect.succeed(reply)
-  // The command itself may be the first to notice an external write. A transaction's statements have noticed it before.
+  // An external write may first be detected while this command is applied. In a transaction, an earlier statement has
+  // already detected it.
   const unchecked = (command: Command) => {
     const { id, ignoresForeignKeys, steps } = command
     return Effect.flatMap(backend.commit(isSuspect() ? { base: 0, id, ignoresForeignKeys, steps } : command), confirm)

@@ -3,7 +3,7 @@ import { readdirSync, statfsSync } from "node:fs"
 import { basename, dirname, join } from "node:path"
 import { sizeOfFile } from "./inspectFile.ts"
 
-/** The free space that a database needs in addition to one more copy: its WAL may grow by this much. */
+/** The free space reserved for WAL growth, in addition to the space for a second copy of the database. */
 const reserve = 64 * 1024 * 1024
 
 /** The bytes of the database, its WAL, its temporary files and the files that were set aside. */

@@ -2,8 +2,8 @@
  * Detects that another process has deleted, replaced, overwritten or truncated an open database. SQLite does not: the
  * writer continues with the old file or its cache, while new connections read the other content.
  *
- * A copy over the file keeps its inode. It shows in the applied index of the main file, which checkpoints only ever
- * increase. That index is read without SQLite, because between checkpoints the main file alone may be inconsistent.
+ * A copy over the file keeps its inode. It is detected by the applied index in the main file, which checkpoints never
+ * decrease. That index is read without SQLite, because between checkpoints the main file alone may be inconsistent.
  */
 import { Buffer } from "node:buffer"
 import { closeSync, openSync, readSync, statSync } from "node:fs"

@@ -1,4 +1,4 @@
-/** Finds out whose database a file is, without changing the file or its WAL. */
+/** Determines the owner of a database file, without changing the file or its WAL. */
 import { closeSync, existsSync, openSync, readSync, statSync } from "node:fs"
 import { DatabaseSync } from "node:sqlite"
 import { pathToFileURL } from "node:url"
@@ -64,7 +64,7 @@ const read = (file: string, isCorrupt: boolean): Found => {
     const position = { term: Number(row?.["term"] ?? 0), index: Number(row?.["position"] ?? 0) }
     const log = typeof row?.["log"] === "number" ? row["log"] : null
     const hasTables = database.prepare("SELECT 1 FROM sqlite_schema LIMIT 1 OFFSET 1").get() !== undefined
-    // No command has created the tables of a database at index 0.
+    // At index 0 no command has been applied, so any tables predate this package.
     const hadTables = first?.["name"] !== ownTable || position.index === 0 && hasTables && !columns.includes("format")
     return position.index === 0 && !hadTables && !isCorrupt
       ? { kind: "nothing" }

@@ -15,7 +15,7 @@ const [corruptVirtualTable, shortRead] = [267, 522] as const
 /** The errors of an expression or a virtual table in an intact file. 18 is `SQLITE_TOOBIG`. */
 const expressionCodes = [1, 18, corruptVirtualTable]
 
-/** The check stops after this many findings, harmless ones included. Those about pages come first. */
+/** The check stops after this many findings, harmless ones included. Findings about pages come first. */
 const maxFindings = 10_000
 
 /** Whether SQLite reported that the file's content is invalid. */

@@ -1,4 +1,7 @@
-/** Decides at startup what to do with the database file, given the node's log. Unproven files are rejected. */
+/**
+ * Decides at startup what to do with the database file, given the node's log. A file that cannot be proven to belong to
+ * the log is rejected.
+ */
 import { Log, LogPosition } from "effect-raft/engine"
 import type { Loaded } from "effect-raft/Storage"
 import type { Found, OwnDatabase } from "./inspectFile.ts"

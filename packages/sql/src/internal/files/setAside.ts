@@ -1,8 +1,10 @@
-/** Moves a database that the node gives up to a numbered file in the same directory, together with its WAL. */
+/** Moves a database that the node no longer uses to a numbered file in the same directory, together with its WAL. */
 import { existsSync, readdirSync, renameSync, rmSync } from "node:fs"
 import { basename, dirname } from "node:path"
 
 /**
+ * Why a database was set aside.
+ *
  * - `replaced`: the log and a snapshot can rebuild the data. The newest `maxReplaced` files are kept.
  * - `orphaned`: the file may be the only copy of some writes, so the node never deletes it. Each one results from an
  *   operator's action, such as a restore or a disaster recovery.

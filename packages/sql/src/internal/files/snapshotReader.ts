@@ -61,7 +61,10 @@ export class SnapshotReader {
     return index
   }
 
-  /** Unless the file is frozen, the writer reports `frames` after `open`, before it commits. */
+  /**
+   * Locates the pages that are in the WAL. Unless the file is frozen, the writer must report `frames` after `open` and
+   * before its next commit.
+   */
   locate({ checkpointed, total }: Frames): void {
     const { database, descriptors, pageCount, pageSize } = this.#state
     const pageNumber = Buffer.alloc(4)

@@ -1,4 +1,7 @@
-/** A read-only connection in the node's own process, which runs admitted queries and gives up on any doubt. */
+/**
+ * A read-only connection in the node's own process, which runs admitted queries and falls back to a reader process
+ * after any error.
+ */
 import { DatabaseSync, type StatementSync } from "node:sqlite"
 import { isArray } from "../database/preparedStatement.ts"
 import { recordOf } from "../database/rowChunks.ts"
@@ -53,7 +56,7 @@ export class InlineConnection {
       }
       return { rows }
     } catch {
-      // Ends the read transaction, which would keep later queries in the past.
+      // Ends the read transaction, which would make later queries stale.
       iterator?.return?.()
       return undefined
     }

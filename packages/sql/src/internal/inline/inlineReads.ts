@@ -31,7 +31,7 @@ const runsAfterGivingUp = 32
 /** The pause after a verdict for each page that it read, in milliseconds: about twenty times the time to read one. */
 const pausePerPage = 0.1
 
-/** Common table expressions are left out, because nested ones can take exponential time to compile. */
+/** Common table expressions are excluded, because nested ones can take exponential time to compile. */
 const isCandidate = (sql: string): boolean =>
   sql.length <= maxSqlLength && /^\s*select\b/i.test(sql) && !/\bwith\b/i.test(sql)
 

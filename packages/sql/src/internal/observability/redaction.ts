@@ -48,7 +48,7 @@ export const outline = (sql: string): string => {
   const words: Array<string> = []
   let [isNameNext, isDone, previous] = [false, false, ""]
   for (const { end, start, word } of scan(text)) {
-    // Where a string ends is unknown if its quotes are wrong.
+    // With unbalanced quotes, the end of a string is unknown.
     isDone ||= word.startsWith("'")
     const isKeyword = !isDone && keywords.has(word) && previous !== "distinct"
     const isName = !isDone && !isKeyword && isNameNext && /^["`[a-z_\u0080-\uffff]/.test(word)

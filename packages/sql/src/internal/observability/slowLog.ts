@@ -1,11 +1,13 @@
 /**
- * The slow-statement log. It is rate-limited, and holds only redacted SQL. The node's own fiber writes it, so that no
- * caller's log annotations join it.
+ * The slow-statement log. It is rate-limited, and holds only redacted SQL. The node's own fiber writes it, so that the
+ * lines carry no caller's log annotations.
  */
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 
 /**
+ * The kind of a slow statement.
+ *
  * - `read`: a query outside a transaction, or in a read-only one
  * - `write`: a write outside a transaction, or a commit
  * - `transaction`: a statement in a transaction
@@ -19,7 +21,7 @@ export type SlowStatement = {
   readonly millis: number
   readonly kind: Kind
   readonly source: string
-  /** Never an error's message, which may quote values. */
+  /** How the statement ended. It never contains an error message, which may quote values. */
   readonly outcome: "ok" | "conflict" | "timeout" | "error" | "interrupted"
   readonly sql: string
 }

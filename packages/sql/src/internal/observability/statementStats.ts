@@ -32,7 +32,10 @@ const outcomeOf = (exit: Exit.Exit<Result, unknown> | undefined): SlowStatement[
   return result.rejection.errcode === interrupted ? "timeout" : "error"
 }
 
-/** Only a statement that SQLite has accepted is shown in full. A commit's first statement may have been rejected. */
+/**
+ * Returns the redacted SQL. Only a statement that SQLite has accepted is shown in full. A commit's first statement may
+ * have been rejected.
+ */
 const sqlOf = ({ count, kind, sql }: Statement, outcome: SlowStatement["outcome"]): string => {
   const isAccepted = outcome === "ok" || outcome === "timeout" && count === 1
   const first = isAccepted && kind !== "commit" ? redact(sql) : outline(sql)

@@ -101,7 +101,7 @@ export class Session {
       const requests = yield* this.#requestsOf([sql])
       const open = this.#open
       if (open === undefined) {
-        // Alone, a savepoint would not cover the statements after it.
+        // Outside a transaction, a savepoint would not cover later statements.
         if (kindOf(sql) === "savepoint") return yield* Errors.invalid("no transaction is open: run BEGIN first")
         const hasKeys = keysSetBy({ sql })
         if (hasKeys === undefined) return yield* this.#runAll(requests, onRows)

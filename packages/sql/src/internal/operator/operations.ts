@@ -53,5 +53,8 @@ export const cancel = operation("cancel", Text, Literals(["cancelled", "proposed
 /** Appends a `verify` command with this unique key, and returns its log index. */
 export const verify = operation("verify", Key, Natural)
 
-/** Returns the member's hash from the `verify` command at this index, or null if it has passed it without one. */
+/**
+ * Returns the member's hash from the `verify` command at this index, or null if the member is past that index and has
+ * no hash.
+ */
 export const hashAt = operation("hashAt", Natural, NullOr(Text))

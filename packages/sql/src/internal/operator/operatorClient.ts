@@ -44,7 +44,7 @@ export const call = Effect.fnUntraced(function*<Payload, A>(
   return yield* Effect.mapError(Schema.decodeEffect(operation.result)(response.ok), undecodable)
 })
 
-/** Whether a retry on the same member could only succeed after an operator's action. */
+/** Whether a retry on the same member cannot succeed until an operator intervenes. */
 export const isLasting = (error: Failure): boolean =>
   error._tag === "NotLeader" ? error.unreachable !== undefined : error._tag === "Busy" && error.kind === "Unsupported"
 
@@ -84,7 +84,7 @@ export const failOver = (nodes: readonly [string, ...Array<string>]) => {
   })
 }
 
-/** The connection that `remote/clientConnection.ts` needs, over the operator's. */
+/** Adapts the operator's connection to the interface of `remote/clientConnection.ts`. */
 export const remoteOf = (
   operator: Operator.Connected,
   nodes: readonly [string, ...Array<string>],

@@ -76,7 +76,7 @@ const statementHandlers = Effect.fnUntraced(function*(member: Member) {
   ]
 })
 
-/** An operator takes an error of the stream for "did not happen", so a defect must not become one. */
+/** Reports a defect as an unknown outcome, because an operator treats a stream error as "did not happen". */
 const asUnknown = (cause: Cause.Cause<never>) =>
   Effect.succeed({
     failed: new Unknown({ position: undefined, reason: `the request may have happened: ${Cause.squash(cause)}` })

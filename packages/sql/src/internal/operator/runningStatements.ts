@@ -24,6 +24,8 @@ export const application = "application"
 export const Source = Context.Reference<string>("@effect-raft/sql/Source", { defaultValue: () => application })
 
 /**
+ * The kind of a running statement.
+ *
  * - `query`: a read outside a transaction, or in a view
  * - `stream`: a query whose rows are read in chunks. It runs until its last chunk, also while its client is idle
  * - `transaction`: a statement in an optimistic transaction

@@ -1,6 +1,6 @@
 /**
- * Predicts a statement's kind from its SQL, so that a client without a database can route it. SQLite has the last word:
- * the authorizer rejects a `read` that would change anything, however it is spelled.
+ * Predicts a statement's kind from its SQL, so that a client without a database can route it. The prediction is not
+ * trusted: the authorizer rejects a `read` that would change anything, however it is spelled.
  */
 import type { FormatVersion } from "../protocol/statement.ts"
 import { isAssignment, pragmaOf } from "./pragma.ts"
@@ -8,6 +8,8 @@ import { scan, tokensOf } from "./scanner.ts"
 import { tokenize } from "./tokenizer.ts"
 
 /**
+ * The kind of a statement.
+ *
  * - `read`: changes nothing
  * - `change`: changes rows
  * - `savepoint`: creates, releases or rolls back to a savepoint

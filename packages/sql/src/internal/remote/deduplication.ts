@@ -37,8 +37,8 @@ export const memberOf = (
 const hasCode = (reply: Reply, code: number): boolean => "rejection" in reply && reply.rejection.errcode === code
 
 /**
- * Settles a commit that failed on this member, because an earlier copy of the request may have succeeded elsewhere. A
- * rejection from before the log becomes final by a command that takes the ID.
+ * Settles a commit that failed on this member, because an earlier copy of the request may have succeeded elsewhere. If
+ * the commit was rejected before it reached the log, an empty command with the same ID makes the rejection final.
  */
 const settle = Effect.fnUntraced(function*({ backend, firstReply }: Member, id: string, rejected: Reply) {
   const recorded = yield* Effect.orElseSucceed(firstReply(id), () => undefined)

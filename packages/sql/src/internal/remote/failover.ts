@@ -146,7 +146,10 @@ const attemptWith = (headers: NonNullable<HttpClientOptions["headers"]>) =>
 const isDenied = (result: object): boolean =>
   "status" in result && typeof result.status === "number" && HttpFailure.isDenial(result.status)
 
-/** The statuses of a server that lacks the route or has another version. A proxy's retry can get them from it. */
+/**
+ * The statuses with which a server responds if it lacks the route or runs another version. A retrying proxy may have
+ * reached such a server.
+ */
 const ofOtherServers: ReadonlyArray<number | undefined> = [400, 404, 405, 415, 421]
 
 /** The requests that end after `requestTimeout` plus any `StatementTimeout`, even while the member is working. */
@@ -155,8 +158,8 @@ const queries: ReadonlySet<RequestHead["_tag"]> = new Set(["Read", "ReadKept", "
 const wasNotSent = ({ isCertain, status }: SendFailure): boolean => isCertain && !ofOtherServers.includes(status)
 
 /**
- * Whether a repeatable commit may have been applied. A member's `NotLeader`, `Busy` or cache miss is no proof of the
- * opposite, because a proxy may have sent the request before.
+ * Whether a repeatable commit may have been applied. A member's `NotLeader`, `Busy` or cache miss does not rule that
+ * out, because a proxy may have sent the request before.
  */
 const leavesDoubt = (result: MemberResponse | SendFailure): boolean =>
   "head" in result ? ["Failed", "NeedsAll"].includes(result.head._tag) : !wasNotSent(result)

@@ -1,4 +1,4 @@
-/** Adds to a file database what protects its file: checked snapshots, the response to damage, and the WAL limit. */
+/** Protects a database file with verified snapshots, corruption handling and the WAL limit. */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import type { Readers } from "../client/localBackend.ts"

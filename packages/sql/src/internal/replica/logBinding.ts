@@ -8,7 +8,10 @@ import type { Category } from "../files/setAside.ts"
 import { logSetAside } from "./logSetAside.ts"
 import type { Replica } from "./replica.ts"
 
-/** An unreadable file at the path that the log has recorded is probably its database, but nothing proves that. */
+/**
+ * Handles an unreadable file at the path that the log has recorded. It is probably the log's database, but that cannot
+ * be proven.
+ */
 const forUnreadable: Decision = { action: "setAside", category: "orphaned", reason: "it is corrupt" }
 
 export class LogBinding implements Part.Disk {

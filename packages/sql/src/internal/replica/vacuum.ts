@@ -25,7 +25,7 @@ type Node = Pick<Raft["Service"], "peers" | "propose" | "status">
 /** The words after `VACUUM`, if that statement is the whole command. In a transaction, SQLite rejects it. */
 const argumentsOf = ({ steps }: Command): ReadonlyArray<string> | undefined => {
   const [step] = steps
-  // Quicker: other statements are not scanned.
+  // Faster: other statements are not scanned.
   if (step === undefined || steps.length > 1 || step.resultDigest !== undefined || !/vacuum/i.test(step.sql)) {
     return undefined
   }

@@ -56,8 +56,9 @@ class Suppression {
   }
 
   /**
-   * The statement's table if an action may write it, through a key to itself or to a table that a trigger writes. Such
-   * an action cannot be told apart from the statement. An insert causes actions as a `REPLACE` or an upsert.
+   * The statement's table, if a cascading action may write it: through a self-reference, or through a key to a table
+   * that a trigger writes. Such an action is indistinguishable from the statement itself. An insert triggers actions
+   * only as a `REPLACE` or an upsert.
    */
   get selfReferencing(): string | undefined {
     return this.#mayCascadeToOwn && !this.#isDrop ? this.#own : undefined
@@ -68,7 +69,10 @@ class Suppression {
 export class ForeignKeys {
   readonly #internal: Internal
   #isOff = false
-  /** Drizzle turns enforcement on again after the first of several rebuilds. The others must not delete rows either. */
+  /**
+   * Whether enforcement was ever off in this transaction. Drizzle turns it on again after the first of several table
+   * rebuilds, and the later rebuilds must not delete rows either.
+   */
   #wasOff = false
   #isDeferred = false
   #suppression: Suppression | undefined

@@ -30,7 +30,7 @@ export interface Options {
 
 const defaultLease = 5000
 
-/** A transaction reserves before it has spent more milliseconds than this on replays. */
+/** The replay budget of a transaction, in milliseconds. It takes a reservation before exceeding the budget. */
 const maxReplay = 20
 
 /** A reservation is renewed three times per lease, for at most 120 leases. */
@@ -130,7 +130,9 @@ export class Reservations {
   readonly #queue: ReservationQueue
   readonly #lease: number
   readonly #attempts = new WeakMap<Transaction, Attempt>()
-  /** The transaction whose changes the write connection still holds, if nothing has come between. */
+  /**
+   * The transaction whose changes the write connection still holds, unless other work has used the connection since.
+   */
   #loaded: Transaction | undefined
 
   constructor(clock: Clock.Clock, lease: number) {

@@ -37,8 +37,8 @@ export const addInternalTables = (database: DatabaseSync, position: Position): v
 }
 
 /**
- * Lists the internal table first, as in a database that a member created. Otherwise `files/inspectFile.ts` would take
- * the imported rows for rows that are in no snapshot. The connection must not be defensive.
+ * Lists the internal table first, as in a database that a member created. Otherwise `files/inspectFile.ts` would assume
+ * that the imported rows are in no snapshot. The connection must not be defensive.
  */
 export const markAsReplicated = (database: DatabaseSync): void =>
   database.exec(`PRAGMA writable_schema = ON;

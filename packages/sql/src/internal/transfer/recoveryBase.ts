@@ -47,7 +47,7 @@ export const fromBackup = (
   )
 }
 
-/** The first write at or after `time`. Unless something proves that no compacted write is that late, it fails. */
+/** The first write at or after `time`. Fails if that write may have been compacted. */
 const indexAt = Effect.fnUntraced(function*(retained: RetainedLog, bases: ReadonlyArray<Snapshot>, time: number) {
   const { boundary, last } = retained.log
   let isReached = boundary.index === 0 || bases.some(({ takenAt = Number.POSITIVE_INFINITY }) => takenAt <= time)

@@ -82,7 +82,10 @@ const assertIntact = (problems: ReadonlyArray<string>): void => {
   if (problems.length > 0) throw new Rejection("Corrupt", `the database is corrupt:${listOf(problems)}`)
 }
 
-/** A copy can silently lose the rows of a corrupt page, and then be intact. So the original's pages are checked. */
+/**
+ * Checks the pages of the original, because a copy can silently omit the rows of a corrupt page and still pass the
+ * check.
+ */
 const assertPagesIntact = (database: DatabaseSync): void =>
   assertIntact(problemsIn(database, "quick_check").filter((problem) => !isFullText(problem)))
 

@@ -114,7 +114,7 @@ class Pool {
       })
     )
 
-  /** Runs `ReadConnections.judge` in a reader of its own, because it may scan a large table. */
+  /** Runs `ReadConnections.judge` in a dedicated reader, because it may scan a large table. */
   readonly judge = (sql: string, known: Verdict["measured"]): Effect.Effect<Verdict> =>
     Effect.acquireUseRelease(
       Effect.sync(() => ({ view: ++this.#lastViewId, reader: this.#placeView(this.#lastViewId) })),

@@ -1,5 +1,5 @@
 /**
- * Streams and checks a file database in a process of its own. See `files/snapshotReader.ts`.
+ * Streams and checks a file database in a dedicated process. See `files/snapshotReader.ts`.
  *
  * Usually the writer freezes the main file, and commands continue while the process starts. If an older reader prevents
  * that, or the writer was replaced during the last snapshot, commands wait until the process has opened the state.
@@ -107,7 +107,7 @@ export class SnapshotProcesses {
       undefined,
       () => Effect.map(reader("next"), (bytes) => [[bytes], bytes.length > 0 ? Option.some(undefined) : Option.none()])
     )
-    // The check comes last, because the node limits its commands by the bytes that a snapshot has written.
+    // The check comes last, because snapshot backpressure would block commands until the first bytes are written.
     const check = Effect.gen({ self: this }, function*() {
       const finding = yield* reader("check")
       if (isFrozen && !(yield* writer("thaw", id))) return yield* die("the writer was replaced during the snapshot")

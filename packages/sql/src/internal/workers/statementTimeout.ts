@@ -46,7 +46,7 @@ export const timeoutIn = (fiber: Fiber.Fiber<unknown, unknown>, fallback: number
 
 /**
  * Whether a request stops waiting for a log entry that has been running this long. The entry may be the request's own
- * write, which was within the timeout in its trial, so it gets twice as long.
+ * write, which was within the timeout in its trial, so the limit is twice the timeout.
  */
 export const isOverdue = (entryMillis: number, timeout: number): boolean => entryMillis > 2 * timeout
 

@@ -1,9 +1,9 @@
 /**
- * Bounds the WAL beside overlapping reads.
+ * Bounds the size of the WAL under overlapping reads.
  *
- * SQLite resets its WAL only at a moment without readers, so reports that overlap make it grow by all that is written.
+ * SQLite resets its WAL only at a moment without readers, so reports that overlap make it grow without bound.
  * Above `maxWalBytes`, new views wait until the open views have ended, and the writer then truncates the WAL. Queries
- * wait only if that was not enough. Nothing waits for a read that is already too old to be worth waiting for.
+ * wait only if that was not enough. A read that has already run for too long is not waited for.
  */
 import * as Monotonic from "effect-raft/shared/Monotonic"
 import type * as Clock from "effect/Clock"
@@ -13,7 +13,10 @@ import type { Scope } from "effect/Scope"
 
 export const maxWalBytes = 32 * 1024 * 1024
 
-/** The longest wait of a view at `maxWalBytes` and of any query, in milliseconds. A larger WAL justifies more. */
+/**
+ * `baseWait` is the maximum wait of a query, and of a view at `maxWalBytes`. A view waits longer for a larger WAL, up
+ * to `maxWait`. In milliseconds.
+ */
 const [baseWait, maxWait] = [3000, 30_000] as const
 
 /** The interval at which the end of the running reads is checked, in milliseconds. */
@@ -25,7 +28,7 @@ const retryDelay = 10_000
 export interface Options {
   readonly clock: Clock.Clock
   readonly walBytes: () => number
-  /** Whether a reader that cannot be waited for is open. */
+  /** Whether a long-lived reader, such as a snapshot, pins the WAL. */
   readonly isPinned: () => boolean
   /** Returns false if a reader has prevented the truncation. */
   readonly truncate: Effect.Effect<boolean>

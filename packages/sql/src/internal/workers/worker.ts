@@ -175,7 +175,10 @@ class Server {
     }
   }
 
-  /** Returns whether there is an external write to report. Polling before a call too excludes earlier checkpoints. */
+  /**
+   * Returns whether there is an external write to report. Also polling before a call keeps an earlier checkpoint from
+   * being mistaken for a write.
+   */
   #pollWrites(name: string): boolean {
     if (!(this.#target instanceof Database) || !executing.has(name)) return false
     if (this.#target.pollWrites()) this.#hasExternalWrite = true

@@ -126,7 +126,7 @@ export class WorkerClient {
   flush(): void {
     const calls = this.#unsent
     this.#isFlushScheduled = false
-    if (calls.length === 0) return // Quicker: each message may wake the process.
+    if (calls.length === 0) return // Faster: each message may wake the process.
     this.#unsent = []
     this.#process?.send(calls)
   }

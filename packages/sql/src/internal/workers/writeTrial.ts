@@ -1,6 +1,6 @@
 /**
- * Tries unproven writes before they are logged. Every member must run a logged command to its end, whereas a trial is
- * local and can be cancelled.
+ * Runs a trial (a dry run) of each unproven write before it is logged. Every member must run a logged command to its
+ * end, whereas a trial is local and can be cancelled.
  *
  * A SQL string is proven once a trial has shown that it is fast and has a bounded plan, until the schema changes. The
  * statements of a transaction that ran on this member need no trial either. A trial is no guarantee, because other
@@ -19,7 +19,7 @@ export const withTrials = (backend: Backend, writer: Pick<Writer, "call" | "prov
   const executed = new WeakSet<Step>()
   const needsTrial = (step: Step) => !writer.proven.has(step.sql) && !executed.has(step)
   const tryAndCommit = Effect.fnUntraced(function*(command: Command) {
-    // On a stale schema, the statement could fail immediately and still be endless in the log.
+    // On a stale schema, the statement could fail immediately and still never terminate once it is logged.
     yield* backend.catchUp(optimisticRead)
     const { ignoresForeignKeys, steps } = command
     const trial = Effect.as(writer.call("trial", { ignoresForeignKeys, steps }), undefined)

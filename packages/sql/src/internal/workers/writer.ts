@@ -48,7 +48,7 @@ export class Writer {
   readonly proven = new Set<string>()
   /** The SQL strings of stuck entries. They are never proven again, or a caller's retry would get stuck too. */
   readonly #disproven = new Set<string>()
-  /** Called before anything else learns of a batch that may have made queries more expensive. */
+  /** Called first after each batch that may have made queries more expensive. */
   onChangedCosts: (() => void) | undefined
   /** Why statements are rejected until the database is rebuilt. See `replica/fileHealth.ts`. */
   damage: string | undefined
@@ -162,7 +162,9 @@ export class Writer {
     )
   }
 
-  /** Speculation must not hide a stuck entry for long. */
+  /**
+   * The timeout of a call. Speculation times out after `stuckMillis`, so that it cannot hide a stuck entry for long.
+   */
   #timeoutOf(name: NameIn<Database>, fiber: Fiber.Fiber<unknown, unknown>): number {
     return name === "speculate" ? this.stuck.stuckMillis : timeoutIn(fiber, this.#timeout)
   }

@@ -11,7 +11,7 @@ const decode = Schema.decodeUnknownOption(Schema.fromJsonString(Schema.Struct({
 
 /**
  * Returns the message of an unsettled divergence alarm about `node`. A running node rejects a remote backup under the
- * same condition. The only member with a state cannot differ from a majority.
+ * same condition. A single-member cluster is exempt, because it has no majority to differ from.
  */
 export const alarmAbout = (node: string, stored: string | undefined, log: Log.Log): string | undefined => {
   const record = Option.getOrUndefined(decode(stored))

@@ -58,7 +58,7 @@ export const clear = (
     }
   }))
 
-/** Returns the directory and its ancestors, as far as they do not exist. */
+/** Returns the directory and those of its ancestors that do not exist. */
 export const missing = (directory: string): ReadonlyArray<string> =>
   existsSync(directory) ? [] : [directory, ...missing(dirname(directory))]
 

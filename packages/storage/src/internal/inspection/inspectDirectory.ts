@@ -18,7 +18,7 @@ import * as OlderSnapshots from "./olderSnapshots.ts"
 /** The largest values that `FileStorage` accepts, because the node's own options are unknown. */
 const options: LogRecovery.Options = { maxRecordBytes: 1024 * 1024 * 1024, scanBytes: 1024 * 1024 }
 
-/** Options that matter only for writing snapshots. */
+/** Placeholders for the options that only affect writing snapshots. */
 const unused = { syncBytes: 0, snapshotsKept: 1 }
 
 /**

@@ -25,8 +25,7 @@ export const belongsElsewhere = (state: State): boolean =>
   isEmpty(state) && (identityOf(state).met !== undefined || confirmedOrigin(state.log) !== undefined)
 
 /**
- * Whether `belongsElsewhere` holds and no leader has made contact for an election timeout, which is long enough for one
- * to have done so.
+ * Whether `belongsElsewhere` holds and no leader has made contact for an election timeout.
  */
 export const waitsToBeAdded = (state: State): boolean => {
   const { heardLeaderAt, now, settings: { electionTimeout } } = state
@@ -35,8 +34,8 @@ export const waitsToBeAdded = (state: State): boolean => {
 }
 
 /**
- * Whether this node may vote for a candidate as far as bootstrap is concerned. If both logs are empty, it may not when
- * a cluster already exists or their initial members differ.
+ * Whether the bootstrap rules allow this node to vote for a candidate. If both logs are empty, they forbid the vote
+ * when a cluster already exists or the initial members differ.
  */
 export const allowsBootstrap = (state: State, last: LogPosition, { past }: Receive): boolean =>
   last.index > 0 || !isEmpty(state) || (!belongsElsewhere(state) && !hasOtherInitialMembers(state, past?.founders ?? 0))

@@ -27,7 +27,7 @@ const contenders = ({ log, suspect }: State): ReadonlyArray<NodeId> => {
   return membership.voters.filter((id) => id !== suspect && Membership.mayLead(membership, id))
 }
 
-/** Whether the slot of `one` is before that of `other`. */
+/** Whether `one` has an earlier slot than `other`. */
 const precedes = ({ log }: State, one: NodeId, other: NodeId): boolean => {
   const membership = Log.membership(log)
   const difference = Membership.priority(membership, one) - Membership.priority(membership, other)
@@ -79,6 +79,8 @@ export const yieldTo = (state: State, { from, last }: RequestPreVote): State => 
   return { ...state, role: abandons ? Roles.follower : state.role, electionDeadline }
 }
 
-/** Ends the suspicion when a real election starts. Its votes wait for disks, so it gets a full election timeout. */
+/**
+ * Ends the suspicion when a real election starts. Votes need an fsync, so the election gets a full election timeout.
+ */
 export const finish = (state: State): State =>
   state.suspect === undefined ? state : Roles.awaitLeader({ ...state, suspect: undefined })

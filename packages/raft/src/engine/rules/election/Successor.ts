@@ -110,7 +110,7 @@ export const automaticTransferTarget = (state: State<Leader>): NodeId | undefine
   return isUnfit || (applied !== undefined && applied > state.applied) ? target : undefined
 }
 
-/** Whether this leader still cannot serve requests, an election timeout after it should have been able to. */
+/** Whether this leader still cannot serve requests after a grace period of one election timeout. */
 const isLate = ({ applied, now, role, settings, tidings }: State<Leader>): boolean =>
   applied < role.since && applied < tidings.commit && now - tidings.at >= settings.electionTimeout
 

@@ -29,7 +29,7 @@ import * as LeaderLease from "./LeaderLease.ts"
 
 // ---- on the leader ----
 
-/** Until when a read needs no heartbeat round, and the state after it has requested the lease that it relies on. */
+/** Returns the time until which a read may skip the heartbeat round, and the state with the lease requested. */
 const skipRound = (
   state: State<Leader>,
   { isLease, isOptimistic }: Read | RequestRead

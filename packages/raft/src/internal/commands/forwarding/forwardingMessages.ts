@@ -24,7 +24,7 @@ export interface Open {
 export interface Commands {
   readonly _tag: "Commands"
   readonly session: Index
-  /** How often the sender has rewound to earlier sequence numbers. The response echoes it. */
+  /** The number of times that the sender has rewound to earlier sequence numbers. The response echoes it. */
   readonly round: number
   readonly first: number
   readonly last: number

@@ -44,7 +44,7 @@ interface AppliedBatch extends Applied, AppliedEntries, Deduplicate.AppliedComma
 const none = PackedCommands.of([])
 
 const withSessionTable = (state: KeptState, saved: Saved): KeptState => ({
-  // A queued capture has its form only once it is ready.
+  // The `form` of a queued capture is known only once the capture has run.
   get form() {
     return state.form
   },
@@ -175,7 +175,10 @@ export class SessionStateMachine implements ApplyTarget {
     return state && withSessionTable(state, this.options.sessionTable.save())
   }
 
-  /** Captures each state machine as if it ran alone, so that its hash equals that of a member where it does. */
+  /**
+   * Captures each state machine as if it ran alone, so that its hash matches that of a member that runs only this state
+   * machine.
+   */
   private captureStates(keep: Queues["keep"]): ReturnType<Queues["keep"]> {
     if (this.isAhead) return []
     const saved = this.options.sessionTable.save()

@@ -66,7 +66,7 @@ const maxInterval = 1000
  */
 const responseTimeout = 10_000
 
-/** The backoff for checks after startup. Under write load, the node has moved on before the first delay ends. */
+/** The backoff for checks after startup. Under write load, a new entry arrives before the first delay ends. */
 const startupBackoffLimits = { first: 100, longest: responseTimeout }
 
 /**
@@ -86,7 +86,7 @@ const sleepFactor = 4
 const urgentTimeout = 250
 
 /**
- * The most that one uninterrupted step of hashing is charged, in milliseconds. A longer step is taken for a process
+ * The maximum time charged for one uninterrupted hashing step, in milliseconds. A longer step is treated as a process
  * pause, which would otherwise suspend checks for a hundred times its length.
  */
 const maxStepMillis = burstMillis / 2
@@ -181,16 +181,19 @@ export class DivergenceCheck {
   private nextUrgentAt = 0
   /** Whether a member waits for the next check. */
   private isUrgent = false
-  /** The last index at which a divergence was found, and at which an alarm was resolved. */
+  /** The index of the last divergence, and the index at which an alarm was last resolved. */
   private divergedAt: Index = 0
   private resolvedAt: Index = 0
-  /** The latest divergence that involves this node. Its alarm returns if it is cleared while the cause lasts. */
+  /**
+   * The latest divergence that involves this node. Its alarm is raised again if an operator clears it while the cause
+   * persists.
+   */
   private ownDivergence: Divergence | undefined
   /** The last index at which this node was not part of a majority; 0 if it always was. */
   private ownDivergedAt: Index = 0
-  /** Whether no majority has had this node's state since it differed from another member's. */
+  /** Whether this node's state has differed from another member's, and has not matched a majority since. */
   private isUnconfirmed: boolean
-  /** The last snapshot that has waited for a comparison in vain, and until when it waits. */
+  /** The last snapshot whose state has not been compared yet, and the deadline for that comparison. */
   private uncompared: { readonly index: Index; readonly until: number } | undefined
 
   constructor(options: Options) {
@@ -206,7 +209,7 @@ export class DivergenceCheck {
     return this.captureAt > this.lastApplied ? this.captureAt : never
   }
 
-  /** Whether an alarm names this node, and no majority has had this node's state since. Both survive a restart. */
+  /** Whether an alarm names this node, and its state has not matched a majority since. Both facts survive a restart. */
   get isDisputed(): boolean {
     const { alarms, id } = this.options
     const isAlone = this.members.every((member) => member === id)
@@ -470,7 +473,10 @@ export class DivergenceCheck {
     return Effect.forEach(divergences, (divergence) => this.report(divergence), { discard: true })
   }
 
-  /** Records that a majority has this node's state. Comparisons are discarded, and later ones may lack a majority. */
+  /**
+   * Records that this node's state matches a majority. The result is stored, because old comparisons are discarded and
+   * later comparisons may lack a majority.
+   */
   private settleDispute(): void {
     if (this.isUnconfirmed && this.lastAgreement([this.options.id]) >= Math.max(1, this.ownDivergedAt)) {
       this.setUnconfirmed(false)
@@ -506,7 +512,10 @@ export class DivergenceCheck {
     return Effect.logError(line)
   }
 
-  /** Clears the alarms about members that agree with the majority again. Without a majority, an operator must look. */
+  /**
+   * Clears the alarms about members that agree with the majority again. Without a majority, an operator must
+   * investigate.
+   */
   private resolveAlarms(): Effect.Effect<void> {
     const { alarms, membership, repairs } = this.options
     const raised = repairs ? alarms.all.filter(({ kind }) => kind === "state") : []

@@ -45,7 +45,7 @@ export class MachineHashes {
     for (const hashes of this.all) hashes.forget(id)
   }
 
-  /** The index since which `ids` have had the state of a majority in each of these state machines; 0 if none. */
+  /** The index since which `ids` have matched the majority in each of these state machines; 0 if none. */
   lastAgreement(machines: ReadonlyArray<string>, ids: ReadonlyArray<NodeId>, membership: Membership): Index {
     const indexes = machines.map((machine) => this.byMachine.get(machine)?.lastAgreement(ids, membership) ?? 0)
     return indexes.length === 0 ? 0 : Math.min(...indexes)
@@ -60,7 +60,7 @@ export class MachineHashes {
     return this.all.some((hashes) => hashes.hasQuorum(after, membership))
   }
 
-  /** Whether all members have reported a hash, and one of each of these state machines. */
+  /** Whether every member has reported a hash for each of these state machines. */
   isComplete(machines: ReadonlyArray<string>, after: Index, membership: Membership): boolean {
     return this.all.some((hashes) => hashes.isComplete(after, membership)) &&
       machines.every((machine) => this.byMachine.get(machine)?.isComplete(after, membership) === true)
@@ -70,7 +70,7 @@ export class MachineHashes {
     return Math.min(...this.all.map((hashes) => hashes.nextDeadline(id)))
   }
 
-  /** The message of a divergence names the part. */
+  /** Finds the divergences of all state machines. Each message names the affected part. */
   findDivergences(id: NodeId, membership: Membership, now: number): ReadonlyArray<MachineDivergence> {
     return [...this.byMachine].flatMap(([machine, hashes]) =>
       hashes.findDivergences(id, membership, now).map((found) => ({

@@ -54,7 +54,7 @@ export class StateHashes {
     for (const { states } of this.all.values()) states.delete(id)
   }
 
-  /** The last index at which all of `ids` had the state of a majority; 0 if there is none. */
+  /** The last index at which all of `ids` matched the majority; 0 if there is none. */
   lastAgreement(ids: ReadonlyArray<NodeId>, membership: Membership): Index {
     const agreed = [...this.all].filter(([, { states }]) => {
       const state = states.get(ids[0] ?? "")
@@ -64,7 +64,7 @@ export class StateHashes {
     return Math.max(0, ...agreed.map(([after]) => after))
   }
 
-  /** Whether, at or after `index`, a majority had the state of `id`, or all `peers` reported and none differed. */
+  /** Whether, at or after `index`, the state of `id` matched a majority, or matched the reports of all `peers`. */
   isConfirmed(index: Index, id: NodeId, peers: ReadonlyArray<NodeId>, membership: Membership): boolean {
     return this.lastAgreement([id], membership) >= index || [...this.all].some(([after, { states }]) => {
       const own = states.get(id)

@@ -56,7 +56,7 @@ export interface Status extends ProcessInfo {
   readonly alarms?: ReadonlyArray<Alarm>
   /** The latest known lifecycle event of each other member, and the latest backup. Absent on older versions. */
   readonly events?: ReadonlyArray<HistoryEvent>
-  /** The backlog and the figures of each part, such as a SQL database. Absent on a node without parts. */
+  /** The backlog and the statistics of each part, such as a SQL database. Absent on a node without parts. */
   readonly parts?: ReadonlyArray<PartStatus>
 }
 

@@ -103,8 +103,8 @@ class CommandQueue {
   })
 
   /**
-   * Removes commands without a waiting caller. One that may have reached a member keeps its position while others wait
-   * behind it. A command that was reported as not having happened is never sent.
+   * Removes commands without a waiting caller. A command that may have reached a member keeps its position while later
+   * commands are queued. A command that was reported as not having happened is never sent.
    */
   private clear(): void {
     let removed = 0
@@ -157,7 +157,7 @@ class CommandQueue {
     return Effect.flatMap(this.failover.request(this.request(batch), timeLeft, options), (result) => {
       if (isFailure(result)) {
         this.callers.failed(batch, result)
-        // The next request would take as long to send, so it would be cancelled for these callers too.
+        // A retry would take equally long to send, so these callers would time out before it is sent.
         if (result.isWithdrawn === true) this.callers.failWithin(this.callers.now - start, batch)
       } else {
         this.callers.batches.succeeded()

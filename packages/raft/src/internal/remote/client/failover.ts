@@ -131,7 +131,7 @@ export const cancelled = (node: string): Failure => ({
   isWithdrawn: true
 })
 
-/** Smaller values stand for clusters without a cluster ID. */
+/** The lowest valid cluster ID. Smaller values stand for clusters without a cluster ID. */
 const firstOrigin = 2
 
 /** Whether a member failed to open a session when it should have. Older members, which send no `origin`, are exempt. */

@@ -35,8 +35,8 @@ const attemptTimeout = 120_000
 const shortPollInterval = 1000
 
 /**
- * The maximum delay after receiving changes, and while a stream awaits its first result. More changes may be pending,
- * and members retain them only for a limited time.
+ * The maximum delay after receiving changes, and while a stream awaits its first result. It is short because more
+ * changes may be pending, and members retain them only for a limited time.
  */
 const shortDelay = 250
 

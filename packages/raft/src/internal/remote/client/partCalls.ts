@@ -121,7 +121,7 @@ class PartCalls {
       if ("body" in result) return { ...result, isRepeat }
       const { absentOn, error, isFinal = false, mayHaveRun } = result
       const now = yield* Monotonic.now
-      // The member was lost during a long call, or has waited in vain for its own backlog. Another one may respond.
+      // The member became unreachable during a long call, or timed out on its own backlog. Another member may respond.
       const isLagging = error._tag === "Busy" && error.kind === "Lagging"
       const mayFailOver = mayHaveRun || (isLagging && call.only === undefined && this.#failover.size() > 1)
       if (canExtend && call.wasWorking && mayFailOver) [end, canExtend] = [now + this.#timeout, false]
@@ -142,7 +142,7 @@ class PartCalls {
     const head = { part, call: `${this.#key}.${++this.#last}`, wait: PendingCalls.wait }
     const onSend = (member: string) => void (call.running = { head, member })
     this.#cancel(call)
-    // A response that is due later than `timeLeft` could not report that the member is working.
+    // The member must respond within `timeLeft`, or the call would time out before the member reports progress.
     const wait = Math.min(head.wait, Math.floor(timeLeft / 2))
     let result = yield* this.#failover.request({ ...head, wait, start }, timeLeft, { attempts, excluded, only, onSend })
     if (isFailure(result) && result.isTooLarge === true) {
@@ -155,7 +155,7 @@ class PartCalls {
       if (!("ok" in outcome) || !isChunk(outcome.ok)) {
         call.running = undefined
         if ("died" in outcome) return yield* Effect.die(new Error(outcome.died))
-        // The part's own error is exact, even after a long call.
+        // An error from the part states the outcome exactly, even after a long call.
         if ("refused" in outcome) return missOf(result)
         break
       }

@@ -11,7 +11,7 @@ import * as PartCalls from "./partCalls.ts"
 
 const readReply = (outcome: Outcome): Outcome => "ok" in outcome ? { ok: decodeValue(String(outcome.ok)) } : outcome
 
-/** Each part has its own session, so that no lock renewal waits behind a slow command. */
+/** Creates the client. Each part has its own session, so that no lock renewal waits behind a slow command. */
 export const make = Effect.fnUntraced(function*(id: string, failover: Failover, requestTimeout: number) {
   const command = yield* CommandQueue.make({ failover, requestTimeout })
   const call = yield* PartCalls.make(failover, requestTimeout)
@@ -20,7 +20,7 @@ export const make = Effect.fnUntraced(function*(id: string, failover: Failover, 
       Effect.callback<unknown, unknown>((resume) =>
         command(callOf(id, typeof bytes === "string" ? Text.encode(bytes) : bytes), resume, readReply)
       ).pipe(
-        // Only the commands of typed services have errors of their own.
+        // Only the commands of typed services have declared errors.
         Effect.catch((error) => isFailure(error) ? Effect.fail(error) : Effect.die(error))
       ),
     read: (query, { consistency = "linearizable", maxAge: duration } = {}) =>

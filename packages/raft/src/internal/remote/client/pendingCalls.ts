@@ -23,7 +23,7 @@ export type Read = (outcome: Outcome) => Outcome
 const identity: Read = (outcome) => outcome
 
 export interface Caller {
-  /** Replaced by `cancelled` once the call has completed. */
+  /** The call's payload. Replaced by `cancelled` once the call has completed. */
   call: Call
   /** The approximate size of the call in bytes. */
   readonly size: number

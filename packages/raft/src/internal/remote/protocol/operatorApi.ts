@@ -225,7 +225,10 @@ export const skipEntry = operation(
   Schema.Union([NotLeader, Busy, Unknown, Fatal])
 )
 
-/** Reads a chunk of the snapshot. Each response identifies the snapshot, which may change between chunks. */
+/**
+ * Reads a chunk of the snapshot. Each response identifies the snapshot, because a newer snapshot may replace it between
+ * chunks.
+ */
 export const readSnapshot = operation<ChunkRequest, ExportedChunk, Unreachable>(
   "readSnapshot",
   false,

@@ -22,7 +22,7 @@ export interface Served {
   /** Enables `read`. Throw to reject a query; the caller gets a defect. */
   readonly checkQuery?: ((query: unknown) => void) | undefined
   /**
-   * Enables `request`, for a protocol of the part's own. It runs outside the apply queue, and is interrupted when its
+   * Enables `request`, for a custom protocol of the part. It runs outside the apply queue, and is interrupted when its
    * caller is. After a failure, the client tries another member. `NotLeader` and `Busy` must mean "did not happen".
    */
   readonly handle?: ((request: string) => Effect.Effect<string, Failure>) | undefined

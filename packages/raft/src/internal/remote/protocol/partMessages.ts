@@ -1,4 +1,4 @@
-/** How the commands, queries and requests of a part travel in the client protocol. See `CallPart`. */
+/** Encodes the commands, queries and requests of a part for the client protocol. See `CallPart`. */
 import * as Schema from "effect/Schema"
 import * as RaftError from "../../../RaftError.ts"
 import * as Json from "../../../shared/Json.ts"
@@ -11,7 +11,7 @@ const toBase64 = Schema.encodeSync(Base64)
 
 export const commandTag = "propose"
 
-/** A command of a part travels in a session, like the commands of typed services. */
+/** Wraps a part's command, so that it is sent in a session like the commands of typed services. */
 export const callOf = (part: string, command: Uint8Array): Call => [
   part,
   commandTag,

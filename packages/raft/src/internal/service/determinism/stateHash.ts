@@ -28,7 +28,7 @@ const wordsPerStep = 16 * 1024
 
 const float = new DataView(new ArrayBuffer(8))
 
-/** A running 64-bit hash. It detects accidents, not attacks. */
+/** A running 64-bit hash. It is not cryptographic. */
 class Digest {
   low = 1
   high = 2
@@ -179,7 +179,10 @@ const ofCollection = (shape: Of<"Collection">): Visit => {
     isUnordered(collection) ? unordered(collection, visit, digest) : inOrder(collection, digest)
 }
 
-/** Only the encoder can read an opaque value, such as a `Duration`. It would add the order of a hash collection. */
+/**
+ * Hashes an opaque value, such as a `Duration`, by its encoding. Values with a hash collection are exempt, because
+ * their encoding depends on the iteration order.
+ */
 const ofOpaque = (ast: SchemaAST.AST): Visit => {
   if (some(ast, (each) => kindOf(each) === "HashMap" || kindOf(each) === "HashSet")) return any
   const { encode } = UncheckedCodec.lossless(Schema.make<Schema.Codec<unknown, unknown>>(ast))
