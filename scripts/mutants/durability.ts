@@ -15,7 +15,8 @@ export const durability: ReadonlyArray<Row> = [
     find: "return Eager.map((store.now ?? store)(",
     replace: `onPersisted(write)
     return Eager.map((store.now ?? store)(`,
-    removes: "reports a write as durable only after storage confirms it"
+    removes: "reports a write as durable only after storage confirms it",
+    test: "packages/raft/test/messageDurability.test.ts"
   },
   {
     name: "written-again-after-a-failure",
@@ -168,7 +169,8 @@ export const durability: ReadonlyArray<Row> = [
     file: "storage/connection.ts",
     find: "if (corruption !== undefined) throw new FailureError",
     replace: "if (false) throw new FailureError",
-    removes: "rejects a corrupt journal that SQLite would replay only in part"
+    removes: "rejects a corrupt journal that SQLite would replay only in part",
+    test: "packages/storage/test/SqliteCrash.test.ts"
   },
   {
     name: "backup-is-not-synced",

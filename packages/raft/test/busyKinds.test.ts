@@ -66,9 +66,10 @@ it.effect("a diverged member rejects commands as Blocked, and so takes no lock",
         yield* cluster.leader.run(Locks.withLock(Counter.use((client) => client.Add()), "a"))
         yield* Effect.sleep("5 seconds")
         found.push(yield* cluster.node("n3").run(kindOf(Locks.withLock(Effect.void, "a"))))
+        found.push(yield* cluster.node("n3").run(kindOf(Counter.use((client) => client.Add()))))
         found.push(yield* cluster.node("n1").run(Locks.Locks.use((locks) => locks.Token({ name: "a" }))))
       }), { members: { n1: { priority: 2 } } }))
-    assert.deepStrictEqual(found, ["Blocked", undefined])
+    assert.deepStrictEqual(found, ["Blocked", "Blocked", undefined])
   }))
 
 it.effect("a member that was rolled back past a command rejects queries as Blocked", () => {
