@@ -158,7 +158,8 @@ export const filesOf = (
 ): ReadonlyArray<string> => {
   const own = basename(file, ".ts").toLowerCase()
   const isEngine = areaOf(file) === "engine"
-  return globSync([...layer.files], { cwd: root })
+  const named = layer.isNear === true && test !== undefined ? [test] : []
+  return globSync([...layer.files, ...named], { cwd: root })
     .map((found) => found.split(sep).join("/"))
     .filter((found) => {
       const isNamedAfter = basename(found).split(".")[0]?.toLowerCase() === own

@@ -59,6 +59,13 @@ it("tests that import a module or are named after it run first", () => {
   )
 })
 
+it("the test that a mutant names runs first, wherever it is", () => {
+  const near = Evidence.layers.find(({ isNear }) => isNear) ?? assert.fail()
+  for (const { file, test } of mutants.filter(({ test }) => test?.startsWith("test/"))) {
+    assert.include(Evidence.filesOf(root, near, { file, test: test! }), test)
+  }
+})
+
 it("the tests of the stores, SQL and CLI packages apply to all of their sources", () => {
   const [mutant = assert.fail()] = mutants
   const layersOf = (file: string) => layersFor({ ...mutant, file }).map(({ name }) => name)

@@ -140,7 +140,7 @@ export const durability: ReadonlyArray<Row> = [
     find: "    if (change !== undefined) throw new Rejection(change)\n",
     replace: "    if (change === \"\") throw new Rejection(change)\n",
     removes: "rejects a state that does not round-trip through a snapshot",
-    test: "packages/raft/test/roundTripCheck.test.ts"
+    test: "packages/raft/test/stateCheck.test.ts"
   },
   {
     name: "sqlite-does-not-sync",

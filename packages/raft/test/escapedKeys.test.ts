@@ -9,7 +9,19 @@ import { readRequest } from "../src/internal/remote/protocol/clientMessages.ts"
 const keys = ["\\", "\\", "\n", "\"", "\t", "a\\n", "a\nx", "\ue0000", "\u0000", "\ud800", "__proto__", "\":"]
 const records = keys.map((key) => ({ b: 1, [key]: 2 }))
 
+/**
+ * Two objects as JSON, the first with a backslash as its key. V8 confuses keys only while it has seen a single key after
+ * the field `unique`, so the strings must not come from objects.
+ */
+const confusable = (unique: string): ReadonlyArray<string> =>
+  ["\\", "\n"].map((key) => `{"${unique}":1,${JSON.stringify(key)}:2}`)
+
 describe("Json.parse", () => {
+  it("does not return a key that it has parsed before", () => {
+    const texts = confusable("onlyInParse")
+    assert.deepStrictEqual(texts.map(Json.parse).map((value) => JSON.stringify(value)), texts)
+  })
+
   it("returns every key as written, in order and at any depth", () => {
     for (const record of records) {
       const value = [record, { "\ue0001": record, "\r": ["\\\":", -1, null], z: JSON.stringify(record) }]
@@ -25,8 +37,8 @@ describe("Json.parse", () => {
 })
 
 it("a member reads the escaped keys in a client's request unchanged", () => {
-  for (const record of records) {
-    const request = JSON.stringify({ see: ["test/Store", "Get", record], seen: 0, wait: 0 })
+  for (const payload of [...confusable("onlyInRequest"), ...records.map((record) => JSON.stringify(record))]) {
+    const request = `{"see":["test/Store","Get",${payload}],"seen":0,"wait":0}`
     assert.strictEqual(JSON.stringify(readRequest(request)), request)
   }
 })
@@ -47,7 +59,11 @@ it.effect("a handler receives escaped keys unchanged from the log and from a sna
         Get: (state) => state
       }
     )
-    const [live, restored] = [yield* machine, yield* machine]
+    const [first, live, restored] = [yield* machine, yield* machine, yield* machine]
+    for (const [index, tags] of confusable("onlyInLog").entries()) {
+      yield* first.apply([{ position: { term: 1, index }, payload: Buffer.from(`["Set",{"tags":${tags}}]`) }])
+      assert.include(JSON.stringify(yield* first.read({ tag: "Get", payload: {} }, index)), `"current":${tags}`)
+    }
     for (const [index, tags] of records.entries()) {
       yield* live.apply([{ position: { term: 1, index }, payload: Store.encodeCommand("Set", { tags }) }])
       yield* restored.restore(Stream.fromIterable(yield* Stream.runCollect(yield* live.snapshot)))
