@@ -9,8 +9,10 @@ import { type Goal, ours, spread } from "../Figures.ts"
 import { node } from "../Program.ts"
 import type { Measured, Options, Table } from "../Table.ts"
 
-const program = join(import.meta.dirname, "../nodes/failover.ts")
-const { electionTimeout } = RaftConfig.defaults
+const source = join(import.meta.dirname, "../nodes/failover.ts")
+const bundles = join(import.meta.dirname, "../../../node_modules/.cache/bench")
+const program = join(bundles, "failover.mjs")
+const { electionTimeout, heartbeatInterval } = RaftConfig.defaults
 const ids = ["1", "2", "3"]
 
 /** A node's response: see `nodes/failover.ts`. */
@@ -69,8 +71,8 @@ const run = async ({ rows, signal, workload }: Scenario, options: Options): Prom
     cluster.startAll()
     for (let fault = 0; fault < faultsOf(options); fault++) {
       await resumed(cluster, ids, now())
-      // A restarted node grants no votes for an election timeout.
-      await sleep((1 + Math.random()) * electionTimeout)
+      // A restarted node grants no votes for an election timeout. The jitter varies the time since the last heartbeat.
+      await sleep(electionTimeout + Math.random() * heartbeatInterval)
       const [status] = await resumed(cluster, ids, now())
       const leader = ids.find((id) => `n${id}` === status?.leader)
       if (leader === undefined) throw new Error("the cluster has no leader")
@@ -93,6 +95,9 @@ const run = async ({ rows, signal, workload }: Scenario, options: Options): Prom
 
 /** Measures each scenario, and adds the median of the frozen leader as the reference. */
 const measure = async (options: Options): Promise<Measured> => {
+  // Every fault restarts a node, and loading its sources would take most of the run.
+  const { bundlePrograms } = await import("../../bundle.ts")
+  await bundlePrograms({ failover: source }, bundles)
   const measured: Array<Measured[number]> = []
   for (const scenario of scenarios) measured.push(...await run(scenario, options))
   const { median } = spread(measured.filter(({ what }) => what === frozen).map(({ value }) => value))
