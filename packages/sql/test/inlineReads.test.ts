@@ -67,6 +67,29 @@ describe("admission", () => {
     "SELECT * FROM search WHERE rowid = ?",
     "SELECT * FROM sqlite_schema"
   ])("rejects %s", (sql) => assert.isFalse(isAdmitted(sql)))
+
+  const unusedJoins = (count: number) =>
+    Array.from({ length: count }, (_, at) => `LEFT JOIN t t${at} ON t${at}.id = t.owner`).join(" ")
+
+  it("counts the joins that the planner omits from the bytecode", () => {
+    assert.isTrue(isAdmitted(`SELECT t.id FROM t ${unusedJoins(7)} WHERE t.id = ?`))
+    assert.isFalse(isAdmitted(`SELECT t.id FROM t ${unusedJoins(8)} WHERE t.id = ?`))
+  })
+
+  const indexes = (count: number) => Array.from({ length: count }, (_, at) => `CREATE INDEX i${at} ON t (tail)`)
+
+  it.each([
+    ["very many indexes on one table", indexes(100).join(";")],
+    ["very large statistics", "INSERT INTO sqlite_stat1 SELECT 't', 'by_owner', '1 1' FROM t a, t b"]
+  ])("rejects every query if the schema has %s", (_, change) => {
+    const other = new DatabaseSync(":memory:")
+    other.exec(`${schema}; ${fill(200)}; ANALYZE`)
+    const isLookupAdmitted = () => judge(other, "SELECT * FROM t WHERE id = ?", new Map()).isAdmitted
+    assert.isTrue(isLookupAdmitted())
+    other.exec(change)
+    assert.isFalse(isLookupAdmitted())
+    other.close()
+  })
 })
 
 it.live("the most expensive admitted queries take a few milliseconds", () =>

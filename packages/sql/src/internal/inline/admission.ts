@@ -13,6 +13,9 @@ export const maxRowBytes: number = 32 * 1024
 /** The event loop compiles the schema after each change, and the query once. */
 const [maxSchemaBytes, maxInstructions, maxCursors] = [64 * 1024, 128, 8] as const
 
+/** Loading the schema also reads the statistics, and the planner tries every index of a table. */
+const [maxStatisticsBytes, maxIndexesPerTable] = [128 * 1024, 64] as const
+
 const wordsOf = (text: string): ReadonlySet<string> => new Set(text.split(/\s+/))
 
 /** The opcodes that do constant work and never jump. There are no functions, sorters or temporary tables. */
@@ -72,6 +75,20 @@ const mayNest = (database: DatabaseSync, sql: string): boolean => {
     views.some(({ name }) => /["'`[\]]/.test(String(name)) || text.includes(String(name).toUpperCase()))
 }
 
+/** The planner also works on outer joins that it omits from the bytecode, and a bound `LIMIT` repeats that each run. */
+const hasManyJoins = (sql: string): boolean => sql.split(/\bjoin\b/i).length > maxCursors
+
+/** Whether the schema may be slow to load, or make a query slow to plan. */
+const hasLargeSchema = (database: DatabaseSync): boolean => {
+  const numberOf = (sql: string) => Number(database.prepare(sql).get()?.["n"] ?? 0)
+  // The limit bounds the scan. That many of the smallest pages exceed `maxStatisticsBytes`.
+  const statistics = "SELECT pgsize FROM dbstat WHERE name = 'sqlite_stat1' LIMIT 1000"
+  const indexes = "SELECT count(*) AS n FROM sqlite_schema WHERE type = 'index' GROUP BY tbl_name"
+  return numberOf("SELECT total(length(sql)) AS n FROM sqlite_schema") > maxSchemaBytes ||
+    numberOf(`SELECT total(pgsize) AS n FROM (${statistics})`) > maxStatisticsBytes ||
+    numberOf(`SELECT max(n) AS n FROM (${indexes})`) > maxIndexesPerTable
+}
+
 export interface Verdict {
   readonly isAdmitted: boolean
   /** For each table and index that was measured, whether its rows are small. */
@@ -87,8 +104,7 @@ export const failed: Verdict = { ...rejected, pages: 1_000_000 }
 
 /** `sql` must be a `SELECT`. `known` has earlier measurements that still hold. */
 export const judge = (database: DatabaseSync, sql: string, known: Verdict["measured"]): Verdict => {
-  const schemaBytes = database.prepare("SELECT total(length(sql)) AS bytes FROM sqlite_schema").get()?.["bytes"]
-  if (Number(schemaBytes) > maxSchemaBytes || mayNest(database, sql)) return rejected
+  if (hasManyJoins(sql) || hasLargeSchema(database) || mayNest(database, sql)) return rejected
   const bytecode = bytecodeOf(database, sql)
   const isBounded = bytecode.length <= maxInstructions && hasBoundedSteps(bytecode)
   const trees = isBounded ? treesOf(database, bytecode) : undefined
