@@ -115,6 +115,23 @@ it.live("a script runs with its triggers and transactions, and its exit code say
     assert.deepStrictEqual(JSON.parse(out), Array.from({ length: 20_000 }, (_, at) => ({ i: at + 1 })))
   }))
 
+it.live("a script does not report that nothing was changed if the conflict clause FAIL has kept rows", () =>
+  Effect.gen(function*() {
+    const { fail, node, succeed } = yield* start(["n1"], [])
+    const write = (code: number, message: RegExp, sql: string) => fail(code, message, "sql", "--write", sql)
+    const kept = /Stopped at line 1: .*FAIL may have kept/
+    yield* succeed("sql", "--write", "CREATE TABLE t (a UNIQUE, failed DEFAULT 'fail')")
+    yield* write(2, /Nothing was changed/, "INSERT INTO t (a) VALUES (0), (0)")
+    yield* write(1, kept, "INSERT OR FAIL INTO t (a) VALUES (1), (1)")
+    yield* write(2, /Nothing was changed/, "BEGIN; INSERT OR FAIL INTO t (a) VALUES (2), (2); COMMIT")
+    const trigger = "CREATE TRIGGER three AFTER INSERT ON t WHEN new.a = 3 BEGIN SELECT RAISE(FAIL, 'no'); END"
+    yield* succeed("sql", "--write", trigger)
+    yield* write(1, kept, "INSERT INTO t (a) VALUES (3)")
+    yield* write(2, /Nothing was changed/, "INSERT INTO missing VALUES (4)")
+    assert.strictEqual(yield* succeed("sql", "--write", "BEGIN; INSERT INTO t (a) VALUES (5); COMMIT"), "")
+    assert.deepStrictEqual(yield* node(0).sql`SELECT a FROM t ORDER BY a`.values, [[1], [3], [5]])
+  }))
+
 it.live("statements of the application and of a shell are listed and cancelled", () =>
   Effect.gen(function*() {
     const { fail, node, runWith, screen, succeed } = yield* start(["n1"], ["n1"])

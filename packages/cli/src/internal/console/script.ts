@@ -1,5 +1,5 @@
 /** Runs a script from an argument, a file or standard input. It stops at the first error. */
-import type { Item, Totals } from "@effect-raft/sql/SqlOperator"
+import type { Item, Session, Totals } from "@effect-raft/sql/SqlOperator"
 import * as Effect from "effect/Effect"
 import { Failure, nothingChanged } from "../terminal/failure.ts"
 import * as FormatUnits from "../terminal/formatUnits.ts"
@@ -48,12 +48,12 @@ export const summaryOf = ({ changes, commits }: Totals): string =>
 
 export const interrupted = "Cancelled while committing: the write may have happened, so check before you repeat it"
 
-const failureOf = (error: RunError, place: string, totals: Totals): Failure => {
+const failureOf = (error: RunError, place: string, { mayHaveKeptRows, totals }: Session): Failure => {
   const message = `${place}: ${describe(error)}`
   if (totals.commits > 0) {
     return new Failure({ code: 1, sentence: `Stopped at ${message}\nSo far: ${summaryOf(totals)}` })
   }
-  const isRejected = !isInDoubt(error) && error._tag !== "OutputFailed"
+  const isRejected = !isInDoubt(error) && !mayHaveKeptRows && error._tag !== "OutputFailed"
   return isRejected ? nothingChanged(message) : new Failure({ code: 1, sentence: `Stopped at ${message}` })
 }
 
@@ -66,7 +66,7 @@ export const run = (runner: Runner, steps: ReadonlyArray<Step>): Effect.Effect<v
       (error: RunError) =>
         error._tag === "OutputFailed" && at === steps.length - 1
           ? Effect.void
-          : Effect.fail(failureOf(error, step.place, session.totals))
+          : Effect.fail(failureOf(error, step.place, session))
     )
   const report = Effect.suspend(() =>
     session.totals.commits > 0 ? Output.complain(summaryOf(session.totals)) : Effect.void

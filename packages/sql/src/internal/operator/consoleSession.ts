@@ -10,9 +10,9 @@ import { keysSetBy } from "../client/expandSql.ts"
 import { noOp } from "../client/harmlessPragmas.ts"
 import { Conflict } from "../database/openTransaction.ts"
 import { isArray } from "../database/preparedStatement.ts"
-import { scan } from "../parsing/scanner.ts"
+import { scan, tokensOf } from "../parsing/scanner.ts"
 import { kindOf } from "../parsing/statementKind.ts"
-import type { Request, ResultSet, Row, Value } from "../protocol/statement.ts"
+import type { Rejection, Request, ResultSet, Row, Value } from "../protocol/statement.ts"
 
 /** Consecutive rows of a result. Integers are `bigint`, so a `number` is a real. */
 export interface Rows {
@@ -48,6 +48,12 @@ const withDistinctNames = (request: Request): Request => {
 const changesOf = ({ sql }: Request, { rows, written }: ResultSet): number =>
   kindOf(sql) === "change" ? Number(written?.changes ?? rows.length) : 0
 
+/** `SQLITE_CONSTRAINT`. */
+const constraint = 19
+
+/** Whether the SQL has the conflict clause `FAIL`. A column with that unquoted name also matches. */
+const hasFailClause = (sql: string): boolean => tokensOf(sql).some(({ word }) => word === "fail")
+
 const emit = <E>(request: Request, { rows, written }: ResultSet, onRows: OnRows<E>): Effect.Effect<void, E> =>
   written !== undefined || request.sql === noOp
     ? Effect.void
@@ -74,6 +80,7 @@ export class Session {
   #ignoresForeignKeys = false
   #totals: Totals = { commits: 0, changes: 0 }
   #isCommitting = false
+  #mayHaveKeptRows = false
 
   constructor(backend: Backend, makeRequests: MakeRequests, readOptions: ReadOptions) {
     this.#backend = backend
@@ -93,6 +100,11 @@ export class Session {
   /** Whether the last call was interrupted while it committed, so that its write may have happened. */
   get isInDoubt(): boolean {
     return this.#isCommitting
+  }
+
+  /** Whether the last write outside a transaction failed, but the conflict clause `FAIL` may have kept some rows. */
+  get mayHaveKeptRows(): boolean {
+    return this.#mayHaveKeptRows
   }
 
   /** Runs one statement, in the open transaction if there is one. */
@@ -118,7 +130,9 @@ export class Session {
 
   /** Runs statements as one transaction that cannot conflict. No transaction may be open. */
   runAtomically<E>(statements: ReadonlyArray<string>, onRows: OnRows<E>): Running<void, E> {
-    return Effect.flatMap(this.#requestsOf(statements), (requests) => this.#runAll(requests, onRows))
+    // A member runs a lone statement as in autocommit mode, in which the conflict clause `FAIL` keeps rows.
+    const all = statements.length === 1 ? [...statements, noOp] : statements
+    return Effect.flatMap(this.#requestsOf(all), (requests) => this.#runAll(requests, onRows))
   }
 
   /** Opens an optimistic transaction. It holds no locks, and its commit fails if one of its results has changed. */
@@ -176,10 +190,11 @@ export class Session {
   }
 
   #write<E>(steps: ReadonlyArray<Request>, onRows: OnRows<E>): Running<void, E> {
+    this.#mayHaveKeptRows = false
     const sent = this.#backend.commit({ steps, base: 0, ignoresForeignKeys: this.#ignoresForeignKeys })
     const results = Effect.flatMap(Effect.catch(sent, Errors.uncommitted), (reply) => {
       if ("conflict" in reply) return Errors.conflict(new Conflict(reply.conflict))
-      if ("rejection" in reply) return Errors.rejected(reply.rejection)
+      if ("rejection" in reply) return this.#rejected(steps, reply.rejection)
       return Effect.succeed(
         steps.slice(0, reply.resultSets.length).map((step, at) => [step, reply.resultSets[at] ?? { rows: [] }] as const)
       )
@@ -187,6 +202,30 @@ export class Session {
     return Effect.flatMap(
       this.#committing(results, (all) => all.reduce((sum, each) => sum + changesOf(...each), 0)),
       (all) => Effect.forEach(all, (each) => emit(...each, onRows), { discard: true })
+    )
+  }
+
+  #rejected([step, ...others]: ReadonlyArray<Request>, rejection: Rejection): Running<never> {
+    const isLoneViolation = step !== undefined && others.length === 0 && (rejection.errcode & 0xff) === constraint
+    if (!isLoneViolation) return Errors.rejected(rejection)
+    return Effect.flatMap(this.#mayUseFailClause(step), (mayHaveKeptRows) => {
+      this.#mayHaveKeptRows = mayHaveKeptRows
+      const note = mayHaveKeptRows ? ". The conflict clause FAIL may have kept the rows before the error" : ""
+      return Errors.rejected({ ...rejection, message: rejection.message + note })
+    })
+  }
+
+  /** A reply does not name the conflict clause, so this checks the statement and the schema. True if that fails. */
+  #mayUseFailClause({ sql }: Request): Effect.Effect<boolean> {
+    if (hasFailClause(sql)) return Effect.succeed(true)
+    return this.#makeRequests("SELECT sql FROM sqlite_schema WHERE sql LIKE '%fail%'", [], "values").pipe(
+      Effect.flatMap(Effect.forEach((request) => this.#backend.read(request, { consistency: "linearizable" }))),
+      Effect.map((outcomes) =>
+        outcomes.some((outcome) =>
+          "rejection" in outcome || outcome.rows.some((row) => hasFailClause(String(valuesOf(row)[0])))
+        )
+      ),
+      Effect.orElseSucceed(() => true)
     )
   }
 }
