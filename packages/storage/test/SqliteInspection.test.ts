@@ -141,6 +141,16 @@ describe("an inspection of a SQLite file", () => {
       yield* reason(live(text, () => Effect.void))
       assert.deepStrictEqual(kinds(yield* inspect(text)), ["Refused"])
     }).pipe(Effect.provide(idleThreads)))
+
+  it.effect("does not report a replicated SQL database as a corrupt log", () =>
+    Effect.gen(function*() {
+      const file = yield* newFile
+      change(file, "CREATE TABLE effect_raft (value); PRAGMA user_version = 7")
+      writeFileSync(`${file}-lock`, "")
+      for (const path of [file, dirname(file)]) {
+        assert.strictEqual((yield* Effect.flip(Inspection.inspect(path)))._tag, "NotAStorage")
+      }
+    }).pipe(Effect.provide(idleThreads)))
 })
 
 describe("an inspection of a SQLite file that was copied from a running node", () => {

@@ -37,6 +37,8 @@ export const inspect: Inspect = Effect.fnUntraced(function*(file) {
   if (!isOurs) return undefined
   if (database === undefined || found === undefined) return { ...emptyResult, startupErrors } satisfies InspectionResult
   if (applicationId !== Tables.applicationId) {
+    const [sqlTables = []] = (yield* collect(database.run("read", [Tables.findSqlTable]))) ?? []
+    if (sqlTables.length > 0) return undefined
     const reason = new Corrupt({ path, offset: Tables.applicationIdOffset, detail: "not an effect-raft database" })
     return { ...emptyResult, startupErrors: [new StorageError({ reason })] } satisfies InspectionResult
   }

@@ -40,6 +40,8 @@ export const create: ReadonlyArray<Statement> = [
 
 export const findVersion = statement("PRAGMA user_version")
 export const findApplicationId = statement("PRAGMA application_id")
+/** Returns a row if the file is a database of `@effect-raft/sql`, which has a lock file of the same name as a log's. */
+export const findSqlTable = statement("SELECT 1 FROM sqlite_schema WHERE name = 'effect_raft'")
 
 const checksum = (key: string, ...parts: ReadonlyArray<string | Uint8Array>): number =>
   parts.reduce<number>((sum, part) => crc32(part, sum), crc32(key))
