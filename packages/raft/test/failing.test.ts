@@ -179,7 +179,7 @@ describe("a node that waits for a newer version", () => {
         assert.strictEqual((yield* nodes.awaitLeader).id, "n1")
         assert.match(
           log.lines.join("\n"),
-          /n2 is transferring leadership to n1, because its state machine needs a different application version/
+          /n2 is transferring leadership to n1, because its state machine needs a different application version or a rebuild/
         )
       })).pipe(Effect.provide(log.layer))
     }

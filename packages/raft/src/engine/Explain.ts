@@ -136,7 +136,7 @@ const withoutLeader = (state: State): ReadonlyArray<string> => {
   if (state.isStalled) return [`the disk of ${id} is not responding, so ${id} does not start elections`]
   if (Successor.defersElection(state)) {
     const why = state.isBlocked === true
-      ? "its state machine needs a different application version"
+      ? blockedReason
       : "it is still applying its log"
     return [`${id} lets other nodes start an election first, because ${why}`, wait]
   }
@@ -179,10 +179,13 @@ const uncommitted = (state: State<Leader>, index: Index): ReadonlyArray<string> 
   ]
 }
 
+/** Divergence and corruption block a state machine too. */
+const blockedReason = "its state machine needs a different application version or a rebuild"
+
 /** The reason for an automatic leadership transfer, as a clause to follow "because". */
 export const whyHandsOver = ({ isBlocked, isStalled }: State): string => {
   if (isStalled) return "its disk is not responding"
-  return isBlocked === true ? "its state machine needs a different application version" : "it is still applying its log"
+  return isBlocked === true ? blockedReason : "it is still applying its log"
 }
 
 /** Whether the uncommitted entries are ordinary traffic: this term has a commit, and every voter responds. */
