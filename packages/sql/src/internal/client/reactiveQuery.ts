@@ -17,6 +17,8 @@ const withFoldedCase = (names: ReadonlyArray<unknown>): ReadonlyArray<unknown> =
 
 const isList = (keys: Keys): keys is ReadonlyArray<unknown> => Array.isArray(keys)
 
+export const withKey = (keys: Keys, key: string): Keys => isList(keys) ? [...keys, key] : { ...keys, [key]: [] }
+
 const keysOf = (keys: Keys): Keys =>
   isList(keys)
     ? withFoldedCase(keys)

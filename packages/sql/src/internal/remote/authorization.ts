@@ -24,6 +24,9 @@ const withoutKeys = { sql: "PRAGMA foreign_keys = OFF" }
 export const mayReserve = (allowed: Allowed | undefined): boolean =>
   allowed === undefined || typeof allowed === "function" || allowed.some((kind) => kind !== "read")
 
+/** Whether a client may receive the names of changed tables. A predicate cannot forbid that either. */
+export const mayWatch = (allowed: Allowed): boolean => typeof allowed === "function" || allowed.includes("read")
+
 /** Returns the rejection for the first forbidden statement, or undefined if all are allowed. */
 export const rejectionOf = (
   allowed: Allowed,

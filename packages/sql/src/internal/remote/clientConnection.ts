@@ -15,7 +15,8 @@ import type { Failure } from "../client/backend.ts"
 import { tooLarge } from "../client/errors.ts"
 import type { Rejection, Step } from "../protocol/statement.ts"
 import { currentOverride, type Limit, StatementTimeout, TimeoutLimit } from "../workers/statementTimeout.ts"
-import { type Allowed, forbidden, mayReserve, rejectionOf } from "./authorization.ts"
+import { type Allowed, forbidden, mayReserve, mayWatch, rejectionOf } from "./authorization.ts"
+import type { ChangeFeed } from "./changeFeed.ts"
 import type { Member } from "./deduplication.ts"
 import type { Failover, MemberResponse } from "./failover.ts"
 import { encodeReply, maxRequestBytes, requestCodec, type RequestHead, responseCodec } from "./messages.ts"
@@ -31,8 +32,13 @@ const messageOf = (defect: unknown): string => defect instanceof Error ? defect.
 
 const requestTooLarge = tooLarge(`the request exceeds the maximum of ${maxRequestBytes} bytes`).rejection
 
+const cursorOf = (head: RequestHead): string | undefined => head._tag === "CatchUp" ? head.changesAfter : undefined
+
 /** An `allows` function that throws has not allowed the statement. As a defect, it would leave a write in doubt. */
 const authorize = (allowed: Allowed, head: RequestHead, items: ReadonlyArray<Step>): Rejection | undefined => {
+  if (cursorOf(head) !== undefined && !mayWatch(allowed)) {
+    return { errcode: forbidden, message: "the member does not allow reactive queries" }
+  }
   try {
     return rejectionOf(allowed, head, items, "the member")
   } catch (error) {
@@ -40,16 +46,22 @@ const authorize = (allowed: Allowed, head: RequestHead, items: ReadonlyArray<Ste
   }
 }
 
-/** Returns the member's request handler. */
-export const serve = Effect.fnUntraced(function*(member: Member, allowed: Allowed, limit: Limit) {
+/** Returns the member's request handler. Without `feed`, it reports no changes. */
+export const serve = Effect.fnUntraced(function*(member: Member, allowed: Allowed, limit: Limit, feed?: ChangeFeed) {
   const server = yield* Server.make(member)
+  const handle = (head: RequestHead, items: ReadonlyArray<Step>) =>
+    Effect.flatMap(server.handle(head, items, mayReserve(allowed)), (reply) => {
+      const cursor = cursorOf(head)
+      if (feed === undefined || cursor === undefined || reply.head._tag !== "Done") return Effect.succeed(reply)
+      return Effect.map(feed.poll(cursor), (changes) => ({ ...reply, head: { ...reply.head, changes } }))
+    })
   return (request: string): Effect.Effect<string, Failure> => {
     const space = request.indexOf(" ")
     const bytes = fromBase64(request.slice(space + 1))
     const { head, items } = requestCodec.decode(bytes)
     const refusal = bytes.length > maxRequestBytes ? requestTooLarge : authorize(allowed, head, items)
     if (refusal !== undefined) return Effect.succeed(toBase64(responseCodec.encode({ _tag: "Done", refusal }, [])))
-    const handled = Effect.provideService(server.handle(head, items, mayReserve(allowed)), TimeoutLimit, limit)
+    const handled = Effect.provideService(handle(head, items), TimeoutLimit, limit)
     const timeout = Number(request.slice(0, space))
     return Effect.flatMap(
       timeout > 0 ? Effect.provideService(handled, StatementTimeout, timeout) : handled,

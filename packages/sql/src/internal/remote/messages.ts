@@ -36,8 +36,8 @@ const TransactionFields = {
 }
 
 const RequestHead = Union([
-  /** `needsSequence` requests the `sequence` of the commit table. */
-  TaggedStruct("CatchUp", { options: Options, needsSequence: optional(Flag) }),
+  /** `needsSequence` requests the `sequence` of the commit table, and `changesAfter` the `changes` after a cursor. */
+  TaggedStruct("CatchUp", { options: Options, needsSequence: optional(Flag), changesAfter: optional(Text) }),
   TaggedStruct("Read", { options: Options }),
   /** Executes a statement in a transaction. */
   TaggedStruct("Next", TransactionFields),
@@ -54,6 +54,10 @@ const RequestHead = Union([
   TaggedStruct("Release", { view: Text })
 ])
 export type RequestHead = typeof RequestHead.Type
+
+/** The changed tables, and the cursor for the next request. Without `tables`, any table may have changed. */
+const Changes = Struct({ cursor: Text, tables: optional(Schema.Array(Text)) })
+export type Changes = typeof Changes.Type
 
 const ResponseHead = Union([
   TaggedStruct("Failed", { error: Union(RaftError.all) }),
@@ -72,7 +76,9 @@ const ResponseHead = Union([
     /** The lease of the transaction's reservation, if it has had one. */
     lease: optional(Finite),
     /** The number of commits that the database has recorded. Absent if it does not deduplicate commits. */
-    sequence: optional(Int)
+    sequence: optional(Int),
+    /** See `changeFeed.ts`. Absent over HTTP, and from older versions. */
+    changes: optional(Changes)
   })
 ])
 export type ResponseHead = typeof ResponseHead.Type

@@ -21,6 +21,7 @@ import * as OperatorServer from "../operator/operatorServer.ts"
 import { RecentHashes } from "../operator/recentHashes.ts"
 import { RunningStatements } from "../operator/runningStatements.ts"
 import type { Allowed } from "../remote/authorization.ts"
+import * as ChangeFeed from "../remote/changeFeed.ts"
 import * as ClientConnection from "../remote/clientConnection.ts"
 import * as Deduplication from "../remote/deduplication.ts"
 import * as Route from "../remote/route.ts"
@@ -55,7 +56,11 @@ const open = Effect.fnUntraced(function*(options: Options) {
   const reactivity = yield* sharedReactivity
   const reservations = yield* Reservations.make(options)
   const slowApply = new SlowApply(yield* Clock.Clock)
-  const database = Machine.make(replica, (tables) => reactivity.invalidateUnsafe(tables))
+  const feed = yield* ChangeFeed.make
+  const database = Machine.make(replica, (tables) => {
+    feed.record(tables)
+    reactivity.invalidateUnsafe(tables)
+  })
   const statements = new RunningStatements(yield* Clock.Clock)
   const { health, runningQueries } = replica
   const monitor = yield* Monitor.make({ statements, file: health?.file, runningQueries }, options)
@@ -89,7 +94,8 @@ const open = Effect.fnUntraced(function*(options: Options) {
     const { allows, maxStatementTimeout: max } = options
     const limit = max === undefined ? "statementTimeout" : Timeout.toMillis(max, "maxStatementTimeout")
     const onRequest = yield* OperatorServer.make({ member, raft: { ...raft, propose }, statements, hashes })
-    return { client, onRequest, served: allows && { handle: yield* ClientConnection.serve(member, allows, limit) } }
+    const served = allows && { handle: yield* ClientConnection.serve(member, allows, limit, feed) }
+    return { client, onRequest, served }
   })
   const report = () => ({ diskBytes: health?.diskBytes, details: monitor.details() })
   return { machine, connect, report, metrics: monitor.metrics }
