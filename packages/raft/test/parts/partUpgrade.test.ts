@@ -96,9 +96,19 @@ it.effect.each([false, true])(
       yield* eventually(
         Effect.map(raft.explain(), ({ reasons }) => reasons.join().includes("stopped applying entries"))
       )
+      if (hasSnapshot) assert.include((yield* raft.explain()).reasons.join(), "the state of test/Words, which")
+      assert.notInclude((yield* raft.explain()).reasons.join(), "schema")
       assert.isUndefined((yield* raft.status).stopped)
     }))
 )
+
+it.effect("a typed-only node does not blame its schema for the snapshot of a part that ran alone", () =>
+  seeded(Effect.gen(function*() {
+    const { followers: [follower], restart } = yield* MixedCluster.make({ node: plain })
+    yield* run(Effect.andThen(follower!.raft.propose("#a"), follower!.raft.snapshot))
+    const { raft } = yield* restart(follower!.id, typedOnly)
+    yield* eventually(Effect.map(raft.explain(), ({ reasons }) => reasons.join().includes("state of another service")))
+  })))
 
 it.effect("a part receives its capabilities in log order, and runs its own admission check", () =>
   seeded(Effect.gen(function*() {

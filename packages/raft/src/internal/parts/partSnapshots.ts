@@ -9,8 +9,9 @@ import * as Exit from "effect/Exit"
 import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import * as SnapshotSections from "../../shared/SnapshotSections.ts"
-import { SnapshotUnavailable, SnapshotUnsupported } from "../../StateMachine.ts"
+import { SnapshotUnavailable } from "../../StateMachine.ts"
 import { snapshotRelease } from "../driver/partSet.ts"
+import { notHosted } from "../service/snapshot/restoreState.ts"
 import type { ApplyQueue } from "./applyQueue.ts"
 import type { HostedPart } from "./hostedPart.ts"
 
@@ -28,13 +29,6 @@ export interface Target {
   readonly restoreEmpty: Effect.Effect<void>
 }
 
-const unsupported = (what: string) =>
-  Effect.die(
-    new SnapshotUnsupported({
-      detail: `it contains the state of ${what}, which this node does not run. Start the node with a version that does`
-    })
-  )
-
 const unavailable = (reason: string) => Effect.die(new SnapshotUnavailable({ reason }))
 
 /** Restores each state machine. The first target that `reads` a snapshot without sections receives it. */
@@ -48,7 +42,7 @@ export const restore = Effect.fnUntraced(
     }]
     const unknown = sections.find(({ id }) => !targets.some((target) => target.id === id))
     if (unknown !== undefined) {
-      return yield* unsupported(unknown.id === SnapshotSections.typedId ? "typed services" : unknown.id)
+      return yield* Effect.die(notHosted(unknown.id === SnapshotSections.typedId ? "typed services" : unknown.id))
     }
     for (const section of sections) {
       const entry = section.last === undefined ? undefined : section

@@ -29,7 +29,7 @@ import {
 import * as HandlerResult from "./handlerResult.ts"
 import { isQueryRequest, noResult, type QueryRequest, type QueryResult, RerunBatch } from "./localQueries.ts"
 import { isExhaustion } from "./resourceErrors.ts"
-import { restoreFrom } from "./snapshot/restoreState.ts"
+import { restoreFrom, withoutParts } from "./snapshot/restoreState.ts"
 import type { StateCodec } from "./upgrade/stateMigrations.ts"
 import * as Selector from "./watch/selector.ts"
 
@@ -363,7 +363,7 @@ export const make = (options: Options, normalizes = true): StateMachine.StateMac
     }),
     apply: applyPacked.attach(apply, applyIn),
     timeInFunctions: () => machine.timeInFunctions(),
-    restore: (chunks) => machine.restore(chunks),
+    restore: (chunks) => machine.restore(withoutParts(chunks)),
     read: Eager.read.attach(
       (query: unknown, applied: Index, now = 0) => Effect.suspend(() => machine.read(query, applied, now)),
       (query, applied, now = 0) => {

@@ -1,6 +1,7 @@
 /** Restores the state of a typed service from a stream of snapshot chunks. */
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
+import * as SnapshotSections from "../../../shared/SnapshotSections.ts"
 import { SnapshotUnsupported } from "../../../StateMachine.ts"
 import { lineOf } from "../../primitives/defects.ts"
 import { Unsupported } from "../codec/codecs.ts"
@@ -20,7 +21,26 @@ export const restoreFrom = <E>(
     (defect) => Effect.die(isExhaustion(defect) ? defect : unsupported(id, defect))
   )
 
+export const notHosted = (what: string): SnapshotUnsupported =>
+  new SnapshotUnsupported({
+    detail: `it contains the state of ${what}, which this node does not run. Start the node with a version that does`
+  })
+
+/** The snapshot of typed services is JSON. That of a part which ran alone, such as SQL, has no ID. */
+const mayBeJson = (head: Uint8Array): boolean => /^\s*([-\d"[{tfn]|$)/.test(String.fromCharCode(...head))
+
+/** Returns the bytes of a snapshot. Dies with `SnapshotUnsupported` if it contains the state of a part. */
+export const withoutParts = <E>(snapshot: Stream.Stream<Uint8Array, E>): Stream.Stream<Uint8Array, E> =>
+  Stream.unwrap(Effect.flatMap(SnapshotSections.open(snapshot), (opened) => {
+    if (opened._tag === "Single") {
+      return mayBeJson(opened.head) ? Effect.succeed(opened.bytes) : Effect.die(notHosted("another service"))
+    }
+    const parts = opened.sections.map(({ id }) => id).filter((id) => id !== SnapshotSections.typedId)
+    return Effect.die(notHosted(parts.join(", ")))
+  }))
+
 const unsupported = (id: string, defect: unknown): SnapshotUnsupported => {
+  if (defect instanceof SnapshotUnsupported) return defect
   const reason = lineOf(defect)
   if (defect instanceof Unsupported) {
     return new SnapshotUnsupported({ detail: `${id}: the snapshot is incompatible with this version: ${reason}` })
