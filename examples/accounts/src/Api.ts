@@ -5,6 +5,7 @@ import { HttpRouter, HttpServerResponse } from "effect/http"
 import { HttpApi, HttpApiBuilder, HttpApiEndpoint, HttpApiGroup, HttpApiSchema } from "effect/http-api"
 import { SqlClient, type SqlError } from "effect/sql"
 import * as Accounts from "./Accounts.ts"
+import { Stopping } from "./Server.ts"
 
 /** The request did not happen. Retry on any node. */
 export class Unavailable extends Schema.TaggedError<Unavailable>()("Unavailable", {}, { httpApiStatus: 503 }) {}
@@ -53,8 +54,13 @@ const toApiError = {
 /** Finds the account first, so that a missing account is a 404 and not a failed stream. */
 const watch = Effect.fnUntraced(function*(id: number) {
   const sql = yield* SqlClient.SqlClient
+  const stopping = yield* Stopping
   yield* Accounts.find(id)
-  return Accounts.watch(id).pipe(Stream.provideService(SqlClient.SqlClient, sql), Stream.orDie)
+  return Accounts.watch(id).pipe(
+    Stream.provideService(SqlClient.SqlClient, sql),
+    Stream.interruptWhen(stopping.await),
+    Stream.orDie
+  )
 })
 
 const handlers = HttpApiBuilder.group(Api, "accounts", (group) =>

@@ -41,6 +41,14 @@ it.live(
       )
       assert.deepStrictEqual(balances, [60, 50])
       assert.strictEqual((yield* nodes.request(1, "GET", "/accounts/99/live")).status, 404)
+
+      // A stream that the server had to interrupt after its shutdown timeout would not end normally.
+      const live = yield* Effect.promise(() => fetch(`${nodes.urls[0]}/accounts/1/live`))
+      const [code, events] = yield* Effect.all([nodes.end(1, "SIGTERM"), Effect.promise(() => live.text())], {
+        concurrency: 2
+      })
+      assert.strictEqual(code, 0)
+      assert.notInclude(events, "failure")
     }).pipe(Effect.provide(FetchHttpClient.layer)),
   180_000
 )

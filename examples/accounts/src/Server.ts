@@ -1,0 +1,25 @@
+/** The HTTP server. At shutdown it finishes open requests, but waits for no live stream and no idle connection. */
+import { NodeHttpServer } from "@effect/platform-node"
+import { Config, Context, Effect, Latch, Layer, Schedule } from "effect"
+import * as Environment from "effect-raft/Environment"
+import { createServer } from "node:http"
+
+/** Opens when the server starts to shut down. An endless response must end then, and its client reconnects. */
+export class Stopping extends Context.Service<Stopping, Latch.Latch>()("accounts/Stopping") {}
+
+export const layer = Layer.unwrap(Effect.gen(function*() {
+  const server = createServer()
+  const stopping = yield* Latch.make()
+  // Node.js closes idle connections only once, and would wait for those whose response ends later.
+  const closeIdle = Effect.repeat(Effect.sync(() => server.closeIdleConnections()), Schedule.spaced(50))
+  yield* Effect.forkScoped(stopping.whenOpen(closeIdle))
+  const http = NodeHttpServer.layerConfig(() => server, {
+    host: Environment.setting("HOST", Environment.text),
+    port: Environment.setting("PORT", Environment.port),
+    gracefulShutdownTimeout: Config.succeed("5 seconds")
+  })
+  return Layer.merge(http, Layer.succeed(Stopping, stopping))
+}))
+
+/** Opens `Stopping`. Provide the served routes to this layer, so that it is closed before them. */
+export const signalsStop = Layer.effectDiscard(Stopping.use((stopping) => Effect.addFinalizer(() => stopping.open)))
