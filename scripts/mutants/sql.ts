@@ -298,6 +298,14 @@ export const sql: ReadonlyArray<Row> = [
     test: "packages/sql/test/layerClient.test.ts"
   },
   {
+    name: "change-feed-accepts-foreign-cursor",
+    file: "sql/changeFeed.ts",
+    find: "cursor !== `${seen} ${this.#id}` || ",
+    replace: "",
+    removes: "reruns a remote client's reactive queries after a failover",
+    test: "packages/sql/test/remoteReactive.test.ts"
+  },
+  {
     name: "client-connection-ignores-allows",
     file: "sql/clientConnection.ts",
     find: "rejectionOf(allowed, head, items, \"the member\")",
