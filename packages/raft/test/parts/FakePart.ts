@@ -56,6 +56,9 @@ const mark = "#"
 export interface Options extends Partial<Pick<Part.Machine, "abilities" | "checkFor" | "files">> {
   readonly isUnprefixed?: boolean
   readonly isVolatile?: boolean
+  /** Omits `stuck`, like most parts. */
+  readonly cannotSkip?: boolean
+  readonly served?: Part.Served
   readonly onRequest?: Part.Connected<unknown>["onRequest"]
 }
 
@@ -111,8 +114,12 @@ const diskOf = (disk: FakeDisk): Part.Disk => ({
   })
 })
 
-export const machineOf = (disk: FakeDisk, { abilities, checkFor, files, isVolatile }: Options = {}): Part.Machine => ({
+export const machineOf = (
+  disk: FakeDisk,
+  { abilities, cannotSkip, checkFor, files, isVolatile }: Options = {}
+): Part.Machine => ({
   ...applierOf(disk),
+  ...cannotSkip === true && { stuck: undefined },
   abilities,
   checkFor,
   files,
@@ -160,7 +167,11 @@ export const make = <Self>(provides: Context.Key<Self, Part.Access>, disk: FakeD
         }),
         connect: (access: Part.Access) => {
           const propose: Part.Access["propose"] = (text) => access.propose(`${mark}${String(text)}`)
-          return Effect.succeed({ client: { ...access, propose }, onRequest: options.onRequest })
+          return Effect.succeed({
+            client: { ...access, propose },
+            onRequest: options.onRequest,
+            served: options.served
+          })
         }
       }
     })

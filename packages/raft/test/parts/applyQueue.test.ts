@@ -167,6 +167,32 @@ it.effect("an operator skips a stuck entry of a part, while the typed services k
     yield* eventually(Effect.map(alarms, ({ length }) => length === 0))
   })))
 
+it.effect.each(["alongside a part that can skip", "alone"])(
+  "a call that takes 30 seconds raises an alarm until it ends, and a series of shorter calls does not (%s)",
+  (layout) =>
+    seeded(Effect.gen(function*() {
+      const node: MixedCluster.NodeOf = (disk, options) => {
+        const words = FakePart.make(FakePart.Words, disk, { cannotSkip: true })
+        const names = FakePart.make(FakePart.Names, new FakePart.FakeDisk())
+        return layout === "alone" ? words(options) : Replicated.node([words, names], options)
+      }
+      const { alarms, leader: { raft, words } } = yield* MixedCluster.make({ ids: ["n1"], node })
+      for (const command of ["slow 20000", "slow 20000", "slow 40000"]) {
+        yield* fork(words.propose(command))
+        yield* TestClock.adjust(19_000)
+        assert.deepStrictEqual(yield* alarms, [])
+      }
+      yield* TestClock.adjust(15_000)
+      const [alarm] = (yield* raft.status).alarms ?? []
+      assert.deepInclude(alarm, { kind: "stuck", about: "part test/Words" })
+      assert.match(alarm!.message, /test\/Words has not finished entry \d+/)
+      yield* TestClock.adjust(5000)
+      assert.deepStrictEqual((yield* raft.status).alarms, [alarm!])
+      yield* TestClock.adjust(6000)
+      assert.deepStrictEqual(yield* alarms, [])
+    }))
+)
+
 it.effect("the commands of a part take no capacity in the change feed", () =>
   seeded(Effect.gen(function*() {
     const { leader: { counter, words } } = yield* MixedCluster.make({ ids: ["n1"] })

@@ -1,12 +1,14 @@
 /** Snapshots and restarts of a node whose part keeps its state on its own disk. */
 import { assert, it } from "@effect/vitest"
-import { Effect, Exit, Stream } from "effect"
+import { Context, Effect, Exit, Layer, Stream } from "effect"
 import { LastResort } from "effect-raft/engine"
+import * as Part from "effect-raft/Part"
+import * as Replicated from "effect-raft/Replicated"
 import * as SnapshotSections from "effect-raft/shared/SnapshotSections"
 import * as Text from "effect-raft/shared/Text"
 import { Failed, StorageError } from "effect-raft/Storage"
 import { TestClock } from "effect/testing"
-import { elapse, seeded } from "../TestNodes.ts"
+import { elapse, member, result, seeded } from "../TestNodes.ts"
 import * as FakePart from "./FakePart.ts"
 import * as MixedCluster from "./MixedCluster.ts"
 
@@ -121,6 +123,47 @@ it.effect("no snapshot is taken while the disk of a part is ahead of the replay"
     const { raft } = yield* restart("n1")
     yield* run(raft.snapshot)
     assert.isAtLeast(Math.min(...taken), leader.disk.content.position.index)
+  })))
+
+it.effect.each(names)(
+  "a remote client's stale reads do not go backwards after one from a disk that is ahead of the replay (%s)",
+  (name) =>
+    seeded(Effect.gen(function*() {
+      const node = (name === "alone" ? alone : MixedCluster.mixed)({ served: { checkQuery: () => {} } })
+      const { followers: [behind, other], leader, start, stop, transport } = yield* MixedCluster.make({ node })
+      yield* run(behind!.words.propose("a"))
+      yield* TestClock.adjust(2000)
+      yield* stop(behind!.id)
+      yield* run(leader.words.propose("b"))
+      yield* Effect.forEach([leader.id, other!.id], stop)
+      yield* start(leader.id)
+      const Remote = Part.remote<"Remote">(FakePart.Words.key)
+      const client = Replicated.client([Remote], { members: [leader.id, behind!.id].map(member), requestTimeout: 2000 })
+      const remote = Context.get(yield* run(Layer.build(Layer.provide(client, transport))), Remote)
+      const read = remote.read(undefined, { consistency: "stale" })
+      assert.deepStrictEqual(yield* run(Effect.all([read, read])), [["a", "b"], ["a", "b"]])
+      yield* stop(leader.id)
+      yield* start(behind!.id)
+      assert.notDeepEqual<unknown>(yield* result(read), Exit.succeed(["a"]))
+      yield* start(leader.id)
+      yield* TestClock.adjust(3000)
+      assert.deepStrictEqual(yield* run(read), ["a", "b"])
+    }))
+)
+
+it.effect("a disk is restored from a section whose author did not know the part's last command", () =>
+  seeded(Effect.gen(function*() {
+    const onDisk = { isUnprefixed: true }
+    const inMemory = (layout: typeof alone): MixedCluster.NodeOf => (_, options) =>
+      layout({ ...onDisk, isVolatile: true })(new FakePart.FakeDisk(), options)
+    const { leader, restart } = yield* MixedCluster.make({ ids: ["n1"], node: alone(onDisk) })
+    yield* run(leader.words.propose("a"))
+    const second = yield* restart("n1", inMemory(alone))
+    yield* run(Effect.andThen(second.words.propose("b"), second.raft.snapshot))
+    const third = yield* restart("n1", inMemory(MixedCluster.mixed))
+    yield* run(Effect.andThen(third.counter.Add({ amount: 1 }), third.raft.snapshot))
+    const { words } = yield* restart("n1", MixedCluster.mixed(onDisk))
+    assert.deepStrictEqual(yield* run(words.read(undefined)), ["a", "b"])
   })))
 
 it.effect("typed services continue while a part writes a slow snapshot", () =>

@@ -52,6 +52,13 @@ export interface Queues extends ComparedMachines {
   readonly hasWaiters: () => boolean
 }
 
+/** A call to the state machine of a part that has not returned yet. Each call has its own object. */
+export interface RunningCall {
+  readonly part: string
+  /** What the call does, for an alarm. */
+  readonly work: string
+}
+
 export interface PartSet {
   /** Whether a part's disk may contain commands after `applied`. Snapshots and state hashes must wait for the log. */
   readonly isAhead: (applied: Index) => boolean
@@ -60,6 +67,8 @@ export interface PartSet {
   /** Called once a snapshot has replaced the state. */
   readonly restored: () => void
   readonly status: (applied: Index) => ReadonlyArray<PartStatus>
+  /** The calls in flight, except restores, of the parts that do not report stuck entries themselves. */
+  readonly running: () => ReadonlyArray<RunningCall>
   /** Passes an operator's request to a part. */
   readonly request: (
     id: string,

@@ -29,6 +29,7 @@ import * as DiskAlarms from "../driver/health/diskAlarms.ts"
 import { OperatorStore } from "../driver/health/operatorStore.ts"
 import * as StateFiles from "../driver/health/stateFiles.ts"
 import * as StuckEntry from "../driver/health/stuckEntry.ts"
+import * as StuckPart from "../driver/health/stuckPart.ts"
 import { Inbox } from "../driver/inbox.ts"
 import { LogCache } from "../driver/logCache.ts"
 import * as Loop from "../driver/loop.ts"
@@ -172,8 +173,13 @@ const watchStuck = (
   })
 
 /** The tasks that monitor the state machine. */
-const monitorsOf = Effect.fnUntraced(function*(context: NodeContext, stuck: StuckEntries | undefined) {
-  return [yield* StateFiles.make(context), watchStuck(context, yield* Storage, stuck)]
+const monitorsOf = Effect.fnUntraced(function*(context: NodeContext, { parts }: Loop.Options["applier"]) {
+  const { stuck } = yield* StateMachine
+  return [
+    yield* StateFiles.make(context),
+    watchStuck(context, yield* Storage, stuck),
+    StuckPart.run(parts, context.alarms)
+  ]
 })
 
 export const make = Effect.fnUntraced(function*(options: Options) {
@@ -215,7 +221,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
     yield* parts.events.end(reason)
     yield* Scope.close(networkScope, Exit.void)
   })
-  const tasks = [loop, writer.run, applier.run, kept.record.run, watchDisk, ...yield* monitorsOf(context, stuck)]
+  const tasks = [loop, writer.run, applier.run, kept.record.run, watchDisk, ...yield* monitorsOf(context, applier)]
   const stopped = yield* Supervisor.supervise(options.id, tasks, onStop)
   // These finalizers run in reverse order, before the fibers above are interrupted.
   yield* Effect.addFinalizer(() => shutDownGracefully({ ...parts, clock, current, shutdownTimeout }))

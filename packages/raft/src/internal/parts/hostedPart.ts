@@ -11,7 +11,8 @@ import type { Entry } from "../../shared/SnapshotSections.ts"
 import * as Text from "../../shared/Text.ts"
 import type { Command } from "../../StateMachine.ts"
 import type { StorageError } from "../../Storage.ts"
-import type { PartSet, PartStatus } from "../driver/partSet.ts"
+import type { PartSet, PartStatus, RunningCall } from "../driver/partSet.ts"
+import * as Eager from "../primitives/eager.ts"
 import * as CommandFormat from "./commandFormat.ts"
 import type { Connected, Definition, Log, Machine, Opened, Report } from "./contract.ts"
 import * as DiskHistory from "./diskHistory.ts"
@@ -19,6 +20,19 @@ import { lostReply } from "./replies.ts"
 
 /** The maximum length of the JSON of `Report.details`, in characters. */
 const maxDetailsLength = 4096
+
+/**
+ * The last command of a part that was restored from a snapshot without sections, and has no position of its own. No
+ * real command has term 0.
+ */
+const unknownLast: LogPosition = { term: 0, index: 1 }
+
+const isUnknown = ({ last, term }: Entry): boolean => last === unknownLast.index && term === unknownLast.term
+
+const describe = (commands: ReadonlyArray<Command>): string => {
+  const [first, last] = [commands[0]?.position.index, commands.at(-1)?.position.index]
+  return first === last ? `entry ${first}` : `its commands in entries ${first} to ${last}`
+}
 
 export class HostedPart {
   readonly id: string
@@ -29,6 +43,8 @@ export class HostedPart {
   #lastTerm: Term | undefined
   /** Set once the part is connected. */
   onRequest: Connected<unknown>["onRequest"]
+  /** See `PartSet.running`. */
+  running: RunningCall | undefined
   readonly #prefix: Uint8Array
   readonly #report: Opened<unknown>["report"]
   /** The last command that was on the disk at startup, or after the last restore. */
@@ -103,8 +119,18 @@ export class HostedPart {
     )
   }
 
+  /** Calls the state machine. `commands` are those that the call applies. */
+  call<A, E>(use: (machine: Machine) => Effect.Effect<A, E>, commands?: ReadonlyArray<Command>): Effect.Effect<A, E> {
+    return this.#whenConfirmed((machine) => {
+      const call = use(machine)
+      if (machine.stuck !== undefined || Eager.hasSucceeded(call)) return call
+      this.running = { part: this.id, work: commands === undefined ? "a query or another call" : describe(commands) }
+      return Effect.onExitPrimitive(call, () => this.running = undefined)
+    })
+  }
+
   /** Calls the state machine once the log, or this `entry` of a snapshot, has confirmed the history on the disk. */
-  call<A, E>(use: (machine: Machine) => Effect.Effect<A, E>, entry?: Entry): Effect.Effect<A, E> {
+  #whenConfirmed<A, E>(use: (machine: Machine) => Effect.Effect<A, E>, entry?: Entry): Effect.Effect<A, E> {
     const run = Effect.suspend(() => {
       const position = this.#compacted
       if (position === undefined) return use(this.machine)
@@ -121,6 +147,11 @@ export class HostedPart {
     return this.#stored.index > applied || !this.#isConfirmed.isOpen()
   }
 
+  /** The index up to which the disk had the part's commands at startup or after a restore; 0 until it is confirmed. */
+  get storedIndex(): Index {
+    return this.#isConfirmed.isOpen() && this.#compacted === undefined ? this.#stored.index : 0
+  }
+
   /** Applies the commands that the disk does not contain yet. */
   apply(commands: ReadonlyArray<Command>): Effect.Effect<ReadonlyArray<unknown>> {
     return this.call((machine) => {
@@ -131,7 +162,7 @@ export class HostedPart {
         ...commands.slice(0, known).map(() => lostReply),
         ...replies
       ])
-    })
+    }, commands)
   }
 
   /**
@@ -139,17 +170,19 @@ export class HostedPart {
    * own index must not decide: commands of other services would make every restart copy the state.
    */
   restore<E>(bytes: Stream.Stream<Uint8Array, E>, entry: Entry | undefined): Effect.Effect<void, E> {
-    const last = entry?.last
+    const known = entry === undefined || isUnknown(entry) ? undefined : entry
+    const last = known?.last
     const restore = Effect.fnUntraced({ self: this }, function*({ disk }: Machine) {
       yield* this.discardIfDiverged
       const isKept = disk !== undefined && last !== undefined && this.#trust === "Trusted" &&
         (yield* disk.position).index >= last
       if (!isKept) yield* this.machine.restore(bytes)
       yield* this.#readPosition
-      this.last = last ?? Math.max(1, this.#stored.index)
-      this.#lastTerm = entry === undefined ? this.#stored.term : entry.term
+      const position = this.#stored.index > 0 ? this.#stored : unknownLast
+      this.last = last ?? position.index
+      this.#lastTerm = known === undefined ? position.term : known.term
     })
-    return this.call(restore, entry)
+    return this.#whenConfirmed(restore, entry)
   }
 
   /** Handles a snapshot that has no section of this part, because the part had had no command. */

@@ -66,6 +66,7 @@ export const make = (part: HostedPart): Machine => {
     markDiverged: () => part.markDiverged(),
     restored: () => part.markRestored(),
     status: (applied) => [{ id, applied, queued: 0, queuedBytes: 0, ...part.report }],
+    running: () => part.running === undefined ? [] : [part.running],
     request: requestTo([part]),
     queues: undefined
   })

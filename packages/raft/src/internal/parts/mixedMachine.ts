@@ -202,6 +202,7 @@ export const make = (options: Options): Machine => {
       for (const part of parts) part.markRestored()
     },
     status: (applied) => queues.map((queue) => queue.status(applied)),
+    running: () => parts.flatMap(({ running }) => running ?? []),
     request: requestTo(parts),
     queues: queuesOf(options)
   })

@@ -41,6 +41,6 @@ export const make = Effect.fnUntraced(function*(options: Options, part: HostedPa
     checkQuery(query)
     return access.read(query, readOptions)
   })
-  const all: ServedPart = { fork, commands, read, handle }
+  const all: ServedPart = { fork, commands, read, handle, storedIndex: () => part.storedIndex }
   return all
 })

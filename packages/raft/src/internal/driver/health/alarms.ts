@@ -20,7 +20,7 @@ export interface Alarm {
    * - `command`: a command handler threw, which is a bug in the application.
    * - `state`: the states of the nodes have diverged.
    * - `room`: the disk is almost full.
-   * - `stuck`: the state machine cannot finish an entry. This alarm ends when the entry is finished or skipped.
+   * - `stuck`: the state machine cannot finish an entry or a call. This alarm ends when it is finished or skipped.
    */
   readonly kind: string
   /** The node, command or entry that the alarm concerns. */

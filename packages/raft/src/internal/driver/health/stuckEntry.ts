@@ -11,6 +11,7 @@ import type { SlowEntry, StuckEntries } from "../../../StateMachine.ts"
 import type { Storage } from "../../../Storage.ts"
 import type { LogCache } from "../logCache.ts"
 import type { Alarms } from "./alarms.ts"
+import * as StuckPart from "./stuckPart.ts"
 
 export interface Options {
   readonly stuck: StuckEntries | undefined
@@ -44,7 +45,7 @@ const updateAlarm = (alarms: Options["alarms"], entry: SlowEntry | undefined, sn
   const isReplaced = entry !== undefined && entry.position.index <= snapshot
   for (const { about, kind, message } of alarms.all) {
     const isOutdated = about !== subject || isReplaced && !message.endsWith(restartAdvice)
-    if (kind === "stuck" && isOutdated) alarms.resolve("stuck", about)
+    if (kind === "stuck" && isOutdated && !StuckPart.isSubject(about)) alarms.resolve("stuck", about)
   }
   if (entry === undefined || subject === undefined || alarms.has("stuck", subject)) return Effect.void
   const message = `${subject} is stuck, and no later entry can be applied: ${entry.description.slice(0, maxLength)}. `

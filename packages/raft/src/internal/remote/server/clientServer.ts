@@ -41,8 +41,8 @@ export interface Channel {
   readonly parts?: ServedParts
 }
 
-/** A response without the fields common to all responses. */
-type ResponseBody = Omit<Response, "seen" | "leader" | "origin">
+/** A response without the fields common to all responses. `seen` counts if it is above the applied index. */
+type ResponseBody = Omit<Response, "seen" | "leader" | "origin"> & { readonly seen?: Index }
 
 type Members = Pick<Response, "members" | "membersAt">
 
@@ -141,7 +141,7 @@ export class RequestServer {
     const response = {
       ...this.#members.for(known, state),
       ...withReason(body, { applied: applied(), commit: state.commit, isBlocked: state.isBlocked === true }, form),
-      seen: applied(),
+      seen: Math.max(applied(), body.seen ?? 0),
       origin: feed.recent.originOf(),
       ...(state.leader !== undefined && { leader: state.leader })
     }

@@ -26,6 +26,8 @@ export interface ServedPart {
   readonly commands: ServedCommands | undefined
   readonly read: ((query: unknown, options: ReadOptions) => Effect.Effect<unknown, Failure>) | undefined
   readonly handle: ((request: string) => Effect.Effect<string, Failure>) | undefined
+  /** The part's state includes its commands up to this index, even if the node is still replaying earlier entries. */
+  readonly storedIndex: () => Index
 }
 
 export interface ServedCommands {
@@ -49,7 +51,7 @@ export interface Options {
   readonly isCutOff: () => boolean
 }
 
-type ResponseBody = Pick<Response, "not" | "pause" | "detail" | "outcomes">
+type ResponseBody = Pick<Response, "not" | "pause" | "detail" | "outcomes"> & { readonly seen?: Index }
 
 /** How long a call outlives its last poll, in milliseconds. */
 const idleTimeout = 10_000
@@ -86,6 +88,8 @@ interface Running {
   readonly fiber: Fiber.Fiber<string, Failure>
   readonly requestLength: number
   resultLength: number
+  /** A query's result may include the entries up to this index, in addition to those that the node has applied. */
+  seen: Index
   exit: Exit.Exit<string, Failure> | undefined
   /** Ends the wait of the latest poll. */
   wake?: () => void
@@ -139,7 +143,9 @@ export class PartCalls {
       const what = start.read === undefined ? "requests" : "queries"
       return { outcomes: [{ absent: `this member accepts no ${what} for ${name} from this client` }] }
     }
-    if (start.read?.consistency === "stale" && start.read.seen > applied()) return { not: "now", pause: 50 }
+    if (start.read?.consistency === "stale" && start.read.seen > Math.max(applied(), part.storedIndex())) {
+      return { not: "now", pause: 50 }
+    }
     const capacity = { count: limits.maxRequests, bytes: limits.maxRequestBytes }
     if (!hasCapacity(capacity, this.#calls.size, this.#requestsLength, start.body.length)) return failed(overloaded)
     const end = () => {
@@ -154,12 +160,14 @@ export class PartCalls {
       fiber: part.fork(work),
       requestLength: start.body.length,
       resultLength: 0,
+      seen: 0,
       exit: undefined,
       end
     }
     this.#calls.set(id, call)
     this.#requestsLength += call.requestLength
     call.fiber.addObserver((exit) => {
+      if (start.read !== undefined) call.seen = part.storedIndex()
       this.#store(id, call, exit)
       call.wake?.()
     })
@@ -182,14 +190,14 @@ export class PartCalls {
     this.#resultsLength += length
   }
 
-  #respond({ end, exit }: Running, from: number, maxBytes: number): ResponseBody {
+  #respond({ end, exit, seen }: Running, from: number, maxBytes: number): ResponseBody {
     // The call continues, because the client may wait for an election to end.
     if (exit === undefined) return this.#options.isCutOff() ? { not: "leader" } : chunk({ chunk: "", isLast: false })
     if (Exit.isSuccess(exit)) {
       const to = from + Math.min(maxChunkLength, Math.ceil(maxBytes / maxBytesPerCharacter))
       const isLast = to >= exit.value.length
       if (isLast) end()
-      return chunk({ chunk: exit.value.slice(from, to), isLast })
+      return { ...chunk({ chunk: exit.value.slice(from, to), isLast }), seen }
     }
     end()
     if (Cause.hasDies(exit.cause)) return { outcomes: [{ died: messageOf(Cause.squash(exit.cause)) }] }
