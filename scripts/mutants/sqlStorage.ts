@@ -11,6 +11,14 @@ export const sqlStorage: ReadonlyArray<Row> = [
     test: "packages/sql/test/files/damagedFile.test.ts"
   },
   {
+    name: "vacuum-copies-a-corrupt-file",
+    file: "sql/fileStore.ts",
+    find: "      assertPagesIntact(database)\n",
+    replace: "",
+    removes: "checks a file's pages before VACUUM replaces it",
+    test: "packages/sql/test/files/damagedFile.test.ts"
+  },
+  {
     name: "replaced-file-serves-reads",
     file: "sql/fileHealth.ts",
     find: "Effect.as(this.#verify, exit)",

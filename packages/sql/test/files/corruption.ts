@@ -1,5 +1,5 @@
 /** Damages database files. */
-import { closeSync, openSync, readFileSync, writeSync } from "node:fs"
+import { closeSync, openSync, readFileSync, writeFileSync, writeSync } from "node:fs"
 
 /** Creates the table `docs`, with 300 pages of rows. */
 export const createDocs = `CREATE TABLE docs AS WITH RECURSIVE c(id) AS (SELECT 1 UNION ALL SELECT id + 1 FROM c
@@ -10,6 +10,14 @@ export const leafIn = (bytes: Uint8Array, start = 0): number => {
   let at = start + 4096 * Math.floor(bytes.length / 4096 / 2)
   while (bytes[at] !== 0x0d && at < bytes.length) at += 4096
   return at
+}
+
+/** Makes one leaf page appear to have a row fewer, which no query or copy reports as an error. */
+export const hideRow = (file: string): void => {
+  const bytes = readFileSync(file)
+  const count = leafIn(bytes) + 3
+  bytes.writeUInt16BE(bytes.readUInt16BE(count) - 1, count)
+  writeFileSync(file, bytes)
 }
 
 /** Makes the type of one leaf page invalid. */

@@ -8,7 +8,7 @@ import { SqlClient } from "effect/sql"
 import * as fs from "node:fs"
 import { join } from "node:path"
 import { temporaryDirectory } from "../temporaryDirectory.ts"
-import { corruptLeaf, createDocs } from "./corruption.ts"
+import { corruptLeaf, createDocs, hideRow } from "./corruption.ts"
 
 const makeCluster = Effect.fnUntraced(function*(ids: ReadonlyArray<string>, isMixed = false) {
   const directory = yield* temporaryDirectory
@@ -145,3 +145,18 @@ it.live(
     }).pipe(Effect.scoped),
   60_000
 )
+
+it.live("VACUUM does not turn a corrupt file into an intact one that lacks rows", () =>
+  Effect.gen(function*() {
+    const start = yield* makeCluster(["n1"])
+    const first = yield* start("n1")
+    yield* Effect.andThen(first.sql.unsafe(createDocs), first.stop)
+    hideRow(first.file)
+    const second = yield* start("n1")
+    assert.isTrue(Exit.isFailure(yield* Effect.exit(second.sql`VACUUM`)))
+    yield* Effect.andThen(second.raft.stopped, second.stop)
+
+    const third = yield* start("n1")
+    assert.strictEqual(yield* third.count, 1200)
+    assert.match(yield* third.alarms, /^disk .*is corrupt/)
+  }).pipe(Effect.scoped), 60_000)

@@ -1,14 +1,19 @@
 /** `VACUUM` returns space, and changes no row ID. */
 import * as Sql from "@effect-raft/sql"
-import { assert, it } from "@effect/vitest"
-import { Effect, Layer } from "effect"
+import { assert, it, vi } from "@effect/vitest"
+import { Effect, Layer, Stream } from "effect"
 import { MemoryNetwork } from "effect-raft"
 import { SqlClient } from "effect/sql"
-import { readFileSync, statSync } from "node:fs"
+import fs, { readFileSync, statSync, writeFileSync } from "node:fs"
+import { syncBuiltinESMExports } from "node:module"
 import { join } from "node:path"
-import type { DatabaseSync } from "node:sqlite"
+import { DatabaseSync } from "node:sqlite"
 import { FileStore } from "../../src/internal/database/fileStore.ts"
 import { MemoryStore } from "../../src/internal/database/memoryStore.ts"
+import { encodeV2 } from "../../src/internal/protocol/commandCodec.ts"
+import { headBytes } from "../../src/internal/protocol/snapshotHeader.ts"
+import * as Replica from "../../src/internal/replica/openReplica.ts"
+import * as Machine from "../../src/internal/replica/stateMachine.ts"
 import { members, start } from "../nodes.ts"
 import { command, OneDatabase, request, summarize } from "../OneDatabase.ts"
 import { clientOf, serve, startMember } from "../singleMember.ts"
@@ -94,6 +99,41 @@ it.effect("the file that replaces a database is already in WAL mode", () =>
     assert.strictEqual(writeVersion(), 2)
     store.close()
   }))
+
+it.live("a snapshot in flight completes with the state from before the command", () =>
+  Effect.gen(function*() {
+    const directory = yield* temporaryDirectory
+    const machine = Machine.make(yield* Replica.open(join(directory, "app.db"), 60_000), () => {})
+    const apply = (first: number, ...commands: ReadonlyArray<Parameters<typeof encodeV2>[0]>) =>
+      machine.apply(commands.map((each, at) => ({ position: { term: 1, index: first + at }, payload: encodeV2(each) })))
+    yield* apply(1, { kind: "upgrade" }, command(request(createDocs)))
+    const snapshot = yield* machine.snapshot
+    yield* apply(3, command(request(thinOut)), { kind: "vacuum" }, command(request("DELETE FROM docs")))
+    writeFileSync(join(directory, "copy.db"), Buffer.concat(yield* Stream.runCollect(snapshot)).subarray(headBytes))
+    using copy = new DatabaseSync(join(directory, "copy.db"))
+    assert.strictEqual(copy.prepare("SELECT count(body) AS n FROM docs").get()?.["n"], 1200)
+    assert.isBelow(statSync(join(directory, "app.db")).size, 100_000)
+  }).pipe(Effect.scoped), 60_000)
+
+it.effect.each([["EIO", false], ["EINVAL", true]] as const)(
+  "if the directory's fsync fails with %s, the copy remains only if the command succeeds",
+  ([code, succeeds]) =>
+    Effect.gen(function*() {
+      const file = join(yield* temporaryDirectory, "app.db")
+      const store = new FileStore(file)
+      using database = store.open()
+      database.exec("CREATE TABLE t (n)")
+      const fsync = vi.spyOn(fs, "fsyncSync").mockImplementation((descriptor) => {
+        if (fs.fstatSync(descriptor).isDirectory()) throw Object.assign(new Error(code), { code })
+      })
+      syncBuiltinESMExports()
+      const hasSucceeded = yield* Effect.isSuccess(Effect.try(() => store.compact(database)))
+      fsync.mockRestore()
+      syncBuiltinESMExports()
+      assert.deepStrictEqual([hasSucceeded, fs.existsSync(`${file}-raft-next`)], [succeeds, succeeds])
+      store.close()
+    })
+)
 
 it("a member that has no space for the copy rejects the command and continues", () => {
   class FullStore extends MemoryStore {

@@ -24,6 +24,7 @@ import { DatabaseSync } from "node:sqlite"
 import { ownTable } from "../determinism/authorizer.ts"
 import { FileGuard, type Stamp } from "../files/fileGuard.ts"
 import { inspectFile, sizeOfFile } from "../files/inspectFile.ts"
+import { assertPagesIntact } from "../files/integrity.ts"
 import { type Category, setAside } from "../files/setAside.ts"
 import { WriteDetector } from "../files/writeDetector.ts"
 import type { Inspection, Replacement, Store } from "./store.ts"
@@ -58,6 +59,9 @@ const syncDirectory = (directory: string): void => {
   const descriptor = openSync(directory, "r")
   try {
     fsyncSync(descriptor)
+  } catch (error) {
+    // Some file systems, such as VM shared folders, cannot fsync a directory.
+    if (!(error instanceof Error && "code" in error && error.code === "EINVAL")) throw error
   } finally {
     closeSync(descriptor)
   }
@@ -70,6 +74,8 @@ export class FileStore implements Store {
   #detector: WriteDetector | undefined
   #hasOpened = false
   readonly #pinned = new Map<number, DatabaseSync>()
+  /** The IDs that had pinned a file which `compact` has replaced. Nothing writes to that file again. */
+  readonly #superseded = new Set<number>()
 
   constructor(file: string) {
     mkdirSync(dirname(file), { recursive: true, mode: directoryMode })
@@ -158,6 +164,7 @@ export class FileStore implements Store {
   }
 
   compact(database: DatabaseSync): void {
+    this.#assertPagesIntact()
     const part = `${temporaryPath(this.#file)}-0`
     const descriptor = openSync(part, "w", fileMode)
     try {
@@ -166,21 +173,40 @@ export class FileStore implements Store {
       fsyncSync(descriptor)
       renameSync(part, this.#complete)
       syncDirectory(dirname(part))
+    } catch (error) {
+      // The database continues, so the next `open` must not replace it by this copy.
+      rmSync(this.#complete, { force: true })
+      throw error
     } finally {
       closeSync(descriptor)
       rmSync(part, { force: true })
     }
+    for (const id of this.#pinned.keys()) this.#superseded.add(id)
+  }
+
+  /** Uses its own connection, because the check changes a pragma. */
+  #assertPagesIntact(): void {
+    const database = this.#openReader()
+    try {
+      assertPagesIntact(database)
+    } finally {
+      database.close()
+    }
+  }
+
+  #openReader(): DatabaseSync {
+    return new DatabaseSync(this.#file, { readOnly: true, timeout: busyTimeout })
   }
 
   pin(id: number): void {
-    const database = new DatabaseSync(this.#file, { readOnly: true, timeout: busyTimeout })
+    const database = this.#openReader()
     this.#pinned.set(id, database)
     database.exec("BEGIN; SELECT 1 FROM sqlite_schema")
   }
 
   unpin(id: number): boolean {
     this.#pinned.get(id)?.close()
-    return this.#pinned.delete(id)
+    return this.#pinned.delete(id) || this.#superseded.delete(id)
   }
 
   close(): void {

@@ -33,11 +33,11 @@ export interface Store {
   /** The stamp of the files at the last `open` or `assertInPlace`. Undefined if there are no files. */
   readonly stamp: Stamp | undefined
   readonly replacement: () => Replacement
-  /** Writes a copy without free pages and with the same row IDs, which the next `open` uses. */
+  /** Writes a copy without free pages and with the same row IDs, for the next `open`. Rejects corrupt pages. */
   readonly compact: (database: DatabaseSync) => void
   /** Opens a read transaction under this ID, at which checkpoints stop. The next `open` ends it. */
   readonly pin: (id: number) => void
-  /** Ends a read transaction, and returns whether it was still open. */
+  /** Ends a read transaction, and returns whether the pinned file is unchanged. */
   readonly unpin: (id: number) => boolean
   readonly close: () => void
 }

@@ -36,11 +36,14 @@ const plainIndexes = `SELECT i.name FROM sqlite_schema AS t, temp.pragma_index_l
 const pageFinding = /^\*\*\* in database main \*\*\*\n(.*)/
 const indexFinding = /^(?:row \d+ missing from|wrong # of entries in) index (.*)$/s
 
-const firstFinding = (database: DatabaseSync): string | undefined => {
+/** `quick_check` examines all pages, but does not compare indexes with their tables. */
+type Check = "integrity_check" | "quick_check"
+
+const firstFinding = (database: DatabaseSync, check: Check): string | undefined => {
   database.exec("PRAGMA ignore_check_constraints = ON")
   const indexes = new Set<unknown>(database.prepare(plainIndexes).all().map(({ name }) => name))
-  for (const row of database.prepare(`PRAGMA main.integrity_check(${maxFindings})`).iterate()) {
-    const finding = String(row["integrity_check"])
+  for (const row of database.prepare(`PRAGMA main.${check}(${maxFindings})`).iterate()) {
+    const finding = String(row[check])
     const [, ofPage] = pageFinding.exec(finding) ?? []
     if (ofPage !== undefined) return ofPage
     if (indexes.has(indexFinding.exec(finding)?.[1])) return finding
@@ -49,9 +52,9 @@ const firstFinding = (database: DatabaseSync): string | undefined => {
 }
 
 /** Reads the whole database, and describes the first corruption. It cannot find a changed value that no index has. */
-export const findCorruption = (database: DatabaseSync): string | undefined => {
+export const findCorruption = (database: DatabaseSync, check: Check = "integrity_check"): string | undefined => {
   try {
-    return firstFinding(database)
+    return firstFinding(database, check)
   } catch (error) {
     if (isCorruption(error)) return error.message
     // An expression or a virtual table has failed, after all pages were checked.
@@ -60,4 +63,13 @@ export const findCorruption = (database: DatabaseSync): string | undefined => {
     }
     throw error
   }
+}
+
+/**
+ * Throws an error that `isCorruption` recognizes if a page is invalid. A copy can silently lose the rows of such a
+ * page, and then be intact. It keeps an index that does not match its table, so a later check still finds that.
+ */
+export const assertPagesIntact = (database: DatabaseSync): void => {
+  const finding = findCorruption(database, "quick_check")
+  if (finding !== undefined) throw Object.assign(new Error(finding), { errcode: corruptionCodes[0] })
 }

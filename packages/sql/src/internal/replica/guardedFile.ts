@@ -39,5 +39,5 @@ export const make = Effect.fnUntraced(function*({ file, onReplaced, readers, wri
     read: (request) => wal.admitQuery(health.guard(Effect.suspend(() => readers.read(request)))),
     view: Effect.andThen(wal.admitView, health.guardView(readers.view))
   }
-  return { readers: guarded, image: snapshots.take, health }
+  return { readers: guarded, image: snapshots.take, untilImageOpen: snapshots.untilOpen, health }
 })

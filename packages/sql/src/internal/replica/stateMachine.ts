@@ -6,7 +6,7 @@ import * as Stream from "effect/Stream"
 import { type Sampled, secondOf } from "../database/appliedIndex.ts"
 import { type Applied, batchOf, type Result } from "../database/database.ts"
 import { scrubImage } from "../files/scrub.ts"
-import { hasMagic, isSupported } from "../protocol/commandCodec.ts"
+import { hasMagic, isSupported, isVacuum } from "../protocol/commandCodec.ts"
 import { headBytes, headOf, indexIn, startsSnapshot } from "../protocol/snapshotHeader.ts"
 import { Pending } from "../workers/applyPipeline.ts"
 import type { Image } from "../workers/snapshotProcess.ts"
@@ -61,9 +61,11 @@ const receive = Effect.fnUntraced(function*<E>(call: Replica["call"], snapshot: 
   return isNeeded && head.length === headBytes
 })
 
+type Parts = Pick<Replica, "call" | "image" | "onReplaced" | "pipeline" | "stuck" | "untilImageOpen">
+
 /** `onChange` receives the names of the changed tables. */
 export const make = (
-  { call, image, onReplaced, pipeline, stuck }: Pick<Replica, "call" | "image" | "onReplaced" | "pipeline" | "stuck">,
+  { call, image, onReplaced, pipeline, stuck, untilImageOpen = Effect.void }: Parts,
   onChange: (tables: ReadonlyArray<string>) => void
 ): StateMachine["Service"] => {
   /** The latest sample. Pipelined commands never take a new one. */
@@ -97,7 +99,11 @@ export const make = (
         if (!pipeline.isFull) return Effect.succeed(replies)
         // Unlike a caller, the node waits for a stuck entry indefinitely.
         return Effect.as(Effect.provideService(applied, StatementTimeout, Number.POSITIVE_INFINITY), replies)
-      }).pipe(Effect.catchDefect(orRestored(commands.length))),
+      }).pipe(
+        Effect.catchDefect(orRestored(commands.length)),
+        // `VACUUM` replaces the file, which a snapshot in flight must open first.
+        (apply) => commands.some(({ payload }) => isVacuum(payload)) ? Effect.andThen(untilImageOpen, apply) : apply
+      ),
     // The divergence check compares the members' latest samples.
     keep: () => {
       if (last === undefined) return undefined

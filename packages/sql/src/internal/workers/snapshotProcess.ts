@@ -59,6 +59,7 @@ export class SnapshotProcesses {
   #mayFreeze = true
   /** The process of the last snapshot, unless its stream has started. The node may never consume the stream. */
   #unread: WorkerClient | undefined
+  #opening: Effect.Effect<unknown> = Effect.void
 
   constructor(options: Options) {
     this.#options = options
@@ -68,6 +69,9 @@ export class SnapshotProcesses {
   get isReading(): boolean {
     return this.#running.size > 0
   }
+
+  /** Waits until the last snapshot has opened the file or failed to. It then survives a replacement of the file. */
+  readonly untilOpen: Effect.Effect<void> = Effect.suspend(() => Effect.asVoid(this.#opening))
 
   /** Captures the current state. No command may be applied until it returns. The stream dies if the file is corrupt. */
   readonly take: Effect.Effect<Image> = Effect.suspend(() => {
@@ -94,8 +98,11 @@ export class SnapshotProcesses {
     const isFrozen = this.#mayFreeze && (yield* writer("freeze", id))
     // Set again once a snapshot has succeeded.
     this.#mayFreeze = false
+    // The fiber ends with the process at the latest.
+    const opening = yield* Effect.forkDetach(Effect.exit(reader("open", isFrozen)))
+    this.#opening = Fiber.await(opening)
     const open = Effect.flatMap(
-      reader("open", isFrozen),
+      Effect.flatten(Fiber.join(opening)),
       (index) =>
         index === described.index
           ? Effect.void
