@@ -5,6 +5,7 @@ import { Clock, Effect, Option } from "effect"
 import * as Entries from "effect-raft/Entries"
 import { Storage } from "effect-raft/Storage"
 import { rmSync } from "node:fs"
+import { DatabaseSync } from "node:sqlite"
 import { encodeV2 } from "../../sql/src/internal/protocol/commandCodec.ts"
 import { contentOf } from "../../sql/test/plainFiles.ts"
 import { endless } from "../../sql/test/runaway.ts"
@@ -81,6 +82,31 @@ it.live("a backup of an earlier cluster with the same name is rejected, although
     for (const _ of Array(4)) yield* sql`INSERT INTO accounts VALUES ('later')`
     const recover = ["sql", "recover", directory, path("before.db"), "--before", `${yield* raft.snapshot}`]
     yield* reject(/another cluster that is also named app/, ...recover, "--backup", path("earlier.backup"))
+  }))
+
+it.live("a recovery does not start from an empty database if the node was started on an existing file", () =>
+  Effect.gen(function*() {
+    const { path, reject, start, succeed } = yield* SqlNodes.make
+    const first = yield* start("app")
+    yield* first.sql`CREATE TABLE IF NOT EXISTS accounts (name)`
+    yield* first.sql`INSERT INTO accounts VALUES ('in the log')`
+    const recover = ["sql", "recover", first.directory, "--before", `${yield* first.raft.snapshot}`]
+    yield* Effect.andThen(succeed(...recover, path("whole.db")), first.stop)
+    // As an older version left such a file: the internal table is not the first.
+    const database = new DatabaseSync(path("app.replica"), { defensive: false })
+    database.exec("PRAGMA writable_schema = ON; UPDATE sqlite_schema SET rowid = 100 WHERE name = 'effect_raft'")
+    database.close()
+    const { raft, sql } = yield* start("app")
+    yield* Effect.andThen(sql`DELETE FROM accounts`, raft.snapshot)
+    yield* reject(/whose rows are not in the log/, ...recover, path("partial.db"))
+  }))
+
+it.live("the log lists VACUUM with the time of the previous write", () =>
+  Effect.gen(function*() {
+    const { start, succeed } = yield* SqlNodes.make
+    const { directory, sql } = yield* start("app")
+    yield* Effect.all([sql`VACUUM`, sql`CREATE TABLE accounts (name)`, sql`VACUUM`])
+    assert.match(yield* succeed("sql", "log", directory), /unknown +VACUUM\n.* (\S+Z) +CREATE.*\n.* \1 +VACUUM\n/)
   }))
 
 describe("a listed write", () => {

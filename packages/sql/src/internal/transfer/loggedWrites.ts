@@ -21,7 +21,10 @@ import { failed, SqlFileError } from "./sqlFileError.ts"
  */
 export interface Write {
   readonly index: number
-  /** When its last statement was sent, by the sender's clock, in milliseconds since the epoch. */
+  /**
+   * When its last statement was sent, by the sender's clock, in milliseconds since the epoch. A `VACUUM` stores no
+   * time, so it has that of the previous write, or `NaN` if the log has none.
+   */
   readonly time: number
   /** Its statements, without the reads. */
   readonly statements: ReadonlyArray<{ readonly sql: string; readonly params: ReadonlyArray<Value> }>
@@ -36,8 +39,11 @@ export const sqlCommandOf = ({ payload }: Command): LogCommand | undefined => {
   }
 }
 
-const writesOf = (command: Command): ReadonlyArray<Write> => {
+const writesOf = (command: Command, previousTime: number): ReadonlyArray<Write> => {
   const decoded = sqlCommandOf(command)
+  if (decoded !== undefined && "kind" in decoded && decoded.kind === "vacuum") {
+    return [{ index: command.position.index, time: previousTime, statements: [{ sql: "VACUUM", params: [] }] }]
+  }
   const steps = decoded !== undefined && "steps" in decoded ? decoded.steps : []
   const statements = steps.filter(({ sql }) => kindOf(sql) !== "read").map(({ params, sql }) => ({ sql, params }))
   const time = steps.reduce((latest, { at }) => Math.max(latest, at), 0)
@@ -71,7 +77,10 @@ export const writesIn = (retained: RetainedLog): Stream.Stream<Write, StorageErr
     const start = boundary.index === 0 ? 0 : Math.min(last, base?.index ?? last)
     const earlier = Stream.map(retained.entries(boundary.index + 1, start), Entries.commandsIn)
     return Stream.concat(earlier, commandsBetween(retained, replay, start + 1, last)).pipe(
-      Stream.map((commands) => commands.flatMap(writesOf)),
-      Stream.flattenIterable
+      Stream.flattenIterable,
+      Stream.mapAccum(() => Number.NaN, (time, command) => {
+        const writes = writesOf(command, time)
+        return [writes[0]?.time ?? time, writes]
+      })
     )
   }))

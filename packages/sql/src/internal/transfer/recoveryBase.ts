@@ -7,6 +7,9 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import { rmSync } from "node:fs"
+import { DatabaseSync } from "node:sqlite"
+import { ownTable } from "../determinism/authorizer.ts"
+import { urlOf } from "../files/inspectFile.ts"
 import { writesIn } from "./loggedWrites.ts"
 import { extract } from "./snapshotDatabase.ts"
 import { SqlFileError } from "./sqlFileError.ts"
@@ -53,7 +56,7 @@ const indexAt = Effect.fnUntraced(function*(retained: RetainedLog, bases: Readon
   let isReached = boundary.index === 0 || bases.some(({ takenAt = Number.POSITIVE_INFINITY }) => takenAt <= time)
   const found = yield* Stream.runHead(Stream.dropWhile(writesIn(retained), (write) => {
     isReached ||= write.time < time
-    return write.time < time
+    return write.time < time || Number.isNaN(write.time)
   }))
   if (!isReached) {
     return yield* outOfRange(`the log, which starts at entry ${boundary.index + 1}, is newer. ${tryOthers}`)
@@ -76,10 +79,35 @@ export const indexOf = Effect.fnUntraced(function*(
   return index <= last + 1 ? index : yield* outOfRange(`the log ends at entry ${last}`)
 })
 
+/** Whether a database had tables before its log began, which older versions allowed. They may have been dropped. */
+const predatesLog = (file: string): boolean => {
+  const database = new DatabaseSync(urlOf(file), { readOnly: true })
+  try {
+    return database.prepare("SELECT 1 FROM sqlite_schema WHERE name = ? AND rowid > 1").get(ownTable) !== undefined
+  } finally {
+    database.close()
+  }
+}
+
+/** Fails if a snapshot shows that the log alone would give only some of the rows. An unreadable one shows nothing. */
+const assertLogHasAllRows = Effect.fnUntraced(function*(workspace: Workspace, { bytes, index }: Snapshot) {
+  const file = workspace.path("later")
+  const lacksRows = yield* extract(workspace, LogReplay.make(), bytes, file).pipe(
+    Effect.flatMap((applied) => Effect.try(() => applied !== undefined && predatesLog(file))),
+    Effect.orElseSucceed(() => false)
+  )
+  rmSync(file, { force: true })
+  if (!lacksRows) return
+  return yield* outOfRange(
+    "an older version started this node on an existing SQLite file, whose rows are not in the log. Recovery needs a "
+      + `snapshot or a backup that is older than the entry, and the oldest ends at entry ${index}`
+  )
+})
+
 /** Writes the database of the newest snapshot before `index` to `file`. Without one, the replay starts with no file. */
 export const restoreBase = Effect.fnUntraced(function*(
   workspace: Workspace,
-  { log }: RetainedLog,
+  { log, snapshots }: RetainedLog,
   bases: ReadonlyArray<Snapshot>,
   index: number,
   file: string
@@ -91,7 +119,11 @@ export const restoreBase = Effect.fnUntraced(function*(
     if ((applied ?? 0) < index) return { replay, base: base.index }
     rmSync(file)
   }
-  if (log.boundary.index === 0) return { replay: LogReplay.make(), base: 0 }
+  if (log.boundary.index === 0) {
+    const [oldest] = [...bases, ...snapshots].toSorted((one, other) => one.index - other.index)
+    if (oldest !== undefined) yield* assertLogHasAllRows(workspace, oldest)
+    return { replay: LogReplay.make(), base: 0 }
+  }
   const indexes = bases.map((each) => each.index).join(", ") || "none"
   return yield* outOfRange(
     `no snapshot that the log continues is older than entry ${index} (last entries of the snapshots: ${indexes}). ${tryOthers}`
