@@ -174,10 +174,9 @@ export const durability: ReadonlyArray<Row> = [
   },
   {
     name: "backup-is-not-synced",
-    file: "storage/Backup.ts",
-    find: `    yield* file.sync
-  }))`,
-    replace: "  }))",
+    file: "storage/NewFile.ts",
+    find: "(file) => file.sync)",
+    replace: "() => Effect.void)",
     removes: "fsyncs a backup before renaming it"
   },
   {

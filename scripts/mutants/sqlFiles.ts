@@ -20,9 +20,9 @@ export const sqlFiles: ReadonlyArray<Row> = [
   },
   {
     name: "export-replaces-a-file",
-    file: "sql/workspace.ts",
-    find: "link(file, target)",
-    replace: "rename(file, target)",
+    file: "storage/NewFile.ts",
+    find: "disk.link(temporary, target)",
+    replace: "disk.rename(temporary, target)",
     removes: "keeps a file that appears at the target during an import or export",
     test: "packages/cli/test/sqlTransfer.test.ts"
   },

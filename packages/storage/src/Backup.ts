@@ -13,7 +13,7 @@ import * as DateTime from "effect/DateTime"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
-import { dirname, resolve } from "node:path"
+import { resolve } from "node:path"
 import { crc32 } from "node:zlib"
 import { NotAStorage } from "./Inspection.ts"
 import * as BackupFormat from "./internal/backup/backupFormat.ts"
@@ -21,6 +21,7 @@ import * as Divergence from "./internal/backup/divergence.ts"
 import { Disk } from "./internal/disk/disk.ts"
 import { failed, writeAll } from "./internal/disk/file.ts"
 import * as Inspect from "./internal/inspection/inspect.ts"
+import * as NewFile from "./NewFile.ts"
 
 /**
  * A backup could not be created or opened. No partial file is left behind.
@@ -196,8 +197,10 @@ export const save = Effect.fnUntraced(function*<E>({ bytes, description, entries
   return result
 })
 
+const exists = (path: string) => backupError("Exists", path, "the file already exists")
+
 const assertNew = Effect.fnUntraced(function*(path: string) {
-  if (yield* (yield* Disk).exists(path)) return yield* backupError("Exists", path, "the file already exists")
+  if (yield* (yield* Disk).exists(path)) return yield* exists(path)
 })
 
 /**
@@ -242,7 +245,9 @@ const syncBytes = 16 * 1024 * 1024
 const write = Effect.fnUntraced(function*<E>(path: string, bytes: Stream.Stream<Uint8Array, E>) {
   const disk = yield* Disk
   const tempPath = `${path}.draft`
+  const discard = Effect.ignore(disk.remove(tempPath))
   const copy = Effect.scoped(Effect.gen(function*() {
+    if (yield* disk.exists(tempPath)) yield* discard
     const file = yield* disk.open(tempPath, "empty")
     let end = 0
     let synced = 0
@@ -254,12 +259,10 @@ const write = Effect.fnUntraced(function*<E>(path: string, bytes: Stream.Stream<
         yield* file.syncData
         synced = end
       }))
-    yield* file.sync
   }))
   const verify = Effect.scoped(open(tempPath))
-  const publish = copy.pipe(Effect.andThen(verify), Effect.andThen(disk.rename(tempPath, path)))
-  yield* Effect.onError(publish, () => Effect.ignore(disk.remove(tempPath)))
-  yield* disk.syncDirectory(dirname(path))
+  const publish = copy.pipe(Effect.andThen(verify), Effect.andThen(NewFile.publish(tempPath, path)))
+  yield* Effect.onError(Effect.flatMap(publish, (isNew) => isNew ? Effect.void : exists(path)), () => discard)
 })
 
 /**

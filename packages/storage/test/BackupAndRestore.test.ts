@@ -13,7 +13,7 @@ import * as Raft from "effect-raft/Raft"
 import * as Replicated from "effect-raft/Replicated"
 import { Storage } from "effect-raft/Storage"
 import { TestClock } from "effect/testing"
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { existsSync, linkSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { perform, steps } from "./LongWorkload.ts"
 import { optionsOn } from "./recoveryChecks.ts"
@@ -73,6 +73,20 @@ const backedUp = Effect.gen(function*() {
   yield* Backup.make({ directory, file })
   return { root, file }
 })
+
+it.effect("a backup replaces neither a file that appears meanwhile, nor one that a leftover temporary file links to", () =>
+  Effect.gen(function*() {
+    const { file: older, root } = yield* backedUp
+    const reading = yield* Backup.read({ directory: join(root, "n1") })
+    const file = join(root, "new")
+    writeFileSync(older, "older")
+    linkSync(older, `${file}.draft`)
+    const bytes = Stream.tap(reading.bytes, () => Effect.sync(() => writeFileSync(file, "other")))
+
+    assert.deepInclude(yield* Effect.flip(Backup.save({ ...reading, bytes }, file)), { reason: "Exists" })
+    assert.deepStrictEqual([older, file].map((each) => readFileSync(each, "utf8")), ["older", "other"])
+    assert.isFalse(existsSync(`${file}.draft`))
+  }))
 
 describe("a backup whose bytes were corrupted in transit", () => {
   const change = (chunk: Uint8Array) => chunk.map((byte, position) => position === chunk.length - 1 ? byte ^ 1 : byte)

@@ -198,6 +198,7 @@ export class SimulatedDisk {
     syncDirectory: (path) => this.#make(path, { _tag: "SyncDirectory" }),
     exists: (path) => Effect.sync(() => this.state.visible.has(basename(path))),
     rename: (from, to) => this.#make(to, { _tag: "Rename", from: basename(from), to: basename(to) }),
+    link: (_, to) => Effect.fail(failed("link", to, new Error("ENOTSUP"))),
     remove: (path) =>
       Effect.suspend(() =>
         this.state.visible.has(basename(path))

@@ -1,9 +1,10 @@
 /** The temporary directory in which a transfer builds its target file, and the progress of that work. */
+import * as NewFile from "@effect-raft/storage/NewFile"
 import * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { existsSync, lstatSync, mkdtempSync, rmSync, statSync } from "node:fs"
-import { chmod, link, open, rename } from "node:fs/promises"
+import { chmod, open } from "node:fs/promises"
 import { dirname, join, resolve } from "node:path"
 import { sizeOfFile } from "../files/inspectFile.ts"
 import { messageOf } from "./rejection.ts"
@@ -46,11 +47,8 @@ const takenName = (target: string): string | undefined =>
 
 const io = <A>(run: () => Promise<A>): Effect.Effect<A, SqlFileError> => Effect.tryPromise({ try: run, catch: failed })
 
-const opened = (path: string, flags: string) =>
-  Effect.acquireRelease(io(() => open(path, flags, fileMode)), (file) => Effect.ignore(io(() => file.close())))
-
-const sync = (path: string, flags: string) =>
-  Effect.scoped(Effect.flatMap(opened(path, flags), (file) => io(() => file.sync())))
+const created = (path: string) =>
+  Effect.acquireRelease(io(() => open(path, "wx", fileMode)), (file) => Effect.ignore(io(() => file.close())))
 
 /** Writes a stream to a new temporary file. */
 export const writeFile = <E>(
@@ -58,17 +56,12 @@ export const writeFile = <E>(
   bytes: Stream.Stream<Uint8Array, E>
 ): Effect.Effect<void, E | SqlFileError> =>
   Effect.scoped(
-    Effect.flatMap(opened(path, "wx"), (file) => Stream.runForEach(bytes, (chunk) => io(() => file.appendFile(chunk))))
+    Effect.flatMap(created(path), (file) => Stream.runForEach(bytes, (chunk) => io(() => file.appendFile(chunk))))
   )
 
 const publish = Effect.fnUntraced(function*(file: string, target: string) {
   yield* io(() => chmod(file, fileMode))
-  yield* sync(file, "r+")
-  // Unlike a rename, a link never replaces a file. Some file systems have no links.
-  const isLinked = yield* Effect.isSuccess(io(() => link(file, target)))
-  if (!isLinked) yield* takenName(target) === undefined ? io(() => rename(file, target)) : exists(target)
-  // Windows cannot open directories.
-  if (process.platform !== "win32") yield* sync(dirname(target), "r")
+  if (!(yield* Effect.mapError(NewFile.publish(file, target), failed))) return yield* exists(target)
   return statSync(target).size
 })
 

@@ -26,6 +26,8 @@ export interface Disk {
   readonly syncDirectory: (path: string) => Effect.Effect<void, StorageError>
   readonly exists: (path: string) => Effect.Effect<boolean, StorageError>
   readonly rename: (from: string, to: string) => Effect.Effect<void, StorageError>
+  /** Gives a file a second name. Fails if that name exists, or if the file system has no hard links. */
+  readonly link: (from: string, to: string) => Effect.Effect<void, StorageError>
   /** Deletes a file. Open descriptors of it stay usable. */
   readonly remove: (path: string) => Effect.Effect<void, StorageError>
   /** Returns the names in a directory, in any order. */
@@ -178,6 +180,7 @@ const node: Disk = {
       (done) => fs.access(path, (error) => error?.code === "ENOENT" ? done(undefined, false) : done(error, true))
     ),
   rename: (from, to) => Windows.retryWhileBusy(callVoid("rename", to, (done) => fs.rename(from, to, done))),
+  link: (from, to) => callVoid("link", to, (done) => fs.link(from, to, done)),
   remove: (path) => Windows.retryWhileBusy(callVoid("remove", path, (done) => fs.unlink(path, done))),
   list: (path) => call<ReadonlyArray<string>>("list", path, (done) => fs.readdir(path, done)),
   open: Effect.fnUntraced(function*(path, as) {

@@ -1,0 +1,33 @@
+/**
+ * Durable creation of a file that appears only when it is complete, and never replaces another.
+ *
+ * @stability experimental
+ * @since 0.1.0
+ */
+import type { StorageError } from "effect-raft/Storage"
+import * as Effect from "effect/Effect"
+import { dirname } from "node:path"
+import { Disk } from "./internal/disk/disk.ts"
+
+/**
+ * Fsyncs the file at `temporary`, and durably renames it to `target`, which must be on the same file system. Returns
+ * false, and keeps `temporary`, if `target` exists.
+ *
+ * A crash can leave the file under both names, so delete a leftover `temporary` instead of writing to it again.
+ *
+ * @category combinators
+ * @since 0.1.0
+ */
+export const publish: (temporary: string, target: string) => Effect.Effect<boolean, StorageError> = Effect.fnUntraced(
+  function*(temporary: string, target: string) {
+    const disk = yield* Disk
+    yield* Effect.scoped(Effect.flatMap(disk.open(temporary, "existing"), (file) => file.sync))
+    // Unlike a rename, a link never replaces a file. Some file systems have no links.
+    if (yield* Effect.isSuccess(disk.link(temporary, target))) yield* Effect.ignore(disk.remove(temporary))
+    else if (yield* disk.exists(target)) return false
+    else yield* disk.rename(temporary, target)
+    yield* disk.syncDirectory(dirname(target))
+    return true
+  },
+  Effect.uninterruptible
+)
