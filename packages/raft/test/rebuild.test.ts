@@ -111,7 +111,7 @@ it.effect("a rebuild can pass entries that the engine has not dispatched, and sn
     isCut = true
     controls[follower]!.rebuild("the test requests it")
     for (let n = 0; n < 40; n++) yield* add
-    assert.include(String(yield* elapse(nodes.get(follower).raft.read(undefined), 1000)), "diverged")
+    assert.include(String(yield* elapse(nodes.get(follower).raft.read(undefined), 1000)), "state is damaged")
     isCut = false
     yield* rebuilt
     yield* add

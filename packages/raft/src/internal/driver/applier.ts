@@ -73,6 +73,13 @@ const divergedError = new Busy({
     "this node's state has diverged from the majority, so it rejects queries; run `effect-raft alarms` for details"
 })
 
+/** For a state that its state machine has declared wrong, without a comparison. */
+const damagedError = new Busy({
+  kind: "Blocked",
+  retryAfter: 1000,
+  reason: "this node's state is damaged, so it rejects queries until it is rebuilt; run `effect-raft alarms` for details"
+})
+
 const disputedWarning = "no majority has confirmed this node's state since it differed from another member's, so " +
   "its snapshot is withheld from voters and backups. To override this, stop the other member and clear the alarm"
 
@@ -111,6 +118,8 @@ export class Applier {
   private fromDisk: Entries.Entries | undefined
   /** Whether this node's state has diverged from the majority. */
   private isDiverged = false
+  /** The error of queries while `isDiverged`. */
+  private queryError = divergedError
   private readonly rebuild: Rebuild | undefined
   /** Set while a rebuild uses the state machine. The latch opens once the task in flight has finished. */
   private exclusive: Latch.Latch | undefined
@@ -407,6 +416,7 @@ export class Applier {
     this.parts?.markDiverged(id)
     if (this.isDiverged) return
     this.isDiverged = true
+    this.queryError = majority === undefined ? damagedError : divergedError
     this.options.machine.markDiverged()
     this.block(`continue after entry ${this.lastApplied}`, reason)
     this.divergenceCheck.rejectWaiters()
@@ -461,7 +471,7 @@ export class Applier {
     let startedAt = yieldedAt
     for (const { requests, reads, validUntil } of ready) {
       if (this.isDiverged) {
-        for (const request of requests) reads.complete(request, Exit.fail(divergedError))
+        for (const request of requests) reads.complete(request, Exit.fail(this.queryError))
         continue
       }
       for (const request of requests) {
