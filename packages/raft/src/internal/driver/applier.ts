@@ -77,7 +77,8 @@ const divergedError = new Busy({
 const damagedError = new Busy({
   kind: "Blocked",
   retryAfter: 1000,
-  reason: "this node's state is damaged, so it rejects queries until it is rebuilt; run `effect-raft alarms` for details"
+  reason:
+    "this node's state is damaged, so it rejects queries until it is rebuilt; run `effect-raft alarms` for details"
 })
 
 const disputedWarning = "no majority has confirmed this node's state since it differed from another member's, so " +
