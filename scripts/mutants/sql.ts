@@ -8,7 +8,7 @@ export const sql: ReadonlyArray<Row> = [
     find: "return isUnchanged || this.#digest(outcome) === step.resultDigest",
     replace: "return isUnchanged || step.resultDigest !== undefined",
     removes: "validates a transaction's reads at its position in the log",
-    test: "packages/sql/test/engines.test.ts"
+    test: "packages/sql/test/engine.test.ts"
   },
   {
     name: "rollback-loses-other-commands",

@@ -10,8 +10,8 @@ const keys = ["\\", "\\", "\n", "\"", "\t", "a\\n", "a\nx", "\ue0000", "\u0000",
 const records = keys.map((key) => ({ b: 1, [key]: 2 }))
 
 /**
- * Two objects as JSON, the first with a backslash as its key. V8 confuses keys only while it has seen a single key after
- * the field `unique`, so the strings must not come from objects.
+ * Two objects as JSON, the first with a backslash as its key. V8 confuses keys only while it has seen a single key
+ * after the field `unique`, so the strings must not come from objects.
  */
 const confusable = (unique: string): ReadonlyArray<string> =>
   ["\\", "\n"].map((key) => `{"${unique}":1,${JSON.stringify(key)}:2}`)
