@@ -35,6 +35,14 @@ export const states: ReadonlyArray<Row> = [
     test: "packages/raft/test/overlappingUnions.test.ts"
   },
   {
+    name: "conversion-drops-a-field-of-a-union",
+    file: "raft/losslessCodec.ts",
+    find: "if (lost === undefined) return output",
+    replace: "if (lost !== \"\") return output",
+    removes: "fails a conversion that would lose a field to a union",
+    test: "packages/raft/test/losslessCodec.test.ts"
+  },
+  {
     name: "invalid-state-is-restored-without-any-check",
     file: "raft/uncheckedCodec.ts",
     find: "if (byParts !== undefined) return byParts(input)",

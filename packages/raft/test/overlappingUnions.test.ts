@@ -1,41 +1,20 @@
 /** Tests that a union never silently selects a member that changes a payload or state. */
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, describe, it } from "@effect/vitest"
-import { Chunk, Effect, Exit, HashMap, Layer, Logger, Option, Result, Schema } from "effect"
+import { Effect, Exit, Layer, Logger, Result, Schema } from "effect"
 import { Locks, Raft, Replicated } from "effect-raft"
 import { inspect } from "node:util"
 import * as Codecs from "../src/internal/service/codec/codecs.ts"
 import * as PayloadEncoder from "../src/internal/service/codec/payloadEncoder.ts"
 import { ruleFor } from "../src/internal/service/determinism/stateRule.ts"
 import * as StateMigrations from "../src/internal/service/upgrade/stateMigrations.ts"
+import { wrappers } from "./OverlappingUnions.ts"
 import { SeededRandom } from "./SeededRandom.ts"
 
 type Codec = Schema.Codec<unknown, unknown>
 
 const [Narrow, Wide] = [Schema.Struct({ a: Schema.Int }), Schema.Struct({ a: Schema.Int, b: Schema.Int })]
 const [normalizedStates, unionFields] = ["effect-raft/normalized-states", "effect-raft/union-fields"]
-
-/** Wraps a schema, and correspondingly its values. */
-interface Wrapper {
-  readonly schema: (inner: Codec) => Codec
-  readonly value: (inner: unknown) => unknown
-}
-
-const wrappers: ReadonlyArray<Wrapper> = [
-  { schema: (inner) => inner, value: (inner) => inner },
-  { schema: Schema.NullOr, value: (inner) => inner },
-  { schema: (inner) => Schema.suspend(() => inner), value: (inner) => inner },
-  { schema: Schema.Array, value: (inner) => [inner] },
-  { schema: (inner) => Schema.Tuple([Schema.Int, inner]), value: (inner) => [1, inner] },
-  { schema: (inner) => Schema.Struct({ inner }), value: (inner) => ({ inner }) },
-  { schema: (inner) => Schema.TaggedStruct("T", { inner }), value: (inner) => ({ _tag: "T", inner }) },
-  { schema: (inner) => Schema.Record(Schema.String, inner), value: (key) => ({ key }) },
-  { schema: (inner) => Schema.HashMap(Schema.Int, inner), value: (inner) => HashMap.make([1, inner]) },
-  { schema: Schema.ReadonlySet, value: (inner) => new Set([inner]) },
-  { schema: Schema.Option, value: Option.some },
-  { schema: Schema.Chunk, value: Chunk.of },
-  { schema: (inner) => Schema.Result(inner, Schema.String), value: Result.succeed }
-]
 
 const codecsOf = (schema: Codec) =>
   Codecs.make({ state: schema, commands: { Put: { payload: Schema.Struct({ value: schema }) } } })
@@ -92,7 +71,7 @@ describe("a union of wrapped structs that overlap", () => {
   it("does not lose the fields of a remote client's payload", () => {
     const json = PayloadEncoder.make(Schema.Struct({ value: Lists }))({ value: [{ a: 1, b: 2 }] })
     assert.throws(() => codecsOf(Lists).acceptPayload("Put", json), /would lose fields/)
-    assert.throws(() => PayloadEncoder.make(Lists)([{ a: 1, b: 2, other: 3 }]), /would lose the field 0\.b/)
+    assert.deepStrictEqual(PayloadEncoder.make(Lists)([{ a: 1, b: 2, other: 3 }]), [{ a: 1, b: 2 }])
   })
 
   it("replays older entries as before", () => {
@@ -171,7 +150,7 @@ describe("a state that fails a check", () => {
     const row = new Row({ count: 1.5, union: new Big({ n: 50 }), note: undefined }, { disableChecks: true })
     const state = Object.assign(row, { union: new Big({ n: 50 }) })
     assert.strictEqual(inspect(restore(codecsOf(Row), state)), inspect(state))
-    const plan = codecsOf(Row).state
+    const plan = codecsOf(Row).planFor("checked")
     assert.throws(() => plan._tag === "Whole" && plan.codec.decode({ count: 1.5, union: { n: 50 }, other: 1 }))
   })
 })

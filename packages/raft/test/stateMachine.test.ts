@@ -126,7 +126,7 @@ describe("a snapshot", () => {
         }
         const codec = { encode: () => [], keep: () => ({ form: "", bytes: () => [] }), decode: read, read }
         return Effect.map(
-          Effect.exit(restoreFrom("test/Totals", codec, Stream.empty)),
+          Effect.exit(restoreFrom("test/Totals", codec, Stream.empty, "checked")),
           (exit) => Exit.isFailure(exit) ? Cause.squash(exit.cause) : undefined
         )
       }

@@ -18,7 +18,7 @@ const read = (
   const source = new JsonScanner()
   const reading = StateMigrations.make({
     id: "test",
-    codecs: { ...Codecs.make({ state: Schema.Null, commands: {} }), state: plan }
+    codecs: { ...Codecs.make({ state: Schema.Null, commands: {} }), planFor: () => plan }
   }, []).decode(
     source
   )

@@ -10,6 +10,7 @@
  *
  * @since 0.1.0
  */
+import * as JsonCodec from "effect-raft/shared/JsonCodec"
 import * as Cause from "effect/Cause"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -174,7 +175,7 @@ export const lines = <Action, Result, ActionEncoded, ResultEncoded>(
     const index = events.findIndex(({ order }, index) => index > 0 && order <= (events[index - 1]?.order ?? -1))
     return index < 0 ? undefined : `line ${index + 1} is out of order`
   })
-  const line = Schema.fromJsonString(Schema.toCodecJson(event))
+  const line = Schema.fromJsonString(JsonCodec.lossless(event))
   const decode = Schema.decodeEffect(Schema.Array(line).check(ascending))
   const encode = Schema.encodeSync(line)
   return {

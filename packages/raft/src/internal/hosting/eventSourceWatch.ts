@@ -10,6 +10,7 @@ import * as Schema from "effect/Schema"
 import { type Raft } from "../../Raft.ts"
 import { wait } from "../remote/client/longPoll.ts"
 import * as ClientMessages from "../remote/protocol/clientMessages.ts"
+import * as LosslessCodec from "../service/codec/losslessCodec.ts"
 import * as Registry from "../service/registry.ts"
 import { answer } from "./clientLayers.ts"
 
@@ -48,8 +49,10 @@ export const make = (service: object, tag: string, fields: Fields): Effect.Effec
     const { id, queries } = Registry.find(service)
     const query = queries[tag]
     if (query === undefined) return yield* Effect.die(new Error(`${id} has no query ${tag}`))
-    const decoded = yield* Schema.decodeUnknownEffect(Schema.toCodecStringTree(query.payload))(fields)
-    const payload = yield* Schema.encodeEffect(Schema.toCodecJson(query.payload))(decoded)
+    const decoded = yield* Schema.decodeUnknownEffect(LosslessCodec.toSchema(query.payload, Schema.toCodecStringTree))(
+      fields
+    )
+    const payload = yield* Schema.encodeEffect(LosslessCodec.toSchema(query.payload))(decoded)
     return (last) =>
       Effect.map(
         answer(JSON.stringify({ see: [id, tag, payload], unlike: last, seen: 0, wait, speaks: 2 })),

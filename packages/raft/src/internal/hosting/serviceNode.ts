@@ -10,6 +10,7 @@ import { RaftConfig } from "../../RaftConfig.ts"
 import { Busy, type Fatal, type NotLeader } from "../../RaftError.ts"
 import * as Text from "../../shared/Text.ts"
 import { StateMachine } from "../../StateMachine.ts"
+import { Storage } from "../../Storage.ts"
 import * as ChangeNotifier from "../commands/changes/changeNotifier.ts"
 import * as CallSpans from "../observability/tracing/callSpans.ts"
 import * as Attachment from "../primitives/attachment.ts"
@@ -18,8 +19,9 @@ import { withGuardedLoggers } from "../primitives/safeLoggers.ts"
 import * as RequestFraming from "../remote/protocol/requestFraming.ts"
 import { RequestServer } from "../remote/server/clientServer.ts"
 import type { ServedParts } from "../remote/server/partCalls.ts"
+import { findInitialLoss } from "../service/determinism/initialState.ts"
 import { copyOf } from "../service/determinism/resultCopy.ts"
-import { type Findings, Rejection } from "../service/determinism/stateRule.ts"
+import { Rejection } from "../service/determinism/stateRule.ts"
 import * as TypedClient from "../service/localClient.ts"
 import {
   checkNames,
@@ -161,16 +163,31 @@ const servicesOf = Effect.fnUntraced(function*(parts: HostedServices, { codecs }
   }))
 })
 
+const initialLossesOf = ({ first, others }: HostedServices) =>
+  [first, ...others].flatMap((part) => findInitialLoss(part) ?? [])
+
+type Guard = (storage: Storage["Service"]) => Storage["Service"]
+
+/** Refuses to bootstrap a cluster whose initial state would lose a field. An existing cluster must replay its log. */
+const guardOf = (parts: HostedServices, { bootstrap }: Raft.Options): Guard => (storage) => {
+  const [lost] = initialLossesOf(parts)
+  if (lost === undefined || bootstrap === undefined) return storage
+  const reject = Effect.die(new TypeError(`${lost}, or omit the field`))
+  return {
+    ...storage,
+    open: (identity) =>
+      Effect.tap(storage.open(identity), ({ hardState, log }) => hardState.term + log.last === 0 ? reject : Effect.void)
+  }
+}
+
 /** Creates one node's state machine. Warns if an initial state does not round-trip through a snapshot. */
 const machineOf = Effect.fnUntraced(function*(parts: HostedServices) {
+  const losses = initialLossesOf(parts)
+  for (const lost of losses) yield* Effect.logWarning(lost)
   let hasLossyInitial = false
   for (const { described: { codecs, id }, initial } of [parts.first, ...parts.others]) {
     try {
-      const findings: Findings = { invalid: undefined }
-      codecs.rules.normalize(undefined, initial, findings)
-      if (findings.lostField !== undefined) {
-        yield* Effect.logWarning(`the initial state of ${id}: ${findings.lostField}`)
-      }
+      codecs.rules.normalize(undefined, initial, { invalid: undefined })
     } catch (error) {
       if (!Rejection.is(error)) throw error
       hasLossyInitial = true
@@ -180,7 +197,10 @@ const machineOf = Effect.fnUntraced(function*(parts: HostedServices) {
   const options = optionsOf(parts, Effect.runSyncWith(yield* Effect.context<never>()))
   const { codecs, id, nameOf = (tag: string) => `${id}.${tag}` } = options
   const checked = { first: id, commands: commandsIn(parts), codecs, nameOf }
-  const machine = Machine.make({ ...options, hasLossyInitial }, yield* Machine.NormalizesStates)
+  const machine = Machine.make(
+    { ...options, hasLossyInitial, losesInitialField: losses.length > 0 },
+    yield* Machine.NormalizesStates
+  )
   return StateMachine.of({
     ...machine,
     checkFor: (others, agreed) => CommandCompatibility.make(checked, others, agreed)
@@ -202,7 +222,8 @@ const run = <Self>(parts: HostedServices, options: Raft.Options): ReturnType<Nod
     })
   )
   // Use effects rather than values, so that nodes built together each get their own state machine.
-  const own = Layer.merge(
+  const own = Layer.mergeAll(
+    Layer.effect(Storage, Effect.map(Storage, guardOf(parts, options))),
     Layer.effect(StateMachine, machineOf(parts)),
     Layer.effect(ChangeNotifier.Current, Effect.sync(() => new ChangeNotifier.ChangeNotifier()))
   )
@@ -252,6 +273,8 @@ const partsOf = (layers: ReadonlyArray<NodeLayer<never>>): HostedServices => {
 export interface TypedServices {
   readonly ids: ReadonlyArray<string>
   readonly machine: Effect.Effect<StateMachine["Service"]>
+  /** Wraps the storage; see `guardOf`. */
+  readonly guard: Guard
   /** Adds the services' commands to the node's peer metadata. */
   readonly advertise: (attributes: Readonly<Record<string, string>>) => Readonly<Record<string, string>>
   /** Creates the local clients, and the descriptions for `serve`. */
@@ -268,6 +291,7 @@ export const typedServices = (layers: ReadonlyArray<NodeLayer<never>>, options: 
   return {
     ids: [parts.first, ...parts.others].map(({ described }) => described.id),
     machine: machineOf(parts),
+    guard: guardOf(parts, options),
     advertise: (attributes) => CommandCompatibility.withCommands(commandsIn(parts), attributes),
     connect: (gate) =>
       Effect.all({ clients: clientsOf(parts, machine, options, gate), described: servicesOf(parts, machine, gate) })

@@ -91,9 +91,10 @@ const start = Effect.fnUntraced(function*(
   const feed = new ChangeNotifier.ChangeNotifier()
   const withFeed = Effect.provideService(ChangeNotifier.Current, feed)
   const own = all.reduce((sum, { attributes }) => ({ ...sum, ...attributes }), { ...options.attributes })
+  const storage = yield* Storage
   const node = yield* Raft.make({ forwards: true, ...options, attributes: typed?.advertise(own) ?? own }).pipe(
     Effect.provideService(StateMachine, machine),
-    Effect.provideService(Storage, binding(yield* Storage, parts)),
+    Effect.provideService(Storage, binding(typed?.guard(storage) ?? storage, parts)),
     withFeed
   )
   for (const part of parts) yield* Effect.forkScoped(annotated(part.confirm(node)))

@@ -70,8 +70,8 @@ const singleService = (part: HostedService, log: Log): Options => {
   const snapshots: StateCodec = {
     ...part.snapshots,
     // The snapshot may contain other services that have since been retired.
-    *decode(source) {
-      return statesOf(yield* several.decode(source)).of(part)
+    *decode(source, conversion) {
+      return statesOf(yield* several.decode(source, conversion)).of(part)
     }
   }
   return {
@@ -313,9 +313,11 @@ const opening = "[\"effect-raft/services\","
  */
 const snapshotsOf = ({ first, others, retired }: HostedServices, replace: Replace): StateCodec => {
   const all = [first, ...others]
-  function* read(source: Parameters<StateCodec["read"]>[0]): ReturnType<StateCodec["read"]> {
+  function* read(...[source, conversion]: Parameters<StateCodec["read"]>): ReturnType<StateCodec["read"]> {
     let states = new States(new Map())
-    if (!(yield* source.startsWith(opening))) return replace(states, first, yield* first.snapshots.read(source))
+    if (!(yield* source.startsWith(opening))) {
+      return replace(states, first, yield* first.snapshots.read(source, conversion))
+    }
     yield* source.expect("[")
     yield* source.value()
     yield* source.expect(",")
@@ -324,7 +326,7 @@ const snapshotsOf = ({ first, others, retired }: HostedServices, replace: Replac
       const id: unknown = JSON.parse(yield* source.value())
       yield* source.expect(":")
       const part = all.find(({ described }) => described.id === id)
-      if (part !== undefined) states = replace(states, part, yield* part.snapshots.read(source))
+      if (part !== undefined) states = replace(states, part, yield* part.snapshots.read(source, conversion))
       else if (retired.some((each) => each === id)) yield* source.value()
       else {
         throw new Codecs.Unsupported(
@@ -345,14 +347,14 @@ const snapshotsOf = ({ first, others, retired }: HostedServices, replace: Replac
     return states
   }
   return {
-    *encode(state) {
+    *encode(state, conversion) {
       const states = statesOf(state)
       const changed = others.filter((part) => !states.isInitial(part))
-      if (changed.length + retired.length === 0) return yield* first.snapshots.encode(states.of(first))
+      if (changed.length + retired.length === 0) return yield* first.snapshots.encode(states.of(first), conversion)
       let before = `${opening}{`
       for (const part of [first, ...changed]) {
         yield Text.encode(`${before}${JSON.stringify(part.described.id)}:`)
-        yield* part.snapshots.encode(states.of(part))
+        yield* part.snapshots.encode(states.of(part), conversion)
         before = ","
       }
       yield Text.encode(`},${JSON.stringify(retired)}]`)
@@ -369,8 +371,8 @@ const snapshotsOf = ({ first, others, retired }: HostedServices, replace: Replac
       }
     },
     read,
-    *decode(source) {
-      const states = yield* read(source)
+    *decode(source, conversion) {
+      const states = yield* read(source, conversion)
       yield* source.finish()
       return states
     }

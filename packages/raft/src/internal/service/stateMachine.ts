@@ -29,6 +29,7 @@ import {
 import * as HandlerResult from "./handlerResult.ts"
 import { isQueryRequest, noResult, type QueryRequest, type QueryResult, RerunBatch } from "./localQueries.ts"
 import { isExhaustion } from "./resourceErrors.ts"
+import type { Conversion } from "./snapshot/partCodec.ts"
 import { restoreFrom, withoutParts } from "./snapshot/restoreState.ts"
 import type { StateCodec } from "./upgrade/stateMigrations.ts"
 import * as Selector from "./watch/selector.ts"
@@ -80,6 +81,8 @@ export interface Options {
   readonly stabilize?: (state: unknown) => unknown
   /** Whether a snapshot would not restore some service's initial state. */
   readonly hasLossyInitial?: boolean
+  /** Whether a union drops a field of some service's initial state. Existing clusters must still take snapshots. */
+  readonly losesInitialField?: boolean
   /** See `StateMachine`. */
   readonly abilities?: ReadonlyArray<string>
   readonly due?: (state: unknown, agreed: ReadonlyArray<string>) => number
@@ -102,6 +105,8 @@ const maxTimedBatch = 8
 class Machine {
   private readonly options: Options
   private readonly handlers: ReadonlyMap<string, unknown>
+  /** The conversion for stored snapshots. */
+  private readonly conversion: Conversion
   private state: unknown
   /** Increases with every state change. */
   private revision = 0
@@ -124,6 +129,7 @@ class Machine {
     this.options = options
     this.mutationCheck = new MutationCheck(options.snapshots.encode)
     this.handlers = new Map(Object.entries(options.handlers))
+    this.conversion = options.losesInitialField === true ? "frozen" : "checked"
     this.state = options.initial
   }
 
@@ -227,15 +233,15 @@ class Machine {
   }
 
   snapshot(): Iterable<Uint8Array> {
-    return this.options.snapshots.encode(this.state)
+    return this.options.snapshots.encode(this.state, this.rule === "legacy" ? "frozen" : this.conversion)
   }
 
   keep(): StateMachine.KeptState {
     return this.options.snapshots.keep(this.state, this.rule)
   }
 
-  restore<E>(chunks: Stream.Stream<Uint8Array, E>): Effect.Effect<void, E> {
-    return Effect.map(restoreFrom(this.options.id, this.options.snapshots, chunks), (state) => {
+  restore<E>(chunks: Stream.Stream<Uint8Array, E>, conversion = this.conversion): Effect.Effect<void, E> {
+    return Effect.map(restoreFrom(this.options.id, this.options.snapshots, chunks, conversion), (state) => {
       this.setState(state)
       this.restoredRevision = this.revision
     })
@@ -254,17 +260,21 @@ class Machine {
       this.isStable = isStable
     })
     if (before !== "legacy" || rule === "legacy" || isRestored) return select
-    return this.restore(Stream.fromIterable(this.snapshot(), { chunkSize: 1 })).pipe(
-      // Only an initial state or the legacy rule can cause this, on every member alike.
-      Effect.catchDefect((defect) =>
-        isExhaustion(defect)
-          ? Effect.die(defect)
-          : Effect.logError(
-            `the state cannot be stored in a snapshot until a command replaces it: ${messageOf(defect)}`
-          )
-      ),
-      Effect.andThen(select)
-    )
+    const { codecs, snapshots } = this.options
+    // Without the capability, an earlier version agreed on this entry.
+    const conversion = codecs.hasAmbiguousUnion && rule !== "lossless" ? "original" : "frozen"
+    return this.restore(Stream.fromIterable(snapshots.encode(this.state, conversion), { chunkSize: 1 }), conversion)
+      .pipe(
+        // Only an initial state or the legacy rule can cause this, on every member alike.
+        Effect.catchDefect((defect) =>
+          isExhaustion(defect)
+            ? Effect.die(defect)
+            : Effect.logError(
+              `the state cannot be stored in a snapshot until a command replaces it: ${messageOf(defect)}`
+            )
+        ),
+        Effect.andThen(select)
+      )
   }
 
   private setState(state: unknown): void {

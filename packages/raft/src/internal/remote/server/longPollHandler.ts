@@ -67,6 +67,21 @@ export const nextResult = Effect.fnUntraced(function*(
   return result === undefined ? { outcomes: [{ open: true }] } : { outcomes: [{ ok: result.ok }], hash: result.hash }
 })
 
+/** A change that cannot be encoded is reported as `Missed`, so that the client can continue after it. */
+const encodeChange = (service: ServedService | undefined, change: ChangeStream.Change): ChangeStream.Change => {
+  if (change._tag !== "Applied") return change
+  const operation = service?.commands.get(change.tag)
+  try {
+    return {
+      ...change,
+      payload: operation?.payload.encode(change.payload),
+      reply: operation?.success.encode(change.reply)
+    }
+  } catch {
+    return { _tag: "Missed", at: change.at }
+  }
+}
+
 /** Waits for changes of a service. */
 export const changes = Effect.fnUntraced(function*(
   { services }: Options,
@@ -83,12 +98,7 @@ export const changes = Effect.fnUntraced(function*(
   const exit = yield* Effect.exit(Effect.timeoutOption(ChangeStream.next(source, after, onProgress), hold))
   if (Exit.isFailure(exit)) return reject()
   const page = Option.getOrElse(exit.value, () => ({ changes: [], at }))
-  const changes = page.changes.map((change) => {
-    if (change._tag !== "Applied") return change
-    const operation = service?.commands.get(change.tag)
-    const [payload, reply] = [operation?.payload.encode(change.payload), operation?.success.encode(change.reply)]
-    return { ...change, payload, reply }
-  })
+  const changes = page.changes.map((change) => encodeChange(service, change))
   return { changes, ...(page.at !== undefined && { at: page.at }) }
 })
 

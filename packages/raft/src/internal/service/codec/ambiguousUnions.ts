@@ -3,13 +3,16 @@
  * fields that only another member declares.
  */
 import * as Chunk from "effect/Chunk"
+import * as Option from "effect/Option"
+import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
 import * as SchemaParser from "effect/SchemaParser"
 import { isExhaustion } from "../resourceErrors.ts"
+import { collect } from "../snapshot/collectionBuilder.ts"
 import { isCollection } from "./isCollection.ts"
 import { hasOverlap, idOf, partsOf, some, structOf } from "./schemaAst.ts"
-import { isObject } from "./shape.ts"
+import { isObject, kindOf } from "./shape.ts"
 
 type AST = SchemaAST.AST
 
@@ -52,10 +55,25 @@ export const hasAmbiguousUnion = (ast: AST): boolean =>
       canDropFields(first) && all.slice(index + 1).some((later) => mayShadow(first, later))
     ))
 
+/** The schemas that a value passes through when it is encoded. The struct of a class is one of its parts. */
+const linksOf = (ast: AST): ReadonlyArray<AST> =>
+  structOf(ast) === undefined ? ast.encoding?.map(({ to }) => to) ?? [] : []
+
+const hasAmbiguousLink = (ast: AST, seen = new Set<AST>()): boolean =>
+  some(ast, (each) => linksOf(each).some((to) => hasAmbiguousUnion(to) || hasAmbiguousLink(to, seen.add(each))), seen)
+
+const ambiguity = new WeakMap<AST, boolean>()
+
 /** Whether encoding or decoding may select a union member that drops fields. */
-export const isAmbiguous = (schema: Schema.Codec<unknown, unknown>): boolean =>
-  hasOverlap(schema) || hasAmbiguousUnion(schema.ast)
-  || hasAmbiguousUnion(SchemaAST.toEncoded(Schema.toCodecJson(schema).ast))
+export const isAmbiguous = (ast: AST): boolean => {
+  const known = ambiguity.get(ast)
+  if (known !== undefined) return known
+  const schema = Schema.make<Schema.Codec<unknown, unknown>>(ast)
+  const result = hasAmbiguousUnion(ast) || hasAmbiguousLink(ast) || hasOverlap(schema)
+    || hasAmbiguousUnion(SchemaAST.toEncoded(Schema.toCodecJson(schema).ast))
+  ambiguity.set(ast, result)
+  return result
+}
 
 const validators = new WeakMap<AST, (value: unknown, options: SchemaAST.ParseOptions) => unknown>()
 
@@ -90,21 +108,30 @@ const elementOf = (ast: AST): ReadonlyArray<AST> => {
   return types.length > 1 ? [new SchemaAST.Arrays(false, types, [])] : types
 }
 
+/** Flattens types into the union members that can have fields. */
+const objectMembersOf = (types: ReadonlyArray<AST>): ReadonlyArray<AST> =>
+  [...new Set(types.flatMap((type) => membersOf(type)))].filter((type) => isOpen(type) || partsOf(type).length > 0)
+
+const matchingOf = (members: ReadonlyArray<AST>, value: object): ReadonlyArray<AST> =>
+  members.length > 1 ? members.filter((type) => matches(type, value)) : members
+
+/** Whether the fields of a value are at risk, given its types, their members, and the members that it matches. */
+type IsAtRisk = (types: ReadonlyArray<AST>, members: ReadonlyArray<AST>, matching: ReadonlyArray<AST>) => boolean
+
 /**
- * Counts by path the fields of `root` that a matching union member declares. The elements of a map or set share one
- * path, because their order may change. Without `countsAll`, counts only in values that match several members.
+ * Counts by path the fields of `root` that a matching union member declares, in the values that are at risk. The
+ * elements of a map or set share one path, because their order may change.
  */
-const countFields = (ast: AST, root: unknown, countsAll: boolean): ReadonlyMap<string, number> => {
+const countFields = (ast: AST, root: unknown, isAtRisk: IsAtRisk): ReadonlyMap<string, number> => {
   const counts = new Map<string, number>()
   const visit = (types: ReadonlyArray<AST>, value: unknown, path: string, isCounted: boolean): void => {
     if (types.length === 0 || value === undefined) return
     if (isCounted) counts.set(path, (counts.get(path) ?? 0) + 1)
     if (!isObject(value)) return
-    const members = [...new Set(types.flatMap((type) => membersOf(type)))]
-      .filter((type) => isOpen(type) || partsOf(type).length > 0)
-    const matching = members.length > 1 ? members.filter((type) => matches(type, value)) : members
+    const members = objectMembersOf(types)
+    const matching = matchingOf(members, value)
     if (matching.length === 0) return
-    const areCounted = isCounted || matching.length > 1
+    const areCounted = isCounted || isAtRisk(types, members, matching)
     if ((isCollection(value) && !Array.isArray(value)) || Chunk.isChunk(value)) {
       const elements = matching.flatMap(elementOf)
       for (const element of value) visit(elements, element, `${path}.*`, areCounted)
@@ -114,16 +141,54 @@ const countFields = (ast: AST, root: unknown, countsAll: boolean): ReadonlyMap<s
       }
     }
   }
-  visit([ast], root, "", countsAll)
+  visit([ast], root, "", false)
   return counts
 }
 
-/** Describes a field of `value` that a matching union member declares and that its converted form `result` lacks. */
-export const findLostField = (ast: AST, value: unknown, result: unknown): string | undefined => {
-  const declared = countFields(ast, value, false)
-  const retained = declared.size === 0 ? declared : countFields(ast, result, true)
+const finderOf = (isAtRisk: IsAtRisk) => (ast: AST, value: unknown, result: unknown): string | undefined => {
+  const declared = countFields(ast, value, isAtRisk)
+  const retained = declared.size === 0 ? declared : countFields(ast, result, () => true)
   const [path] = [...declared].find(([path, count]) => (retained.get(path) ?? 0) < count) ?? []
   return path === undefined
     ? undefined
     : `would lose the field ${path.slice(1)}, because several members of a union match. Use tagged members`
 }
+
+/**
+ * Describes a field of `value` that a matching union member declares and that its converted form `result` lacks. A
+ * value that matches one member is also at risk if its encoded form may match several, as with classes.
+ */
+export const findLostField = finderOf((types, members, matching) =>
+  matching.length > 1 || (members.length > 1 && types.some(isAmbiguous))
+  || members.some((member) => linksOf(member).some(isAmbiguous))
+)
+
+/**
+ * Like `findLostField`, but only in values that match several members. Normalization finds other losses by comparison.
+ * Frozen, because logged entries depend on it.
+ */
+export const findShadowedField = finderOf((_types, _members, matching) => matching.length > 1)
+
+const strip = (types: ReadonlyArray<AST>, value: unknown): unknown => {
+  if (!isObject(value)) return value
+  const matching = matchingOf(objectMembersOf(types), value)
+  const [first] = matching
+  if (first === undefined || matching.some(isOpen)) return value
+  const typesOf = (name: string) => matching.flatMap((type) => typesAt(type, name))
+  if (Array.isArray(value)) return value.map((element, index) => strip(typesOf(String(index)), element))
+  const stripElement = (element: unknown) => strip(matching.flatMap(elementOf), element)
+  if (Chunk.isChunk(value)) return Chunk.map(value, stripElement)
+  const kind = kindOf(first)
+  if (kind !== undefined && isCollection(value)) {
+    const collection = collect(kind)
+    collection.add(Array.from(value, stripElement))
+    return collection.end()
+  }
+  if ((structOf(first) ?? first)._tag !== "Objects" && !Option.isOption(value) && !Result.isResult(value)) return value
+  const fields = Object.getOwnPropertyNames(value).filter((name) => typesOf(name).length > 0)
+    .map((name) => [name, { value: strip(typesOf(name), Reflect.get(value, name)), enumerable: true }])
+  return Object.create(Object.getPrototypeOf(value), Object.fromEntries(fields))
+}
+
+/** Copies a value without the fields that no matching union member declares. */
+export const withoutUndeclared = (ast: AST, value: unknown): unknown => strip([ast], value)

@@ -21,10 +21,12 @@ import { rejectingLostFields, type Rules } from "../determinism/stateRule.ts"
 import * as LegacyCheck from "../legacy/stateCheck.ts"
 import { isExhaustion } from "../resourceErrors.ts"
 import * as ChunkPlan from "../snapshot/chunkPlan.ts"
+import type { Conversion } from "../snapshot/partCodec.ts"
 import { hasAmbiguousUnion, isAmbiguous } from "./ambiguousUnions.ts"
 import type * as CompiledParsers from "./compiledParsers.ts"
 import { isTooDeep, tooDeep } from "./depthLimit.ts"
 import * as FastCommandCodec from "./fastCommandCodec.ts"
+import * as LosslessCodec from "./losslessCodec.ts"
 import * as PayloadEncoder from "./payloadEncoder.ts"
 import { idOf, isTrusted, isUnbounded, partsOf } from "./schemaAst.ts"
 import * as StrictDecoder from "./strictDecoder.ts"
@@ -104,7 +106,7 @@ export interface Codecs {
   /** Hashes a normalized state in steps. */
   readonly hashState: (state: unknown) => Iterable<Uint8Array>
   /** The chunk plan for writing the state to a snapshot. */
-  readonly state: ChunkPlan.Plan
+  readonly planFor: (conversion: Conversion) => ChunkPlan.Plan
   /** The fingerprint of the state's encoding. */
   readonly stateFingerprint: string
 }
@@ -121,7 +123,8 @@ interface Command {
   readonly decode: CompiledParsers.Parse
   /** See `payloadEncoder.ts`. */
   readonly prune: ((json: unknown) => unknown) | undefined
-  readonly hasShadowedFields: ((json: unknown) => boolean) | undefined
+  /** Like `decode`, but throws `LostField`. Only for new commands: logged ones must decode as they always did. */
+  readonly decodeNew: CompiledParsers.Parse
   readonly isTrusted: boolean
   /** Detects numbers that would be decoded as strings and vice versa. Undefined if the schema rules that out. */
   readonly test: RoundTripCheck.Test | undefined
@@ -151,7 +154,7 @@ const unknown = (tag: string): Unsupported =>
 const unknownField = (name: string, { message }: StrictDecoder.UnknownField): string =>
   `the payload of ${name} has a field unknown to this version: ${message}`
 
-const decodeStrictly = ({ decode, prune }: Command, json: unknown): unknown => {
+const decodeStrictly = ({ prune }: Command, decode: CompiledParsers.Parse, json: unknown): unknown => {
   const payload = decode(json)
   if (prune === undefined || prune(json) === json) return payload
   throw new StrictDecoder.UnknownField(`expected ${JSON.stringify(prune(json)).slice(0, maxShown)}`)
@@ -163,7 +166,7 @@ const maxShown = 200
 const decodePayload = (command: Command, json: unknown, isStrict: boolean): unknown => {
   const { decode, tag } = command
   try {
-    return isStrict ? decodeStrictly(command, json) : decode(json)
+    return isStrict ? decodeStrictly(command, decode, json) : decode(json)
   } catch (error) {
     if (isExhaustion(error)) throw error
     throw new Unsupported(
@@ -176,22 +179,20 @@ const decodePayload = (command: Command, json: unknown, isStrict: boolean): unkn
   }
 }
 
-const rejectShadowedFields = ({ hasShadowedFields, name }: Command, json: unknown): void => {
-  if (hasShadowedFields?.(json) !== true) return
-  throw new TypeError(
-    `the payload of ${name} would lose fields, because an earlier member of a union also matches it. ` +
-      `Add a command whose union has tagged members, or lists the member with more fields first`
+const losesFields = ({ name }: Command, cause: LosslessCodec.LostField): TypeError =>
+  new TypeError(
+    `the payload of ${name} would lose fields: ${cause.message}, or list the member with more fields first`,
+    { cause }
   )
-}
 
 const acceptPayload = (command: Command | undefined, tag: string, json: unknown): unknown => {
   if (command === undefined) throw unknown(tag)
   const { isUnbounded, name } = command
   if (isUnbounded && isTooDeep(json)) throw new TypeError(`the payload of ${name} is rejected: ${tooDeep}`)
-  rejectShadowedFields(command, json)
   try {
-    return decodeStrictly(command, json)
+    return decodeStrictly(command, command.decodeNew, json)
   } catch (cause) {
+    if (cause instanceof LosslessCodec.LostField) throw losesFields(command, cause)
     if (cause instanceof StrictDecoder.UnknownField) throw new Unsupported(unknownField(name, cause))
     throw new TypeError(`the payload of ${name} does not match its schema: ${lineOf(cause)}`, { cause })
   }
@@ -214,16 +215,16 @@ const encodeCommand = (command: Command | undefined, tag: string, payload: unkno
     throw new TypeError(`the payload of ${command.name} was not written to the log: ${tooDeep}`)
   }
   const json = encodePayload(command, payload)
-  rejectShadowedFields(command, json)
   const change = command.test?.(payload, () => {})
   if (change !== undefined) throw new TypeError(`the payload of ${command.name} was not written to the log: ${change}`)
   const text = JSON.stringify([tag, json])
   if (command.isTrusted) return text
   try {
     const [, read]: ReadonlyArray<unknown> = Json.parse(text)
-    command.decode(read)
+    command.decodeNew(read)
     return text
   } catch (cause) {
+    if (cause instanceof LosslessCodec.LostField) throw losesFields(command, cause)
     throw new TypeError(
       `the payload of ${command.name} was not written to the log, because its schema cannot decode it: ${
         lineOf(cause)
@@ -240,16 +241,17 @@ export const make = ({ commands, nameOf = (tag) => tag, state }: Definition): Co
   let last: Command | undefined
   for (const [tag, { payload }] of Object.entries(commands)) {
     const head = headOf(tag)
+    const [encode, decode] = [PayloadEncoder.make(payload), StrictDecoder.decoder(payload)]
     const command = {
       tag,
       fast: FastCommandCodec.make(head, payload),
       name: nameOf(tag),
-      encode: PayloadEncoder.make(payload),
+      encode,
       prune: PayloadEncoder.prunerOf(payload),
-      hasShadowedFields: PayloadEncoder.shadowedFieldsTest(payload),
-      decode: StrictDecoder.decoder(payload),
+      decode,
+      decodeNew: LosslessCodec.checked(payload, { encode, decode }).decode,
       // The encoder and the decoder may select different members of an overlapping union.
-      isTrusted: isTrusted(payload.ast) && !isAmbiguous(payload),
+      isTrusted: isTrusted(payload.ast) && !isAmbiguous(payload.ast),
       test: confusesNumbers(payload.ast) ? RoundTripCheck.make(payload.ast) : undefined,
       isUnbounded: isUnbounded(payload.ast)
     }
@@ -295,7 +297,7 @@ export const make = ({ commands, nameOf = (tag) => tag, state }: Definition): Co
     rules: { normalize, lossless: rejectingLostFields(normalize), legacy: LegacyCheck.rule(state.ast) },
     hasAmbiguousUnion: hasAmbiguousUnion(state.ast),
     hashState: StateHash.make(state.ast),
-    state: ChunkPlan.make(state.ast),
+    planFor: ChunkPlan.cached(state.ast),
     stateFingerprint: fingerprint(state)
   }
 }

@@ -1,18 +1,16 @@
 /**
- * Closes three gaps between a payload and its JSON that Effect's codecs leave.
+ * Closes two gaps between a payload and its JSON that Effect's codecs leave.
  *
  * - `Schema.Struct({})` passes all fields through, and is the payload of a command that declares none. A node could
  *   then not tell the first field that a newer version adds from a field that a caller passed by accident. Inside a
  *   payload, an empty struct stands for any object, and keeps its fields.
  * - A record drops the keys that fail their check, so the handler would receive less than was sent.
- * - A union takes the first member that matches, and drops the fields that only a later member declares. Logged
- *   commands must decode as they always did, so such a payload is rejected before it is logged.
  */
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
-import { isExhaustion } from "../resourceErrors.ts"
-import { findLostField, hasAmbiguousUnion, isAmbiguous } from "./ambiguousUnions.ts"
+import { isAmbiguous } from "./ambiguousUnions.ts"
 import * as CompiledParsers from "./compiledParsers.ts"
+import * as LosslessCodec from "./losslessCodec.ts"
 import { hasCheckedKeys, some } from "./schemaAst.ts"
 import { isObject } from "./shape.ts"
 import { closestIn } from "./uncheckedCodec.ts"
@@ -66,57 +64,16 @@ export const nestedFieldsTest = (payload: Codec): ((json: unknown) => boolean) |
   return (json) => fillsEmptyStruct([ast], json)
 }
 
-/**
- * Creates a test that decoding a payload's JSON drops fields that a later union member declares. Undefined if the
- * schema rules that out.
- */
-export const shadowedFieldsTest = (payload: Codec): ((json: unknown) => boolean) | undefined => {
-  if (!isAmbiguous(payload)) return undefined
-  const decode = CompiledParsers.decoder(Schema.toCodecJson(payload))
-  const encode = encoderOf(payload)
-  const textOf = (value: unknown) => JSON.stringify(encode(value))
-  return (json) => {
-    try {
-      return textOf(decode(json)) !== textOf(decode(json, { onExcessProperty: "error" }))
-    } catch (error) {
-      if (isExhaustion(error)) throw error
-      // The payload does not decode, or no member declares all its fields. The strict decoder reports both.
-      return false
-    }
-  }
-}
-
 /** Creates the encoder for a payload. It throws if the payload does not match the schema, or would lose a field. */
 export const make = (payload: Codec): (value: unknown) => unknown => {
-  const encode = encoderOf(payload)
-  if (!hasAmbiguousUnion(payload.ast)) return encode
-  const decode = closestIn(payload, CompiledParsers.decoder(Schema.toCodecJson(payload)), true)
-  const decoded = (json: unknown, otherwise: unknown): unknown => {
-    try {
-      return decode(json)
-    } catch (error) {
-      if (isExhaustion(error)) throw error
-      // The strict decoder reports this.
-      return otherwise
-    }
-  }
-  return (value) => {
-    const json = encode(value)
-    const lost = findLostField(payload.ast, value, decoded(json, value))
-    if (lost !== undefined) throw new TypeError(`it ${lost}`)
-    return json
-  }
-}
-
-const encoderOf = (payload: Codec): (value: unknown) => unknown => {
-  const encode = closestIn(payload, CompiledParsers.encoder(Schema.toCodecJson(payload)), isAmbiguous(payload))
+  const { encode } = LosslessCodec.make(payload)
   const pruned = prunerOf(payload) ?? ((json) => json)
   if (!hasCheckedKeys(payload.ast)) return (value) => pruned(encode(value))
+  const parse = closestIn(payload, CompiledParsers.encoder(Schema.toCodecJson(payload)), isAmbiguous(payload.ast))
   return (value) => {
-    const json = encode(value)
-    if (JSON.stringify(json).length < JSON.stringify(encode(value, { disableChecks: true })).length) {
-      encode(value, { onExcessProperty: "error" })
+    if (JSON.stringify(parse(value)).length < JSON.stringify(parse(value, { disableChecks: true })).length) {
+      parse(value, { onExcessProperty: "error" })
     }
-    return pruned(json)
+    return pruned(encode(value))
   }
 }

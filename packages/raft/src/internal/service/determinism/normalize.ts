@@ -8,7 +8,7 @@
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
-import { findLostField, hasAmbiguousUnion } from "../codec/ambiguousUnions.ts"
+import { findShadowedField, hasAmbiguousUnion } from "../codec/ambiguousUnions.ts"
 import { classCodecOf } from "../codec/classCodec.ts"
 import * as CompiledParsers from "../codec/compiledParsers.ts"
 import { isCollection } from "../codec/isCollection.ts"
@@ -182,7 +182,7 @@ const ofOpaque = (ast: SchemaAST.AST): Accept => {
   if (!hasAmbiguousUnion(ast)) return accept
   return (before, after, findings) => {
     const kept = accept(before, after, findings)
-    const lost = findLostField(ast, after, kept)
+    const lost = findShadowedField(ast, after, kept)
     if (lost !== undefined) findings.lostField = lost
     return kept
   }

@@ -52,7 +52,13 @@ const copyObject = (value: object, depth: number, seen: Seen): unknown => {
   if (isUrl(value)) return Reflect.construct(value.constructor, [String(value)])
   if (value instanceof Error || !Schema.isSchema(value.constructor)) return value
   try {
-    return Reflect.construct(value.constructor, [copyFields(value, depth, seen), { disableChecks: true }])
+    const fields = copyFields(value, depth, seen)
+    const instance: object = Reflect.construct(value.constructor, [fields, { disableChecks: true }])
+    // The constructor parses the fields again, and a union in them would select its first matching member.
+    for (const name of Object.keys(Object(Reflect.get(value.constructor, "fields")))) {
+      if (Object.hasOwn(fields, name) && !Reflect.set(instance, name, Reflect.get(fields, name))) return value
+    }
+    return instance
   } catch {
     // The instance does not match its schema.
     return value

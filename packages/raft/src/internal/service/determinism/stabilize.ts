@@ -11,7 +11,8 @@ import { Rejection } from "./stateRule.ts"
 
 const maxRoundTrips = 16
 
-const restored = ({ encode, read }: StateCodec, state: unknown): unknown => {
+/** Returns a state as a snapshot restores it. */
+export const restored = ({ encode, read }: StateCodec, state: unknown): unknown => {
   const steps = roundTrip(encode(state), read)
   for (let step = steps.next();; step = steps.next()) if (step.done === true) return step.value
 }

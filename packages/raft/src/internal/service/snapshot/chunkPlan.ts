@@ -7,9 +7,10 @@
  */
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
+import { isAmbiguous } from "../codec/ambiguousUnions.ts"
 import { type Kind, kindOf } from "../codec/shape.ts"
 import type { Codec } from "../codec/uncheckedCodec.ts"
-import { make as codecOf } from "./partCodec.ts"
+import { type Conversion, make as codecOf } from "./partCodec.ts"
 
 export type Plan = Whole | Elements | Entries | Pair | Fields | Nullable
 
@@ -49,6 +50,8 @@ export interface Fields {
   readonly names: ReadonlyArray<string>
   /** The codec for the struct without its large fields. */
   readonly small: Codec
+  /** See `Conversion`. */
+  readonly isSmallUnfiltered: boolean
   readonly large: ReadonlyMap<string, Plan>
   /** The large fields that are not optional. */
   readonly required: ReadonlyArray<string>
@@ -61,25 +64,32 @@ export interface Nullable {
   readonly value: Plan
 }
 
-const whole = (ast: SchemaAST.AST): Whole => ({ _tag: "Whole", codec: codecOf(ast) })
+const whole = (ast: SchemaAST.AST, conversion: Conversion): Whole => ({
+  _tag: "Whole",
+  codec: codecOf(ast, conversion)
+})
 
 /** Creates the chunk plan for a schema. */
-export const make = (ast: SchemaAST.AST): Plan => {
-  if (ast.encoding !== undefined) return whole(ast)
-  if (ast._tag === "Union") return makeNullable(ast) ?? whole(ast)
-  if (ast._tag === "Objects") return (isRecord(ast) ? makeEntries(ast) : makeFields(ast)) ?? whole(ast)
-  return makeElements(ast) ?? whole(ast)
+export const make = (ast: SchemaAST.AST, conversion: Conversion = "frozen"): Plan => {
+  if (ast.encoding !== undefined) return whole(ast, conversion)
+  if (ast._tag === "Union") return makeNullable(ast, conversion) ?? whole(ast, conversion)
+  if (ast._tag === "Objects") {
+    return (isRecord(ast) ? makeEntries(ast, conversion) : makeFields(ast, conversion)) ?? whole(ast, conversion)
+  }
+  return makeElements(ast, conversion) ?? whole(ast, conversion)
 }
 
-const makeElements = (ast: SchemaAST.AST): Plan | undefined => {
+const makeElements = (ast: SchemaAST.AST, conversion: Conversion): Plan | undefined => {
   const kind = kindOf(ast)
   if (kind === undefined) return undefined
   const [first, second] = ast._tag === "Arrays" ? ast.rest : ast._tag === "Declaration" ? ast.typeParameters : []
   if (first === undefined) return undefined
-  if (second === undefined) return { _tag: "Elements", kind, codec: codecOf(arrayOf(first)), element: make(first) }
+  if (second === undefined) {
+    return { _tag: "Elements", kind, codec: codecOf(arrayOf(first), conversion), element: make(first, conversion) }
+  }
   const pair = new SchemaAST.Arrays(false, [first, second], [])
-  const element: Pair = { _tag: "Pair", key: codecOf(first), value: make(second) }
-  return { _tag: "Elements", kind, codec: codecOf(arrayOf(pair)), element }
+  const element: Pair = { _tag: "Pair", key: codecOf(first, conversion), value: make(second, conversion) }
+  return { _tag: "Elements", kind, codec: codecOf(arrayOf(pair), conversion), element }
 }
 
 const arrayOf = (element: SchemaAST.AST) => new SchemaAST.Arrays(false, [], [element])
@@ -87,21 +97,24 @@ const arrayOf = (element: SchemaAST.AST) => new SchemaAST.Arrays(false, [], [ele
 const isRecord = ({ indexSignatures, propertySignatures }: SchemaAST.Objects): boolean =>
   propertySignatures.length === 0 && indexSignatures.length === 1
 
-const makeEntries = (ast: SchemaAST.Objects): Plan | undefined => {
+const makeEntries = (ast: SchemaAST.Objects, conversion: Conversion): Plan | undefined => {
   const [signature] = ast.indexSignatures
   // Any other key schema has checks or an encoding.
   if (signature === undefined || signature.parameter !== Schema.String.ast) return undefined
-  return { _tag: "Entries", codec: codecOf(ast), value: make(signature.type) }
+  return { _tag: "Entries", codec: codecOf(ast, conversion), value: make(signature.type, conversion) }
 }
 
-const makeFields = ({ indexSignatures, propertySignatures }: SchemaAST.Objects): Plan | undefined => {
+const makeFields = (
+  { indexSignatures, propertySignatures }: SchemaAST.Objects,
+  conversion: Conversion
+): Plan | undefined => {
   if (indexSignatures.length > 0) return undefined
   const names: Array<string> = []
   const large = new Map<string, Plan>()
   for (const { name, type } of propertySignatures) {
     if (typeof name !== "string") return undefined
     names.push(name)
-    const plan = make(type)
+    const plan = make(type, conversion)
     if (plan._tag !== "Whole") large.set(name, plan)
   }
   if (large.size === 0) return undefined
@@ -110,20 +123,30 @@ const makeFields = ({ indexSignatures, propertySignatures }: SchemaAST.Objects):
   return {
     _tag: "Fields",
     names,
-    small: codecOf(small),
+    small: codecOf(small, conversion),
+    isSmallUnfiltered: conversion === "original",
     large,
     required: required.map(({ name }) => String(name))
   }
 }
 
 /** `NullOr`, `UndefinedOr` or `optional` of a large value. */
-const makeNullable = (ast: SchemaAST.Union): Plan | undefined => {
+const makeNullable = (ast: SchemaAST.Union, conversion: Conversion): Plan | undefined => {
   const isNullish = ({ _tag }: SchemaAST.AST) => _tag === "Null" || _tag === "Undefined"
   const [value, ...others] = ast.types.filter((type) => !isNullish(type))
   if (value === undefined || others.length > 0) return undefined
-  const plan = make(value)
+  const plan = make(value, conversion)
   const nullish = new SchemaAST.Union(ast.types.filter(isNullish))
   return plan._tag === "Whole"
     ? undefined
-    : { _tag: "Nullable", nullish: codecOf(nullish), value: plan }
+    : { _tag: "Nullable", nullish: codecOf(nullish, conversion), value: plan }
+}
+
+/** Creates the plan for each conversion on first use. */
+export const cached = (ast: SchemaAST.AST): (conversion: Conversion) => Plan => {
+  const plans: Partial<Record<Conversion, Plan>> = {}
+  return (requested) => {
+    const conversion = requested === "checked" && !isAmbiguous(ast) ? "frozen" : requested
+    return plans[conversion] ??= make(ast, conversion)
+  }
 }

@@ -7,6 +7,7 @@ import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
 import { classCodecOf } from "../codec/classCodec.ts"
 import { isCollection } from "../codec/isCollection.ts"
+import { checked } from "../codec/losslessCodec.ts"
 import { isObject, type Of, shapeOf } from "../codec/shape.ts"
 import { type Codec, lossless } from "../codec/uncheckedCodec.ts"
 import { collect } from "./collectionBuilder.ts"
@@ -18,14 +19,29 @@ type Convert = (input: unknown) => unknown
 
 const schemaOf = (ast: AST) => Schema.make<Schema.Codec<unknown, unknown>>(ast)
 
+/**
+ * The variants of the snapshot codec. A round trip through a snapshot is part of the meaning of some log entries, so
+ * older variants remain.
+ *
+ * - `checked` keeps every field of a union, or throws. It also converts part by part if the whole would lose a field,
+ *   because an undeclared field in one part makes the unions in all parts select their first matching member.
+ * - `frozen` is the variant that came with `unionCapability`. It may drop such a field.
+ * - `original` precedes that capability. It never converts part by part, and passes a struct's large fields to the
+ *   codec for its small fields.
+ */
+export type Conversion = "checked" | "frozen" | "original"
+
 /** Creates the codec. The converters for the parts are created on first use, because most states are valid. */
-export const make = (ast: AST): Codec => {
-  if (shapeOf(ast)._tag === "Opaque") return lossless(schemaOf(ast))
+export const make = (ast: AST, conversion: Conversion): Codec => {
   const lazily = (direction: Direction): Convert => {
     let convert: Convert | undefined
     return (input) => (convert ??= byParts(ast, direction))(input)
   }
-  return lossless(schemaOf(ast), { encode: lazily("encode"), decode: lazily("decode") })
+  const parts = conversion === "original" || shapeOf(ast)._tag === "Opaque"
+    ? undefined
+    : { encode: lazily("encode"), decode: lazily("decode") }
+  const codec = lossless(schemaOf(ast), parts)
+  return conversion === "checked" ? checked(schemaOf(ast), codec, parts) : codec
 }
 
 const whole = (ast: AST, direction: Direction): Convert => lossless(schemaOf(ast))[direction]

@@ -9,15 +9,17 @@ import { UnknownField } from "../codec/strictDecoder.ts"
 import { isExhaustion } from "../resourceErrors.ts"
 import type { StateCodec } from "../upgrade/stateMigrations.ts"
 import { JsonScanner } from "./jsonScanner.ts"
+import type { Conversion } from "./partCodec.ts"
 
 /** Dies with `SnapshotUnsupported` if the snapshot is incompatible with the service `id`. */
 export const restoreFrom = <E>(
   id: string,
   snapshots: StateCodec,
-  chunks: Stream.Stream<Uint8Array, E>
+  chunks: Stream.Stream<Uint8Array, E>,
+  conversion: Conversion
 ): Effect.Effect<unknown, E> =>
   Effect.catchDefect(
-    readChunks(snapshots, chunks),
+    readChunks((source) => snapshots.decode(source, conversion), chunks),
     (defect) => Effect.die(isExhaustion(defect) ? defect : unsupported(id, defect))
   )
 
@@ -55,9 +57,9 @@ const unsupported = (id: string, defect: unknown): SnapshotUnsupported => {
 }
 
 /** Yields to other fibers after each unit of work. */
-const readChunks = Effect.fnUntraced(function*<E>(snapshots: StateCodec, chunks: Stream.Stream<Uint8Array, E>) {
+const readChunks = Effect.fnUntraced(function*<E>(decode: StateCodec["decode"], chunks: Stream.Stream<Uint8Array, E>) {
   const source = new JsonScanner()
-  const reading = snapshots.decode(source)
+  const reading = decode(source)
   const proceed = Effect.fnUntraced(function*(chunk: Uint8Array | undefined) {
     source.push(chunk)
     let step = reading.next()

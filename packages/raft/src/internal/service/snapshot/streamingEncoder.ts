@@ -134,9 +134,9 @@ const smallFieldsOf = (struct: object, { large, names }: Fields): object => {
 }
 
 function* writeFields(struct: Fields, value: unknown): Parts {
-  const { large, names, small } = struct
+  const { isSmallUnfiltered, large, names, small } = struct
   const fields = Object(value)
-  const others = Object(small.encode(isObject(value) ? smallFieldsOf(value, struct) : value))
+  const others = Object(small.encode(isObject(value) && !isSmallUnfiltered ? smallFieldsOf(value, struct) : value))
   let before = "{"
   for (const name of names) {
     const plan = large.get(name)

@@ -14,6 +14,7 @@ import { Rejection, type Rules } from "../determinism/stateRule.ts"
 import { isExhaustion } from "../resourceErrors.ts"
 import type { Plan } from "../snapshot/chunkPlan.ts"
 import { JsonScanner, type Reading } from "../snapshot/jsonScanner.ts"
+import type { Conversion } from "../snapshot/partCodec.ts"
 import * as StreamingDecoder from "../snapshot/streamingDecoder.ts"
 import * as StreamingEncoder from "../snapshot/streamingEncoder.ts"
 
@@ -24,14 +25,14 @@ export interface Migration {
 }
 
 export interface StateCodec {
-  /** Lazily encodes the state in chunks. */
-  readonly encode: (state: unknown) => Iterable<Uint8Array>
+  /** Lazily encodes the state in chunks. The default conversion is `frozen`. */
+  readonly encode: (state: unknown, conversion?: Conversion) => Iterable<Uint8Array>
   /** Retains a state for the divergence check. `rule` is the rule that accepted the state. */
   readonly keep: (state: unknown, rule: keyof Rules) => KeptState
   /** Decodes the state from chunks as they arrive. */
-  readonly decode: (source: JsonScanner) => Reading<unknown>
+  readonly decode: (source: JsonScanner, conversion?: Conversion) => Reading<unknown>
   /** Like `decode`, but leaves any trailing bytes to the caller. */
-  readonly read: (source: JsonScanner) => Reading<unknown>
+  readonly read: (source: JsonScanner, conversion?: Conversion) => Reading<unknown>
 }
 
 const opening = `{"effect-raft/state":`
@@ -52,7 +53,7 @@ function* withoutEnvelope(chunks: Iterable<Uint8Array>): Iterable<Uint8Array> {
 
 interface Service {
   readonly id: string
-  readonly codecs: Pick<Codecs, "hashState" | "rules" | "state" | "stateFingerprint">
+  readonly codecs: Pick<Codecs, "hashState" | "planFor" | "rules" | "stateFingerprint">
 }
 
 /** `earlier` has one entry per older version, oldest first. */
@@ -60,16 +61,16 @@ export const make = (
   { codecs, id }: Service,
   earlier: ReadonlyArray<Migration>
 ): StateCodec => {
-  const { state: current, stateFingerprint } = codecs
-  const chunks = earlier.length === 0
-    ? (state: unknown) => withoutEnvelope(StreamingEncoder.make(current)(state))
-    : StreamingEncoder.make(current, `${opening}${earlier.length + 1},"value":`, "}")
-  const versions = [...earlier, { form: current, migrate: (state: unknown) => state }]
-  const newest = versions.length
+  const { planFor, stateFingerprint } = codecs
+  const newest = earlier.length + 1
+  const chunks = (state: unknown, plan: Plan) =>
+    newest === 1
+      ? withoutEnvelope(StreamingEncoder.make(plan)(state))
+      : StreamingEncoder.make(plan, `${opening}${newest},"value":`, "}")(state)
   const migrate = (earlier: Migration, version: number, state: unknown): unknown => {
     const what = `the migration for state version ${version} in \`earlier\``
     try {
-      return codecs.rules.normalize(undefined, earlier.migrate(state), { invalid: undefined })
+      return codecs.rules.lossless(undefined, earlier.migrate(state), { invalid: undefined })
     } catch (cause) {
       if (Rejection.is(cause)) {
         throw new Unsupported(`${what} returned an invalid state: ${cause.message}. Fix it in a new version`)
@@ -78,23 +79,23 @@ export const make = (
       throw new Unsupported(`${what} threw: ${messageOf(cause)}. Fix it in a new version`, { cause })
     }
   }
-  function* read(source: JsonScanner): Reading<unknown> {
+  function* read(source: JsonScanner, conversion: Conversion = "frozen"): Reading<unknown> {
     const isWrapped = yield* source.startsWith(opening)
     const version = isWrapped ? yield* readVersion(source) : 1
-    const found = versions[version - 1]
-    if (found === undefined) {
+    const found = earlier[version - 1]
+    if (found === undefined && version !== newest) {
       throw new Unsupported(
         `it has state version ${version}, but this node supports up to ${newest}. Start the node with a newer version`
       )
     }
-    const state = yield* StreamingDecoder.read(found.form, source)
+    const state = yield* StreamingDecoder.read(found?.form ?? planFor(conversion), source)
     if (isWrapped) yield* source.expect("}")
-    return version === newest ? state : migrate(found, version, state)
+    return found === undefined ? state : migrate(found, version, state)
   }
   const form = `${StateHash.version}-${Checksum.crc32(Text.encode(`${id} ${newest} ${stateFingerprint}`))}`
-  function* encode(state: unknown): Iterable<Uint8Array> {
+  function* encode(state: unknown, conversion: Conversion = "frozen"): Iterable<Uint8Array> {
     try {
-      yield* chunks(state)
+      yield* chunks(state, planFor(conversion))
     } catch (cause) {
       throw new TypeError(`the state of ${id} cannot be encoded: ${lineOf(cause)}`, { cause })
     }
@@ -107,8 +108,8 @@ export const make = (
     encode,
     keep: (state, rule) => ({ form, bytes: () => rule === "legacy" ? hashRestored(state) : codecs.hashState(state) }),
     read,
-    *decode(source) {
-      const state = yield* read(source)
+    *decode(source, conversion) {
+      const state = yield* read(source, conversion)
       yield* source.finish()
       return state
     }

@@ -1,0 +1,113 @@
+/**
+ * The rule for unions: a conversion by a user's schema keeps every field that a matching member declares, or throws.
+ *
+ * Each conversion is reversed and compared with its input. Only selecting the best member would not suffice: logged
+ * commands and states must convert as they always did, and a value may fit no member. A schema without an ambiguous
+ * union is not checked.
+ */
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+import * as SchemaAST from "effect/SchemaAST"
+import * as SchemaIssue from "effect/SchemaIssue"
+import * as SchemaTransformation from "effect/SchemaTransformation"
+import { messageOf } from "../../primitives/defects.ts"
+import { isExhaustion } from "../resourceErrors.ts"
+import { findLostField, isAmbiguous, withoutUndeclared } from "./ambiguousUnions.ts"
+import * as CompiledParsers from "./compiledParsers.ts"
+import type { Codec } from "./uncheckedCodec.ts"
+
+type AnySchema = Schema.Codec<unknown, unknown>
+type Convert = (input: unknown) => unknown
+/** Derives the schema of a serialization format. */
+type Derive = (schema: AnySchema) => AnySchema
+
+/** A conversion would lose a declared field. The message contains the field's path. */
+export class LostField extends TypeError {}
+
+const failed = Symbol()
+
+const attempt = (convert: Convert, input: unknown): unknown => {
+  try {
+    return convert(input)
+  } catch (error) {
+    if (isExhaustion(error)) throw error
+    return failed
+  }
+}
+
+/** Makes a parser fail instead of dropping a field, so that a union selects a member that declares all fields. */
+const exactly = (parse: CompiledParsers.Parse): Convert => (input) => parse(input, { onExcessProperty: "error" })
+
+/** A value that cannot be converted back is not reported here, because its receiver rejects it. */
+const lostIn = (ast: SchemaAST.AST, sent: unknown, received: unknown): string | undefined =>
+  received === failed ? undefined : findLostField(ast, sent, received)
+
+/** Applies the rule to a codec. `fallback` is tried if the codec loses a field. */
+export const checked = (
+  schema: AnySchema,
+  codec: Codec,
+  fallback?: Codec,
+  derive: Derive = Schema.toCodecJson
+): Codec => {
+  if (!isAmbiguous(schema.ast)) return codec
+  const encodedAst = SchemaAST.toEncoded(derive(schema).ast)
+  const decodeExactly = exactly(CompiledParsers.decoder(derive(schema)))
+  const findLost = {
+    encode: ({ decode }: Codec, value: unknown, json: unknown) => lostIn(schema.ast, value, attempt(decode, json)),
+    decode: ({ encode }: Codec, json: unknown, value: unknown) => {
+      const exact = attempt(decodeExactly, json)
+      return exact === failed ? lostIn(encodedAst, json, attempt(encode, value)) : lostIn(schema.ast, exact, value)
+    }
+  }
+  const convert = (direction: keyof Codec): Convert => (input) => {
+    const output = codec[direction](input)
+    const lost = findLost[direction](codec, input, output)
+    if (lost === undefined) return output
+    if (fallback !== undefined) {
+      const other = attempt(fallback[direction], input)
+      if (other !== failed && findLost[direction](fallback, input, other) === undefined) return other
+    }
+    throw new LostField(`it ${lost}`)
+  }
+  return { encode: convert("encode"), decode: convert("decode") }
+}
+
+/** Makes a parser select the union members that keep all declared fields, if there are any. */
+const selectingBest = (input: SchemaAST.AST, parse: CompiledParsers.Parse): Convert => {
+  const exact = exactly(parse)
+  const exactIfStripped: Convert = (value) => exact(withoutUndeclared(input, value))
+  return (value) => {
+    const whole = attempt(exact, value)
+    const best = whole === failed ? attempt(exactIfStripped, value) : whole
+    return best === failed ? parse(value) : best
+  }
+}
+
+/** Creates the codec for values that are sent to another process. It throws a `SchemaError` or `LostField`. */
+export const make = (schema: AnySchema, derive: Derive = Schema.toCodecJson): Codec => {
+  const derived = derive(schema)
+  const [encode, decode] = [CompiledParsers.encoder(derived), CompiledParsers.decoder(derived)]
+  if (!isAmbiguous(schema.ast)) return { encode, decode }
+  const best = {
+    encode: selectingBest(schema.ast, encode),
+    decode: selectingBest(SchemaAST.toEncoded(derived.ast), decode)
+  }
+  return checked(schema, best, undefined, derive)
+}
+
+/** Like `make`, as a schema. Use it in place of `Schema.toCodecJson`. */
+export const toSchema = <A>(
+  schema: Schema.Codec<A, unknown>,
+  derive: Derive = Schema.toCodecJson
+): Schema.Codec<A, unknown> => {
+  if (!isAmbiguous(schema.ast)) return Schema.make(derive(schema).ast)
+  const { decode, encode } = make(schema, derive)
+  const orIssue = (convert: Convert) => (input: unknown) =>
+    Effect.try({
+      try: () => convert(input),
+      catch: (error) =>
+        Schema.isSchemaError(error) ? error.issue : new SchemaIssue.InvalidValue({ message: messageOf(error) })
+    })
+  const transformation = SchemaTransformation.transformEffect({ decode: orIssue(decode), encode: orIssue(encode) })
+  return Schema.make(Schema.decodeTo(Schema.Any, transformation)(Schema.Any).ast)
+}
