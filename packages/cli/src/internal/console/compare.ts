@@ -3,6 +3,7 @@ import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
 import * as Connect from "../connection/connect.ts"
 import * as Timeout from "../flags/timeout.ts"
+import { escaped } from "../terminal/escape.ts"
 import { Failure, nothingChanged } from "../terminal/failure.ts"
 import * as Output from "../terminal/output.ts"
 import * as Progress from "../terminal/progress.ts"
@@ -18,9 +19,9 @@ export interface MemberHash {
 
 /**
  * Compares the hashes. `differing` lists the members outside the majority. If the hashes differ and there is no
- * majority, it lists all members that have a hash.
+ * majority, it lists all members that have a hash. `unhashed` are the tables that the hashes omit.
  */
-export const judge = (index: number, members: ReadonlyArray<MemberHash>) => {
+export const judge = (index: number, members: ReadonlyArray<MemberHash>, unhashed: ReadonlyArray<string> = []) => {
   const hashed = members.filter(({ hash }) => hash !== undefined)
   const groups = [...Map.groupBy(hashed, ({ hash }) => hash).values()]
   const majority = groups.find((group) => group.length > members.length / 2)
@@ -34,14 +35,33 @@ export const judge = (index: number, members: ReadonlyArray<MemberHash>) => {
   ]
   if (missing.length > 0) findings.push(`Not compared: ${missing.join(", ")}.`)
   const isEqual = findings.length === 0
-  return { isEqual, differing, missing, text: isEqual ? `All rows are equal at entry ${index}.` : findings.join("\n") }
+  if (unhashed.length > 0) findings.push(`R*Tree tables are not compared: ${unhashed.map(escaped).join(", ")}.`)
+  if (isEqual) findings.push(`All ${unhashed.length > 0 ? "other " : ""}rows are equal at entry ${index}.`)
+  return { isEqual, differing, missing, unhashed, text: findings.join("\n") }
 }
 
 const passed = "it has passed the entry by a snapshot or a restart. Run the command again"
 
+const rTreeQuery = "SELECT name FROM sqlite_schema WHERE sql LIKE 'CREATE VIRTUAL TABLE%USING%rtree%' ORDER BY name"
+
+/** The R*Tree tables, which members do not hash. */
+const findUnhashed = Effect.fnUntraced(function*(cluster: Connect.Cluster, nodes: readonly [string, ...Array<string>]) {
+  const { session } = yield* DataMembers.loadSqlOperator
+  const names: Array<string> = []
+  yield* Effect.mapError(
+    (yield* session(cluster.operator, { nodes })).run(
+      rTreeQuery,
+      ({ rows }) => Effect.sync(() => void names.push(...rows.map(([name]) => String(name))))
+    ),
+    (error) => nothingChanged(`the comparison failed: ${error.message}`)
+  )
+  return names
+}, Effect.scoped)
+
 const collect = Effect.fnUntraced(function*(cluster: Connect.Cluster, limit: number) {
   const { hashAt, hashRows } = yield* DataMembers.loadSqlOperator
   const nodes = yield* DataMembers.find(cluster)
+  const unhashed = yield* findUnhashed(cluster, nodes)
   const index = yield* Effect.mapError(
     hashRows(cluster.operator, nodes),
     (error) => nothingChanged(`the comparison failed: ${DataMembers.describe(error)}`)
@@ -59,7 +79,7 @@ const collect = Effect.fnUntraced(function*(cluster: Connect.Cluster, limit: num
         orElse: () => Effect.succeed({ id, error: "it has not reached the entry within --timeout" })
       })
     )
-  return { index, members: yield* Effect.forEach(ids, hashOf, { concurrency: "unbounded" }) }
+  return { index, unhashed, members: yield* Effect.forEach(ids, hashOf, { concurrency: "unbounded" }) }
 })
 
 export const command = Command.make(
@@ -67,11 +87,11 @@ export const command = Command.make(
   { json: Output.flag, timeout: Timeout.flag("How long to wait for members that are behind"), ...Connect.flags },
   Effect.fnUntraced(function*({ json, timeout, ...connection }) {
     const limit = yield* Timeout.read(timeout)
-    const { index, members } = yield* Connect.using(
+    const { index, members, unhashed } = yield* Connect.using(
       connection,
       (cluster) => Progress.during(collect(cluster, limit), Effect.succeed("the members are hashing their rows"))
     )
-    const { text, ...verdict } = judge(index, members)
+    const { text, ...verdict } = judge(index, members, unhashed)
     const table = Table.print(members.map(({ error = "", hash, id }) => [id, hash?.padStart(16, "0") ?? error]))
     yield* Output.print(json, [...table, text].join("\n"), { index, ...verdict, members })
     if (!verdict.isEqual) return yield* new Failure({ code: 1 })
