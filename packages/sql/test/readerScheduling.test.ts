@@ -21,7 +21,7 @@ class FakeProcess {
 
   readonly send = (calls: ReadonlyArray<CallRequest>) => {
     for (const { args, id } of calls) {
-      const sql = /"sql":"(\w+)"/.exec(JSON.stringify(args))?.[1]
+      const sql = /(?:"sql":|^\[)"(\w+)"/.exec(JSON.stringify(args))?.[1]
       if (sql !== undefined) this.received.push(sql)
       if (sql === "slow") this.slow = id
       else queueMicrotask(() => this.respond(id))
@@ -94,4 +94,16 @@ it.effect("an abandoned statement in a shared process gets 5 seconds, and the ot
     yield* TestClock.adjust(1)
     const exits = yield* Effect.forEach([second, third], (view) => Effect.exit(view.read(request("fast"))))
     assert.deepStrictEqual(exits.map(Exit.isSuccess), [true, false])
+  }).pipe(Effect.scoped))
+
+it.effect("a verdict that times out ends no view, and its reader stops when idle", () =>
+  Effect.gen(function*() {
+    const { alive, fork, pool, processes } = yield* make
+    const views = [yield* pool.view, yield* pool.view]
+    const verdict = yield* fork(pool.judge("slow", new Map()))
+    processes.find(({ slow }) => slow !== undefined)!.report(30_000)
+    assert.isFalse((yield* Fiber.join(verdict)).isAdmitted)
+    for (const view of views) assert.deepStrictEqual(yield* view.read(request("fast")), { rows: [] })
+    yield* TestClock.adjust("1 minute")
+    assert.strictEqual(alive(), views.length)
   }).pipe(Effect.scoped))

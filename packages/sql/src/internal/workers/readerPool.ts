@@ -2,7 +2,7 @@
  * A pool of reader processes, so that a slow query blocks neither commands nor other queries.
  *
  * Cancelling a query kills its process, and a view cannot move to another process. Views therefore have their own
- * readers, and share one only when there are more views than readers.
+ * readers, and share one only when there are more views than readers. Verdicts on inline queries have one more.
  */
 import { Busy } from "effect-raft/RaftError"
 import * as Effect from "effect/Effect"
@@ -71,6 +71,7 @@ class Pool {
   readonly #options: Options
   #queryReaders: Array<Reader> = []
   #viewReaders: Array<Reader> = []
+  #judgeReader: Reader | undefined
   readonly #fast = new Set<string>()
   #waiting: Array<Query> = []
   #isDispatchScheduled = false
@@ -86,7 +87,11 @@ class Pool {
   /** Makes readers open the new file. They close the old one now, because its space is not free until then. */
   onReplaced(): void {
     this.generation++
-    for (const { worker } of [...this.#queryReaders, ...this.#viewReaders]) worker.send("closeCurrent", [], () => {})
+    for (const { worker } of this.#readers) worker.send("closeCurrent", [], () => {})
+  }
+
+  get #readers(): ReadonlyArray<Reader> {
+    return [...this.#queryReaders, ...this.#viewReaders, ...this.#judgeReader === undefined ? [] : [this.#judgeReader]]
   }
 
   /** The number of running queries, apart from those in views. A reader runs its batch one query at a time. */
@@ -114,19 +119,21 @@ class Pool {
       })
     )
 
-  /** Runs `ReadConnections.judge` in a dedicated reader, because it may scan a large table. */
+  /** Runs `ReadConnections.judge` in a reader of its own, because it may scan a large table, and time out. */
   readonly judge = (sql: string, known: Verdict["measured"]): Effect.Effect<Verdict> =>
-    Effect.acquireUseRelease(
-      Effect.sync(() => ({ view: ++this.#lastViewId, reader: this.#placeView(this.#lastViewId) })),
-      ({ reader: { worker } }) =>
-        Effect.callback<Verdict>((resume) => {
-          const respond = (response: CallResponse<Verdict>) =>
-            resume(Effect.succeed("value" in response ? response.value : failed))
-          const id = worker.send("judge", [sql, known, this.generation], respond, this.#options.timeout)
-          return Effect.sync(() => worker.abandon(id))
-        }),
-      ({ reader, view }) => Effect.sync(() => void reader.views.delete(view))
-    )
+    Effect.callback<Verdict>((resume) => {
+      if (this.#isClosed) return resume(Effect.succeed(failed))
+      if (this.#judgeReader === undefined || !isRunning(this.#judgeReader)) {
+        const worker = new WorkerClient(this.#options.start)
+        this.#judgeReader = { worker, queries: new Set(), views: new Set(), wasUsed: true }
+      }
+      const { worker } = this.#judgeReader
+      this.#judgeReader.wasUsed = true
+      const respond = (response: CallResponse<Verdict>) =>
+        resume(Effect.succeed("value" in response ? response.value : failed))
+      const id = worker.send("judge", [sql, known, this.generation], respond, this.#options.timeout)
+      return Effect.sync(() => worker.abandon(id))
+    })
 
   readonly view: Effect.Effect<View, never, Scope> = Effect.gen({ self: this }, function*() {
     if (this.#isClosed) return yield* Effect.die(new Error("the database is closed"))
@@ -168,11 +175,12 @@ class Pool {
   /** A background loop that stops idle readers. One reader for queries stays, because starting one is slow. */
   readonly retire: Effect.Effect<never> = Effect.forever(Effect.delay(
     Effect.suspend(() => {
-      const candidates = [...this.#queryReaders.slice(1), ...this.#viewReaders]
+      const candidates = this.#readers.filter((reader) => reader !== this.#queryReaders[0])
       const idle = candidates.filter(({ views, wasUsed, worker }) => !wasUsed && views.size + worker.load === 0)
       for (const reader of candidates) reader.wasUsed = reader.views.size > 0
       this.#queryReaders = this.#queryReaders.filter((reader) => !idle.includes(reader))
       this.#viewReaders = this.#viewReaders.filter((reader) => !idle.includes(reader))
+      if (idle.some((reader) => reader === this.#judgeReader)) this.#judgeReader = undefined
       return Effect.uninterruptible(endAll(idle))
     }),
     idlePeriod
@@ -181,7 +189,7 @@ class Pool {
   readonly end: Effect.Effect<void> = Effect.suspend(() => {
     this.#isClosed = true
     this.#scheduleDispatch()
-    return endAll([...this.#queryReaders, ...this.#viewReaders])
+    return endAll(this.#readers)
   })
 
   #placeView(view: number): Reader {
