@@ -3,10 +3,11 @@ import { Busy, Unknown } from "effect-raft/RaftError"
 import * as Monotonic from "effect-raft/shared/Monotonic"
 import * as Turns from "effect-raft/shared/Turns"
 import * as Effect from "effect/Effect"
-import { type Backend, type Failure, optimisticRead, Transaction } from "../client/backend.ts"
+import { type Backend, type Contention, type Failure, optimisticRead, Transaction } from "../client/backend.ts"
 import { describeFailure } from "../client/errors.ts"
 import { Conflict } from "../database/openTransaction.ts"
 import type { Command, Outcome, Reply, ResultSet, Step } from "../protocol/statement.ts"
+import { conflictsToReserve } from "../transactions/reservations.ts"
 import { forbidden } from "./authorization.ts"
 import type { Failover, MemberResponse } from "./failover.ts"
 import type { RequestHead, ResponseHead } from "./messages.ts"
@@ -17,6 +18,12 @@ interface Done {
   readonly items: ReadonlyArray<ResultSet>
   readonly member: string
 }
+
+/** The protocol has no flag that requests a reservation. Members of every version grant one at this conflict count. */
+const encodeContention = ({ conflicts, name, startsReserved }: Contention): TransactionRef["contention"] => ({
+  name,
+  conflicts: startsReserved === true ? conflictsToReserve : conflicts
+})
 
 const outcomeOf = ({ head: { refusal: rejection }, items: [resultSet = { rows: [] }] }: Done): Outcome =>
   rejection === undefined ? resultSet : { rejection }
@@ -57,7 +64,7 @@ const makeSender = (members: Failover) => {
   ) {
     const { base, ignoresForeignKeys, steps } = transaction
     const contention = transaction instanceof Transaction ? transaction.contention : undefined
-    const ref = { base, ignoresForeignKeys, contention }
+    const ref = { base, ignoresForeignKeys, contention: contention && encodeContention(contention) }
     const token = known.get(transaction)
     // If the response is lost, the state of the member's cache is unknown.
     known.delete(transaction)

@@ -28,13 +28,10 @@ export const CurrentAttempt = Context.Reference<Attempt | undefined>("@effect-ra
   defaultValue: () => undefined
 })
 
-/** A transaction gets a reservation after this many conflicts. */
-export const conflictsToReserve = 3
-
 /** Disables retries of a transaction that has not run a statement yet, and makes it start with a reservation. */
 export const reserveInstead = (attempt: Attempt): void => {
   attempt.isLast = true
-  attempt.contention.conflicts = conflictsToReserve
+  attempt.contention.startsReserved = true
 }
 
 const limits: Backoff.Limits = { first: 1, longest: 500 }

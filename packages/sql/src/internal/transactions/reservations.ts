@@ -16,7 +16,6 @@ import { type Backend, type Contention, Transaction } from "../client/backend.ts
 import { decodeReservation, encodeV2 } from "../protocol/commandCodec.ts"
 import type { ControlFields } from "../protocol/statement.ts"
 import type { FormatUpgrade } from "../replica/formatUpgrade.ts"
-import { conflictsToReserve } from "./conflictRetry.ts"
 import { ReservationQueue } from "./reservationQueue.ts"
 
 export interface Options {
@@ -35,6 +34,9 @@ const maxReplay = 20
 
 /** A reservation is renewed three times per lease, for at most 120 leases. */
 const [renewalsPerLease, maxRenewals] = [3, 360] as const
+
+/** A transaction gets a reservation after this many conflicts. */
+export const conflictsToReserve = 3
 
 /**
  * A transaction reserves after 3, 6, 12, 24… conflicts. One that is always idle for longer than its lease therefore
@@ -202,7 +204,8 @@ export class Reservations {
     this.#attempts.set(transaction, attempt)
     if (this.#loaded !== transaction) attempt.replayed += transaction.replayCost
     attempt.hasReserved ||= this.#queue.has(contention.name)
-    if (attempt.hasReserved || attempt.replayed <= maxReplay && !isStarving(contention)) return false
+    const isDue = contention.startsReserved === true || attempt.replayed > maxReplay || isStarving(contention)
+    if (attempt.hasReserved || !isDue) return false
     attempt.hasReserved = true
     return true
   }
