@@ -41,8 +41,10 @@ export class OutcomeHash {
     const connection = this.#connection
     if (connection.version === 1 || "rejection" in outcome || connection.kindOf(sql) !== "change") return
     if (this.#lastChanges === undefined) {
-      const statement = connection.database.prepare("SELECT changes() AS n")
-      this.#lastChanges = () => statement.get()?.["n"]
+      const statement = connection.database.prepare("SELECT changes()")
+      // Quicker: Node takes five times as long to build a record.
+      statement.setReturnArrays(true)
+      this.#lastChanges = () => statement.get()?.[0]
     }
     this.#changes += ` ${this.#lastChanges()}`
   }

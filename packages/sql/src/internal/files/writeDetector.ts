@@ -21,6 +21,7 @@ export class WriteDetector {
 
   constructor(file: string, database: DatabaseSync) {
     this.#dataVersion = database.prepare("PRAGMA main.data_version")
+    this.#dataVersion.setReturnArrays(true)
     this.#version = this.#readVersion()
     this.#descriptor = openSync(`${file}-shm`, "r")
     this.#commits = this.#readCommits()
@@ -41,7 +42,7 @@ export class WriteDetector {
   }
 
   #readVersion(): unknown {
-    return this.#dataVersion.get()?.["data_version"]
+    return this.#dataVersion.get()?.[0]
   }
 
   #readCommits(): number {

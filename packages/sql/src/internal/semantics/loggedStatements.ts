@@ -11,7 +11,7 @@ import type { Request, ResultSet } from "../protocol/statement.ts"
 import { atomically, type Connection, guarded } from "./atomicWrite.ts"
 import { isTableFromQuery } from "./dateExpressions.ts"
 import { ForeignKeys } from "./foreignKeys.ts"
-import type { SchemaCache } from "./schemaCache.ts"
+import type { RowIdQueries, SchemaCache } from "./schemaCache.ts"
 import { rejectRandomNames } from "./sqliteRandomness.ts"
 import { isDropTable } from "./textRules.ts"
 
@@ -88,8 +88,9 @@ export class LoggedStatements {
     const { request, restart } = statement
     if (prepared.kind === "schema") return this.#changeSchema(statement, prepared)
     const { filled, functions, inserted } = prepared.access
-    const tables = Array.from(filled, (name) => this.#schema.table(name))
-    const rowIds = tables.flatMap(({ name, rowIds }) => inserted.has(name) ? rowIds : [])
+    const tables = [...filled].map((name) => this.#schema.table(name))
+    const rowIds: Array<RowIdQueries> = []
+    for (const table of tables) if (inserted.has(table.name)) rowIds.push(...table.rowIds)
     const execute = () => this.#execute(prepared, request)
     return guarded(this.#connection, { tables, rowIds, functions, restart, execute })
   }

@@ -155,7 +155,8 @@ class Server {
     if (this.#broken !== undefined && name !== "close") return failureOf(id, this.#broken)
     try {
       const start = process.hrtime.bigint()
-      this.#pollWrites(name)
+      // Only `apply` commits. Polling before it keeps an earlier checkpoint from being mistaken for a write.
+      if (name === "apply") this.#pollWrites(name)
       const value = callByName(this.#target, name, args)
       if (!(value instanceof Promise)) {
         const applied = this.#target instanceof Database ? this.#target.applied : undefined
@@ -175,10 +176,7 @@ class Server {
     }
   }
 
-  /**
-   * Returns whether there is an external write to report. Also polling before a call keeps an earlier checkpoint from
-   * being mistaken for a write.
-   */
+  /** Returns whether there is an external write to report. */
   #pollWrites(name: string): boolean {
     if (!(this.#target instanceof Database) || !executing.has(name)) return false
     if (this.#target.pollWrites()) this.#hasExternalWrite = true
