@@ -3,7 +3,6 @@ import type { Raft, ReadOptions } from "effect-raft/Raft"
 import type * as RaftConfig from "effect-raft/RaftConfig"
 import { type Busy, Unknown } from "effect-raft/RaftError"
 import * as Effect from "effect/Effect"
-import * as Schedule from "effect/Schedule"
 import type { Scope } from "effect/Scope"
 import type { Database } from "../database/database.ts"
 import * as SqliteVersions from "../determinism/sqliteVersions.ts"
@@ -45,8 +44,8 @@ export const replyOf = (reply: unknown): Effect.Effect<Reply, Unknown> => {
   return Effect.flatMap(Effect.catchDefect(reply.reply, unapplied), replyOf)
 }
 
-/** Retry policy for reads during a leader change. The delay is in milliseconds. */
-const readRetry = { times: 50, schedule: Schedule.spaced(20) }
+/** How often a read is retried during a leader change, and the delay in milliseconds. */
+const [readRetries, readRetryDelay] = [50, 20] as const
 
 export const make = (
   raft: Pick<Raft["Service"], "peers" | "propose" | "read">,
@@ -59,17 +58,22 @@ export const make = (
   const warn = SqliteVersions.make(raft)
   // A node that cannot propose the upgrade, such as a follower that does not forward, still serves queries.
   const tryUpgrade = Effect.ignore(format.ensure)
+  const readState = (options: ReadOptions, retries: number): Effect.Effect<unknown, Failure> => {
+    const read = raft.read(undefined, options)
+    // A stale read must not wait for a leader. It is not retried, because the state only gets older.
+    if (options.consistency === "stale") return read
+    return Effect.catch(
+      format.version === 2 ? read : Effect.andThen(read, tryUpgrade),
+      (error) =>
+        error._tag === "NotLeader" && error.leader !== undefined && retries > 0
+          ? Effect.delay(readState(options, retries - 1), readRetryDelay)
+          : Effect.fail(error)
+    )
+  }
   const catchUp = (options: ReadOptions): Effect.Effect<void, Failure> =>
     Effect.suspend(() => {
       readers.flush?.()
-      const read = raft.read(undefined, options)
-      // A stale read must not wait for a leader.
-      const isReady = format.version === 2 || options.consistency === "stale"
-      return Effect.asVoid(Effect.retry(isReady ? read : Effect.andThen(read, tryUpgrade), {
-        // Retry if the leader changed. A stale read is not retried, because the state only gets older.
-        while: (error) => error._tag === "NotLeader" && error.leader !== undefined && options.consistency !== "stale",
-        ...readRetry
-      }))
+      return Effect.asVoid(readState(options, readRetries))
     })
   const speculative = new SpeculativeExecution(call, maxCommandBytes)
   const propose = (bytes: Uint8Array) => raft.propose(bytes)

@@ -36,6 +36,17 @@ export const stampOf = (file: string): Stamp => {
 export const isSame = (one: Stamp, other: Stamp | undefined): boolean =>
   one.identity === other?.identity && one.size === other.size && one.modifiedAt === other.modifiedAt
 
+/** The main file alone, or with its WAL and WAL index. */
+export type Files = "main" | "all"
+
+/** Whether the files still have this stamp. Each file costs one system call. */
+export const hasStamp = (file: string, stamp: Stamp, files: Files): boolean => {
+  if (files === "all") return isSame(stampOf(file), stamp)
+  const main = statOf(file)
+  return main !== undefined && stamp.identity.startsWith(`${main.ino} `) && stamp.size === Number(main.size) &&
+    stamp.modifiedAt === Number(main.mtimeNs)
+}
+
 /** The header's write version in WAL mode, and the page type of a table's leaf. */
 const [walMode, tableLeaf] = [2, 0x0d] as const
 

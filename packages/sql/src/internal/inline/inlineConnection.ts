@@ -39,6 +39,10 @@ export class InlineConnection {
     this.#now = now
   }
 
+  get isOpen(): boolean {
+    return this.#database !== undefined
+  }
+
   /** Returns undefined after any error, or if rows remain at the deadline. A reader process then runs the query. */
   run({ bigints, form, params, sql }: Request, deadline: number): ResultSet | undefined {
     let iterator: Iterator<Row> | undefined
@@ -51,7 +55,8 @@ export class InlineConnection {
       const rows: Array<Row> = []
       for (let next = iterator.next(); next.done !== true; next = iterator.next()) {
         if (rows.length > 0 && this.#now() > deadline) throw overdue
-        const values = isArray(next.value) ? next.value : Object.values(next.value)
+        const { value } = next
+        const values = isArray(value) ? value : Object.values(value)
         rows.push(form === "values" ? values : recordOf(names, values))
       }
       return { rows }

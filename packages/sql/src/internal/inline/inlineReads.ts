@@ -3,7 +3,7 @@
  *
  * A query is judged after it has succeeded in a reader several times (see `admission.ts`). All verdicts are void once
  * the writer reports a statement that may have changed a plan or written a large row. Until it has responded to every
- * batch, such a statement may have committed unreported, so queries go to a reader.
+ * batch, such a statement may have committed unreported, so queries wait or go to a reader.
  */
 import * as Monotonic from "effect-raft/shared/Monotonic"
 import * as Clock from "effect/Clock"
@@ -12,9 +12,11 @@ import * as FiberSet from "effect/FiberSet"
 import type { Scope } from "effect/Scope"
 import type { Readers } from "../client/localBackend.ts"
 import type { Outcome, Request, ResultSet } from "../protocol/statement.ts"
+import type { FileHealth } from "../replica/fileHealth.ts"
 import type { Writer } from "../workers/writer.ts"
 import type { Verdict } from "./admission.ts"
 import { InlineConnection, isSupported } from "./inlineConnection.ts"
+import { TimeSlices } from "./timeSlices.ts"
 
 /** The limits of the tracked SQL strings: their number, and the length of each. */
 const [maxTracked, maxSqlLength] = [1000, 1000] as const
@@ -22,8 +24,11 @@ const [maxTracked, maxSqlLength] = [1000, 1000] as const
 /** The number of successful runs in a reader after which a query is judged. */
 const runsBeforeVerdict = 8
 
-/** How long inline queries may keep one turn of the event loop busy, in milliseconds, and one of them beyond that. */
-const [turnBudget, queryBudget] = [2, 1] as const
+/** How long an inline query may take, in milliseconds. */
+const queryBudget = 1
+
+/** How often a query waits for the writer's batches, if new ones keep arriving, before it goes to a reader. */
+const maxDrains = 2
 
 /** The number of runs that go to a reader after an inline run has given up. */
 const runsAfterGivingUp = 32
@@ -42,7 +47,8 @@ interface Tracked {
 }
 
 export interface Options {
-  readonly connection: Pick<InlineConnection, "close" | "forget" | "run">
+  readonly connection: Pick<InlineConnection, "close" | "forget" | "isOpen" | "run">
+  readonly health: Pick<FileHealth, "isConfirmed">
   readonly judge: (sql: string, known: Verdict["measured"]) => Effect.Effect<Verdict>
   readonly fork: (effect: Effect.Effect<void>) => void
   /** A monotonic time in milliseconds. */
@@ -55,25 +61,28 @@ export class InlineReads {
   #measured = new Map<string, boolean>()
   /** Infinite while a verdict is in progress. */
   #nextVerdictAt = 0
-  #turnEnd: number | undefined
 
   constructor(options: Options) {
     this.#options = options
   }
 
+  admits({ sql }: Request): boolean {
+    const tracked = this.#tracked.get(sql)
+    return tracked?.isAdmitted === true && tracked.remaining <= 0
+  }
+
   /** Returns undefined if a reader process must run the query. */
   run(request: Request): ResultSet | undefined {
     const tracked = this.#tracked.get(request.sql)
-    if (tracked?.isAdmitted !== true || tracked.remaining > 0) return undefined
-    const now = this.#options.now()
-    if (this.#turnEnd === undefined) {
-      this.#turnEnd = now + turnBudget
-      this.#options.fork(Effect.map(Effect.yieldNow, () => this.#turnEnd = undefined))
-    }
-    if (now > this.#turnEnd) return undefined
-    const resultSet = this.#options.connection.run(request, now + queryBudget)
+    if (tracked === undefined || !this.admits(request)) return undefined
+    const { connection, health, now } = this.#options
+    // An open connection keeps the writer's WAL and WAL index, even if another process deletes or replaces them.
+    const files = connection.isOpen ? "main" : "all"
+    const resultSet = connection.run(request, now() + queryBudget)
     if (resultSet === undefined) tracked.remaining = runsAfterGivingUp
-    return resultSet
+    if (health.isConfirmed(files)) return resultSet
+    if (files === "all") connection.close()
+    return undefined
   }
 
   /** Records a query that a reader process has run. */
@@ -122,7 +131,7 @@ export class InlineReads {
  * Puts inline reads in front of a pool of readers. Close the scope before the writer's, so that it can delete the WAL.
  */
 export const open = Effect.fnUntraced(function*(
-  file: string,
+  health: Pick<FileHealth, "file" | "isConfirmed">,
   writer: Writer,
   pool: Pick<Readers, "read"> & Pick<Options, "judge">
 ): Effect.fn.Return<Pick<Readers, "read"> & Pick<InlineReads, "close">, never, Scope> {
@@ -131,23 +140,33 @@ export const open = Effect.fnUntraced(function*(
   const clock = Clock.Clock.defaultValue()
   const now = () => Monotonic.nowOf(clock)
   const fork = yield* FiberSet.makeRuntime<never, void, never>()
-  const inline = new InlineReads({ connection: new InlineConnection(file, now), judge: pool.judge, fork, now })
+  const connection = new InlineConnection(health.file, now)
+  const inline = new InlineReads({ connection, health, judge: pool.judge, fork, now })
+  const slices = new TimeSlices(now, fork)
   writer.onChangedCosts = () => inline.invalidate()
   let isOpen = true
   yield* Effect.addFinalizer(() =>
     Effect.sync(() => {
       isOpen = false
       inline.close()
+      slices.close()
     })
   )
-  const read: Readers["read"] = (request) =>
-    Effect.suspend(() => {
-      const resultSet = isOpen && writer.isSettled ? inline.run(request) : undefined
-      if (resultSet !== undefined) return Effect.succeed(resultSet)
-      return Effect.map(pool.read(request), (outcome) => {
-        if (isOpen) inline.observe(request, outcome)
-        return outcome
-      })
+  const inReader: Readers["read"] = (request) =>
+    Effect.map(pool.read(request), (outcome) => {
+      if (isOpen) inline.observe(request, outcome)
+      return outcome
     })
-  return { read, close: () => inline.close() }
+  const read = (request: Request, drains: number): ReturnType<Readers["read"]> => {
+    if (!inline.admits(request)) return inReader(request)
+    if (!writer.isSettled) {
+      return drains > 0 ? Effect.flatMap(writer.pipeline.drained, () => read(request, drains - 1)) : inReader(request)
+    }
+    return slices.run(() => {
+      if (!writer.isSettled) return read(request, drains)
+      const resultSet = inline.run(request)
+      return resultSet === undefined ? inReader(request) : Effect.succeed(resultSet)
+    }, () => inReader(request))
+  }
+  return { read: (request) => Effect.suspend(() => read(request, maxDrains)), close: () => inline.close() }
 })

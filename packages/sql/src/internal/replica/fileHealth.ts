@@ -14,7 +14,7 @@ import type { Scope } from "effect/Scope"
 import type { View } from "../client/backend.ts"
 import { ExternalWrites } from "../divergence/externalWrites.ts"
 import { diskUsage, lackOfSpace } from "../files/diskUsage.ts"
-import { type Damage, isSame, type Stamp, stampOf } from "../files/fileGuard.ts"
+import { type Damage, type Files, hasStamp, type Stamp } from "../files/fileGuard.ts"
 import type { Writer } from "../workers/writer.ts"
 import { logSetAside } from "./logSetAside.ts"
 
@@ -87,6 +87,12 @@ export class FileHealth {
 
   /** Raises an alarm for a corrupt file that was set aside at startup. */
   readonly onCorruptAtStart = (): void => this.#report(`${this.#options.file} was corrupt when the node started`)
+
+  /** Whether the files are undamaged, and unchanged since the writer has last checked them. */
+  isConfirmed(files: Files): boolean {
+    const stamp = this.#confirmed
+    return this.#found === undefined && stamp !== undefined && hasStamp(this.#options.file, stamp, files)
+  }
 
   /** Withholds a read's result unless the file was the node's own. Repeats a read that overlapped a replacement. */
   guard<A, E, R>(read: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
@@ -193,7 +199,7 @@ export class FileHealth {
   /** Dies if the file is damaged. The writer decides, if the file has changed since its last check. */
   readonly #verify: Effect.Effect<void> = Effect.suspend(() => {
     if (this.#found !== undefined) return this.#reject(this.#found)
-    return isSame(stampOf(this.#options.file), this.#confirmed) ? Effect.void : this.#options.writer.call("checkFile")
+    return this.isConfirmed("all") ? Effect.void : this.#options.writer.call("checkFile")
   })
 
   readonly #setAside: Effect.Effect<void> = Effect.gen({ self: this }, function*() {

@@ -68,20 +68,23 @@ const openInFile = Effect.fnUntraced(
       timeout
     })
     yield* Effect.forkScoped(pipeline.run)
-    const inline = yield* InlineReads.open(file, writer, pool)
     // A query must see every command that the node considers applied.
     const readers = {
       flush: () => worker.flush(),
-      read: (request: Request) => Effect.andThen(pipeline.drained, inline.read(request)),
+      read: (request: Request) => Effect.andThen(pipeline.drained, pool.read(request)),
       view: Effect.andThen(pipeline.drained, pool.view)
     }
-    const onReplaced = () => {
+    const onReplaced = (): void => {
       pool.onReplaced()
       inline.close()
     }
+    const guarded = yield* GuardedFile.make({ file, writer, readers, onReplaced })
+    // An inline query checks the file itself, and is too short to delay a WAL reset.
+    const inline = yield* InlineReads.open(guarded.health, writer, { read: guarded.readers.read, judge: pool.judge })
     return {
       call,
-      ...yield* GuardedFile.make({ file, writer, readers, onReplaced }),
+      ...guarded,
+      readers: { ...guarded.readers, read: inline.read },
       pipeline,
       stuck,
       runningQueries: () => pool.running,

@@ -107,9 +107,10 @@ export class Writer {
     }, timeout)
   }
 
-  /** Whether the file has no change that the process has not reported. */
+  /** Whether the process has applied and reported every command so far. */
   get isSettled(): boolean {
-    return this.#batches.size === 0 && !this.#isRestoring && this.worker.failure === undefined
+    return this.#batches.size === 0 && !this.#isRestoring && this.worker.failure === undefined &&
+      this.pipeline.failure === undefined
   }
 
   /** Waits until the first process has opened the database or failed to. */
