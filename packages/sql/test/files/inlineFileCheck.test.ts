@@ -19,22 +19,26 @@ const changes: Record<string, (file: string, connection: InlineConnection) => vo
   }
 }
 
-it.live.each(Object.keys(changes))("an inline query returns nothing from a file that %s", (change) =>
-  Effect.gen(function*() {
-    const file = join(yield* temporaryDirectory, "app.db")
-    const sql = yield* startMember({ file })
-    yield* sql`CREATE TABLE t (id INTEGER PRIMARY KEY, body); INSERT INTO t VALUES (1, 'old')`
-    const query = sql`SELECT body FROM t WHERE id = ${1}`
-    yield* query
-    // The main file gets the old row, and the WAL the new one.
-    const other = new DatabaseSync(file)
-    other.exec("PRAGMA wal_checkpoint")
-    other.close()
-    yield* sql`UPDATE t SET body = 'new'`
-    const { mock } = vi.spyOn(InlineConnection.prototype, "run")
-    yield* Effect.repeat(Effect.delay(query, 1), { until: () => mock.calls.length > 1 })
-    const [connection] = mock.contexts
-    assert.ok(connection instanceof InlineConnection)
-    changes[change]?.(file, connection)
-    assert.isTrue(Exit.isFailure(yield* Effect.exit(query)))
-  }), 30_000)
+it.live.each(Object.keys(changes))(
+  "an inline query returns nothing from a file that %s",
+  (change) =>
+    Effect.gen(function*() {
+      const file = join(yield* temporaryDirectory, "app.db")
+      const sql = yield* startMember({ file })
+      yield* sql`CREATE TABLE t (id INTEGER PRIMARY KEY, body); INSERT INTO t VALUES (1, 'old')`
+      const query = sql`SELECT body FROM t WHERE id = ${1}`
+      yield* query
+      // The main file gets the old row, and the WAL the new one.
+      const other = new DatabaseSync(file)
+      other.exec("PRAGMA wal_checkpoint")
+      other.close()
+      yield* sql`UPDATE t SET body = 'new'`
+      const { mock } = vi.spyOn(InlineConnection.prototype, "run")
+      yield* Effect.repeat(Effect.delay(query, 1), { until: () => mock.calls.length > 1 })
+      const [connection] = mock.contexts
+      assert.ok(connection instanceof InlineConnection)
+      changes[change]?.(file, connection)
+      assert.isTrue(Exit.isFailure(yield* Effect.exit(query)))
+    }),
+  30_000
+)
