@@ -1,4 +1,4 @@
-/** What the driver needs from the parts of a node, in addition to the `StateMachine` that represents them. */
+/** The driver's interface to a node's parts. It complements the `StateMachine` that represents them. */
 import type * as Effect from "effect/Effect"
 import type * as Schema from "effect/Schema"
 import type * as Stream from "effect/Stream"
@@ -14,13 +14,13 @@ export interface PartStatus {
   /** The number of commands in the part's apply queue, and their size. */
   readonly queued: number
   readonly queuedBytes: number
-  /** The size of the part's own files, if it reports them. */
+  /** The size of the part's files, if it reports them. */
   readonly diskBytes?: number
-  /** The figures that the part reports for operators. */
+  /** The statistics that the part reports for operators. */
   readonly details?: Schema.Json
 }
 
-/** The applier's handlers for what happens in an apply queue after the applier has moved on. */
+/** The applier's handlers for asynchronous events from an apply queue. */
 export interface QueueEvents {
   readonly onFailed: (index: Index, reply: CommandFailed) => void
   readonly onUnsupported: (index: Index, detail: string) => void

@@ -88,7 +88,9 @@ const sourceOf = (
   return { feed, read: TypedClient.changeOf(part.described.id, codecs, (name) => tags.get(name)) }
 }
 
-/** On a node with parts, even the first service waits until all members run it. */
+/**
+ * Holds a service's commands until all members run the service. On a node with parts, this includes the first service.
+ */
 export interface Gate {
   readonly isOpen: () => boolean
   /** Waits until the gate is open, for up to `requestTimeout`. */

@@ -49,7 +49,7 @@ export class HostedPart {
   readonly #report: Opened<unknown>["report"]
   /** The last command that was on the disk at startup, or after the last restore. */
   #stored: LogPosition = { term: 0, index: 0 }
-  /** Closed while the committed log has not shown whether it contains `#unconfirmed`. */
+  /** Closed until `#unconfirmed` is either committed or can no longer commit. */
   readonly #isConfirmed = Latch.makeUnsafe(true)
   #unconfirmed: LogPosition | undefined
   /** The disk's last command, if only a snapshot can confirm it. Any other call resets the state. */
@@ -166,8 +166,9 @@ export class HostedPart {
   }
 
   /**
-   * Restores a section of a snapshot, unless the disk contains the last command that its `entry` names. The snapshot's
-   * own index must not decide: commands of other services would make every restart copy the state.
+   * Restores a section of a snapshot, unless the disk contains the last command that its `entry` names. Comparing with
+   * the snapshot's index instead would copy the state on every restart, because commands of other services advance that
+   * index.
    */
   restore<E>(bytes: Stream.Stream<Uint8Array, E>, entry: Entry | undefined): Effect.Effect<void, E> {
     const known = entry === undefined || isUnknown(entry) ? undefined : entry
@@ -185,7 +186,10 @@ export class HostedPart {
     return this.#whenConfirmed(restore, entry)
   }
 
-  /** Handles a snapshot that has no section of this part, because the part had had no command. */
+  /**
+   * Handles a snapshot that has no section of this part, because the part had received no command when the snapshot was
+   * taken.
+   */
   get restoreEmpty(): Effect.Effect<void> {
     return Effect.suspend(() => this.call(() => this.#trust === "Trusted" ? Effect.void : this.#reset))
   }
@@ -220,7 +224,7 @@ export class HostedPart {
     this.#readPosition
   )
 
-  /** The part's own figures. Invalid ones are omitted, because the status must stay available. */
+  /** The statistics that the part reports. Invalid values are omitted, because the status must stay available. */
   get report(): Pick<PartStatus, keyof Report> {
     try {
       const { details, diskBytes } = this.#report?.() ?? {}

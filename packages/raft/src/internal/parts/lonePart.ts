@@ -1,6 +1,6 @@
 /**
  * The state machine of a node that runs one part and nothing else. No other service can be delayed, so the part needs
- * no apply queue, and the node behaves as with any other state machine.
+ * no apply queue, and runs like any other state machine.
  */
 import * as Effect from "effect/Effect"
 import * as SnapshotSections from "../../shared/SnapshotSections.ts"
@@ -12,7 +12,7 @@ import * as Routing from "./routing.ts"
 
 type Machine = StateMachine["Service"]
 
-/** Applies commands that have the part's prefix, up to the first one that has not. */
+/** Applies commands that have the part's prefix, up to the first command without it. */
 const applyPrefixed = (part: HostedPart, commands: ReadonlyArray<Command>): Effect.Effect<ReadonlyArray<unknown>> => {
   const end = commands.findIndex(({ payload }) => !part.owns(payload))
   const own = commands.slice(0, end < 0 ? commands.length : end)

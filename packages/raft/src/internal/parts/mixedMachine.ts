@@ -67,7 +67,7 @@ const readOf = ({ typed }: Options): Machine["read"] => {
   return Eager.read.attach((query, applied, now) => Effect.suspend(() => read(query, applied, now)), read)
 }
 
-/** The applier does not wait for the parts: each takes its snapshot when its queue reaches this position. */
+/** Takes a snapshot without blocking the applier: each part takes its snapshot when its queue reaches this position. */
 const snapshotOf = ({ queues, replayLimit, router, typed }: Options): Machine["snapshot"] =>
   Effect.gen(function*() {
     const ofTyped = typed !== undefined && router.isCommon(typedId)
@@ -106,7 +106,7 @@ const restoreOf = ({ queues, replayLimit, router, typed }: Options): Machine["re
     }))
 }
 
-/** Only the parts that have diverged are discarded. The others keep their disks. */
+/** Creates the repair hooks. Only diverged parts are discarded; the other parts keep their disks. */
 const repairOf = ({ queues }: Options): Repair | undefined =>
   queues.every(({ part }) => part.machine.repair === undefined) ? undefined : {
     discard: Effect.forEach(queues, (queue) =>

@@ -56,7 +56,7 @@ const machineOf = Effect.fnUntraced(function*(
     .toSorted((left, right) => Number(left.machine.disk !== undefined) - Number(right.machine.disk !== undefined))
     .map((part) => new ApplyQueue(part, () => Monotonic.nowOf(clock)))
   for (const queue of queues) yield* queue.start
-  // Without a disk, a restart restores the whole snapshot, so the engine's own bound on the replay fits.
+  // Without a disk, a restart restores the whole snapshot, so the engine's limit on the replay is sufficient.
   const hasDisk = parts.some(({ machine }) => machine.disk !== undefined)
   const replayLimit = new ReplayLimit(hasDisk ? (yield* RaftConfig).snapshotEntries : Number.POSITIVE_INFINITY)
   const router = new Router({ hasTyped: typed !== undefined, queues, onVolatile: replayLimit.add })

@@ -1,8 +1,9 @@
 /**
  * Combines the snapshots of a node's state machines, and distributes a snapshot among them.
  *
- * While one state machine is the only one in use, and has run alone before, the snapshot is its own. Members of the
- * previous version can then install it, and a node can be rolled back.
+ * As long as the cluster uses only the state machine that it originally ran alone, the snapshot has that state
+ * machine's format, without sections. Members of the previous version can then install it, and a node can be rolled
+ * back.
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"

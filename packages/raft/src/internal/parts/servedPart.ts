@@ -1,4 +1,4 @@
-/** Adapts what a part offers to remote clients to the node's client server. */
+/** Connects a part's remote operations to the node's client server. */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as FiberSet from "effect/FiberSet"

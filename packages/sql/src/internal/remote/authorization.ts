@@ -20,7 +20,9 @@ export const forbidden = 3
 /** The statement that represents `Sql.withoutForeignKeys` in the policy check. */
 const withoutKeys = { sql: "PRAGMA foreign_keys = OFF" }
 
-/** Whether a client may hold back other writers. A predicate judges only statements, so it cannot forbid that. */
+/**
+ * Whether a client may hold back other writers. A predicate checks only statements, so it cannot forbid reservations.
+ */
 export const mayReserve = (allowed: Allowed | undefined): boolean =>
   allowed === undefined || typeof allowed === "function" || allowed.some((kind) => kind !== "read")
 

@@ -43,7 +43,10 @@ interface Options extends Client.Options, Reservations.Options, Monitor.Options 
   readonly maxStatementTimeout?: Duration.Input | undefined
 }
 
-/** The instance that `Reactivity.layer` provides to the rest of the application, which so observes changed tables. */
+/**
+ * The instance that `Reactivity.layer` provides to the rest of the application. The application can therefore observe
+ * changed tables.
+ */
 const sharedReactivity = Effect.gen(function*() {
   const memoMap = Option.getOrElse(yield* Effect.serviceOption(Layer.CurrentMemoMap), Layer.makeMemoMapUnsafe)
   const services = yield* Layer.buildWithMemoMap(Reactivity.layer, memoMap, yield* Effect.scope)

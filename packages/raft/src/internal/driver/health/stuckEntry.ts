@@ -31,7 +31,7 @@ const pollInterval = 250
 /** The maximum bytes of entries read in one call. */
 const maxReadBytes = 1024 * 1024
 
-/** The number of characters of a description that leave space for the advice in an alarm. */
+/** The maximum length of an entry's description, in characters. It leaves space in the alarm for the advice. */
 const maxLength = 320
 
 const subjectOf = ({ position }: SlowEntry): string => `entry ${position.index}`
@@ -57,7 +57,7 @@ const updateAlarm = (alarms: Options["alarms"], entry: SlowEntry | undefined, sn
 export const run = Effect.fnUntraced(function*(options: Options) {
   const { alarms, commandsIn, commit, snapshot, storage, stuck, tail } = options
   if (stuck === undefined) return yield* Effect.never
-  /** The slow entry, and the next index to look at. */
+  /** The slow entry, and the next index to scan. */
   let [slow, next] = [0, 0]
   while (true) {
     yield* Effect.sleep(pollInterval)

@@ -25,7 +25,7 @@ export interface Host extends Omit<Options, "services" | "parts" | "polls" | "se
   readonly state: () => State
   readonly limits: Limits
   readonly clock: Clock.Clock
-  /** Whether the node's state is not current, so that clients should poll another member. */
+  /** Whether the node is partitioned or lagging, so that clients should poll another member. */
   readonly isCutOff: () => boolean
 }
 

@@ -160,7 +160,7 @@ const encodeOnce = ({ value: result }: VersionedResult, encode: Encode): Encoded
   return found
 }
 
-/** A non-cryptographic hash. Collisions between different results are very unlikely. */
+/** Adds a non-cryptographic hash to a result. Collisions between different results are very unlikely. */
 const withHash = (ok: unknown): Encoded => {
   const text = JSON.stringify(ok) ?? ""
   let [low, high] = [0x811c9dc5, 0x1000193]

@@ -56,13 +56,16 @@ type ResponseBody = Pick<Response, "not" | "pause" | "detail" | "outcomes"> & { 
 /** How long a call outlives its last poll, in milliseconds. */
 const idleTimeout = 10_000
 
-/** The minimum number of call IDs that a member remembers. */
+/** The minimum number of call IDs that a member retains for deduplication. */
 const maxRecentCalls = 16_384
 
 /** The maximum length of a chunk, in characters. Other responses on the connection wait for one chunk at most. */
 const maxChunkLength = 512 * 1024
 
-/** A character takes at most 6 bytes in JSON. The rest is for the other fields of the response. */
+/**
+ * The bytes reserved per character: at most 6 for its JSON encoding, plus a margin for the other fields of the
+ * response.
+ */
 const maxBytesPerCharacter = 8
 
 /** The maximum total length of the results that clients have yet to fetch. A single result may exceed it. */

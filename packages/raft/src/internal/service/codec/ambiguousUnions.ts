@@ -77,7 +77,7 @@ export const isAmbiguous = (ast: AST): boolean => {
 
 const validators = new WeakMap<AST, (value: unknown, options: SchemaAST.ParseOptions) => unknown>()
 
-/** Ignores checks: to TypeScript, a field is declared even if its value fails one. */
+/** Whether a value matches a type. Ignores checks: to TypeScript, a field is declared even if its value fails one. */
 const matches = (ast: AST, value: unknown): boolean => {
   const validate = validators.get(ast)
     ?? SchemaParser.decodeUnknownSync(Schema.toType(Schema.make<Schema.Codec<unknown, unknown>>(ast)))

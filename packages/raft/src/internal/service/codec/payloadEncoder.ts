@@ -1,5 +1,5 @@
 /**
- * Closes two gaps between a payload and its JSON that Effect's codecs leave.
+ * Encodes payloads, and handles two cases in which Effect's codecs would add or drop data.
  *
  * - `Schema.Struct({})` passes all fields through, and is the payload of a command that declares none. A node could
  *   then not tell the first field that a newer version adds from a field that a caller passed by accident. Inside a

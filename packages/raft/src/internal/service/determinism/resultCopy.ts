@@ -1,8 +1,8 @@
 /**
  * Copies a result for a caller on the same node, so that mutating the result cannot change the node's state.
  *
- * `HashMap`, `HashSet` and `SortedMap` are returned as they are, because a query would otherwise cost as much as the
- * collection is large. So are instances of classes other than `Schema.Class`, which cannot be copied from outside.
+ * `HashMap`, `HashSet` and `SortedMap` are returned as they are, because a query would otherwise take time linear in
+ * their size. So are instances of classes other than `Schema.Class`, which cannot be copied from outside.
  */
 import * as Equal from "effect/Equal"
 import * as Option from "effect/Option"
@@ -11,10 +11,10 @@ import * as Schema from "effect/Schema"
 import { isObject } from "../codec/shape.ts"
 import { setField } from "../codec/strictJson.ts"
 
-/** Objects below this depth are tracked, because a result may be cyclic. Few results are that deep. */
+/** Objects deeper than this are tracked, because a result may be cyclic. Few results are that deep. */
 const untrackedDepth = 6
 
-/** Objects below this depth are not copied, so that the stack cannot overflow. */
+/** Objects deeper than this are not copied, so that the stack cannot overflow. */
 const maxDepth = 1000
 
 const isUrl = (value: object): boolean => Reflect.get(value, Symbol.toStringTag) === "URL"
