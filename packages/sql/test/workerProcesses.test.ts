@@ -83,7 +83,11 @@ it.live(
 
 it.live("no worker outlives a SIGKILL of its node, even inside an endless statement", () =>
   Effect.gen(function*() {
-    const { member, run, send, until } = yield* start
+    const { member, run, send, until, workers } = yield* start
+    // If this test fails, the workers would run their statements forever.
+    yield* Effect.addFinalizer(() =>
+      Effect.map(workers, (all) => all.forEach(({ pid }) => process.kill(pid, "SIGKILL")))
+    )
     yield* run("SELECT 1")
     send(endless)
     send(`INSERT INTO t ${endless}`)

@@ -42,7 +42,7 @@ export class OutcomeHash {
     if (connection.version === 1 || "rejection" in outcome || connection.kindOf(sql) !== "change") return
     if (this.#lastChanges === undefined) {
       const statement = connection.database.prepare("SELECT changes()")
-      // Quicker: Node takes five times as long to build a record.
+      // Faster: Node takes five times as long to build a record.
       statement.setReturnArrays(true)
       this.#lastChanges = () => statement.get()?.[0]
     }
