@@ -47,8 +47,8 @@ export const parts: ReadonlyArray<Row> = [
   {
     name: "divergence-discards-every-part",
     file: "raft/mixedMachine.ts",
-    find: "router.queueOf(id)?.part.markDiverged()",
-    replace: "parts.forEach((part) => id !== \"\" && part.markDiverged())",
+    find: "router.queueOf(id)?.part.markDiverged(isDeclared)",
+    replace: "parts.forEach((part) => id !== \"\" && part.markDiverged(isDeclared))",
     removes: "discards only the part that has diverged",
     test: testOf("partDivergence")
   },
@@ -67,5 +67,13 @@ export const parts: ReadonlyArray<Row> = [
     replace: "",
     removes: "resets a part whose last command differs from that in the snapshot after a disaster recovery",
     test: testOf("partSnapshots")
+  },
+  {
+    name: "rebuild-copies-a-disputed-state",
+    file: "raft/rebuild.ts",
+    find: " || check.isDisputedWithout(to)",
+    replace: "",
+    removes: "offers no snapshot for a rebuild while its state differs from a third member's",
+    test: testOf("partRebuild")
   }
 ]

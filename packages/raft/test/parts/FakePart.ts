@@ -30,9 +30,11 @@ export class FakeDisk {
   content: Content = { position: { term: 0, index: 0 }, items: [] }
   isDiscarded = false
   isUpgraded = false
-  /** Milliseconds that each batch and each snapshot take. */
+  /** Milliseconds that each batch, snapshot, discard and restore take. */
   delay = 0
   snapshotDelay = 0
+  discardDelay = 0
+  restoreDelay = 0
   /** What the node has done. */
   readonly batches: Array<number> = []
   /** The capabilities, with the number of items at the time. */
@@ -58,6 +60,8 @@ export interface Options extends Partial<Pick<Part.Machine, "abilities" | "check
   readonly isVolatile?: boolean
   /** Omits `stuck`, like most parts. */
   readonly cannotSkip?: boolean
+  /** Omits `keep`. */
+  readonly cannotCompare?: boolean
   readonly served?: Part.Served
   readonly onRequest?: Part.Connected<unknown>["onRequest"]
 }
@@ -114,9 +118,12 @@ const diskOf = (disk: FakeDisk): Part.Disk => ({
   })
 })
 
+const after = <A, E>(millis: () => number, effect: Effect.Effect<A, E>) =>
+  Effect.suspend(() => millis() > 0 ? Effect.delay(effect, millis()) : effect)
+
 export const machineOf = (
   disk: FakeDisk,
-  { abilities, cannotSkip, checkFor, files, isVolatile }: Options = {}
+  { abilities, cannotCompare, cannotSkip, checkFor, files, isVolatile }: Options = {}
 ): Part.Machine => ({
   ...applierOf(disk),
   ...cannotSkip === true && { stuck: undefined },
@@ -134,18 +141,18 @@ export const machineOf = (
     return Stream.ensuring(Stream.concat(Stream.make(new Uint8Array()), later), Effect.sync(() => disk.openSnapshots--))
   }),
   restore: (snapshot) =>
-    Effect.map(Stream.mkString(Stream.decodeText(snapshot)), (text) => {
+    Effect.map(after(() => disk.restoreDelay, Stream.mkString(Stream.decodeText(snapshot))), (text) => {
       disk.restores++
       disk.content = JSON.parse(text.slice(mark.length))
       disk.isDiscarded = false
     }),
-  keep: () => {
+  keep: cannotCompare === true ? undefined : () => {
     const bytes = Text.encode(disk.content.items.join())
     return { form: "list", bytes: () => [bytes] }
   },
   repair: {
     attach: (control) => void (disk.control = control),
-    discard: Effect.sync(() => {
+    discard: Effect.map(after(() => disk.discardDelay, Effect.void), () => {
       disk.discards++
       disk.isDiscarded = true
     })

@@ -119,6 +119,8 @@ export class Applier {
   private fromDisk: Entries.Entries | undefined
   /** Whether this node's state has diverged from the majority. */
   private isDiverged = false
+  /** The latest report of each state machine that has diverged since the last restore. */
+  private readonly divergences = new Map<string, { reason: string; majority: ReadonlyArray<NodeId> | undefined }>()
   /** The error of queries while `isDiverged`. */
   private queryError = divergedError
   private readonly rebuild: Rebuild | undefined
@@ -140,14 +142,14 @@ export class Applier {
       nameOf: machine.nameOf,
       timeInFunctions: machine.timeInFunctions
     })
-    this.rebuild = options.rebuild && this.makeRebuild(options.rebuild)
     const events = {
       onHashRequested: this.tasks.start,
       onDiverged: this.onDiverged,
-      repairs: this.rebuild !== undefined,
+      repairs: options.rebuild !== undefined,
       machines: machine.parts?.queues
     }
     this.divergenceCheck = new DivergenceCheck({ ...others, ...events, clock, alarms, lastAtStart, keep: machine.keep })
+    this.rebuild = options.rebuild && this.makeRebuild(options.rebuild)
     options.rebuild?.repair.attach?.(this.controlOf(sole))
     this.listenToQueues()
   }
@@ -198,6 +200,7 @@ export class Applier {
       clock,
       machine,
       members: () => membersOf(others.membership()),
+      check: this.divergenceCheck,
       applier: {
         lastApplied: () => this.lastApplied,
         isDiverged: () => this.isDiverged,
@@ -414,7 +417,8 @@ export class Applier {
 
   /** Handles divergence: from now on the state must not serve queries or be written to a snapshot. */
   private readonly onDiverged = (reason: string, majority: ReadonlyArray<NodeId> | undefined, id: string): void => {
-    this.parts?.markDiverged(id)
+    this.parts?.markDiverged(id, majority === undefined)
+    this.divergences.set(id, { reason, majority })
     if (this.isDiverged) return
     this.isDiverged = true
     this.queryError = majority === undefined ? damagedError : divergedError
@@ -461,6 +465,9 @@ export class Applier {
     this.options.onApplied(this.reported)
     const blockedReason = this.options.machine.restored(position)
     if (blockedReason !== undefined) this.block(`apply entry ${this.lastApplied + 1}`, blockedReason)
+    const remaining = [...this.divergences].filter(([id]) => this.parts?.isDiverged(id) === true)
+    this.divergences.clear()
+    for (const [id, { majority, reason }] of remaining) this.onDiverged(reason, majority, id)
   }
 
   /** Serves the reads whose index is applied. Queries change nothing, so one that throws fails only its caller. */

@@ -62,8 +62,13 @@ export interface RunningCall {
 export interface PartSet {
   /** Whether a part's disk may contain commands after `applied`. Snapshots and state hashes must wait for the log. */
   readonly isAhead: (applied: Index) => boolean
-  /** Marks a state machine as diverged, so that the next restore replaces its state. */
-  readonly markDiverged: (id: string) => void
+  /**
+   * Marks a state machine as diverged, so that the next restore replaces its state. `isDeclared` means that it has
+   * reported this itself, about its current state. A comparison may concern a state that has been replaced since.
+   */
+  readonly markDiverged: (id: string, isDeclared: boolean) => void
+  /** Whether a part is marked, and no restore has replaced its state. The last one may have passed its section. */
+  readonly isDiverged: (id: string) => boolean
   /** Called once a snapshot has replaced the state. */
   readonly restored: () => void
   readonly status: (applied: Index) => ReadonlyArray<PartStatus>

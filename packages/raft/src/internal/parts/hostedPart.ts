@@ -54,7 +54,8 @@ export class HostedPart {
   #unconfirmed: LogPosition | undefined
   /** The disk's last command, if only a snapshot can confirm it. Any other call resets the state. */
   #compacted: LogPosition | undefined
-  #trust: "Trusted" | "Diverged" | "Discarded" = "Trusted"
+  /** `Replaced`: the part has restored its section, but the node has not finished the snapshot. */
+  #trust: "Trusted" | "Diverged" | "Discarded" | "Replaced" = "Trusted"
 
   constructor({ id, recognizes }: Definition<unknown, unknown>, { machine, report }: Opened<unknown>) {
     this.id = id
@@ -178,6 +179,7 @@ export class HostedPart {
       const isKept = disk !== undefined && last !== undefined && this.#trust === "Trusted" &&
         (yield* disk.position).index >= last
       if (!isKept) yield* this.machine.restore(bytes)
+      if (!isKept && !this.isTrusted) this.#trust = "Replaced"
       yield* this.#readPosition
       const position = this.#stored.index > 0 ? this.#stored : unknownLast
       this.last = last ?? position.index
@@ -191,19 +193,26 @@ export class HostedPart {
    * taken.
    */
   get restoreEmpty(): Effect.Effect<void> {
-    return Effect.suspend(() => this.call(() => this.#trust === "Trusted" ? Effect.void : this.#reset))
+    const reset = Effect.map(this.#reset, () => void (this.#trust = "Discarded"))
+    return Effect.suspend(() => this.call(() => this.isTrusted ? Effect.void : reset))
   }
 
   get isTrusted(): boolean {
     return this.#trust === "Trusted"
   }
 
-  markDiverged(): void {
-    if (this.#trust === "Trusted") this.#trust = "Diverged"
+  /** See `PartSet.isDiverged`. */
+  get isDiverged(): boolean {
+    return this.#trust === "Diverged"
+  }
+
+  /** See `PartSet.markDiverged`. */
+  markDiverged(isDeclared: boolean): void {
+    if (this.isTrusted || isDeclared && this.#trust === "Replaced") this.#trust = "Diverged"
   }
 
   markRestored(): void {
-    this.#trust = "Trusted"
+    if (!this.isDiverged) this.#trust = "Trusted"
   }
 
   readonly discardIfDiverged: Effect.Effect<void> = Effect.suspend(() => {

@@ -63,7 +63,8 @@ export const make = (part: HostedPart): Machine => {
   }
   return partSet.attach(whole, {
     isAhead: (applied) => part.isAhead(applied),
-    markDiverged: () => part.markDiverged(),
+    markDiverged: (_id, isDeclared) => part.markDiverged(isDeclared),
+    isDiverged: () => part.isDiverged,
     restored: () => part.markRestored(),
     status: (applied) => [{ id, applied, queued: 0, queuedBytes: 0, ...part.report }],
     running: () => part.running === undefined ? [] : [part.running],

@@ -197,7 +197,8 @@ export const make = (options: Options): Machine => {
   }
   return partSet.attach(machine, {
     isAhead: (applied) => parts.some((part) => part.isAhead(applied)),
-    markDiverged: (id) => router.queueOf(id)?.part.markDiverged(),
+    markDiverged: (id, isDeclared) => router.queueOf(id)?.part.markDiverged(isDeclared),
+    isDiverged: (id) => router.queueOf(id)?.part.isDiverged === true,
     restored: () => {
       for (const part of parts) part.markRestored()
     },

@@ -217,10 +217,21 @@ export class DivergenceCheck {
       alarms.all.some(({ about, kind }) => kind === "state" && about.split(", ").includes(id))
   }
 
+  /** Like `isDisputed`, but ignores the state of `member`, which has discarded it. */
+  isDisputedWithout(member: NodeId): boolean {
+    if (!this.isDisputed) return false
+    const { alarms, id } = this.options
+    const disputes = alarms.all.flatMap(({ about, kind }) => kind === "state" ? [about.split(", ")] : [])
+    const parties = this.members.filter((each) =>
+      each !== member && disputes.some((ids) => ids.includes(id) && ids.includes(each))
+    )
+    return parties.length > 1 && !this.hashes.areEqual(this.inUse, this.ownDivergedAt, parties)
+  }
+
   /**
-   * Whether the leader's snapshot at `index` must wait until its state has been compared with that of `peers`. Starts
-   * that comparison. The wait is limited, because a member may never report a hash. A snapshot that replaces a waiting
-   * one keeps its deadline, or a leader under load would never complete a transfer.
+   * Whether this node's snapshot at `index` must wait until its state has been compared with that of `peers`. A leader
+   * starts that comparison. The wait is limited, because a member may never report a hash. A snapshot that replaces a
+   * waiting one keeps its deadline, or a node under load would never complete a transfer.
    */
   awaitsComparison(index: Index, peers: ReadonlyArray<NodeId>): boolean {
     const { clock, id, membership } = this.options

@@ -56,6 +56,11 @@ export class MachineHashes {
     return machines.every((machine) => this.byMachine.get(machine)?.isConfirmed(...comparison) === true)
   }
 
+  /** See `StateHashes.areEqual`. It must hold for each of these state machines. */
+  areEqual(machines: ReadonlyArray<string>, index: Index, ids: ReadonlyArray<NodeId>): boolean {
+    return machines.every((machine) => this.byMachine.get(machine)?.areEqual(index, ids) === true)
+  }
+
   hasQuorum(after: Index, membership: Membership): boolean {
     return this.all.some((hashes) => hashes.hasQuorum(after, membership))
   }

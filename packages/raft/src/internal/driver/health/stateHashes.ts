@@ -73,6 +73,13 @@ export class StateHashes {
     })
   }
 
+  /** Whether all of `ids` have reported the same state at one index, at or after `index`. */
+  areEqual(index: Index, ids: ReadonlyArray<NodeId>): boolean {
+    return [...this.all].some(([after, { states }]) =>
+      after >= index && ids.every((id) => states.has(id) && states.get(id) === states.get(ids[0] ?? id))
+    )
+  }
+
   /** Whether a majority has reported a hash at this index. */
   hasQuorum(after: Index, membership: Membership): boolean {
     return Quorum.isMajority(membership, [...this.all.get(after)?.states.keys() ?? []])

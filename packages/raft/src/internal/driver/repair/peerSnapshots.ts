@@ -29,7 +29,7 @@ const Chunk = Schema.Struct({
 })
 type Chunk = typeof Chunk.Type
 
-/** `pending`: the member is taking a snapshot. `rejected`: its state is not known to be correct. */
+/** `pending`: the member is taking or comparing a snapshot. `rejected`: its state is not known to be correct. */
 const Response = Schema.Struct({
   id: Schema.Natural,
   result: Schema.Union([Chunk, Schema.Literals(["pending", "rejected"])])
@@ -58,8 +58,10 @@ export interface Options {
   readonly exporter: Pick<SnapshotExport, "read">
   /** The index of this node's current snapshot. */
   readonly snapshotIndex: () => Index
-  /** The last applied index; undefined while this node's state or snapshot may be wrong. */
-  readonly trustedIndex: () => Index | undefined
+  /** The last applied index; undefined while this node's state or snapshot may be wrong, so `to` must not copy it. */
+  readonly trustedIndex: (to: NodeId) => Index | undefined
+  /** Whether the current snapshot must wait for a comparison with the members other than `to`. */
+  readonly awaitsComparison: (to: NodeId) => boolean
   readonly takeSnapshot: Effect.Effect<unknown>
 }
 
@@ -85,7 +87,7 @@ export class PeerSnapshots {
       this.hasRequests.closeUnsafe()
       for (const [from, request] of this.requests) {
         this.requests.delete(from)
-        const result = yield* this.serve(request, startSnapshot)
+        const result = yield* this.serve(from, request, startSnapshot)
         this.options.notes.send(from, messages.write({ id: request.id, result }))
       }
     }
@@ -133,14 +135,16 @@ export class PeerSnapshots {
   }
 
   private serve(
+    to: NodeId,
     { atLeast, offset }: typeof Request.Type,
     startSnapshot: Effect.Effect<unknown>
   ): Effect.Effect<Result> {
-    const { exporter, snapshotIndex, trustedIndex } = this.options
-    const applied = trustedIndex()
+    const { awaitsComparison, exporter, snapshotIndex, trustedIndex } = this.options
+    const applied = trustedIndex(to)
     if (applied === undefined) return Effect.succeed("rejected")
     if (applied < atLeast) return Effect.succeed("pending")
     if (snapshotIndex() < atLeast) return Effect.as(startSnapshot, "pending")
+    if (offset === 0 && awaitsComparison(to)) return Effect.succeed("pending")
     return Effect.match(exporter.read({ offset, length: Number.MAX_SAFE_INTEGER }), {
       onFailure: () => "rejected",
       onSuccess: ({ bytes, snapshot: { checksum, index, size, term } }) => ({

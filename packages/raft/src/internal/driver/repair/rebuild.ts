@@ -14,6 +14,7 @@ import { type Repair, SnapshotUnsupported } from "../../../StateMachine.ts"
 import type { Notes } from "../../../Transport.ts"
 import type { ApplyTarget } from "../applyTarget.ts"
 import type { EngineClock } from "../engineClock.ts"
+import type { DivergenceCheck } from "../health/divergenceCheck.ts"
 import type { SnapshotExport } from "../snapshots/snapshotExport.ts"
 import { FetchFailed, PeerSnapshots } from "./peerSnapshots.ts"
 
@@ -32,6 +33,7 @@ export interface Options extends Parts {
   readonly machine: Pick<ApplyTarget, "restore">
   /** The members that hold state, including this node. */
   readonly members: () => ReadonlyArray<NodeId>
+  readonly check: Pick<DivergenceCheck, "awaitsComparison" | "isDisputedWithout">
   readonly applier: {
     readonly lastApplied: () => Index
     readonly isDiverged: () => boolean
@@ -60,15 +62,25 @@ export class Rebuild {
   private sources: ReadonlyArray<NodeId> | undefined
   /** A snapshot of this node up to this index may contain the diverged state. */
   private suspectUpTo: Index = -1
+  /** The index of the last fetched snapshot. A restore that fails halfway leaves some state machines at this index. */
+  private fetchedUpTo: Index = 0
 
   constructor(options: Options) {
     this.options = options
-    const { applier, current, members } = options
+    const { applier, check, current, members } = options
     this.peers = new PeerSnapshots({
       ...options,
       isMember: (id) => members().includes(id),
       snapshotIndex: () => current.state.snapshot.index,
-      trustedIndex: () => applier.isDiverged() || this.hasSuspectSnapshot ? undefined : applier.lastApplied()
+      // A member that copied a wrong state would help it to outvote the correct one.
+      trustedIndex: (to) =>
+        applier.isDiverged() || this.hasSuspectSnapshot || check.isDisputedWithout(to)
+          ? undefined
+          : applier.lastApplied(),
+      awaitsComparison: (to) => {
+        const { id, snapshot } = current.state
+        return check.awaitsComparison(snapshot.index, members().filter((each) => each !== id && each !== to))
+      }
     })
   }
 
@@ -133,12 +145,13 @@ export class Rebuild {
   private readonly restoreFrom = Effect.fnUntraced({ self: this }, function*(source: NodeId) {
     const { applier, current, machine } = this.options
     if (!applier.isDiverged() || this.isWanted.isOpen()) return
-    const { bytes, position } = yield* this.peers.fetch(source, Math.max(1, applier.lastApplied()))
+    const { bytes, position } = yield* this.peers.fetch(source, Math.max(1, applier.lastApplied(), this.fetchedUpTo))
     // Any snapshot that the leader sends afterwards is then newer than this one.
     for (let waited = 0; current.state.commit < position.index; waited += pollInterval) {
       if (waited >= catchUpTimeout) return yield* new FetchFailed({ message: `its log is behind that of ${source}` })
       yield* Effect.sleep(pollInterval)
     }
+    this.fetchedUpTo = position.index
     yield* Effect.catchDefect(
       machine.restore(bytes),
       (defect) => defect instanceof SnapshotUnsupported ? Effect.fail(defect) : Effect.die(defect)

@@ -1,0 +1,99 @@
+/** The rebuild of a part from another member's snapshot, when more goes wrong in the meantime. */
+import { assert, it } from "@effect/vitest"
+import { Context, Effect } from "effect"
+import * as Replicated from "effect-raft/Replicated"
+import { TestClock } from "effect/testing"
+import { seeded } from "../TestNodes.ts"
+import * as FakePart from "./FakePart.ts"
+import * as MixedCluster from "./MixedCluster.ts"
+
+const { eventually, run } = MixedCluster
+
+it.effect.each([300, 5000])(
+  "a damaged member does not copy a state that no majority has confirmed (after %i ms)",
+  (delay) =>
+    seeded(Effect.gen(function*() {
+      const { alarms, all, restart } = yield* MixedCluster.make()
+      const [wrong, right, damaged] = all()
+      yield* run(right!.words.propose("a"))
+      yield* TestClock.adjust(3000)
+      wrong!.disk.content.items[0] = "wrong"
+      damaged!.disk.discardDelay = delay
+      damaged!.disk.control!.rebuild("the file is corrupt")
+      yield* run(right!.words.propose("b"))
+      yield* TestClock.adjust(10_000)
+      yield* run(right!.words.propose("c"))
+      yield* TestClock.adjust(10_000)
+      assert.deepStrictEqual(right!.disk.content.items, ["a", "b", "c"])
+      assert.include((yield* alarms).join(), "no majority agrees")
+      yield* restart(damaged!.id)
+      yield* eventually(Effect.sync(() => all().every(({ disk }) => disk.content.items.join() === "a,b,c")))
+    }))
+)
+
+it.effect.each([2, 4])(
+  "a damaged member is rebuilt if only its own state was disputed (%i members)",
+  (size) =>
+    seeded(Effect.gen(function*() {
+      const ids = ["n1", "n2", "n3", "n4"].slice(0, size)
+      const { alarms, followers: [damaged, ...others], leader, stop } = yield* MixedCluster.make({ ids })
+      for (const { id } of others.slice(1)) yield* stop(id)
+      damaged!.disk.content.items.push("wrong")
+      yield* run(leader.words.propose("a"))
+      yield* TestClock.adjust(3000)
+      assert.include((yield* alarms).join(), "no majority agrees")
+      damaged!.disk.control!.rebuild("the file is corrupt")
+      yield* eventually(Effect.sync(() => damaged!.disk.content.items.join() === "a"))
+    }))
+)
+
+const withNames = (options: FakePart.Options = {}) => {
+  const names = new Map(["n1", "n2", "n3"].map((id) => [id, new FakePart.FakeDisk()]))
+  const node: MixedCluster.NodeOf = (disk, own) =>
+    Replicated.node(
+      [FakePart.make(FakePart.Names, names.get(own.id)!, options), FakePart.make(FakePart.Words, disk)],
+      own
+    )
+  return { names, node }
+}
+
+it.effect.each(["kept", "restored"])(
+  "a %s part that reports damage during the restore of another is rebuilt",
+  (kind) =>
+    seeded(Effect.gen(function*() {
+      const { names, node } = withNames({ cannotCompare: true })
+      const { followers: [follower], leader } = yield* MixedCluster.make({ node })
+      const { disk, id, services } = follower!
+      yield* run(
+        Effect.all([Context.getUnsafe(leader.services, FakePart.Names).propose("x"), leader.words.propose("a")])
+      )
+      disk.restoreDelay = 5000
+      disk.control!.rebuild("the file is corrupt")
+      if (kind === "restored") names.get(id)!.control!.rebuild("the file is corrupt")
+      yield* TestClock.adjust(4000)
+      names.get(id)!.content.items[0] = "wrong"
+      names.get(id)!.control!.rebuild("this file is corrupt too")
+      yield* TestClock.adjust(20_000)
+      assert.deepStrictEqual(yield* run(Context.getUnsafe(services, FakePart.Names).read(undefined)), ["x"])
+    }))
+)
+
+it.effect("a part in memory keeps nothing from a rebuild that has failed halfway", () =>
+  seeded(Effect.gen(function*() {
+    const { names, node } = withNames({ isVolatile: true, cannotCompare: true })
+    const { all, stop } = yield* MixedCluster.make({ node })
+    const [first, second, damaged] = all()
+    yield* run(second!.words.propose("a".repeat(600_000)))
+    yield* TestClock.adjust(1000)
+    yield* run(second!.raft.snapshot)
+    damaged!.disk.discardDelay = 2000
+    damaged!.disk.restoreDelay = 2000
+    damaged!.disk.control!.rebuild("the file is corrupt")
+    yield* run(Context.getUnsafe(second!.services, FakePart.Names).propose("x"))
+    yield* TestClock.adjust(200)
+    yield* run(first!.raft.snapshot)
+    yield* eventually(Effect.sync(() => names.get(damaged!.id)!.restores === 1))
+    yield* stop(first!.id)
+    yield* TestClock.adjust(30_000)
+    assert.deepStrictEqual(yield* run(Context.getUnsafe(damaged!.services, FakePart.Names).read(undefined)), ["x"])
+  })))
