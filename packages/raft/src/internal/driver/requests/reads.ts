@@ -40,6 +40,8 @@ export interface ReadRequest extends Caller {
   isSubmitted?: boolean
   /** The read index, once the engine has confirmed it. */
   index?: Index
+  /** Whether this is a stale read that waits for the state machine. */
+  isStale?: boolean
 }
 
 /** Reads that may be served once `index` is applied, and until `validUntil`. Results go to `reads`. */
@@ -82,6 +84,8 @@ export class Reads {
   private readonly unfit: (maxAge: number) => NotLeader | "confirm" | undefined
   /** Reads not yet submitted to the engine. They stay queued until a leader is known. */
   private readonly waiting: Record<Confirmed, Array<ReadRequest>> = { linearizable: [], lease: [], optimistic: [] }
+  /** Stale reads that wait for the state machine, and whose timeouts start in the next iteration. */
+  private delayed: Array<ReadRequest> = []
   private readonly groups = new Map<Handle, Group>()
   private lastHandle: Handle = 0
 
@@ -113,10 +117,18 @@ export class Reads {
     const unfit = consistency === "stale" ? this.unfit(maxAge) : undefined
     if (unfit === "confirm") this.enqueue(request, "linearizable")
     else if (unfit !== undefined) this.fail(request, unfit)
-    else if (consistency === "stale") {
-      this.executor.read({ index: 0, validUntil: Number.POSITIVE_INFINITY, requests: [request], reads: this })
-      this.executor.start()
-    } else this.enqueue(request, consistency === "lease" && isOptimistic === true ? "optimistic" : consistency)
+    else if (consistency === "stale") this.serveStale(request)
+    else this.enqueue(request, consistency === "lease" && isOptimistic === true ? "optimistic" : consistency)
+  }
+
+  /** An idle state machine responds synchronously. Otherwise the read needs a timeout, because an entry may be stuck. */
+  private serveStale(request: ReadRequest): void {
+    this.executor.read({ index: 0, validUntil: Number.POSITIVE_INFINITY, requests: [request], reads: this })
+    this.executor.start()
+    if (!isPending(request)) return
+    request.isStale = true
+    this.delayed.push(request)
+    this.wake()
   }
 
   /** Cancels a read whose caller is no longer waiting. */
@@ -126,6 +138,10 @@ export class Reads {
 
   /** Returns one input per consistency level that has queued reads. Returns none while a leader is awaited. */
   collect(now: number, isAwaited: boolean): ReadonlyArray<Input> {
+    if (this.delayed.length > 0) {
+      this.callers.startTimeouts(this.delayed, now + this.config.requestTimeout)
+      this.delayed = []
+    }
     const { lease, linearizable, optimistic } = this.waiting
     if (lease.length + linearizable.length + optimistic.length === 0) return none
     for (const each of confirmed) this.callers.startTimeouts(this.waiting[each], now + this.config.requestTimeout)
@@ -187,9 +203,13 @@ export class Reads {
   }
 
   /** The error for a read that timed out: no leader, no confirmation, or a lagging or blocked state machine. */
-  private timeoutError({ index, isSubmitted }: ReadRequest): RequestError {
-    if (isSubmitted !== true) return new NotLeader({ leader: undefined })
+  private timeoutError({ index, isStale, isSubmitted }: ReadRequest): RequestError {
     const { applied, blocked } = this.executor
+    if (isStale === true) {
+      const reason = `this node's state machine is busy, and has applied the log up to entry ${applied}`
+      return new Busy({ kind: "Lagging", retryAfter: this.config.heartbeatInterval, reason })
+    }
+    if (isSubmitted !== true) return new NotLeader({ leader: undefined })
     if (index === undefined || index <= applied) return new Unknown({ position: undefined })
     if (blocked.isOpen()) {
       const reason = `this node has stopped applying its log after entry ${applied}, but the query needs entry ` +
