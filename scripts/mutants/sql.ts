@@ -61,8 +61,8 @@ export const sql: ReadonlyArray<Row> = [
   {
     name: "query-overtakes-commands",
     file: "sql/openReplica.ts",
-    find: "Effect.andThen(pipeline.drained, inline.read(request))",
-    replace: "inline.read(request)",
+    find: "Effect.andThen(pipeline.drained, pool.read(request))",
+    replace: "pool.read(request)",
     removes: "makes a query wait for the commands queued in the database thread",
     test: "packages/sql/test/file.test.ts"
   },
