@@ -94,6 +94,23 @@ describe("an import and an export", () => {
       })
   )
 
+  it.effect("accept a generated column that fails for a row, and still find corruption", () =>
+    Effect.map(files, ({ exported, imported, plain, replica, source }) => {
+      exec(
+        source,
+        `CREATE TABLE named (name UNIQUE); INSERT INTO named VALUES ('needle');
+        CREATE TABLE docs (body); INSERT INTO docs VALUES ('not JSON'); ALTER TABLE docs ADD key TEXT AS (body ->> 'key')`
+      )
+      assert.deepStrictEqual([imported(), exported()], [{ warnings: [] }, { warnings: [] }])
+      using database = new DatabaseSync(plain)
+      assert.deepEqual(database.prepare("SELECT body FROM docs").all(), [{ body: "not JSON" }])
+      const bytes = fs.readFileSync(source)
+      bytes.write("noodle", bytes.indexOf("needle"))
+      fs.writeFileSync(source, bytes)
+      fs.rmSync(replica)
+      assert.match(detailOf(imported()), /^Corrupt: .*missing from index/s)
+    }))
+
   it.effect("accept a member's own file", () =>
     Effect.map(files, ({ exported, imported, plain, replica, source }) => {
       exec(source, application)

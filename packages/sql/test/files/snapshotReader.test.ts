@@ -117,6 +117,19 @@ it("a generated column whose value is too large does not fail the check, and wit
   assert.isUndefined(findCorruption(database))
 })
 
+it("a generated column that fails does not hide corruption in other tables", () => {
+  const failing = (name: string) =>
+    `CREATE TABLE ${name} (doc); INSERT INTO ${name} VALUES (''); ALTER TABLE ${name} ADD key TEXT AS (doc ->> 'key')`
+  const database = new DatabaseSync(":memory:")
+  database.exec(`PRAGMA auto_vacuum = FULL; ${failing("a")}; CREATE TABLE "it's" (name UNIQUE); ${failing("\"5\"")};
+    INSERT INTO "it's" VALUES ('needle'); CREATE VIRTUAL TABLE s USING fts5(text);
+    CREATE TABLE w (key PRIMARY KEY, n UNIQUE) WITHOUT ROWID; INSERT INTO w VALUES (1, 1), (2, 2)`)
+  const bytes = Buffer.from(database.serialize())
+  bytes.write("noodle", bytes.indexOf("needle"))
+  assert.isUndefined(findCorruption(database))
+  assert.include(findCorruption(deserialize(bytes)) ?? "", "missing from index")
+})
+
 it.each([
   "CREATE TABLE t (n CHECK (abs(n) > 5))",
   "CREATE TABLE t (n); CREATE INDEX i ON t (abs(n))",

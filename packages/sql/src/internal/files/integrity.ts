@@ -12,15 +12,17 @@ const corruptionCodes = [11, 26]
 /** `SQLITE_CORRUPT_VTAB`, which an application can cause, and `SQLITE_IOERR_SHORT_READ`, from a truncated WAL. */
 const [corruptVirtualTable, shortRead] = [267, 522] as const
 
-/** The errors of an expression or a virtual table in an intact file. 18 is `SQLITE_TOOBIG`. */
-const expressionCodes = [1, 18, corruptVirtualTable]
+/** The errors of an expression in an intact file: `SQLITE_ERROR` and `SQLITE_TOOBIG`. */
+const expressionCodes = [1, 18]
 
 /** The check stops after this many findings, harmless ones included. Findings about pages come first. */
 const maxFindings = 10_000
 
+const codeOf = (error: unknown): number => error instanceof Error && "errcode" in error ? Number(error.errcode) : 0
+
 /** Whether SQLite reported that the file's content is invalid. */
 export const isCorruption = (error: unknown): error is Error => {
-  const code = error instanceof Error && "errcode" in error ? Number(error.errcode) : 0
+  const code = codeOf(error)
   return code === shortRead || code !== corruptVirtualTable && corruptionCodes.includes(code & 0xff)
 }
 
@@ -37,13 +39,36 @@ const pageFinding = /^\*\*\* in database main \*\*\*\n(.*)/
 const indexFinding = /^(?:row \d+ missing from|wrong # of entries in) index (.*)$/s
 
 /** `quick_check` examines all pages, but does not compare indexes with their tables. */
-type Check = "integrity_check" | "quick_check"
+export type Check = "integrity_check" | "quick_check"
+
+/** Yields the findings of one check. Returns false if an expression has ended it, after it has examined the pages. */
+function* run(database: DatabaseSync, check: Check, argument: string): Generator<string, boolean> {
+  const statement = database.prepare(`PRAGMA main.${check}(${argument})`)
+  try {
+    for (const row of statement.iterate()) yield String(row[check])
+    return true
+  } catch (error) {
+    if (expressionCodes.includes(codeOf(error))) return false
+    throw error
+  }
+}
+
+/** Virtual tables come last, as in a check of the whole database. */
+const quotedTables = "SELECT quote(name) AS name FROM sqlite_schema WHERE type = 'table' ORDER BY rootpage = 0"
+
+/**
+ * Yields SQLite's findings, possibly twice. A generated column may fail for a row that is older than the column, which
+ * ends the check. Each table is then checked by itself, so that only the rest of that table is skipped.
+ */
+export function* findingsOf(database: DatabaseSync, check: Check, limit: number): Generator<string, void> {
+  if (yield* run(database, check, String(limit))) return
+  for (const { name } of database.prepare(quotedTables).all()) yield* run(database, check, String(name))
+}
 
 const firstFinding = (database: DatabaseSync, check: Check): string | undefined => {
   database.exec("PRAGMA ignore_check_constraints = ON")
   const indexes = new Set<unknown>(database.prepare(plainIndexes).all().map(({ name }) => name))
-  for (const row of database.prepare(`PRAGMA main.${check}(${maxFindings})`).iterate()) {
-    const finding = String(row[check])
+  for (const finding of findingsOf(database, check, maxFindings)) {
     const [, ofPage] = pageFinding.exec(finding) ?? []
     if (ofPage !== undefined) return ofPage
     if (indexes.has(indexFinding.exec(finding)?.[1])) return finding
@@ -57,10 +82,8 @@ export const findCorruption = (database: DatabaseSync, check: Check = "integrity
     return firstFinding(database, check)
   } catch (error) {
     if (isCorruption(error)) return error.message
-    // An expression or a virtual table has failed, after all pages were checked.
-    if (error instanceof Error && "errcode" in error && expressionCodes.includes(Number(error.errcode))) {
-      return undefined
-    }
+    // An expression cannot be compiled, or a virtual table has failed after all pages were checked.
+    if ([...expressionCodes, corruptVirtualTable].includes(codeOf(error))) return undefined
     throw error
   }
 }

@@ -5,6 +5,7 @@
 import { DatabaseSync } from "node:sqlite"
 import type { Position } from "../database/appliedIndex.ts"
 import { quote } from "../database/catalog.ts"
+import { type Check, findingsOf } from "../files/integrity.ts"
 import { addInternalTables, markAsReplicated, removeInternalTables } from "./internalTables.ts"
 import { errcodeOf, isCausedByContent, listOf, maxListed, messageOf, type Reason, Rejection } from "./rejection.ts"
 import { checkSchema } from "./schemaCheck.ts"
@@ -69,9 +70,9 @@ const cannotRebuild = ({ cause, name }: { readonly cause: string; readonly name:
   new Rejection("Schema", `the index ${name} cannot be rebuilt: ${cause}`)
 
 /** Rows that violate a `CHECK` are the application's concern, and are not corruption. */
-const problemsIn = (database: DatabaseSync, check: "integrity_check" | "quick_check"): ReadonlyArray<string> => {
+const problemsIn = (database: DatabaseSync, check: Check): ReadonlyArray<string> => {
   database.exec("PRAGMA ignore_check_constraints = ON")
-  const messages = database.prepare(`PRAGMA ${check}(${maxListed})`).all().map((row) => String(row[check]))
+  const messages = [...new Set(findingsOf(database, check, maxListed))]
   database.exec("PRAGMA ignore_check_constraints = OFF")
   return messages.flatMap((each) => each.split("\n")).filter((line) => line !== "ok" && !line.startsWith("***"))
 }
