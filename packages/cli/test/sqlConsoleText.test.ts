@@ -26,6 +26,7 @@ it("a script is read in the encodings that editors save, and is rejected in othe
   const utf16 = () => Buffer.from(`\ufeff${text}`, "utf16le")
   const texts = [`\ufeff${text}`, text.replace("\n", "\r"), `${text}\u001a`].map((each) => Buffer.from(each))
   for (const bytes of [...texts, utf16(), utf16().swap16()]) assert.strictEqual(decode(bytes), text)
+  assert.strictEqual(decode(Buffer.from("-- it's\rSELECT 'a\rb', \"\r\"\r")), "-- it's\nSELECT 'a\rb', \"\r\"\n")
   assert.throws(() => decode(Buffer.from(`\n${text}`, "latin1")), /line 2 is not valid UTF-8/)
   assert.throws(() => decode(Buffer.from("SELECT 1", "utf16le")), /NUL/)
   assert.throws(() => decode(Buffer.from("SQLite format 3\0")), /sql import/)

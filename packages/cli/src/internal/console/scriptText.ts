@@ -21,6 +21,12 @@ const readAll = async (input: Readable): Promise<Buffer> => {
 const encodingOf = (bytes: Buffer): string =>
   ({ fffe: "utf-16le", feff: "utf-16be" })[bytes.toString("hex", 0, 2)] ?? "utf-8"
 
+/** A string or a quoted name, a comment, or any other carriage return. */
+const quotedOrBreak = /'[^']*'|"[^"]*"|`[^`]*`|\[[^\]]*\]|(--[^\r]*|\/\*.*?(?:\*\/|$)|\r)/gs
+
+const withLineFeeds = (sql: string): string =>
+  sql.replaceAll(quotedOrBreak, (text, unquoted: string | undefined) => unquoted?.replaceAll("\r", "\n") ?? text)
+
 /** Throws if the bytes are not text. Line breaks inside a string literal stay as they are. */
 export const decode = (bytes: Buffer): string => {
   if (bytes.toString("latin1", 0, 16) === "SQLite format 3\0") {
@@ -36,7 +42,7 @@ export const decode = (bytes: Buffer): string => {
   // Some Windows tools end a file with Ctrl-Z.
   const content = text.endsWith("\u001a") ? text.slice(0, -1) : text
   // With carriage returns alone, SQLite would read everything after `--` as one comment.
-  return content.trimEnd().includes("\n") ? content : content.replaceAll("\r", "\n")
+  return content.trimEnd().includes("\n") || !content.includes("\r") ? content : withLineFeeds(content)
 }
 
 /** `name` is the input's name in errors. */
