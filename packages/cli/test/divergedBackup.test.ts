@@ -1,4 +1,5 @@
 import * as FileStorage from "@effect-raft/storage/FileStorage"
+import * as RetainedLog from "@effect-raft/storage/RetainedLog"
 import * as SqliteStorage from "@effect-raft/storage/SqliteStorage"
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Layer, Logger, Schedule, Schema } from "effect"
@@ -60,6 +61,10 @@ it.live.each(["files", "sqlite"])(
       assert.match(err, /the state of n2 has diverged from n1, n3.*--allow-diverged/s)
       assert.strictEqual((yield* effectRaft("backup", directory, file, "--allow-diverged")).code, 0)
       assert.strictEqual((yield* effectRaft("backup", join(root, "n1"), join(root, "n1.backup"))).code, 0)
+      for (const id of ["n1", "n2"]) {
+        const { snapshots } = yield* RetainedLog.open(join(root, id))
+        assert.deepStrictEqual(snapshots.map(({ isSuspect }) => isSuspect), [id === "n2"])
+      }
     }).pipe(Effect.provide(TestConsole.layer)),
   30_000
 )

@@ -71,10 +71,10 @@ export const recover = Effect.fnUntraced(function*(retained: RetainedLog, option
   const bases = backup === undefined ? retained.snapshots : [yield* RecoveryBase.fromBackup(retained, backup)]
   const before = yield* workspace.step("reading the log", RecoveryBase.indexOf(retained, bases, options.before))
   const file = workspace.path("replica")
-  const { base, replay } = yield* RecoveryBase.restoreBase(workspace, retained, bases, before, file)
+  const { base, replay, warnings: ofBase } = yield* RecoveryBase.restoreBase(workspace, retained, bases, before, file)
   const skipped = yield* replayLog(workspace, { retained, replay, base, last: before - 1, file })
   const { size, warnings } = yield* exportFile(workspace, file)
   const notApplied = skipped.map((index) => `entry ${index} was not applied, because an operator skipped it`)
-  const recovered: Recovered = { size, warnings: [...notApplied, ...warnings], before, base }
+  const recovered: Recovered = { size, warnings: [...ofBase, ...notApplied, ...warnings], before, base }
   return recovered
 }, Effect.scoped)

@@ -11,6 +11,7 @@ export const members = ["n1", "n2", "n3"].map((id) => ({ id, address: id }))
 
 const logs = {
   files: (path: string) => FileStorage.layer({ directory: path }),
+  "files with older snapshots": (path: string) => FileStorage.layer({ directory: path, snapshotsKept: 3 }),
   SQLite: (path: string) => SqliteStorage.layer({ file: `${path}.log` })
 }
 

@@ -14,6 +14,7 @@ import * as Option from "effect/Option"
 import type { Scope } from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { resolve } from "node:path"
+import * as Divergence from "./internal/backup/divergence.ts"
 import * as Inspect from "./internal/inspection/inspect.ts"
 import { NotAStorage } from "./internal/inspection/inspectionResult.ts"
 
@@ -27,6 +28,8 @@ type Index = LogPosition.Index
  */
 export interface Snapshot extends RetainedSnapshot {
   readonly bytes: Stream.Stream<Uint8Array, StorageError>
+  /** Whether it may contain a wrong state, because the node has since diverged, or rebuilt its state. */
+  readonly isSuspect?: boolean
 }
 
 /**
@@ -60,7 +63,7 @@ export const open = Effect.fnUntraced(function*(
 ): Effect.fn.Return<RetainedLog, NotAStorage | StorageError, Scope> {
   const path = resolve(directory)
   const found = yield* Inspect.inspect(path)
-  const { lost, olderSnapshots, owner, read, recovered, snapshots, startupErrors, takenAt } = found
+  const { alarms, lost, olderSnapshots, owner, read, recovered, snapshots, startupErrors, takenAt } = found
   if (owner === undefined || read === undefined) {
     return yield* startupErrors.at(-1) ?? new NotAStorage({ path, detail: "cannot determine which node owns it" })
   }
@@ -68,6 +71,7 @@ export const open = Effect.fnUntraced(function*(
   const current = snapshot === undefined || snapshots === undefined || snapshot.size === 0
     ? []
     : [{ index: snapshot.index, takenAt, bytes: snapshotBytes(snapshots, snapshot) }]
+  const suspectUpTo = Divergence.suspectUpTo(owner.node, alarms, log)
   const batchFrom = (to: Index) => (from: Index) =>
     Effect.map(read(from, to, batchBytes), (batch) => {
       const last = Entries.last(batch)
@@ -77,7 +81,8 @@ export const open = Effect.fnUntraced(function*(
     owner,
     log,
     corruption: (lost?.found ?? startupErrors.at(-1))?.message,
-    snapshots: [...(yield* olderSnapshots), ...current].filter(({ index }) => index >= log.boundary.index),
+    snapshots: [...(yield* olderSnapshots), ...current].filter(({ index }) => index >= log.boundary.index)
+      .map((each) => ({ ...each, isSuspect: each.index <= suspectUpTo })),
     entries: (from, to) => from > to ? Stream.empty : Stream.paginate(from, batchFrom(to))
   }
 })

@@ -130,7 +130,7 @@ const applierOf = Effect.fnUntraced(
       lastIterationAt: () => current.state.now,
       lastAtStart: current.state.log.last,
       onApplied: inbox.applied,
-      rebuild: repair && { repair, notes: notes("rebuilds"), exporter, current, takeSnapshot }
+      rebuild: repair && { repair, notes: notes("rebuilds"), exporter, current, record, takeSnapshot }
     })
     return applier
   }

@@ -104,7 +104,18 @@ const assertLogHasAllRows = Effect.fnUntraced(function*(workspace: Workspace, { 
   )
 })
 
-/** Writes the database of the newest snapshot before `index` to `file`. Without one, the replay starts with no file. */
+const warningsAbout = ({ index, isSuspect }: Snapshot): ReadonlyArray<string> =>
+  isSuspect === true
+    ? [
+      `the file may have wrong rows: it is based on the snapshot at entry ${index}, and this node's state was later `
+      + `found to be diverged or damaged. ${tryOthers}`
+    ]
+    : []
+
+/**
+ * Writes the database of the newest snapshot before `index` to `file`. Without one, the replay starts with no file. A
+ * complete log is preferred to a suspect snapshot.
+ */
 export const restoreBase = Effect.fnUntraced(function*(
   workspace: Workspace,
   { log, snapshots }: RetainedLog,
@@ -112,17 +123,18 @@ export const restoreBase = Effect.fnUntraced(function*(
   index: number,
   file: string
 ) {
-  for (const base of bases.filter((each) => each.index < index).toSorted((one, other) => other.index - one.index)) {
+  const usable = bases.filter((each) => each.index < index && (each.isSuspect !== true || log.boundary.index > 0))
+  for (const base of usable.toSorted((one, other) => other.index - one.index)) {
     const replay = LogReplay.make()
     const applied = yield* extract(workspace, replay, base.bytes, file)
     // A snapshot is ahead of its index if the node took it while it replayed its log after a restart.
-    if ((applied ?? 0) < index) return { replay, base: base.index }
+    if ((applied ?? 0) < index) return { replay, base: base.index, warnings: warningsAbout(base) }
     rmSync(file)
   }
   if (log.boundary.index === 0) {
     const [oldest] = [...bases, ...snapshots].toSorted((one, other) => one.index - other.index)
     if (oldest !== undefined) yield* assertLogHasAllRows(workspace, oldest)
-    return { replay: LogReplay.make(), base: 0 }
+    return { replay: LogReplay.make(), base: 0, warnings: [] }
   }
   const indexes = bases.map((each) => each.index).join(", ") || "none"
   return yield* outOfRange(

@@ -6,7 +6,9 @@ import * as Schema from "effect/Schema"
 const decode = Schema.decodeUnknownOption(Schema.fromJsonString(Schema.Struct({
   alarms: Schema.Array(Schema.Struct({ kind: Schema.String, about: Schema.String, message: Schema.String })),
   /** False once a majority has confirmed the node's state. Older versions do not store it. */
-  isUnconfirmed: Schema.optionalKey(Schema.Boolean)
+  isUnconfirmed: Schema.optionalKey(Schema.Boolean),
+  /** The last entry that the node had applied when it last rebuilt its state. */
+  suspectUpTo: Schema.optionalKey(Schema.Number)
 })))
 
 /**
@@ -19,3 +21,9 @@ export const alarmAbout = (node: string, stored: string | undefined, log: Log.Lo
   if (record === undefined || record.isUnconfirmed === false || isAlone) return undefined
   return record.alarms.find(({ about, kind }) => kind === "state" && about.split(", ").includes(node))?.message
 }
+
+/** Returns the index up to which the snapshots of `node` may contain a diverged state. */
+export const suspectUpTo = (node: string, stored: string | undefined, log: Log.Log): number =>
+  alarmAbout(node, stored, log) === undefined
+    ? Option.getOrUndefined(decode(stored))?.suspectUpTo ?? 0
+    : Number.POSITIVE_INFINITY

@@ -15,6 +15,7 @@ import type { Notes } from "../../../Transport.ts"
 import type { ApplyTarget } from "../applyTarget.ts"
 import type { EngineClock } from "../engineClock.ts"
 import type { DivergenceCheck } from "../health/divergenceCheck.ts"
+import type { OperatorStore } from "../health/operatorStore.ts"
 import type { SnapshotExport } from "../snapshots/snapshotExport.ts"
 import { FetchFailed, PeerSnapshots } from "./peerSnapshots.ts"
 
@@ -24,6 +25,8 @@ export interface Parts {
   readonly notes: Notes
   readonly exporter: Pick<SnapshotExport, "read">
   readonly current: { readonly state: Pick<State, "commit" | "id" | "snapshot"> }
+  /** Persists `suspectUpTo` for point-in-time recovery, because the storage may retain older snapshots. */
+  readonly record: Pick<OperatorStore, "write">
   /** Requests a snapshot, and waits until it is durable or has failed. */
   readonly takeSnapshot: Effect.Effect<unknown>
 }
@@ -101,13 +104,14 @@ export class Rebuild {
   }
 
   private readonly rebuild = Effect.gen({ self: this }, function*() {
-    const { applier, clock, repair, takeSnapshot } = this.options
+    const { applier, clock, record, repair, takeSnapshot } = this.options
     yield* this.isWanted.await
     this.isWanted.closeUnsafe()
     yield* applier.exclusively(Effect.suspend(() => {
       // A snapshot from the leader may have repaired the state already.
       if (!applier.isDiverged()) return Effect.void
       this.suspectUpTo = applier.lastApplied()
+      record.write({ suspectUpTo: this.suspectUpTo })
       return repair.discard
     }))
     while (applier.isDiverged() && !this.isWanted.isOpen()) {
