@@ -21,7 +21,10 @@ export const encode = (number: number, text: string): Uint8Array => {
   return message
 }
 
+/** Returns undefined for a malformed message, or a connection probe, which is empty. */
 export const decode = (message: Uint8Array): readonly [number: number, text: string] | undefined => {
+  // The message may share its buffer with later ones.
+  if (message.length < numberBytes) return undefined
   try {
     return [new DataView(message.buffer, message.byteOffset).getUint32(0), Text.decode(message.subarray(numberBytes))]
   } catch {
