@@ -177,7 +177,8 @@ export const durability: ReadonlyArray<Row> = [
     file: "storage/NewFile.ts",
     find: "(file) => file.sync)",
     replace: "() => Effect.void)",
-    removes: "fsyncs a backup before renaming it"
+    removes: "fsyncs a backup before renaming it",
+    test: "packages/storage/test/BackupAndRestore.test.ts"
   },
   {
     name: "backup-is-not-read-again",

@@ -63,6 +63,8 @@ it.effect("a diverged member rejects commands as Blocked, and so takes no lock",
     // The scenario itself fails in the end, because the states differ.
     yield* Effect.exit(TestCluster.scenario(layer, (cluster) =>
       Effect.gen(function*() {
+        // Opens the session of n3, with which it could still forward commands.
+        yield* cluster.node("n3").run(Locks.withLock(Effect.void, "a"))
         yield* cluster.leader.run(Locks.withLock(Counter.use((client) => client.Add()), "a"))
         yield* Effect.sleep("5 seconds")
         found.push(yield* cluster.node("n3").run(kindOf(Locks.withLock(Effect.void, "a"))))

@@ -8,6 +8,7 @@ import type { Member } from "../../../engine/data/membership/Member.ts"
 import { Unreachable } from "../../../RaftError.ts"
 import type { Connection, Contact, Notes } from "../../../Transport.ts"
 import { MemberCache } from "../client/memberCache.ts"
+import { probe } from "../protocol/requestFraming.ts"
 
 /** The connection timeout and polling interval for transports that connect on their own, in milliseconds. */
 const connectTimeout = { duration: 3000, interval: 20 }
@@ -139,9 +140,9 @@ export class NodeConnections {
     )
   }
 
-  /** Probes with an empty message, which nodes ignore. */
+  /** Sends a probe, which nodes ignore. */
   isConnected(id: NodeId): boolean {
-    return this.#notes.send(id, new Uint8Array())
+    return this.#notes.send(id, probe)
   }
 }
 
