@@ -1,11 +1,25 @@
 /** Tests every path of a user's value: it arrives as it was sent, or the operation fails and changes nothing. */
 import * as History from "@effect-raft/testing/History"
 import { assert, describe, it } from "@effect/vitest"
-import { Context, Effect, Exit, Fiber, Layer, Logger, Option, Predicate, Result, Schema, Stream } from "effect"
+import {
+  Context,
+  Effect,
+  Exit,
+  Fiber,
+  Layer,
+  Logger,
+  Option,
+  Predicate,
+  Result,
+  Schema,
+  SchemaGetter,
+  Stream
+} from "effect"
 import { Locks, MemoryNetwork, MemoryStorage, Raft, Replicated, ReplicatedRef } from "effect-raft"
 import { Storage } from "effect-raft/Storage"
 import * as EventSourceWatch from "../src/internal/hosting/eventSourceWatch.ts"
 import * as Client from "../src/internal/remote/client/remoteClient.ts"
+import * as Codecs from "../src/internal/service/codec/codecs.ts"
 import * as LosslessCodec from "../src/internal/service/codec/losslessCodec.ts"
 import * as Registry from "../src/internal/service/registry.ts"
 import * as ClientStreams from "../src/internal/service/watch/clientStreams.ts"
@@ -210,6 +224,35 @@ describe("an overlapping union", () => {
     assert.deepStrictEqual(LosslessCodec.make(Lists).decode([{ a: 1, b: 2, newer: 3 }]), [{ a: 1, b: 2 }])
     const { decode, encode } = LosslessCodec.make(Schema.Union([Wide, Schema.Struct({ a: Schema.Int, c: Schema.Int })]))
     for (const convert of [decode, encode]) assert.throws(() => convert({ a: 1, b: 2, c: 3 }), /would lose the field c/)
+  })
+
+  it("rejects a payload that the log would decode by the transformation of another member", () => {
+    const decode = SchemaGetter.transform(({ a }: typeof Narrow.Type) => a)
+    const toScalar = Narrow.pipe(
+      Schema.decodeTo(Schema.Int, { decode, encode: SchemaGetter.transform((a) => ({ a })) })
+    )
+    const toWide = Narrow.pipe(Schema.decodeTo(Wide, {
+      decode: SchemaGetter.transform(({ a }) => ({ a, b: 0 })),
+      encode: SchemaGetter.forbidden(() => "is only decoded")
+    }))
+    for (const first of [toScalar, toWide]) {
+      const payload = Schema.Union([first, Wide])
+      const { acceptPayload, encodeCommand } = Codecs.make({ state: Schema.Null, commands: { Put: { payload } } })
+      for (const admit of [acceptPayload, encodeCommand]) {
+        assert.throws(() => admit("Put", { a: 1, b: 2 }), /would lose fields/)
+      }
+      assert.doesNotThrow(() => acceptPayload("Put", { a: 1 }))
+    }
+  })
+
+  it("is not blamed for what the only matching member converts", () => {
+    const cause = Object.assign(new Error("missing"), { code: "ENOENT" })
+    const failure = Schema.Struct({ cause: Schema.Defect() })
+    const nested = Schema.Struct({ ...failure.fields, lists: Lists })
+    for (const [member, others] of [[failure, {}], [nested, { lists: [{ a: 1, b: 2 }] }]] as const) {
+      const { decode, encode } = LosslessCodec.make(Schema.Union([Narrow, member]))
+      assert.deepStrictEqual(decode(encode({ cause, ...others })), { cause: new Error("missing"), ...others })
+    }
   })
 
   it.effect("keeps its fields in the URL parameters of a watch", () =>

@@ -118,11 +118,14 @@ const matchingOf = (members: ReadonlyArray<AST>, value: object): ReadonlyArray<A
 /** Whether the fields of a value are at risk, given its types, their members, and the members that it matches. */
 type IsAtRisk = (types: ReadonlyArray<AST>, members: ReadonlyArray<AST>, matching: ReadonlyArray<AST>) => boolean
 
+/** Returns the value to count in place of `value`, given the members that it matches. */
+type Expected = (matching: ReadonlyArray<AST>, value: object) => unknown
+
 /**
  * Counts by path the fields of `root` that a matching union member declares, in the values that are at risk. The
  * elements of a map or set share one path, because their order may change.
  */
-const countFields = (ast: AST, root: unknown, isAtRisk: IsAtRisk): ReadonlyMap<string, number> => {
+const countFields = (ast: AST, root: unknown, isAtRisk: IsAtRisk, expected?: Expected): Map<string, number> => {
   const counts = new Map<string, number>()
   const visit = (types: ReadonlyArray<AST>, value: unknown, path: string, isCounted: boolean): void => {
     if (types.length === 0 || value === undefined) return
@@ -132,11 +135,13 @@ const countFields = (ast: AST, root: unknown, isAtRisk: IsAtRisk): ReadonlyMap<s
     const matching = matchingOf(members, value)
     if (matching.length === 0) return
     const areCounted = isCounted || isAtRisk(types, members, matching)
-    if ((isCollection(value) && !Array.isArray(value)) || Chunk.isChunk(value)) {
+    const whole = areCounted && expected !== undefined ? expected(matching, value) : value
+    if (!isObject(whole)) return
+    if ((isCollection(whole) && !Array.isArray(whole)) || Chunk.isChunk(whole)) {
       const elements = matching.flatMap(elementOf)
-      for (const element of value) visit(elements, element, `${path}.*`, areCounted)
+      for (const element of whole) visit(elements, element, `${path}.*`, areCounted)
     } else {
-      for (const [name, field] of Object.entries(value)) {
+      for (const [name, field] of Object.entries(whole)) {
         visit(matching.flatMap((type) => typesAt(type, name)), field, `${path}.${name}`, areCounted)
       }
     }
@@ -145,8 +150,10 @@ const countFields = (ast: AST, root: unknown, isAtRisk: IsAtRisk): ReadonlyMap<s
   return counts
 }
 
-const finderOf = (isAtRisk: IsAtRisk) => (ast: AST, value: unknown, result: unknown): string | undefined => {
-  const declared = countFields(ast, value, isAtRisk)
+type Finder = (ast: AST, value: unknown, result: unknown) => string | undefined
+
+const finderOf = (isAtRisk: IsAtRisk, expected?: Expected): Finder => (ast, value, result) => {
+  const declared = countFields(ast, value, isAtRisk, expected)
   const retained = declared.size === 0 ? declared : countFields(ast, result, () => true)
   const [path] = [...declared].find(([path, count]) => (retained.get(path) ?? 0) < count) ?? []
   return path === undefined
@@ -154,14 +161,31 @@ const finderOf = (isAtRisk: IsAtRisk) => (ast: AST, value: unknown, result: unkn
     : `would lose the field ${path.slice(1)}, because several members of a union match. Use tagged members`
 }
 
-/**
- * Describes a field of `value` that a matching union member declares and that its converted form `result` lacks. A
- * value that matches one member is also at risk if its encoded form may match several, as with classes.
- */
-export const findLostField = finderOf((types, members, matching) =>
+/** A value that matches one member is also at risk if its encoded form may match several, as with classes. */
+const mayChangeMember: IsAtRisk = (types, members, matching) =>
   matching.length > 1 || (members.length > 1 && types.some(isAmbiguous))
   || members.some((member) => linksOf(member).some(isAmbiguous))
-)
+
+/** A value that matches one unambiguous member is expected as that member alone converts it. */
+const asConverted: Expected = ([only, ...others], value) => {
+  if (only === undefined || others.length > 0 || isAmbiguous(only)) return value
+  const codec = Schema.toCodecJson(Schema.make<Schema.Codec<unknown, unknown>>(only))
+  try {
+    return SchemaParser.decodeUnknownSync(codec)(SchemaParser.encodeUnknownSync(codec)(value))
+  } catch (error) {
+    if (isExhaustion(error)) throw error
+    return value
+  }
+}
+
+const [findMissingField, findDroppedField] = [finderOf(mayChangeMember), finderOf(mayChangeMember, asConverted)]
+
+/**
+ * Describes a field of `value` that a matching union member declares and that its converted form `result` lacks. It
+ * ignores what that member itself omits, as `Schema.Defect` does with an error's `code`. The cheaper test runs first.
+ */
+export const findLostField: Finder = (ast, value, result) =>
+  findMissingField(ast, value, result) === undefined ? undefined : findDroppedField(ast, value, result)
 
 /**
  * Like `findLostField`, but only in values that match several members. Normalization finds other losses by comparison.

@@ -249,7 +249,7 @@ export const make = ({ commands, nameOf = (tag) => tag, state }: Definition): Co
       encode,
       prune: PayloadEncoder.prunerOf(payload),
       decode,
-      decodeNew: LosslessCodec.checked(payload, { encode, decode }).decode,
+      decodeNew: LosslessCodec.checkedDecoder(payload, { encode, decode }),
       // The encoder and the decoder may select different members of an overlapping union.
       isTrusted: isTrusted(payload.ast) && !isAmbiguous(payload.ast),
       test: confusesNumbers(payload.ast) ? RoundTripCheck.make(payload.ast) : undefined,

@@ -14,7 +14,7 @@ import { messageOf } from "../../primitives/defects.ts"
 import { isExhaustion } from "../resourceErrors.ts"
 import { findLostField, isAmbiguous, withoutUndeclared } from "./ambiguousUnions.ts"
 import * as CompiledParsers from "./compiledParsers.ts"
-import type { Codec } from "./uncheckedCodec.ts"
+import { closestIn, type Codec } from "./uncheckedCodec.ts"
 
 type AnySchema = Schema.Codec<unknown, unknown>
 type Convert = (input: unknown) => unknown
@@ -70,6 +70,24 @@ export const checked = (
     throw new LostField(`it ${lost}`)
   }
   return { encode: convert("encode"), decode: convert("decode") }
+}
+
+/**
+ * Applies the rule to the log's decoder, which takes the first matching member. That member's transformation can hide a
+ * lost field in a default, a scalar or a class instance, so the result must also encode like that of the exact member.
+ */
+export const checkedDecoder = (schema: AnySchema, codec: Codec): Convert => {
+  if (!isAmbiguous(schema.ast)) return codec.decode
+  const [{ decode }, json] = [checked(schema, codec), Schema.toCodecJson(schema)]
+  const decodeExactly = exactly(CompiledParsers.decoder(json))
+  const encode = closestIn(schema, CompiledParsers.encoder(json), true)
+  const textOf: Convert = (value) => JSON.stringify(encode(value))
+  return (input) => {
+    const value = decode(input)
+    const texts = [attempt(textOf, value), attempt(() => textOf(decodeExactly(input)), input)]
+    if (texts[0] === texts[1] || texts.includes(failed)) return value
+    throw new LostField("an earlier member of a union also matches it. Use tagged members")
+  }
 }
 
 /** Makes a parser select the union members that keep all declared fields, if there are any. */
