@@ -35,6 +35,15 @@ describe("a client", () => {
       assert.include(String(yield* exitOf({ ok: 7 })), "Move was applied, but this version cannot decode the reply")
     }))
 
+  it.effect("reports an error that its version does not declare as Unknown, and not as applied", () =>
+    Effect.gen(function*() {
+      for (const operation of [move, { ...move, error: undefined }]) {
+        const caller = { call: ["app/Calendar", "Move", {}], read: ReplyDecoder.decoder(operation) } as const
+        const exit = yield* Effect.exit(ReplyDecoder.resultOfCommand(caller, { refused: 7 }))
+        assert.match(String(exit), /Unknown.*Move failed with an error that this version cannot decode/)
+      }
+    }))
+
   it("decodes known changes, and reports the others as Missed", () => {
     const at = { origin: 7, term: 1, index: 9 }
     const change = { _tag: "Applied", tag: "Move", payload: { to: text }, reply: text, at, now: 3 } as const

@@ -9,7 +9,9 @@ import type { Operation } from "../protocol/payloadCodecs.ts"
 /** Creates an outcome decoder, which throws if the outcome does not match the schema. */
 export const decoder = ({ error, success }: Operation) => (outcome: Outcome): Outcome => {
   if ("ok" in outcome) return { ok: success.decode(outcome.ok) }
-  return "refused" in outcome ? { refused: error?.decode(outcome.refused) } : outcome
+  if (!("refused" in outcome)) return outcome
+  if (error === undefined) throw new TypeError("it declares no errors")
+  return { refused: error.decode(outcome.refused) }
 }
 
 /** Decodes an outcome. A mismatch becomes `absent`, because another member may run a compatible version. */
@@ -46,8 +48,10 @@ export const resultOfCommand = (
   try {
     return resultOf(read(outcome))
   } catch (error) {
-    const reason = `${tag} was applied, but this version cannot decode the reply: ${messageOf(error)}`
-    return Effect.fail(new Unknown({ position: undefined, reason }))
+    const what = "refused" in outcome
+      ? "failed with an error that this version cannot decode"
+      : "was applied, but this version cannot decode the reply"
+    return Effect.fail(new Unknown({ position: undefined, reason: `${tag} ${what}: ${messageOf(error)}` }))
   }
 }
 
