@@ -98,6 +98,31 @@ describe("ReplicatedRef", () => {
       )))
   })
 
+  it.effect("rejects an update by an older client that would erase a field", () => {
+    const count = { count: Schema.Int, meta: Schema.Struct({}) }
+    const initial = { count: 0, meta: { by: "ann" } }
+    class Older extends ReplicatedRef.Service<Older>()("app/Config", { schema: Schema.Struct(count), initial }) {}
+    class Newer extends ReplicatedRef.Service<Newer>()("app/Config", {
+      schema: Schema.Struct({ ...count, owner: Schema.optionalKey(Schema.String) }),
+      initial
+    }) {}
+    return TestCluster.scenario(Newer.layer, (cluster) =>
+      Effect.gen(function*() {
+        const older = yield* Older
+        const add = ReplicatedRef.update(older, (value) => ({ ...value, count: value.count + 1 }))
+        yield* add
+        yield* cluster.leader.run(Newer.use(ReplicatedRef.update((value) => ({ ...value, owner: "bob" }))))
+        assert.match(String(yield* Effect.exit(add)), /Busy.*owner/s)
+        assert.deepStrictEqual(yield* ReplicatedRef.get(older), { ...initial, count: 1 })
+        const stored = yield* cluster.leader.run(Newer.use(ReplicatedRef.get))
+        assert.deepStrictEqual(stored, { ...initial, count: 1, owner: "bob" })
+      }).pipe(Effect.provide(
+        Replicated.client([Older], { members: ids.map((id) => ({ id, address: id })) }).pipe(
+          Layer.provide(Layer.succeed(Transport, Transport.of({ join: cluster.network.join })))
+        )
+      )))
+  })
+
   it.effect("allows clocks and randomness, because a function runs on the caller's node", () =>
     TestCluster.scenario(node, (cluster) =>
       Effect.gen(function*() {

@@ -6,6 +6,7 @@ import { Busy } from "../../RaftError.ts"
 import * as Replicated from "../../Replicated.ts"
 import * as InternalCommands from "../../shared/InternalCommands.ts"
 import * as Turns from "../../shared/Turns.ts"
+import * as PayloadCodecs from "../remote/protocol/payloadCodecs.ts"
 import { copyOf, wasMutated } from "../service/determinism/resultCopy.ts"
 import * as ClientStreams from "../service/watch/clientStreams.ts"
 import { releaseBestEffort } from "./bestEffortRelease.ts"
@@ -36,7 +37,7 @@ const definitionOf = <A>(value: Schema.Codec<A, unknown>) => ({
     /** The value, the ID of the write that set it, and whether the caller may update it now. */
     Read: Replicated.query({
       payload: ticket,
-      success: Schema.Struct({ value, write: Schema.String, isTurn: Schema.Boolean })
+      success: PayloadCodecs.strict(Schema.Struct({ value, write: Schema.String, isTurn: Schema.Boolean }))
     }),
     /** Whether a waiter must retry. */
     MustAsk: Replicated.query({ payload: ticket, success: Schema.Boolean })

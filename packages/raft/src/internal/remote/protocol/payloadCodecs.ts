@@ -1,6 +1,8 @@
 /** JSON codecs for the payloads, replies and errors of a service, as exchanged with remote clients. */
+import type * as Schema from "effect/Schema"
 import * as LosslessCodec from "../../service/codec/losslessCodec.ts"
 import * as PayloadEncoder from "../../service/codec/payloadEncoder.ts"
+import * as StrictDecoder from "../../service/codec/strictDecoder.ts"
 import type { Codec } from "../../service/codec/uncheckedCodec.ts"
 import type { Described } from "../../service/registry.ts"
 
@@ -15,6 +17,22 @@ export interface Operation {
   readonly error: Codec | undefined
 }
 
+const strictResults = new WeakSet<object>()
+
+/**
+ * Marks the schema of a result that its caller writes back. A client rejects such a result if it has a field unknown to
+ * the client's version, because the write would erase that field.
+ */
+export const strict = <S extends Schema.Top>(success: S): S => {
+  strictResults.add(success)
+  return success
+}
+
+const resultCodecOf = (success: Schema.Codec<unknown, unknown>): Codec => {
+  const codec = LosslessCodec.make(success)
+  return strictResults.has(success) ? { ...codec, decode: StrictDecoder.decoder(success, codec.decode) } : codec
+}
+
 /** Returns the commands and queries of a service, by tag. */
 export const of = ({ commands, prefix = "", queries }: Described) => {
   const all = (operations: Described["commands"]): ReadonlyMap<string, Operation> =>
@@ -23,7 +41,7 @@ export const of = ({ commands, prefix = "", queries }: Described) => {
         name: prefix + tag,
         payload: { ...LosslessCodec.make(payload), encode: PayloadEncoder.make(payload) },
         prune: PayloadEncoder.prunerOf(payload),
-        success: LosslessCodec.make(success),
+        success: resultCodecOf(success),
         error: error === undefined ? undefined : LosslessCodec.make(error)
       }])
     )
