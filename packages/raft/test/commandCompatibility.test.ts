@@ -259,19 +259,18 @@ describe("the fields of a payload", () => {
     assert.deepStrictEqual(names(Tree), ["below"])
   })
 
-  it("are dropped from the peer metadata if it is too large, and then so are the commands", () => {
+  it("are not named in the peer metadata if it is too large, and then neither are the commands", () => {
     const advertised = (length: number) => {
       const long = "x".repeat(length)
-      const attributes = CommandCompatibility.withCommands(new Map([["Add", { inJson: [[long]], inCode: [] }]]), {
-        url: "here"
-      })
+      const commands = new Map([["Add", { inJson: [[long]], inCode: [] }]])
+      const { "effect-raft/digests": _, ...attributes } = CommandCompatibility.withCommands(commands, { url: "here" })
       return Object.values(attributes).map((value) => value.replace(long, "x"))
     }
     assert.deepStrictEqual(advertised(1000), ["here", `{"Add":["x"]}`, "json"])
     assert.deepStrictEqual(advertised(3000), ["here", `{"Add":null}`, "json"])
     assert.deepStrictEqual(
       Object.keys(CommandCompatibility.withCommands(new Map([["x".repeat(3000), { inJson: [], inCode: [] }]]))),
-      []
+      ["effect-raft/digests"]
     )
   })
 })

@@ -18,7 +18,8 @@ type Apply = (total: number, order: Order) => number
 /** A version of a shop service. Its handlers receive the sum of all orders. */
 const shop = (
   commands: Readonly<Record<string, readonly [fields: Schema.Struct.Fields, apply: Apply]>>,
-  options: Replicated.LayerOptions<number> = {}
+  options: Replicated.LayerOptions<number> = {},
+  initial = 0
 ) => {
   const schemas = Object.entries(commands).map(([name, [payload]]) =>
     [name, Replicated.command({ payload: payload as { readonly euros: typeof Int } })] as const
@@ -30,7 +31,7 @@ const shop = (
     state: Int,
     commands: Object.fromEntries(schemas),
     queries: { Total: Replicated.query({ success: Int }) }
-  }).toLayer(0, { ...Object.fromEntries(functions), Total: (total: number) => total } as never, options)
+  }).toLayer(initial, { ...Object.fromEntries(functions), Total: (total: number) => total } as never, options)
 }
 
 const euros = { euros: Int }
@@ -111,6 +112,10 @@ const rows: Readonly<Record<string, Row>> = {
   "change or fix a handler": {
     right: shop({ Order: [euros, add], OrderSome: [euros, (total, order) => total + Math.max(0, order.euros)] }),
     wrong: shop({ Order: [euros, (total, order) => total + Math.max(0, order.euros)] })
+  },
+  "change the initial state, such as the `initial` of a `ReplicatedRef`": {
+    right: shop({ Order: [euros, add], Reset: [euros, (_, order) => order.euros] }),
+    wrong: shop({ Order: [euros, add] }, {}, 5)
   },
   "change the state schema (schema migration)": {
     right: inCents((total) => ({ cents: 100 * total })),

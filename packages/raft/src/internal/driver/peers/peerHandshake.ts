@@ -17,6 +17,7 @@ import { currentRejections } from "../../../engine/rules/cluster/PeerHandshake.t
 import * as Text from "../../../shared/Text.ts"
 import type { OtherMember } from "../../../StateMachine.ts"
 import type { Connection, Past, Peer, Self } from "../../../Transport.ts"
+import { digestsAttribute } from "../../primitives/digestsAttribute.ts"
 import type { Current } from "../loop.ts"
 
 type Attributes = Self["attributes"]
@@ -45,9 +46,11 @@ const withFormat = (
   abilities: ReadonlyArray<string>
 ): Attributes => {
   const words = [format, electionTimeout, admissionFlag, ...abilities.map(encodeURIComponent)]
-  const all = { ...attributes, [attribute]: words.join(" ") }
-  const size = Object.entries(all).flat().reduce((sum, text) => sum + Text.encode(text).length, 0)
-  return format === 0 || size > maxAttributeBytes ? attributes : all
+  const all: Attributes = { ...attributes, [attribute]: words.join(" ") }
+  const { [digestsAttribute]: _, ...essential } = all
+  const fits = (each: Attributes) =>
+    Object.entries(each).flat().reduce((sum, text) => sum + Text.encode(text).length, 0) <= maxAttributeBytes
+  return format === 0 ? attributes : [all, essential].find(fits) ?? attributes
 }
 
 /** Reads the log format and the election timeout from a peer's attribute. */

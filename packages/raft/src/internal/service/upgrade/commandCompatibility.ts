@@ -10,6 +10,7 @@
  * advertise both, plus a marker, and compare a field with two names only against members that sent the marker.
  *
  * Nodes also advertise their required fields if there is space, so that a command that omits one is rejected too.
+ * Where names do not suffice, they add digests (`commandDigests.ts`).
  */
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
@@ -17,9 +18,11 @@ import { isInternal } from "../../../shared/InternalCommands.ts"
 import * as Text from "../../../shared/Text.ts"
 import type { CommandCheck, Obstacle, OtherMember } from "../../../StateMachine.ts"
 import { messageOf } from "../../primitives/defects.ts"
+import { digestsAttribute } from "../../primitives/digestsAttribute.ts"
 import { type Codecs, parse, Unsupported } from "../codec/codecs.ts"
 import { nestedFieldsTest, prunerOf } from "../codec/payloadEncoder.ts"
 import { capability } from "../determinism/stateRule.ts"
+import * as CommandDigests from "./commandDigests.ts"
 import { fieldsOf, nameOf as nameOfField, type Path, uses } from "./payloadFields.ts"
 import * as RequiredFields from "./requiredFields.ts"
 
@@ -36,7 +39,7 @@ interface Command extends Fields {
   /** See `payloadEncoder.ts`. */
   readonly prune?: ReturnType<typeof prunerOf>
   readonly hasNestedFields?: ReturnType<typeof nestedFieldsTest>
-  readonly required?: ReadonlyArray<RequiredFields.Requirement>
+  readonly fields?: ReadonlyArray<RequiredFields.Field>
 }
 
 /** A node's commands, with their payload fields. */
@@ -71,6 +74,9 @@ const requiredAttribute = "effect-raft/required"
  */
 const maxSize = 2048
 
+/** The maximum size of all attributes with the digests, in bytes. The rest is left to the node's capabilities. */
+const maxBytesWithDigests = 3328
+
 const AdvertisedJson = Schema.fromJsonString(Schema.Record(Schema.String, Schema.NullOr(Schema.Array(Schema.String))))
 const encode = Schema.encodeSync(AdvertisedJson)
 const decode = Schema.decodeUnknownOption(AdvertisedJson)
@@ -91,7 +97,7 @@ export const commandsOf = (
         isInternal: isInternal(command),
         prune: prunerOf(command.payload),
         hasNestedFields: nestedFieldsTest(command.payload),
-        required: RequiredFields.requirementsOf(ast)
+        fields: RequiredFields.fieldsOf(ast)
       }]
     })
   )
@@ -100,32 +106,40 @@ const namesOf = ({ inCode, inJson }: Fields): ReadonlyArray<string> => [
   ...new Set([...inJson.map(nameOfField), ...inCode])
 ]
 
-/**
- * Adds the commands to a node's attributes: with their fields, without them, or not at all, depending on the space
- * left.
- */
-export const withCommands = (
-  commands: Commands,
-  attributes: Readonly<Record<string, string>> = {}
-): Readonly<Record<string, string>> => {
+type Attributes = Readonly<Record<string, string>>
+
+/** Adds the names of the commands: with their fields, without them, or not at all, depending on the space left. */
+const withNames = (commands: Commands, attributes: Attributes): { all: Attributes; isComplete: boolean } => {
   const taken = Object.entries(attributes).reduce((sum, [key, value]) => sum + key.length + value.length, 0)
   const advertise = (of: (fields: Fields) => ReadonlyArray<string> | null) =>
     encode(Object.fromEntries([...commands].map(([tag, fields]) => [tag, of(fields)])))
-  const advertised = [advertise(namesOf), advertise(() => null)].find((text) => taken + text.length <= maxSize)
-  if (advertised === undefined) return attributes
-  const requiring = [...commands].flatMap(([tag, { required = [] }]) =>
-    required.length === 0 ? [] : [[tag, required] as const]
-  )
+  const withFields = advertise(namesOf)
+  const advertised = [withFields, advertise(() => null)].find((text) => taken + text.length <= maxSize)
+  if (advertised === undefined) return { all: attributes, isComplete: false }
+  const requiring = [...commands].flatMap(([tag, { fields = [] }]) => {
+    const required = RequiredFields.requirementsOf(fields)
+    return required.length === 0 ? [] : [[tag, required] as const]
+  })
   const required = encodeRequired(Object.fromEntries(requiring))
   const fits = taken + advertised.length + required.length <= maxSize
   const nests = [...commands.values()].some(({ hasNestedFields }) => hasNestedFields !== undefined)
-  return {
+  const all = {
     ...attributes,
     [attribute]: advertised,
     [marker[0]]: marker[1],
     ...(requiring.length > 0 && fits && { [requiredAttribute]: required }),
     ...(nests && { [nestedMarker[0]]: nestedMarker[1] })
   }
+  return { all, isComplete: fits && advertised === withFields }
+}
+
+/** Adds the commands to a node's attributes. */
+export const withCommands = (commands: Commands, attributes: Attributes = {}): Attributes => {
+  const { all, isComplete } = withNames(commands, attributes)
+  if (isComplete && !CommandDigests.hasTaggedUnion(commands)) return all
+  const taken = Text.encode(Object.entries(all).flat().join("") + digestsAttribute).length
+  const digests = CommandDigests.encode(commands, maxBytesWithDigests - taken)
+  return digests === undefined ? all : { ...all, [digestsAttribute]: digests }
 }
 
 export interface Options {
@@ -160,6 +174,8 @@ const memberOf = ({ attributes, id }: OtherMember): ReadonlyArray<Member> =>
     }]
   })
 
+const untilUpgraded = (id: string): string => `is rejected until ${id} runs a version of the service that has it`
+
 /** The service ID in a prefixed command name. */
 const serviceOf = (name: string): string => name.slice(0, Math.max(0, name.lastIndexOf("/")))
 
@@ -171,7 +187,7 @@ const gapsOf = ({ id, hasJsonNames, advertised }: Member, { commands, first, nam
   const isMisordered = Object.keys(advertised).some((name) => !commands.has(name) && serviceOf(name) === first)
   const why = isMisordered
     ? `is rejected because ${id} lists ${first} after another service. It must remain the first`
-    : `is rejected until ${id} runs a version of the service that has it`
+    : untilUpgraded(id)
   return [...commands].flatMap(([tag, { inCode, inJson }]): ReadonlyArray<Gap> => {
     if (isMisordered || !Object.hasOwn(advertised, tag)) {
       return [{ tag, includes: () => true, reason: `${nameOf(tag)} ${why}` }]
@@ -186,17 +202,35 @@ const gapsOf = ({ id, hasJsonNames, advertised }: Member, { commands, first, nam
   })
 }
 
+const omissionOf = (id: string, tag: string, field: RequiredFields.Requirement, { nameOf }: Options): Gap => ({
+  tag,
+  includes: (json) => RequiredFields.omits(json, field),
+  reason: `${nameOf(tag)} without the field ${RequiredFields.nameOf(field)} is rejected until ${id} runs a ` +
+    "version of the service that does not require it"
+})
+
 /** Finds the fields that a member requires and this node does not. */
-const omissionsOf = ({ id, required }: Member, { commands, nameOf }: Options): ReadonlyArray<Gap> =>
-  [...commands].flatMap(([tag, command]) => {
-    const own = new Set(command.required?.map((field) => JSON.stringify(field)))
-    return (required.get(tag) ?? []).filter((field) => !own.has(JSON.stringify(field))).map((field): Gap => ({
-      tag,
-      includes: (json) => RequiredFields.omits(json, field),
-      reason: `${nameOf(tag)} without the field ${RequiredFields.nameOf(field)} is rejected until ${id} runs a ` +
-        "version of the service that does not require it"
-    }))
+const omissionsOf = ({ id, required }: Member, options: Options): ReadonlyArray<Gap> =>
+  [...options.commands].flatMap(([tag, { fields = [] }]) => {
+    const own = new Set(RequiredFields.requirementsOf(fields).map((field) => JSON.stringify(field)))
+    return (required.get(tag) ?? []).filter((field) => !own.has(JSON.stringify(field)))
+      .map((field) => omissionOf(id, tag, field, options))
   })
+
+/** Finds the commands and fields that a member's digests lack, and the fields that only the member requires. */
+const digestGapsOf = (id: string, digests: CommandDigests.Digests, options: Options): ReadonlyArray<Gap> =>
+  [...options.commands].flatMap(([tag, { fields }]) =>
+    CommandDigests.differences(digests, tag, fields).map((difference): Gap => {
+      const reason = `${options.nameOf(tag)} ${untilUpgraded(id)}`
+      if (difference._tag === "LacksCommand") return { tag, includes: () => true, reason }
+      if (difference._tag === "RequiresField") return omissionOf(id, tag, difference.requirement, options)
+      return {
+        tag,
+        includes: (json) => RequiredFields.contains(json, difference.steps),
+        reason: `the field ${RequiredFields.nameOf(difference.steps)} of ${reason}`
+      }
+    })
+  )
 
 /** Finds the commands with a nested empty struct, if a member does not accept fields there. */
 const nestedGapsOf = ({ acceptsNestedFields, id }: Member, { commands, nameOf }: Options): ReadonlyArray<Gap> =>
@@ -226,9 +260,19 @@ export const make = (
 ): CommandCheck => {
   const isLegacy = !agreed.includes(capability)
   const all = others.flatMap(memberOf)
-  const gaps = all.flatMap((
-    member
-  ) => [...gapsOf(member, options), ...omissionsOf(member, options), ...isLegacy ? [] : nestedGapsOf(member, options)])
+  const withDigests = others.flatMap(({ attributes: { [digestsAttribute]: text }, id }) =>
+    text === undefined ? [] : [{ id, digests: CommandDigests.decode(text) }]
+  )
+  const gaps = [
+    ...all.flatMap((member) => [
+      ...gapsOf(member, options),
+      ...omissionsOf(member, options),
+      ...isLegacy ? [] : nestedGapsOf(member, options)
+    ]),
+    ...withDigests.flatMap(({ digests, id }) => digestGapsOf(id, digests, options))
+  ]
+  const hasNewerMember = all.some((member) => supportsMore(member, options)) ||
+    withDigests.some(({ digests }) => CommandDigests.hasMore(digests, options.commands))
   const obstacle = (command: Uint8Array | string, isKnown = false): Obstacle | undefined => {
     try {
       const [tag, json] = parse(typeof command === "string" ? command : Text.decode(command))
@@ -246,7 +290,7 @@ export const make = (
   }
   const postpones = isLegacy && [...options.commands.values()].some((command) => command.isInternal)
   return {
-    isUniform: !postpones && gaps.length === 0 && !all.some((member) => supportsMore(member, options)),
+    isUniform: !postpones && gaps.length === 0 && !hasNewerMember,
     obstacle
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Lists the required fields of a payload schema at any depth, and tests whether a payload omits one.
+ * Lists the fields of a payload schema at any depth with their presence, and tests whether a payload omits one.
  *
  * A version that makes a field optional, or removes it, can encode a payload that another version cannot decode.
  */
@@ -51,25 +51,41 @@ const selectorOf = (member: SchemaAST.AST, all: ReadonlyArray<SchemaAST.AST>): S
   return undefined
 }
 
-/** Skips declarations and unions without a discriminant, and expands a recursive schema only once. */
-export const requirementsOf = (
-  ast: SchemaAST.AST,
-  ancestors: ReadonlyArray<SchemaAST.AST> = []
-): ReadonlyArray<Requirement> => {
+export type Steps = ReadonlyArray<Step>
+
+/** A `nullable` field is required, and accepts null. */
+export type Presence = "optional" | "nullable" | "required"
+
+/** A field, or a struct if it has no `presence`. */
+export interface Field {
+  readonly steps: Steps
+  readonly presence?: Presence
+}
+
+const asOptional = (field: Field): Field => field.presence === undefined ? field : { ...field, presence: "optional" }
+
+/**
+ * Lists the structs and fields of a JSON schema. In a union without a discriminant, every field is optional. Skips
+ * declarations, and expands a recursive schema only once.
+ */
+export const fieldsOf = (ast: SchemaAST.AST, ancestors: ReadonlyArray<SchemaAST.AST> = []): ReadonlyArray<Field> => {
   if (ancestors.includes(ast)) return []
-  const inner = (type: SchemaAST.AST) => requirementsOf(type, [...ancestors, ast])
-  const below = (step: Step, type: SchemaAST.AST) => inner(type).map((steps) => [step, ...steps])
+  const inner = (type: SchemaAST.AST) => fieldsOf(type, [...ancestors, ast])
+  const below = (step: Step, type: SchemaAST.AST) =>
+    inner(type).map((field) => ({ ...field, steps: [step, ...field.steps] }))
   switch (ast._tag) {
-    case "Objects":
-      if (ast.propertySignatures.length === 0) {
-        const [only, ...others] = ast.indexSignatures
-        return only === undefined || others.length > 0 ? [] : below(null, only.type)
+    case "Objects": {
+      const [only, ...others] = ast.indexSignatures
+      if (ast.propertySignatures.length === 0 && only !== undefined) {
+        return others.length > 0 ? [] : below(null, only.type)
       }
-      return ast.propertySignatures.flatMap(({ name, type }) => {
+      const named = ast.propertySignatures.flatMap(({ name, type }): ReadonlyArray<Field> => {
         if (typeof name !== "string") return []
-        const own: Requirement = rejectsNull(type) ? [name] : [name, false]
-        return SchemaAST.isOptional(type) ? below(name, type) : [own, ...below(name, type)]
+        const presence = SchemaAST.isOptional(type) ? "optional" : rejectsNull(type) ? "required" : "nullable"
+        return [{ steps: [name], presence }, ...below(name, type)]
       })
+      return [{ steps: [] }, ...named]
+    }
     case "Arrays":
       return ast.elements.length === 0 && ast.rest.length === 1
         ? ast.rest.flatMap((type) => below(null, type))
@@ -78,7 +94,7 @@ export const requirementsOf = (
       const objects = membersOf(ast).filter(({ _tag }) => !scalars.includes(_tag) && _tag !== "Null")
       return objects.length === 1 ? objects.flatMap(inner) : objects.flatMap((member) => {
         const selector = selectorOf(member, objects)
-        return selector === undefined ? [] : below(selector, member)
+        return selector === undefined ? inner(member).map(asOptional) : below(selector, member)
       })
     }
     case "Suspend":
@@ -87,6 +103,12 @@ export const requirementsOf = (
       return []
   }
 }
+
+export const requirementOf = (steps: Steps, presence: Exclude<Presence, "optional">): Requirement =>
+  presence === "nullable" ? [...steps, false] : steps
+
+export const requirementsOf = (fields: ReadonlyArray<Field>): ReadonlyArray<Requirement> =>
+  fields.flatMap(({ presence = "optional", steps }) => presence === "optional" ? [] : [requirementOf(steps, presence)])
 
 export const nameOf = (requirement: Requirement): string =>
   requirement.flatMap((step) => step === null ? ["*"] : step === false || isObject(step) ? [] : [step]).join(".")
@@ -99,4 +121,13 @@ export const omits = (json: unknown, [step, ...rest]: Requirement): boolean => {
   const value: unknown = Object.hasOwn(json, step) ? Reflect.get(json, step) : undefined
   if (rest.length === 0) return value === undefined || value === null
   return rest[0] === false ? value === undefined : omits(value, rest)
+}
+
+/** Whether the JSON of a payload has a value at the end of the steps. */
+export const contains = (json: unknown, [step, ...rest]: Steps): boolean => {
+  if (step === undefined) return true
+  if (!isObject(json)) return false
+  if (step === null) return Object.values(json).some((element) => contains(element, rest))
+  if (typeof step === "object") return Reflect.get(json, step[0]) === step[1] && contains(json, rest)
+  return Object.hasOwn(json, step) && contains(Reflect.get(json, step), rest)
 }
