@@ -13,6 +13,7 @@ export class TimeSlices {
   readonly #waiting = new Set<() => void>()
   /** When the slice of this iteration ends. Undefined if it has not started. */
   #end: number | undefined
+  #isClosed = false
 
   /** `now` is a monotonic time in milliseconds. */
   constructor(now: () => number, fork: (effect: Effect.Effect<void>) => void) {
@@ -26,14 +27,20 @@ export class TimeSlices {
    */
   run<A, E>(work: () => Effect.Effect<A, E>, otherwise: () => Effect.Effect<A, E>): Effect.Effect<A, E> {
     return Effect.suspend(() => {
-      if (this.#waiting.size === 0 && this.#hasTime()) return work()
+      if (this.#mayRun()) return work()
       return this.#waiting.size < maxWaiting ? Effect.flatMap(this.#wait, work) : otherwise()
     })
   }
 
   /** Resumes all waiters, because no further slice starts once `fork` is closed. */
   close(): void {
+    this.#isClosed = true
     this.#resumeWhile(() => true)
+  }
+
+  /** If it returns false, the next slice is scheduled. */
+  #mayRun(): boolean {
+    return this.#isClosed || this.#waiting.size === 0 && this.#hasTime()
   }
 
   #hasTime(): boolean {
@@ -49,6 +56,8 @@ export class TimeSlices {
   })
 
   readonly #wait = Effect.callback<void>((resume) => {
+    // The fiber may have yielded since `run`, and no slice would follow one that ended without waiters.
+    if (this.#mayRun()) return resume(Effect.void)
     const waiter = () => resume(Effect.void)
     this.#waiting.add(waiter)
     return Effect.sync(() => void this.#waiting.delete(waiter))
