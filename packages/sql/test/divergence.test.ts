@@ -61,13 +61,14 @@ it.live(
       const { sql } = nodes[2]!
       yield* sql`CREATE TABLE t (id INTEGER PRIMARY KEY, n); INSERT INTO t VALUES (1, 1), (2, 2)`
       yield* sql`SELECT * FROM t`
-      modify(join(directory, "n3.db"), "ANALYZE sqlite_schema; DROP TABLE sqlite_stat1")
-      yield* sql`INSERT INTO t VALUES (3, 3)`
-      yield* sql`SELECT * FROM t`
       modify(join(directory, "n3.db"), "DELETE FROM t WHERE id = 2")
       assert.strictEqual((yield* Effect.flip(sql`INSERT INTO t VALUES (2, 7)`)).reason._tag, "ConnectionError")
       yield* eventually(Effect.sync(() => existsSync(join(directory, "n3.db-raft-replaced-1"))))
       yield* eventually(hasNoAlarm(nodes))
+      yield* sql`INSERT INTO t VALUES (3, 3)`
+      yield* sql`SELECT * FROM t`
+      // A harmless change. It comes last, because it starts a comparison of all rows, which could find the `DELETE`.
+      modify(join(directory, "n3.db"), "ANALYZE sqlite_schema; DROP TABLE sqlite_stat1")
       yield* sql`INSERT INTO t VALUES (4, 4)`
       assert.deepStrictEqual(yield* sql`SELECT n FROM t`.values, [[1], [2], [3], [4]])
     }).pipe(Effect.scoped),

@@ -42,14 +42,17 @@ it.effect("a query goes to a reader if the queue is full, and closing resumes th
     assert.deepStrictEqual(new Set(yield* Fiber.joinAll(fibers)), new Set(["inline"]))
   }))
 
-it.effect.each(["ends", "is closed"])("a query that yields at any step is not left waiting when the slice %s", (event) =>
-  Effect.gen(function*() {
-    for (let ops = 2; ops <= 10; ops++) {
-      const { nextIteration, query, ran, slices, start } = make()
-      yield* Effect.all([query("a"), query("b")])
-      yield* start(Effect.provideService(query("c"), Scheduler.MaxOpsBeforeYield, ops))
-      yield* event === "ends" ? nextIteration : Effect.sync(() => slices.close())
-      yield* Effect.replicateEffect(Effect.yieldNow, 50)
-      assert.deepStrictEqual(ran, ["a", "b", "c"], `after ${ops} steps`)
-    }
-  }))
+it.effect.each(["ends", "is closed"])(
+  "a query that yields at any step is not left waiting when the slice %s",
+  (event) =>
+    Effect.gen(function*() {
+      for (let ops = 2; ops <= 10; ops++) {
+        const { nextIteration, query, ran, slices, start } = make()
+        yield* Effect.all([query("a"), query("b")])
+        yield* start(Effect.provideService(query("c"), Scheduler.MaxOpsBeforeYield, ops))
+        yield* event === "ends" ? nextIteration : Effect.sync(() => slices.close())
+        yield* Effect.replicateEffect(Effect.yieldNow, 50)
+        assert.deepStrictEqual(ran, ["a", "b", "c"], `after ${ops} steps`)
+      }
+    })
+)

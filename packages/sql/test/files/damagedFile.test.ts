@@ -43,6 +43,12 @@ const makeCluster = Effect.fnUntraced(function*(ids: ReadonlyArray<string>, isMi
   })
 })
 
+/**
+ * A content sample reads a random range of row IDs, and would sometimes meet the corrupt page before the test does.
+ * With one very large row ID, that range has no other row.
+ */
+const createUnsampledDocs = `${createDocs}; UPDATE docs SET rowid = 1 << 50 WHERE id = 1200`
+
 const eventually = <A, E>(effect: Effect.Effect<A, E>) => Effect.eventually(Effect.delay(Effect.sandbox(effect), 100))
 
 it.live(
@@ -52,7 +58,7 @@ it.live(
       const start = yield* makeCluster(["n1", "n2", "n3"])
       const [first] = yield* Effect.all([start("n1"), start("n2")], { concurrency: 2 })
       let third = yield* start("n3")
-      yield* first.sql.unsafe(createDocs)
+      yield* first.sql.unsafe(createUnsampledDocs)
       for (const trigger of ["query", "snapshot", "command"]) {
         yield* Effect.all([third.count, third.clearAlarms, third.stop])
         corruptLeaf(third.file)
@@ -77,7 +83,7 @@ it.live("an idle member with other services rebuilds a deleted file without a re
   Effect.gen(function*() {
     const start = yield* makeCluster(["n1", "n2"], true)
     const [first, second] = yield* Effect.all([start("n1"), start("n2")], { concurrency: 2 })
-    yield* Effect.andThen(first.sql.unsafe(createDocs), second.count)
+    yield* Effect.andThen(first.sql.unsafe(createUnsampledDocs), second.count)
     fs.rmSync(second.file)
     yield* Effect.repeat(Effect.delay(second.alarms, 50), { until: (alarms) => alarms.includes("deleted or replaced") })
     assert.strictEqual(yield* eventually(second.report), 1200)
@@ -98,7 +104,7 @@ it.live.each(Object.keys(changes))(
     Effect.gen(function*() {
       const start = yield* makeCluster(["n1"])
       const first = yield* start("n1")
-      yield* Effect.andThen(first.sql.unsafe(createDocs), first.stop)
+      yield* Effect.andThen(first.sql.unsafe(createUnsampledDocs), first.stop)
       fs.copyFileSync(first.file, `${first.file}.older`)
       const node = yield* start("n1")
       const insert = node.sql`INSERT INTO docs VALUES (0, '')`
@@ -125,7 +131,7 @@ it.live(
     Effect.gen(function*() {
       const start = yield* makeCluster(["n1"])
       const first = yield* start("n1")
-      yield* Effect.andThen(first.sql.unsafe(createDocs), first.stop)
+      yield* Effect.andThen(first.sql.unsafe(createUnsampledDocs), first.stop)
       corruptLeaf(first.file)
       const second = yield* start("n1")
       yield* second.sql`SELECT 1`
@@ -150,7 +156,7 @@ it.live("VACUUM does not turn a corrupt file into an intact one that lacks rows"
   Effect.gen(function*() {
     const start = yield* makeCluster(["n1"])
     const first = yield* start("n1")
-    yield* Effect.andThen(first.sql.unsafe(createDocs), first.stop)
+    yield* Effect.andThen(first.sql.unsafe(createUnsampledDocs), first.stop)
     hideRow(first.file)
     const second = yield* start("n1")
     assert.isTrue(Exit.isFailure(yield* Effect.exit(second.sql`VACUUM`)))
