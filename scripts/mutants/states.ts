@@ -27,6 +27,14 @@ export const states: ReadonlyArray<Row> = [
     test: "test/states/states.test.ts"
   },
   {
+    name: "omitted-tag-is-trusted",
+    file: "raft/normalize.ts",
+    find: "hasEncodedTag && findings.checksTags === true",
+    replace: "hasEncodedTag && findings.checksTags === false",
+    removes: "fails a command whose state would be restored as another union member",
+    test: "packages/raft/test/overlappingUnions.test.ts"
+  },
+  {
     name: "union-drops-a-field-of-a-state",
     file: "raft/stateRule.ts",
     find: "agreed.includes(unionCapability)",

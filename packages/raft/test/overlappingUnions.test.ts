@@ -116,6 +116,48 @@ describe("a union of wrapped structs that overlap", () => {
   })
 })
 
+describe("a union whose tags are not in the JSON", () => {
+  const memberOf = (tag: string, { fields }: typeof Narrow) =>
+    Schema.Struct({ _tag: Schema.tagDefaultOmit(tag), ...fields })
+  const Same = Schema.Array(Schema.Union([memberOf("A", Narrow), memberOf("B", Narrow)]))
+  const Subset = Schema.Array(Schema.Union([memberOf("A", Narrow), memberOf("B", Wide)]))
+  const Distinct = Schema.Array(Schema.Union([memberOf("B", Wide), memberOf("A", Narrow)]))
+  const [a, b, wide] = [[{ _tag: "A", a: 1 }], [{ _tag: "B", a: 1 }], [{ _tag: "B", a: 1, b: 2 }]]
+
+  it.each(
+    [[Same, a, true], [Same, b, false], [Subset, wide, false], [Distinct, wide, true], [Distinct, a, true]] as const
+  )(
+    "keeps the member of a payload and of a state, or rejects it: case %#",
+    (schema, value, isKept) => {
+      const codecs = codecsOf(schema)
+      const outcomes = [
+        () => Object(codecs.decodeCommand(codecs.encodeCommand("Put", { value }), true)[1]).value,
+        () => restore(codecs, codecs.rules.tagged(undefined, value, { invalid: undefined }))
+      ].map((deliver) => Result.getOrElse(Result.try(deliver), () => "rejected"))
+      assert.deepStrictEqual(outcomes, isKept ? [value, value] : ["rejected", "rejected"])
+    }
+  )
+
+  it("replays older entries as before", () => {
+    const rule = codecsOf(Same).rules[ruleFor([normalizedStates, unionFields])]
+    assert.deepStrictEqual(rule(undefined, b, { invalid: undefined }), b)
+  })
+
+  it.effect("fails the command in a cluster", () => {
+    const definition = { state: Same, commands: { Put: Replicated.command({}) }, queries: {} }
+    class Rows extends Replicated.Service<Rows>()("test/Rows", definition) {}
+    const rows = Rows.toLayer([], { Put: () => [[{ _tag: "B", a: 1 }], undefined] })
+    const layer = (options: Raft.Options) =>
+      Layer.provide(Replicated.node([Locks.layer, rows], options), Logger.layer([]))
+    return TestCluster.scenario(layer, (cluster) =>
+      Effect.gen(function*() {
+        yield* Effect.sleep("5 seconds")
+        const exit = yield* Effect.exit(cluster.leader.run(Rows.use(({ Put }) => Put())))
+        assert.match(Exit.isFailure(exit) ? String(exit.cause) : "applied", /cannot be stored in a snapshot/)
+      }))
+  })
+})
+
 describe("a state that fails a check", () => {
   class Small extends Schema.Class<Small>("Small")({ n: Schema.Int.check(Schema.isLessThan(10)) }) {}
   class Big extends Schema.Class<Big>("Big")({ n: Schema.Int }) {}

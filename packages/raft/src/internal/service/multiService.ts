@@ -299,7 +299,13 @@ const codecsOf = (parts: HostedServices, replace: Replace): Codecs.Codecs => {
     ...codecs,
     decodeCommand: (text, isStrict) =>
       retired.some((head) => text.startsWith(head)) ? [ignored, undefined] : codecs.decodeCommand(text, isStrict),
-    rules: { normalize: acceptBy("normalize"), lossless: acceptBy("lossless"), legacy: acceptBy("legacy") },
+    rules: {
+      normalize: acceptBy("normalize"),
+      lossless: acceptBy("lossless"),
+      tagged: acceptBy("tagged"),
+      legacy: acceptBy("legacy")
+    },
+    hasEncodedTag: all.some(({ described }) => described.codecs.hasEncodedTag),
     hasAmbiguousUnion: all.some(({ described }) => described.codecs.hasAmbiguousUnion)
   }
 }

@@ -24,6 +24,7 @@ import {
   ruleFor,
   type Rules,
   stableCapability,
+  tagCapability,
   unionCapability
 } from "./determinism/stateRule.ts"
 import * as HandlerResult from "./handlerResult.ts"
@@ -262,7 +263,7 @@ class Machine {
     if (before !== "legacy" || rule === "legacy" || isRestored) return select
     const { codecs, snapshots } = this.options
     // Without the capability, an earlier version agreed on this entry.
-    const conversion = codecs.hasAmbiguousUnion && rule !== "lossless" ? "original" : "frozen"
+    const conversion = codecs.hasAmbiguousUnion && !agreed.includes(unionCapability) ? "original" : "frozen"
     return this.restore(Stream.fromIterable(snapshots.encode(this.state, conversion), { chunkSize: 1 }), conversion)
       .pipe(
         // Only an initial state or the legacy rule can cause this, on every member alike.
@@ -390,7 +391,8 @@ export const make = (options: Options, normalizes = true): StateMachine.StateMac
       ...options.abilities ?? [],
       normalizes ? capability : `-${capability}`,
       normalizes && options.hasLossyInitial === true ? stableCapability : `-${stableCapability}`,
-      normalizes && options.codecs.hasAmbiguousUnion ? unionCapability : `-${unionCapability}`
+      normalizes && options.codecs.hasAmbiguousUnion ? unionCapability : `-${unionCapability}`,
+      normalizes && options.codecs.hasEncodedTag ? tagCapability : `-${tagCapability}`
     ],
     agree: (agreed) => Effect.suspend(() => machine.agree(agreed)),
     ...(options.due !== undefined && {

@@ -11,7 +11,7 @@ import * as SchemaParser from "effect/SchemaParser"
 import { isExhaustion } from "../resourceErrors.ts"
 import { collect } from "../snapshot/collectionBuilder.ts"
 import { isCollection } from "./isCollection.ts"
-import { hasOverlap, idOf, partsOf, some, structOf } from "./schemaAst.ts"
+import { hasOverlap, idOf, isEncodedLiteral, partsOf, some, structOf } from "./schemaAst.ts"
 import { isObject, kindOf } from "./shape.ts"
 
 type AST = SchemaAST.AST
@@ -121,16 +121,27 @@ type IsAtRisk = (types: ReadonlyArray<AST>, members: ReadonlyArray<AST>, matchin
 /** Returns the value to count in place of `value`, given the members that it matches. */
 type Expected = (matching: ReadonlyArray<AST>, value: object) => unknown
 
+interface Counting {
+  readonly isAtRisk: IsAtRisk
+  readonly expected?: Expected
+  readonly countsTags: boolean
+}
+
 /**
  * Counts by path the fields of `root` that a matching union member declares, in the values that are at risk. The
  * elements of a map or set share one path, because their order may change.
  */
-const countFields = (ast: AST, root: unknown, isAtRisk: IsAtRisk, expected?: Expected): Map<string, number> => {
+const countFields = (ast: AST, root: unknown, { countsTags, expected, isAtRisk }: Counting): Map<string, number> => {
   const counts = new Map<string, number>()
+  const count = (path: string) => counts.set(path, (counts.get(path) ?? 0) + 1)
   const visit = (types: ReadonlyArray<AST>, value: unknown, path: string, isCounted: boolean): void => {
     if (types.length === 0 || value === undefined) return
-    if (isCounted) counts.set(path, (counts.get(path) ?? 0) + 1)
-    if (!isObject(value)) return
+    if (isCounted) count(path)
+    if (!isObject(value)) {
+      // A tag that is not in the JSON may be decoded as another tag, so its value counts too.
+      if (isCounted && countsTags && types.some(isEncodedLiteral)) count(`${path}=${String(value)}`)
+      return
+    }
     const members = objectMembersOf(types)
     const matching = matchingOf(members, value)
     if (matching.length === 0) return
@@ -152,9 +163,9 @@ const countFields = (ast: AST, root: unknown, isAtRisk: IsAtRisk, expected?: Exp
 
 type Finder = (ast: AST, value: unknown, result: unknown) => string | undefined
 
-const finderOf = (isAtRisk: IsAtRisk, expected?: Expected): Finder => (ast, value, result) => {
-  const declared = countFields(ast, value, isAtRisk, expected)
-  const retained = declared.size === 0 ? declared : countFields(ast, result, () => true)
+const finderOf = (counting: Counting): Finder => (ast, value, result) => {
+  const declared = countFields(ast, value, counting)
+  const retained = declared.size === 0 ? declared : countFields(ast, result, { isAtRisk: () => true, countsTags: true })
   const [path] = [...declared].find(([path, count]) => (retained.get(path) ?? 0) < count) ?? []
   return path === undefined
     ? undefined
@@ -178,7 +189,8 @@ const asConverted: Expected = ([only, ...others], value) => {
   }
 }
 
-const [findMissingField, findDroppedField] = [finderOf(mayChangeMember), finderOf(mayChangeMember, asConverted)]
+const findMissingField = finderOf({ isAtRisk: mayChangeMember, countsTags: true })
+const findDroppedField = finderOf({ isAtRisk: mayChangeMember, countsTags: true, expected: asConverted })
 
 /**
  * Describes a field of `value` that a matching union member declares and that its converted form `result` lacks. It
@@ -191,7 +203,10 @@ export const findLostField: Finder = (ast, value, result) =>
  * Like `findLostField`, but only in values that match several members. Normalization finds other losses by comparison.
  * Frozen, because logged entries depend on it.
  */
-export const findShadowedField = finderOf((_types, _members, matching) => matching.length > 1)
+export const findShadowedField = finderOf({
+  isAtRisk: (_types, _members, matching) => matching.length > 1,
+  countsTags: false
+})
 
 const strip = (types: ReadonlyArray<AST>, value: unknown): unknown => {
   if (!isObject(value)) return value

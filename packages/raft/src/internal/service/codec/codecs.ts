@@ -29,6 +29,7 @@ import * as FastCommandCodec from "./fastCommandCodec.ts"
 import * as LosslessCodec from "./losslessCodec.ts"
 import * as PayloadEncoder from "./payloadEncoder.ts"
 import { idOf, isTrusted, isUnbounded, partsOf } from "./schemaAst.ts"
+import { hasEncodedTag } from "./shape.ts"
 import * as StrictDecoder from "./strictDecoder.ts"
 
 // Schema fingerprints. Members compare their states only if their fingerprints match, because another version of the
@@ -103,6 +104,8 @@ export interface Codecs {
   readonly rules: Rules
   /** Whether a union in the state can drop fields. */
   readonly hasAmbiguousUnion: boolean
+  /** Whether a union in the state has a tag that may be absent from its JSON. */
+  readonly hasEncodedTag: boolean
   /** Hashes a normalized state in steps. */
   readonly hashState: (state: unknown) => Iterable<Uint8Array>
   /** The chunk plan for writing the state to a snapshot. */
@@ -294,7 +297,13 @@ export const make = ({ commands, nameOf = (tag) => tag, state }: Definition): Co
         return undefined
       }
     },
-    rules: { normalize, lossless: rejectingLostFields(normalize), legacy: LegacyCheck.rule(state.ast) },
+    rules: {
+      normalize,
+      lossless: rejectingLostFields(normalize),
+      tagged: rejectingLostFields(normalize, true),
+      legacy: LegacyCheck.rule(state.ast)
+    },
+    hasEncodedTag: hasEncodedTag(state.ast),
     hasAmbiguousUnion: hasAmbiguousUnion(state.ast),
     hashState: StateHash.make(state.ast),
     planFor: ChunkPlan.cached(state.ast),

@@ -118,6 +118,11 @@ export const tagOf = (objects: ReadonlyArray<SchemaAST.Objects | undefined>, can
 }
 
 /**
+ * Whether a literal has a transformation, such as `Schema.tagDefaultOmit`, so that its JSON may differ or be absent.
+ */
+export const isEncodedLiteral = (ast: SchemaAST.AST): boolean => ast._tag === "Literal" && ast.encoding !== undefined
+
+/**
  * Whether a schema's JSON has a union of objects without a discriminant. Schemas ignore undeclared fields, so in
  * `Union([{ a }, { a, b }])` every value matches the first member and would lose its `b`.
  */

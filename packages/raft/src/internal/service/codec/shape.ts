@@ -6,7 +6,7 @@
  */
 import * as SchemaAST from "effect/SchemaAST"
 import { schemaId } from "../../sortedMap/sortedMap.ts"
-import { idOf, partsOf, structOf, tagOf } from "./schemaAst.ts"
+import { idOf, isEncodedLiteral, partsOf, some, structOf, tagOf } from "./schemaAst.ts"
 
 type AST = SchemaAST.AST
 
@@ -27,7 +27,13 @@ export type Shape =
   | { readonly _tag: "Option"; readonly value: AST }
   | { readonly _tag: "Class"; readonly struct: SchemaAST.Objects }
   /** `indexOf` returns the index of the union member that a value matches. It returns -1 for a scalar. */
-  | { readonly _tag: "Union"; readonly members: ReadonlyArray<AST>; readonly indexOf: (value: unknown) => number }
+  | {
+    readonly _tag: "Union"
+    readonly members: ReadonlyArray<AST>
+    readonly indexOf: (value: unknown) => number
+    /** Whether the discriminant has a transformation, so that the JSON may not identify the member. */
+    readonly hasEncodedTag: boolean
+  }
   | { readonly _tag: "Opaque" }
 
 /** The shape with this tag. */
@@ -113,11 +119,21 @@ const ofUnion = ({ types }: SchemaAST.Union): Shape => {
   const members = types.filter(({ _tag, encoding }) => encoding !== undefined || !scalars.includes(_tag))
   const [only, ...others] = members
   if (only !== undefined && others.length === 0 && shapeOf(only) !== opaque) {
-    return { _tag: "Union", members, indexOf: (value) => isObject(value) ? 0 : -1 }
+    return { _tag: "Union", members, indexOf: (value) => isObject(value) ? 0 : -1, hasEncodedTag: false }
   }
   const structs = members.map((each) => each._tag === "Objects" && each.encoding === undefined ? each : structOf(each))
   const tag = tagOf(structs, false)
   if (tag === undefined) return opaque
   const indexes = new Map<unknown, number>(tag.tags.map((each, index) => [each, index]))
-  return { _tag: "Union", members, indexOf: (value) => indexes.get(Object(value)[tag.name]) ?? -1 }
+  const hasEncodedTag = structs.some((struct) =>
+    struct?.propertySignatures.some(({ name, type }) => name === tag.name && isEncodedLiteral(type))
+  )
+  return { _tag: "Union", members, indexOf: (value) => indexes.get(Object(value)[tag.name]) ?? -1, hasEncodedTag }
 }
+
+/** Whether a schema has a union whose discriminant has a transformation. */
+export const hasEncodedTag = (ast: AST): boolean =>
+  some(ast, (each) => {
+    const shape = each._tag === "Union" ? shapeOf(each) : opaque
+    return shape._tag === "Union" && shape.hasEncodedTag
+  })

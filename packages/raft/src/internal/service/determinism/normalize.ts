@@ -167,12 +167,14 @@ const ofClass = (ast: SchemaAST.AST, accept: Accept): Accept => {
   }
 }
 
-const ofUnion = ({ indexOf, members }: Of<"Union">, acceptScalar: Accept): Accept => {
+const ofUnion = ({ hasEncodedTag, indexOf, members }: Of<"Union">, acceptWhole: Accept): Accept => {
   const all = members.map(make)
   return (before, after, findings) => {
     const index = indexOf(after)
     // Parts of another member were normalized by another schema.
-    return (all[index] ?? acceptScalar)(indexOf(before) === index ? before : undefined, after, findings)
+    const kept = (all[index] ?? acceptWhole)(indexOf(before) === index ? before : undefined, after, findings)
+    if (hasEncodedTag && findings.checksTags === true) acceptWhole(undefined, kept, { invalid: undefined })
+    return kept
   }
 }
 

@@ -21,6 +21,12 @@ export const stableCapability = "effect-raft/stable-states"
  */
 export const unionCapability = "effect-raft/union-fields"
 
+/**
+ * The capability of failing a command whose state would be restored as another union member, because the tag is not in
+ * the JSON. Only a node whose state schema has such a tag requests it.
+ */
+export const tagCapability = "effect-raft/encoded-tags"
+
 /** A state that a snapshot cannot restore. The message starts with the path of the offending value. */
 export class Rejection extends Error {
   readonly #isRejection = true
@@ -36,6 +42,8 @@ export interface Findings {
   invalid: string | undefined
   /** Describes a declared field that a union dropped. */
   lostField?: string
+  /** Set by the rule `tagged`. */
+  readonly checksTags?: boolean
 }
 
 /**
@@ -49,18 +57,23 @@ export interface Rules {
   readonly normalize: Accept
   /** Like `normalize`, but rejects a state from which a union drops a declared field. */
   readonly lossless: Accept
+  /** Like `lossless`, but also rejects a union member that its JSON does not identify. */
+  readonly tagged: Accept
   readonly legacy: Accept
 }
 
-/** Derives the rule `lossless` from `normalize`. */
-export const rejectingLostFields = (normalize: Accept): Accept => (before, after, findings) => {
-  const own: Findings = { invalid: findings.invalid }
+/** Derives the rule `lossless` or `tagged` from `normalize`. */
+export const rejectingLostFields = (normalize: Accept, checksTags = false): Accept => (before, after, findings) => {
+  const own: Findings = { invalid: findings.invalid, checksTags }
   const kept = normalize(before, after, own)
   if (own.lostField !== undefined) throw new Rejection(own.lostField)
   findings.invalid = own.invalid
   return kept
 }
 
+const strictestOf = (agreed: ReadonlyArray<string>): keyof Rules =>
+  agreed.includes(tagCapability) ? "tagged" : agreed.includes(unionCapability) ? "lossless" : "normalize"
+
 /** Selects the rule for the capabilities that the cluster has enabled. */
 export const ruleFor = (agreed: ReadonlyArray<string>): keyof Rules =>
-  agreed.includes(capability) ? (agreed.includes(unionCapability) ? "lossless" : "normalize") : "legacy"
+  agreed.includes(capability) ? strictestOf(agreed) : "legacy"
