@@ -99,6 +99,18 @@ it("the integrity check finds an invalid page, and a changed value that an index
   assert.include(findCorruption(deserialize(value)), "missing from index")
 })
 
+it.each([
+  ["(name PRIMARY KEY) WITHOUT ROWID", "zeedle", "not in PRIMARY KEY order"],
+  ["(name TEXT COLLATE NOCASE UNIQUE)", "Needle", "values differ from index"]
+])("the integrity check finds a changed key in the table %s", (definition, changed, finding) => {
+  const database = new DatabaseSync(":memory:")
+  database.exec(`CREATE TABLE named ${definition}; INSERT INTO named VALUES ('a'), ('needle'), ('p')`)
+  const bytes = Buffer.from(database.serialize())
+  bytes.write(changed, bytes.indexOf("needle"))
+  assert.isUndefined(findCorruption(database))
+  assert.include(findCorruption(deserialize(bytes)) ?? "", finding)
+})
+
 it.each(["index_list", "index_xinfo", "table_xinfo"])("a table named pragma_%s does not hide corruption", (name) => {
   const database = new DatabaseSync(":memory:")
   database.exec(

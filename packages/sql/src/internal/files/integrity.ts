@@ -36,7 +36,11 @@ const plainIndexes = `SELECT i.name FROM sqlite_schema AS t, temp.pragma_index_l
     WHERE k.cid = -2 OR k.cid IN (SELECT cid FROM temp.pragma_table_xinfo(t.name) WHERE hidden = 2))`
 
 const pageFinding = /^\*\*\* in database main \*\*\*\n(.*)/
-const indexFinding = /^(?:row \d+ missing from|wrong # of entries in) index (.*)$/s
+const indexFinding =
+  /^(?:row \d+ (?:missing|values differ) from|wrong # of entries in|rowid not at end-of-record for row \d+ of) index (.*)$/s
+
+/** SQLite reports misordered row IDs with the pages, but misordered keys of a `WITHOUT ROWID` table with the rows. */
+const keyOrderFinding = /^row not in PRIMARY KEY order for /
 
 /** `quick_check` examines all pages, but does not compare indexes with their tables. */
 export type Check = "integrity_check" | "quick_check"
@@ -71,7 +75,7 @@ const firstFinding = (database: DatabaseSync, check: Check): string | undefined 
   for (const finding of findingsOf(database, check, maxFindings)) {
     const [, ofPage] = pageFinding.exec(finding) ?? []
     if (ofPage !== undefined) return ofPage
-    if (indexes.has(indexFinding.exec(finding)?.[1])) return finding
+    if (keyOrderFinding.test(finding) || indexes.has(indexFinding.exec(finding)?.[1])) return finding
   }
   return undefined
 }
