@@ -105,12 +105,41 @@ it.effect("a write that times out during a slow apply gets its reply, and a lost
       apply: (commands) => Effect.delay(Effect.succeed(commands.map(({ payload }) => payload[0])), 20_000)
     })
     const commandOf = (byte: number): Command => ({ position: { term: 1, index: byte }, payload: Uint8Array.of(byte) })
-    yield* Effect.forkChild(Effect.forEach([1, 2], (byte) => machine.apply([commandOf(byte)])))
+    // The commands are applied after they have been proposed.
+    yield* Effect.forkChild(Effect.delay(Effect.forEach([1, 2], (byte) => machine.apply([commandOf(byte)])), 10))
     const propose = slow.extend(() => Effect.delay(Effect.fail(new Unknown({ position: undefined })), 5000), 5000)
     const outcomeOf = (byte: number) => Effect.catch(propose(Uint8Array.of(byte)), ({ _tag }) => Effect.succeed(_tag))
     const callers = yield* Effect.forkChild(Effect.forEach([1, 2, 3], outcomeOf, { concurrency: 3 }))
     yield* TestClock.adjust(50_000)
     assert.deepStrictEqual(yield* Fiber.join(callers), [1, 2, "Unknown"])
+  }))
+
+it.effect("a VACUUM that times out does not get the reply of the previous one", () =>
+  TestCluster.scenario(database, (cluster) =>
+    Effect.gen(function*() {
+      const leader = cluster.node(
+        yield* cluster.leader.run(Raft.Raft.use(({ status }) => Effect.map(status, ({ id }) => id)))
+      )
+      yield* leader.run(setup)
+      yield* leader.run(run("VACUUM"))
+      // The lease still allows the read that precedes the proposal.
+      yield* leader.isolate
+      assert.strictEqual((yield* Effect.flip(leader.run(run("VACUUM")))).reason._tag, "ConnectionError")
+    })))
+
+it.effect("a lost command does not get the reply of an equal one that was already being applied", () =>
+  Effect.gen(function*() {
+    const slow = new SlowApply(yield* Clock.Clock)
+    const machine = slow.observe({
+      ...makeMachine({ apply: () => {}, read: () => {}, snapshot: () => new Uint8Array(), restore: () => {} }),
+      apply: () => Effect.delay(Effect.succeed(["earlier"]), 20_000)
+    })
+    const payload = Uint8Array.of(1)
+    yield* Effect.forkChild(machine.apply([{ position: { term: 1, index: 1 }, payload }]), { startImmediately: true })
+    const propose = slow.extend(() => Effect.delay(Effect.fail(new Unknown({ position: undefined })), 5000), 5000)
+    const caller = yield* Effect.forkChild(Effect.catch(propose(payload), ({ _tag }) => Effect.succeed(_tag)))
+    yield* TestClock.adjust(50_000)
+    assert.strictEqual(yield* Fiber.join(caller), "Unknown")
   }))
 
 it.effect("ROLLBACK as a statement fails inside a transaction", () =>

@@ -20,19 +20,28 @@ const slowBatch = 100
 const maxWait = 10 * 60_000
 
 interface Batch {
+  /** Counts the batches from 1. */
+  readonly number: number
   readonly commands: ReadonlyArray<Command>
   readonly startedAt: number
   /** Undefined while the batch is being applied. */
   replies?: ReadonlyArray<unknown>
 }
 
-interface Waiter {
+interface Proposal {
   readonly bytes: Uint8Array
+  /** The number of the last batch that started before the proposal. */
+  readonly after: number
+}
+
+interface Waiter extends Proposal {
   readonly reply: Deferred.Deferred<unknown>
 }
 
-const complete = ({ bytes, reply }: Waiter, { commands, replies = [] }: Batch): void => {
-  // Commands are unique, because their seeds are.
+const complete = ({ after, bytes, reply }: Waiter, { commands, number, replies = [] }: Batch): void => {
+  // Statements have unique seeds, but control commands such as `VACUUM` repeat. An equal one may supply the reply only
+  // if it runs after the proposal, because it then has the same effect.
+  if (number <= after) return
   const offset = commands.findIndex(({ payload }) =>
     payload.length === bytes.length && Buffer.compare(payload, bytes) === 0
   )
@@ -54,7 +63,7 @@ export class SlowApply {
   observe(machine: StateMachine["Service"]): StateMachine["Service"] {
     const apply = (commands: ReadonlyArray<Command>) =>
       Effect.suspend(() => {
-        const batch: Batch = { commands, startedAt: Monotonic.nowOf(this.#clock) }
+        const batch: Batch = { number: this.#started + 1, commands, startedAt: Monotonic.nowOf(this.#clock) }
         this.#latest = batch
         return Effect.onExitPrimitive(machine.apply(commands), (exit) => {
           const now = Monotonic.nowOf(this.#clock)
@@ -79,16 +88,24 @@ export class SlowApply {
     return (bytes) =>
       typeof bytes === "string"
         ? propose(bytes)
-        : Effect.catchTag(propose(bytes), "Unknown", (error) => this.#await(bytes, timeout, error, isOverdue))
+        : Effect.suspend(() => {
+          const proposal = { bytes, after: this.#started }
+          return Effect.catchTag(propose(bytes), "Unknown", (error) => this.#await(proposal, timeout, error, isOverdue))
+        })
+  }
+
+  /** The number of batches that have started. */
+  get #started(): number {
+    return this.#latest?.number ?? 0
   }
 
   #await(
-    bytes: Uint8Array,
+    proposal: Proposal,
     timeout: number,
     error: Unknown,
     isOverdue: Effect.Effect<boolean>
   ): Effect.Effect<unknown, Unknown> {
-    const waiter: Waiter = { bytes, reply: Deferred.makeUnsafe() }
+    const waiter: Waiter = { ...proposal, reply: Deferred.makeUnsafe() }
     const wait = Effect.gen({ self: this }, function*() {
       this.#waiters.add(waiter)
       if (this.#latest !== undefined) complete(waiter, this.#latest)
