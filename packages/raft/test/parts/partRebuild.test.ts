@@ -47,6 +47,47 @@ it.effect.each([2, 4])(
     }))
 )
 
+/** An idle cluster whose states have been compared. A damaged `n2` tries `n1` first. */
+const idleCluster = Effect.gen(function*() {
+  const cluster = yield* MixedCluster.make({ node: (disk, own) => FakePart.make(FakePart.Words, disk)(own) })
+  if (cluster.leader.id !== "n3") yield* run(cluster.leader.raft.transfer("n3"))
+  yield* run(cluster.get("n3").words.propose("a"))
+  yield* TestClock.adjust(3000)
+  const itemsAfterWrite = Effect.gen(function*() {
+    yield* TestClock.adjust(5000)
+    yield* run(cluster.get("n3").words.propose("b"))
+    yield* TestClock.adjust(10_000)
+    return cluster.all().map(({ disk }) => disk.content.items.join())
+  })
+  return { ...cluster, itemsAfterWrite }
+})
+
+it.effect("a damaged member does not copy a state that has changed since its comparison, without an entry", () =>
+  seeded(Effect.gen(function*() {
+    const { get, itemsAfterWrite } = yield* idleCluster
+    get("n1").disk.content.items[0] = "wrong"
+    get("n2").disk.control!.rebuild("the file is corrupt")
+    assert.deepStrictEqual(yield* itemsAfterWrite, ["a,b", "a,b", "a,b"])
+  })))
+
+it.effect("a snapshot from before a rebuild is withheld after a restart too, and then replaced", () =>
+  seeded(Effect.gen(function*() {
+    const { get, itemsAfterWrite, restart } = yield* idleCluster
+    const { disk, raft } = get("n1")
+    disk.content.items[0] = "wrong"
+    yield* run(raft.snapshot)
+    disk.control!.rebuild("the file is corrupt")
+    yield* eventually(Effect.sync(() => disk.restores === 1))
+    const restarted = yield* restart("n1")
+    yield* TestClock.adjust(3000)
+    const before = yield* restarted.raft.status
+    get("n2").disk.control!.rebuild("the file is corrupt")
+    yield* eventually(Effect.sync(() => get("n2").disk.restores === 1))
+    assert.deepStrictEqual(yield* run(get("n2").words.read(undefined)), ["a"])
+    assert.deepStrictEqual(yield* itemsAfterWrite, ["a,b", "a,b", "a,b"])
+    assert.isAbove((yield* restarted.raft.status).snapshot, before.snapshot)
+  })))
+
 const withNames = (options: FakePart.Options = {}) => {
   const names = new Map(["n1", "n2", "n3"].map((id) => [id, new FakePart.FakeDisk()]))
   const node: MixedCluster.NodeOf = (disk, own) =>
@@ -96,4 +137,23 @@ it.effect("a part in memory keeps nothing from a rebuild that has failed halfway
     yield* stop(first!.id)
     yield* TestClock.adjust(30_000)
     assert.deepStrictEqual(yield* run(Context.getUnsafe(damaged!.services, FakePart.Names).read(undefined)), ["x"])
+  })))
+
+it.effect("a part that reports damage while another waits for its rebuild is not used after a restart", () =>
+  seeded(Effect.gen(function*() {
+    const { names, node } = withNames({ cannotCompare: true })
+    const { followers: [follower], leader, network, restart } = yield* MixedCluster.make({ node })
+    const { disk, id } = follower!
+    yield* run(Effect.all([Context.getUnsafe(leader.services, FakePart.Names).propose("x"), leader.words.propose("a")]))
+    yield* TestClock.adjust(1000)
+    yield* network.isolate(id)
+    disk.control!.rebuild("the file is corrupt")
+    yield* TestClock.adjust(2000)
+    names.get(id)!.content.items[0] = "wrong"
+    names.get(id)!.control!.rebuild("this file is corrupt too")
+    yield* TestClock.adjust(100)
+    const { services } = yield* restart(id)
+    yield* network.heal
+    yield* TestClock.adjust(3000)
+    assert.deepStrictEqual(yield* run(Context.getUnsafe(services, FakePart.Names).read(undefined)), ["x"])
   })))

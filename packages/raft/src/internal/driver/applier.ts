@@ -417,16 +417,23 @@ export class Applier {
 
   /** Handles divergence: from now on the state must not serve queries or be written to a snapshot. */
   private readonly onDiverged = (reason: string, majority: ReadonlyArray<NodeId> | undefined, id: string): void => {
-    this.parts?.markDiverged(id, majority === undefined)
+    const { parts } = this
+    const wasMarked = parts?.isDiverged(id)
+    parts?.markDiverged(id, majority === undefined)
     this.divergences.set(id, { reason, majority })
-    if (this.isDiverged) return
+    // Each further part starts the rebuild again, which discards it. Otherwise a restart would trust its disk.
+    if (this.isDiverged && parts?.isDiverged(id) === wasMarked) return
+    if (!this.isDiverged) this.stopAsDiverged(reason, majority === undefined ? damagedError : divergedError)
+    if (parts?.queues?.canRepair(id) !== false) this.rebuild?.start(majority)
+    this.tasks.start()
+  }
+
+  private stopAsDiverged(reason: string, queryError: Busy): void {
     this.isDiverged = true
-    this.queryError = majority === undefined ? damagedError : divergedError
+    this.queryError = queryError
     this.options.machine.markDiverged()
     this.block(`continue after entry ${this.lastApplied}`, reason)
     this.divergenceCheck.rejectWaiters()
-    if (this.parts?.queues?.canRepair(id) !== false) this.rebuild?.start(majority)
-    this.tasks.start()
   }
 
   /** Reads entries from disk. Returns undefined if a snapshot has replaced them in the meantime. */

@@ -195,6 +195,8 @@ export class DivergenceCheck {
   private isUnconfirmed: boolean
   /** The last snapshot whose state has not been compared yet, and the deadline for that comparison. */
   private uncompared: { readonly index: Index; readonly until: number } | undefined
+  /** The last snapshot for which this node has dropped its hash, and whether it still has to capture its state again. */
+  private rehash = { index: 0, isPending: false }
 
   constructor(options: Options) {
     this.options = options
@@ -236,6 +238,12 @@ export class DivergenceCheck {
   awaitsComparison(index: Index, peers: ReadonlyArray<NodeId>): boolean {
     const { clock, id, membership } = this.options
     if (this.machines === undefined || peers.length === 0) return false
+    if (this.rehash.index !== index) {
+      // A hash at this index may be older than the snapshot, and the state can change without an entry.
+      this.hashes.forget(id, index)
+      this.rehash = { index, isPending: true }
+      this.wakeup.openUnsafe()
+    }
     if (this.hashes.isConfirmed(this.machines.inUse(), index, id, peers, membership())) {
       this.uncompared = undefined
       return false
@@ -298,6 +306,8 @@ export class DivergenceCheck {
     const { captured } = this
     this.captured = undefined
     if (captured !== undefined) return this.hashStates(captured)
+    if (this.rehash.isPending && this.stop === never) this.handleRequest(this.rehash.index)
+    this.rehash.isPending = false
     const forWaiters = this.serveWaiters()
     const asLeader = this.requestAsLeader()
     this.isIdle = asLeader === never || this.options.leaderLastIndex() === this.lastRequest.after

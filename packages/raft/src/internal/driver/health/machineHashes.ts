@@ -41,8 +41,8 @@ export class MachineHashes {
     })
   }
 
-  forget(id: NodeId): void {
-    for (const hashes of this.all) hashes.forget(id)
+  forget(id: NodeId, at?: Index): void {
+    for (const hashes of this.all) hashes.forget(id, at)
   }
 
   /** The index since which `ids` have matched the majority in each of these state machines; 0 if none. */

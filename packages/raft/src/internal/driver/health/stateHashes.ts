@@ -49,9 +49,9 @@ export class StateHashes {
     return this.all.get(after)?.states.get(id)
   }
 
-  /** Removes a member's hashes, because its state has been replaced. */
-  forget(id: NodeId): void {
-    for (const { states } of this.all.values()) states.delete(id)
+  /** Removes a member's hashes, because its state has been replaced. With `at`, only the hash at that index. */
+  forget(id: NodeId, at?: Index): void {
+    for (const [after, { states }] of this.all) if (at === undefined || after === at) states.delete(id)
   }
 
   /** The last index at which all of `ids` matched the majority; 0 if there is none. */

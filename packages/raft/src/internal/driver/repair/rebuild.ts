@@ -25,8 +25,8 @@ export interface Parts {
   readonly notes: Notes
   readonly exporter: Pick<SnapshotExport, "read">
   readonly current: { readonly state: Pick<State, "commit" | "id" | "snapshot"> }
-  /** Persists `suspectUpTo` for point-in-time recovery, because the storage may retain older snapshots. */
-  readonly record: Pick<OperatorStore, "write">
+  /** Persists `suspectUpTo` for a restart, and for point-in-time recovery, which may use older snapshots. */
+  readonly record: Pick<OperatorStore, "read" | "write">
   /** Requests a snapshot, and waits until it is durable or has failed. */
   readonly takeSnapshot: Effect.Effect<unknown>
 }
@@ -70,7 +70,10 @@ export class Rebuild {
 
   constructor(options: Options) {
     this.options = options
-    const { applier, check, current, members } = options
+    const { applier, check, current, members, record } = options
+    const [stored, { index }] = [record.read("suspectUpTo"), current.state.snapshot]
+    // The restart has replaced the discarded state, so only the existing snapshot is suspect.
+    if (typeof stored === "number" && index > 0 && index <= stored) this.suspectUpTo = index
     this.peers = new PeerSnapshots({
       ...options,
       isMember: (id) => members().includes(id),
@@ -95,7 +98,7 @@ export class Rebuild {
 
   /** A defect comes from the state machine. */
   get run(): Effect.Effect<never> {
-    return Effect.raceFirst(this.peers.run, Effect.forever(this.rebuild))
+    return Effect.raceFirst(this.peers.run, Effect.forever(Effect.andThen(this.replaceSnapshot, this.rebuild)))
   }
 
   /** Whether this node's snapshot may still contain the state from before the rebuild. */
@@ -104,7 +107,7 @@ export class Rebuild {
   }
 
   private readonly rebuild = Effect.gen({ self: this }, function*() {
-    const { applier, clock, record, repair, takeSnapshot } = this.options
+    const { applier, clock, record, repair } = this.options
     yield* this.isWanted.await
     this.isWanted.closeUnsafe()
     yield* applier.exclusively(Effect.suspend(() => {
@@ -115,11 +118,18 @@ export class Rebuild {
       return repair.discard
     }))
     while (applier.isDiverged() && !this.isWanted.isOpen()) {
-      if (clock.now() < this.nextAttemptAt) yield* Effect.sleep(this.nextAttemptAt - clock.now())
+      const delay = this.nextAttemptAt - clock.now()
+      if (delay > 0) yield* Effect.timeoutOption(this.isWanted.await, delay)
+      if (this.isWanted.isOpen()) break
       yield* this.attempt
       this.nextAttemptAt = clock.now() + this.backoff.failed(clock.now())
     }
     if (!applier.isDiverged()) repair.onRebuilt?.()
+  })
+
+  /** Replaces a suspect snapshot, unless another rebuild is requested first. */
+  private readonly replaceSnapshot = Effect.gen({ self: this }, function*() {
+    const { applier, takeSnapshot } = this.options
     while (this.hasSuspectSnapshot && !this.isWanted.isOpen()) {
       // The engine takes no second snapshot at the same index.
       if (applier.lastApplied() > this.suspectUpTo) yield* Effect.raceFirst(takeSnapshot, this.isWanted.await)
@@ -149,7 +159,11 @@ export class Rebuild {
   private readonly restoreFrom = Effect.fnUntraced({ self: this }, function*(source: NodeId) {
     const { applier, current, machine } = this.options
     if (!applier.isDiverged() || this.isWanted.isOpen()) return
-    const { bytes, position } = yield* this.peers.fetch(source, Math.max(1, applier.lastApplied(), this.fetchedUpTo))
+    const atLeast = Math.max(1, applier.lastApplied(), this.fetchedUpTo)
+    // A source can take minutes, and a part that diverges meanwhile must be discarded without delay.
+    const fetched = yield* Effect.raceFirst(this.peers.fetch(source, atLeast), Effect.as(this.isWanted.await, undefined))
+    if (fetched === undefined) return
+    const { bytes, position } = fetched
     // Any snapshot that the leader sends afterwards is then newer than this one.
     for (let waited = 0; current.state.commit < position.index; waited += pollInterval) {
       if (waited >= catchUpTimeout) return yield* new FetchFailed({ message: `its log is behind that of ${source}` })
