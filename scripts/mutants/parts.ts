@@ -75,5 +75,13 @@ export const parts: ReadonlyArray<Row> = [
     replace: "",
     removes: "offers no snapshot for a rebuild while its state differs from a third member's",
     test: testOf("partRebuild")
+  },
+  {
+    name: "rebuild-trusts-an-old-hash",
+    file: "raft/divergenceCheck.ts",
+    find: "      this.hashes.forget(id, index)\n",
+    replace: "",
+    removes: "hashes its state again before another member copies its snapshot",
+    test: testOf("partRebuild")
   }
 ]

@@ -195,7 +195,7 @@ export class DivergenceCheck {
   private isUnconfirmed: boolean
   /** The last snapshot whose state has not been compared yet, and the deadline for that comparison. */
   private uncompared: { readonly index: Index; readonly until: number } | undefined
-  /** The last snapshot for which this node has dropped its hash, and whether it still has to capture its state again. */
+  /** The last snapshot for which this node has dropped its hash, and whether the new capture is still due. */
   private rehash = { index: 0, isPending: false }
 
   constructor(options: Options) {

@@ -161,7 +161,10 @@ export class Rebuild {
     if (!applier.isDiverged() || this.isWanted.isOpen()) return
     const atLeast = Math.max(1, applier.lastApplied(), this.fetchedUpTo)
     // A source can take minutes, and a part that diverges meanwhile must be discarded without delay.
-    const fetched = yield* Effect.raceFirst(this.peers.fetch(source, atLeast), Effect.as(this.isWanted.await, undefined))
+    const fetched = yield* Effect.raceFirst(
+      this.peers.fetch(source, atLeast),
+      Effect.as(this.isWanted.await, undefined)
+    )
     if (fetched === undefined) return
     const { bytes, position } = fetched
     // Any snapshot that the leader sends afterwards is then newer than this one.
