@@ -364,6 +364,38 @@ it("last_insert_rowid() is rejected outside a transaction, and works in a batch 
   assert.strictEqual(one.value("SELECT group_concat(n) FROM u"), "7,8,8")
 })
 
+describe("a write does not depend on what its connection has run before", () => {
+  it("if the same SQL has run without foreign keys", () => {
+    const one = databaseWith(
+      "CREATE TABLE users (name PRIMARY KEY, born CHECK (date(born) IS born))",
+      "CREATE TABLE posts (author REFERENCES users ON UPDATE CASCADE, edited)",
+      "CREATE TRIGGER touch AFTER UPDATE OF author ON posts BEGIN UPDATE posts SET edited = date('now'); END",
+      "INSERT INTO users VALUES ('x', '2000-01-01')",
+      "INSERT INTO posts VALUES ('x', NULL)"
+    )
+    const rename = "UPDATE users SET name = name || 'y'"
+    one.begin(true).execute(rename)
+    assert.sameMembers([...one.tablesOf(rename)], ["users", "posts"])
+    assert.strictEqual(one.value("SELECT author || ' ' || edited FROM posts"), "xy 2026-01-01")
+  })
+
+  it.each([false, true])("if it reads an R*Tree table while foreign keys are off (read before: %s)", (wasRead) => {
+    const one = databaseWith(
+      "CREATE TABLE users (id INTEGER PRIMARY KEY)",
+      "CREATE TABLE places (owner REFERENCES users ON DELETE CASCADE, x)",
+      "CREATE VIRTUAL TABLE geo USING rtree(id, x0, x1)",
+      "INSERT INTO users VALUES (1)",
+      "INSERT INTO places VALUES (1, NULL)",
+      "INSERT INTO geo VALUES (1, 5, 5)",
+      "CREATE INDEX by_owner ON places (owner)"
+    )
+    if (wasRead) one.read("SELECT * FROM geo")
+    const update = "UPDATE places SET x = (SELECT x0 FROM geo) WHERE owner = 1"
+    assert.isUndefined(errorOf(one, "PRAGMA foreign_keys = OFF", update))
+    assert.strictEqual(one.value("SELECT x FROM places"), 5)
+  })
+})
+
 describe("a result above the cap", () => {
   const endless = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n)"
   const half = `zeroblob(${maxResultBytes / 2})`

@@ -183,7 +183,7 @@ export class Executor {
     this.outcomes.rollBack()
     if (this.#isTransaction) this.#connection.control("ROLLBACK")
     this.#connection.restorePlans()
-    if (transaction?.ignoresForeignKeys === true) this.#connection.control("PRAGMA foreign_keys = ON")
+    if (transaction?.ignoresForeignKeys === true) this.#connection.setForeignKeys("ON")
   }
 
   /** Replays the transaction's statements. Throws `Conflict` if a result has changed. */
@@ -252,7 +252,7 @@ export class Executor {
     this.rollBack()
     // Set first, so that `rollBack` restores the pragma if a statement below fails.
     this.#loaded = transaction
-    if (ignoresForeignKeys) this.#connection.control("PRAGMA foreign_keys = OFF")
+    if (ignoresForeignKeys) this.#connection.setForeignKeys("OFF")
     this.#connection.control("BEGIN")
     this.#connection.control(`SAVEPOINT ${transactionStart}`)
   }
@@ -401,7 +401,7 @@ export class Executor {
       }
     }
     const ignoresForeignKeys = "steps" in entry.command && entry.command.ignoresForeignKeys
-    if (ignoresForeignKeys) this.#connection.control("PRAGMA foreign_keys = OFF")
+    if (ignoresForeignKeys) this.#connection.setForeignKeys("OFF")
     this.#connection.control("BEGIN IMMEDIATE")
     const reply = this.#applyEntry(entry)
     if (this.#isTransaction) this.outcomes.persist()
@@ -409,7 +409,7 @@ export class Executor {
     if (this.#isTransaction) this.#connection.control("ROLLBACK")
     const { hasChangedPlans } = this.#connection
     this.#connection.restorePlans()
-    if (ignoresForeignKeys) this.#connection.control("PRAGMA foreign_keys = ON")
+    if (ignoresForeignKeys) this.#connection.setForeignKeys("ON")
     if (rejected === undefined) this.outcomes.settle()
     else this.#persistRejection(entry.command, rejected)
     // Faster: scanning 800 tables takes four times as long as an insert.

@@ -165,6 +165,15 @@ export class SqliteConnection {
     }
   }
 
+  /**
+   * Call it between SQLite transactions. SQLite would recompile cached statements with or without their cascading
+   * actions, but their `StatementAccess` would stay as it was, and so differ between nodes.
+   */
+  setForeignKeys(enforcement: "ON" | "OFF"): void {
+    this.#prepared.log.clear()
+    this.control(`PRAGMA foreign_keys = ${enforcement}`)
+  }
+
   /** Runs an internal statement. */
   control(sql: string, ...values: ReadonlyArray<number | string | null>): void {
     this.#prepareInternal(sql).run(...values)

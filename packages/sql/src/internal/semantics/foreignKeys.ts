@@ -6,6 +6,7 @@
  * and then discarded, and the authorizer blanks the key that a cascading action compares, so that it matches no row.
  */
 import { constants } from "node:sqlite"
+import { definitions } from "../database/catalog.ts"
 import type { Action } from "../determinism/authorizer.ts"
 import { isOn, type Pragma } from "../parsing/pragma.ts"
 import type { Internal } from "./schemaCache.ts"
@@ -112,8 +113,10 @@ export class ForeignKeys {
     const { exec, rows } = this.#internal
     const suppression = new Suppression(rows(cascades))
     exec("PRAGMA defer_foreign_keys = ON")
-    this.#suppression = suppression
     try {
+      // On first use, an R*Tree table compiles writes of its own, which would be mistaken for the statement's write.
+      if (rows(definitions).length > 0) compile()
+      this.#suppression = suppression
       const statement = compile()
       const table = suppression.selfReferencing
       if (table === undefined || rows("SELECT * FROM pragma_foreign_keys")[0]?.["foreign_keys"] === 0) {
