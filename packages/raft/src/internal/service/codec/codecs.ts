@@ -237,29 +237,32 @@ const encodeCommand = (command: Command | undefined, tag: string, payload: unkno
   }
 }
 
+const commandOf = (tag: string, name: string, payload: Schema.Codec<unknown, unknown>): Command => {
+  const [encode, decode] = [PayloadEncoder.make(payload), StrictDecoder.decoder(payload)]
+  return {
+    tag,
+    fast: FastCommandCodec.make(headOf(tag), payload),
+    name,
+    encode,
+    prune: PayloadEncoder.prunerOf(payload),
+    decode,
+    decodeNew: LosslessCodec.checkedDecoder(payload, { encode, decode }),
+    // The encoder and the decoder may select different members of an overlapping union.
+    isTrusted: isTrusted(payload.ast) && !isAmbiguous(payload.ast),
+    test: confusesNumbers(payload.ast) ? RoundTripCheck.make(payload.ast) : undefined,
+    isUnbounded: isUnbounded(payload.ast)
+  }
+}
+
 export const make = ({ commands, nameOf = (tag) => tag, state }: Definition): Codecs => {
   const byTag = new Map<string, Command>()
   const byHead = new Map<string, Command>()
   /** The command most recently decoded by the fast path. */
   let last: Command | undefined
   for (const [tag, { payload }] of Object.entries(commands)) {
-    const head = headOf(tag)
-    const [encode, decode] = [PayloadEncoder.make(payload), StrictDecoder.decoder(payload)]
-    const command = {
-      tag,
-      fast: FastCommandCodec.make(head, payload),
-      name: nameOf(tag),
-      encode,
-      prune: PayloadEncoder.prunerOf(payload),
-      decode,
-      decodeNew: LosslessCodec.checkedDecoder(payload, { encode, decode }),
-      // The encoder and the decoder may select different members of an overlapping union.
-      isTrusted: isTrusted(payload.ast) && !isAmbiguous(payload.ast),
-      test: confusesNumbers(payload.ast) ? RoundTripCheck.make(payload.ast) : undefined,
-      isUnbounded: isUnbounded(payload.ast)
-    }
+    const command = commandOf(tag, nameOf(tag), payload)
     byTag.set(tag, command)
-    byHead.set(head, command)
+    byHead.set(headOf(tag), command)
   }
   const fast = [...byTag.values()].filter((command) => command.fast !== undefined)
   const normalize = Normalize.make(state.ast)
