@@ -4,10 +4,11 @@ import * as SqliteStorage from "@effect-raft/storage/SqliteStorage"
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Layer, Logger, Schedule, Schema } from "effect"
 import { MemoryNetwork, Raft, Replicated } from "effect-raft"
+import { Storage } from "effect-raft/Storage"
 import { TestConsole } from "effect/testing"
 import { existsSync, mkdirSync } from "node:fs"
 import { join } from "node:path"
-import { effectRaft, temporary } from "./Directory.ts"
+import { effectRaft, fill, temporary } from "./Directory.ts"
 
 class Sum extends Replicated.Service<Sum>()("test/Sum", {
   state: Schema.Int,
@@ -68,3 +69,24 @@ it.live.each(["files", "sqlite"])(
     }).pipe(Effect.provide(TestConsole.layer)),
   30_000
 )
+
+it.live("a snapshot from before a rebuild is backed up only on request, although the alarm is cleared", () =>
+  Effect.gen(function*() {
+    const [directory, root] = [yield* temporary, yield* temporary]
+    yield* fill(directory, ["n1", "n2", "n3"])
+    const recordRebuildAt = Effect.fnUntraced(function*(suspectUpTo: number) {
+      const storage = yield* Storage
+      yield* storage.open({ cluster: "kv", node: "n1", incarnation: 7 })
+      const record = JSON.stringify({ alarms: [], cleared: 0, isUnconfirmed: false, suspectUpTo })
+      yield* storage.keepAlarms?.(record) ?? assert.fail("the storage does not store alarms")
+    }, Effect.provide(FileStorage.layer({ directory })))
+
+    yield* recordRebuildAt(3)
+    assert.strictEqual((yield* effectRaft("backup", directory, join(root, "newer.backup"))).code, 0)
+    yield* recordRebuildAt(4)
+    const file = join(root, "older.backup")
+    const { code, err } = yield* effectRaft("backup", directory, file)
+    assert.deepStrictEqual([code, existsSync(file)], [2, false])
+    assert.match(err, /rebuilt its state after entry 4.*--allow-diverged/s)
+    assert.strictEqual((yield* effectRaft("backup", directory, file, "--allow-diverged")).code, 0)
+  }).pipe(Effect.provide(TestConsole.layer)))

@@ -66,7 +66,10 @@ export interface Options {
   readonly file: string
   /** A log index that the backup must include, such as the result of `Raft.snapshot`. Default: 0. */
   readonly atLeast?: number | undefined
-  /** Backs up the node even if a divergence alarm names it and no majority has its state. Default: `false`. */
+  /**
+   * Backs up the node even if a divergence alarm names it and no majority has its state, or if its snapshot predates a
+   * rebuild of its state. Default: `false`.
+   */
   readonly allowsDiverged?: boolean | undefined
 }
 
@@ -124,8 +127,8 @@ export const read = Effect.fnUntraced(
       return yield* startupErrors.at(-1) ?? new NotAStorage({ path, detail: "cannot determine which node owns it" })
     }
     if (snapshot === undefined) return yield* backupError("NoSnapshot", path, "the node has not taken a snapshot yet")
-    const alarm = allowsDiverged ? undefined : Divergence.alarmAbout(owner.node, alarms, log)
-    if (alarm !== undefined) return yield* backupError("Damaged", path, `its snapshot may be wrong, because ${alarm}`)
+    const reason = allowsDiverged ? undefined : Divergence.whySuspect(owner.node, alarms, log, snapshot.index)
+    if (reason !== undefined) return yield* backupError("Damaged", path, `its snapshot may be wrong, because ${reason}`)
     if (snapshot.index < atLeast) {
       const detail = `its latest snapshot ends at entry ${snapshot.index}, but the backup must include entry ${atLeast}`
       return yield* backupError("TooOld", path, detail)

@@ -15,7 +15,7 @@ const decode = Schema.decodeUnknownOption(Schema.fromJsonString(Schema.Struct({
  * Returns the message of an unsettled divergence alarm about `node`. A running node rejects a remote backup under the
  * same condition. A single-member cluster is exempt, because it has no majority to differ from.
  */
-export const alarmAbout = (node: string, stored: string | undefined, log: Log.Log): string | undefined => {
+const alarmAbout = (node: string, stored: string | undefined, log: Log.Log): string | undefined => {
   const record = Option.getOrUndefined(decode(stored))
   const isAlone = Membership.reachable(Log.membership(log)).every(({ id, isWitness }) => id === node || isWitness)
   if (record === undefined || record.isUnconfirmed === false || isAlone) return undefined
@@ -27,3 +27,15 @@ export const suspectUpTo = (node: string, stored: string | undefined, log: Log.L
   alarmAbout(node, stored, log) === undefined
     ? Option.getOrUndefined(decode(stored))?.suspectUpTo ?? 0
     : Number.POSITIVE_INFINITY
+
+/** Returns why the snapshot of `node` at `index` may contain a diverged state, if it may. */
+export const whySuspect = (
+  node: string,
+  stored: string | undefined,
+  log: Log.Log,
+  index: number
+): string | undefined => {
+  const upTo = suspectUpTo(node, stored, log)
+  return index > upTo ? undefined : alarmAbout(node, stored, log) ??
+    `the node rebuilt its state after entry ${upTo}, and has no later snapshot yet`
+}
