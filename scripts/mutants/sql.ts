@@ -115,6 +115,14 @@ export const sql: ReadonlyArray<Row> = [
     test: "packages/sql/test/semantics.test.ts"
   },
   {
+    name: "failed-pragma-defers-foreign-keys",
+    file: "sql/loggedStatements.ts",
+    find: "this.#foreignKeys.undoPragma()",
+    replace: "void 0",
+    removes: "keeps a failed pragma from affecting other transactions",
+    test: "packages/sql/test/semantics.test.ts"
+  },
+  {
     name: "upgrade-keeps-old-indexes",
     file: "sql/formatVersion.ts",
     find: "callsChangedFunction(String(sql))",

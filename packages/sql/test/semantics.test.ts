@@ -379,6 +379,15 @@ describe("a write does not depend on what its connection has run before", () => 
     assert.strictEqual(one.value("SELECT author || ' ' || edited FROM posts"), "xy 2026-01-01")
   })
 
+  it("if another transaction has failed to defer foreign keys", () => {
+    const one = databaseWith(
+      "CREATE TABLE parent (id INTEGER PRIMARY KEY)",
+      "CREATE TABLE child (id REFERENCES parent)"
+    )
+    assert.include(JSON.stringify(one.begin().execute("PRAGMA defer_foreign_keys = ON DELETE FROM parent")), "syntax")
+    assert.include(JSON.stringify(one.begin().execute("INSERT INTO child VALUES (7)")), "FOREIGN KEY")
+  })
+
   it.each([false, true])("if it reads an R*Tree table while foreign keys are off (read before: %s)", (wasRead) => {
     const one = databaseWith(
       "CREATE TABLE users (id INTEGER PRIMARY KEY)",

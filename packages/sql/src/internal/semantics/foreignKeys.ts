@@ -98,6 +98,11 @@ export class ForeignKeys {
     this.#wasOff ||= this.#isOff
   }
 
+  /** Undoes a pragma that has failed. SQLite applies a pragma before it finds a syntax error that follows it. */
+  undoPragma(): void {
+    this.#internal.exec(`PRAGMA defer_foreign_keys = ${this.#isDeferred}`)
+  }
+
   /** Whether a write must run in `unenforced`. */
   isOffFor(sql: string): boolean {
     return this.#isOff || this.#wasOff && isDropTable(sql)

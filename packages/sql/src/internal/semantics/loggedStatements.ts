@@ -72,6 +72,9 @@ export class LoggedStatements {
         !isPragma(request.sql) && this.#foreignKeys.isOffFor(request.sql)
           ? this.#foreignKeys.unenforced(() => statement.prepare(false), (prepared) => this.#write(statement, prepared))
           : this.#write(statement, statement.prepare(true)))
+    } catch (error) {
+      if (kind === "schema" && isPragma(request.sql)) this.#foreignKeys.undoPragma()
+      throw error
     } finally {
       this.#isRunning = false
       if (this.#inspected.size > 0) this.#inspected.clear()
