@@ -1,7 +1,7 @@
 /** Tests that a union never silently selects a member that changes a payload or state. */
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Exit, Layer, Logger, Result, Schema } from "effect"
+import { Effect, Exit, Layer, Logger, Result, Schema, SchemaGetter } from "effect"
 import { Locks, Raft, Replicated } from "effect-raft"
 import { inspect } from "node:util"
 import * as Codecs from "../src/internal/service/codec/codecs.ts"
@@ -155,6 +155,83 @@ describe("a union whose tags are not in the JSON", () => {
         const exit = yield* Effect.exit(cluster.leader.run(Rows.use(({ Put }) => Put())))
         assert.match(Exit.isFailure(exit) ? String(exit.cause) : "applied", /cannot be stored in a snapshot/)
       }))
+  })
+
+  it.effect("replaces the initial state of an added service with what its snapshot restores", () => {
+    class Added extends Replicated.Service<Added>()("test/Added", {
+      state: Schema.Struct({ rows: Same, count: Schema.Int }),
+      commands: { Count: Replicated.command({}) },
+      queries: { Tag: Replicated.query({ success: Schema.String }) }
+    }) {}
+    const added = Added.toLayer(
+      { rows: [{ _tag: "B", a: 1 }], count: 0 },
+      {
+        Count: (state) => [{ ...state, count: state.count + 1 }, undefined],
+        Tag: ({ rows }) => rows.map(({ _tag }) => _tag).join()
+      }
+    )
+    let isAdded = false
+    const absent = Layer.mock(Added, {})
+    const layer = (options: Raft.Options) =>
+      Layer.provide(
+        isAdded ? Replicated.node([Locks.layer, added], options) : Layer.merge(Locks.layer(options), absent),
+        Logger.layer([])
+      )
+    return TestCluster.scenario(layer, (cluster) =>
+      Effect.gen(function*() {
+        const restart = (id: string) =>
+          Effect.all([cluster.node(id).stop, cluster.start(id), Effect.sleep("5 seconds")])
+        const ids = ["n1", "n2", "n3"]
+        yield* Effect.sleep("5 seconds")
+        isAdded = true
+        yield* Effect.forEach(ids, restart)
+        yield* cluster.node("n2").run(Added.use(({ Count }) => Count()))
+        yield* cluster.node("n2").run(Raft.Raft.use((raft) => raft.snapshot))
+        yield* restart("n2")
+        const tags = yield* Effect.forEach(ids, (id) => cluster.node(id).run(Added.use(({ Tag }) => Tag())))
+        assert.deepStrictEqual(tags, ["A", "A", "A"])
+      }))
+  })
+
+  const withTag = (_tag: Codec, value: Codec) =>
+    Schema.Union([Schema.TaggedStruct("Off", {}), Schema.Struct({ _tag, value })])
+
+  it("is normalized by parts and needs no capability if the JSON still identifies each member", () => {
+    for (const tag of [Schema.tagDefaultOmit("On"), Schema.Literal("on").transform("On")]) {
+      assert.isFalse(codecsOf(withTag(tag, Schema.Array(Schema.NullOr(Schema.Int)))).hasEncodedTag)
+    }
+    assert.isTrue(codecsOf(withTag(Schema.Literal("Off").transform("On"), Schema.Int)).hasEncodedTag)
+  })
+
+  it("rejects an invalid member whose snapshot would select another member of a nested union", () => {
+    const limit = Schema.Union([Schema.FiniteFromString, Schema.Literal("auto")])
+    const { hasEncodedTag, rules } = codecsOf(withTag(Schema.tagDefaultOmit("On"), Schema.Tuple([Schema.Int, limit])))
+    assert.isTrue(hasEncodedTag)
+    assert.throws(() => rules.tagged(undefined, { _tag: "On", value: [1.5, "auto"] }, { invalid: undefined }))
+  })
+})
+
+describe("a payload with a union that has no discriminant", () => {
+  const Who = Schema.Union([Schema.Struct({ id: Schema.Int }), Schema.Struct({ name: Schema.String })])
+
+  it("is accepted if another field encodes differently each time", () => {
+    let nonce = 0
+    const secret = Schema.String.pipe(Schema.decodeTo(Schema.String, {
+      decode: SchemaGetter.transform((text: string) => text.slice(text.indexOf(":") + 1)),
+      encode: SchemaGetter.transform((text: string) => `${nonce++}:${text}`)
+    }))
+    const { decodeCommand, encodeCommand } = codecsOf(Schema.Struct({ who: Who, secret }))
+    const payload = { value: { who: { id: 1 }, secret: "s" } }
+    assert.deepStrictEqual(decodeCommand(encodeCommand("Put", payload)), ["Put", payload])
+  })
+
+  it("is rejected if an earlier member inside a JSON string replaces a field with a default", () => {
+    const Upgraded = Narrow.pipe(Schema.decodeTo(Wide, {
+      decode: SchemaGetter.transform(({ a }: typeof Narrow.Type) => ({ a, b: 0 })),
+      encode: SchemaGetter.forbidden(() => "read only")
+    }))
+    const { acceptPayload } = codecsOf(Schema.fromJsonString(Schema.Union([Upgraded, Wide])))
+    assert.throws(() => acceptPayload("Put", { value: `{"a":1,"b":7}` }), /would lose fields/)
   })
 })
 

@@ -9,7 +9,7 @@ import type * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Text from "../../shared/Text.ts"
 import * as Codecs from "./codec/codecs.ts"
-import { stabilize } from "./determinism/stabilize.ts"
+import { stabilize, type StableRule } from "./determinism/stabilize.ts"
 import { type Accept, Rejection, type Rules } from "./determinism/stateRule.ts"
 import { DueHandlers } from "./dueHandlers.ts"
 import * as HandlerResult from "./handlerResult.ts"
@@ -80,7 +80,7 @@ const singleService = (part: HostedService, log: Log): Options => {
     snapshots,
     initial,
     handlers,
-    stabilize: (state) => stabilize(codecs, part.snapshots, state),
+    stabilize: (state, rule) => stabilize(codecs, part.snapshots, state, rule),
     ...(due !== undefined && {
       abilities: [dueCapability(id)],
       due: (state, agreed) => agreed.includes(dueCapability(id)) ? timed.dueOf(state) : never,
@@ -135,8 +135,8 @@ class States {
   }
 
   /** See `stabilize.ts`. Snapshots still omit an initial state, because every member derives the same value from it. */
-  stabilize(part: HostedService, revision: number): States {
-    const value = stabilize(part.described.codecs, part.snapshots, this.of(part))
+  stabilize(part: HostedService, revision: number, rule: StableRule): States {
+    const value = stabilize(part.described.codecs, part.snapshots, this.of(part), rule)
     const cell: Cell = { value, revision, ...(this.isInitial(part) && { isInitial: true }) }
     return new States(new Map(this.cells).set(part.described.id, cell))
   }
@@ -221,7 +221,7 @@ const multipleServices = (parts: HostedServices, log: Log): Options => {
     handlers: handlersOf(parts, replace),
     normalizeOmitted: (state) =>
       others.reduce((states, part) => states.normalizeInitial(part, ++revision), statesOf(state)),
-    stabilize: (state) => all.reduce((states, part) => states.stabilize(part, ++revision), statesOf(state)),
+    stabilize: (state, rule) => all.reduce((states, part) => states.stabilize(part, ++revision, rule), statesOf(state)),
     abilities: [
       ...others.map(({ described: { id } }) => serviceCapability(id, parts)),
       ...all.filter(({ due }) => due !== undefined).map(({ described: { id } }) => dueCapability(id)),

@@ -17,6 +17,7 @@ import { messageOf } from "../primitives/defects.ts"
 import * as Eager from "../primitives/eager.ts"
 import { type Codecs, Unsupported } from "./codec/codecs.ts"
 import { MutationCheck } from "./determinism/mutationCheck.ts"
+import type { StableRule } from "./determinism/stabilize.ts"
 import {
   capability,
   type Findings,
@@ -79,7 +80,7 @@ export interface Options {
   /** Normalizes the initial states that a restored snapshot omits, if the node runs several services. */
   readonly normalizeOmitted?: (state: unknown) => unknown
   /** See `stabilize.ts`. */
-  readonly stabilize?: (state: unknown) => unknown
+  readonly stabilize?: (state: unknown, rule: StableRule) => unknown
   /** Whether a snapshot would not restore some service's initial state. */
   readonly hasLossyInitial?: boolean
   /** Whether a union drops a field of some service's initial state. Existing clusters must still take snapshots. */
@@ -256,7 +257,11 @@ class Machine {
       const { normalizeOmitted, stabilize } = this.options
       if (rule !== "legacy" && normalizeOmitted !== undefined) this.setState(normalizeOmitted(this.state))
       const isStable = rule !== "legacy" && agreed.includes(stableCapability)
-      if (isStable && (isRestored || !this.isStable) && stabilize !== undefined) this.setState(stabilize(this.state))
+      if (stabilize !== undefined) {
+        if (isStable && (isRestored || !this.isStable)) this.setState(stabilize(this.state, "normalize"))
+        // An initial state, or one that an earlier rule accepted, may have a member that its JSON does not identify.
+        if (rule === "tagged" && (isRestored || before !== rule)) this.setState(stabilize(this.state, rule))
+      }
       this.rule = rule
       this.isStable = isStable
     })

@@ -172,6 +172,8 @@ const finderOf = (counting: Counting): Finder => (ast, value, result) => {
     : `would lose the field ${path.slice(1)}, because several members of a union match. Use tagged members`
 }
 
+const matchesSeveral: IsAtRisk = (_types, _members, matching) => matching.length > 1
+
 /** A value that matches one member is also at risk if its encoded form may match several, as with classes. */
 const mayChangeMember: IsAtRisk = (types, members, matching) =>
   matching.length > 1 || (members.length > 1 && types.some(isAmbiguous))
@@ -203,10 +205,14 @@ export const findLostField: Finder = (ast, value, result) =>
  * Like `findLostField`, but only in values that match several members. Normalization finds other losses by comparison.
  * Frozen, because logged entries depend on it.
  */
-export const findShadowedField = finderOf({
-  isAtRisk: (_types, _members, matching) => matching.length > 1,
-  countsTags: false
-})
+export const findShadowedField = finderOf({ isAtRisk: matchesSeveral, countsTags: false })
+
+/** Creates a conservative test that several members of a union match some part of a schema's JSON. */
+export const choiceTest = (ast: AST, jsonAst: AST): (json: unknown) => boolean => {
+  // A transformation may hide a union, for example inside a JSON string.
+  if (some(ast, (each) => linksOf(each).length > 0 && isAmbiguous(each))) return () => true
+  return (json) => countFields(jsonAst, json, { isAtRisk: matchesSeveral, countsTags: false }).size > 0
+}
 
 const strip = (types: ReadonlyArray<AST>, value: unknown): unknown => {
   if (!isObject(value)) return value

@@ -12,7 +12,7 @@ import * as SchemaIssue from "effect/SchemaIssue"
 import * as SchemaTransformation from "effect/SchemaTransformation"
 import { messageOf } from "../../primitives/defects.ts"
 import { isExhaustion } from "../resourceErrors.ts"
-import { findLostField, isAmbiguous, withoutUndeclared } from "./ambiguousUnions.ts"
+import { choiceTest, findLostField, isAmbiguous, withoutUndeclared } from "./ambiguousUnions.ts"
 import * as CompiledParsers from "./compiledParsers.ts"
 import { closestIn, type Codec } from "./uncheckedCodec.ts"
 
@@ -82,8 +82,11 @@ export const checkedDecoder = (schema: AnySchema, codec: Codec): Convert => {
   const decodeExactly = exactly(CompiledParsers.decoder(json))
   const encode = closestIn(schema, CompiledParsers.encoder(json), true)
   const textOf: Convert = (value) => JSON.stringify(encode(value))
+  const hasChoice = choiceTest(schema.ast, SchemaAST.toEncoded(json.ast))
   return (input) => {
     const value = decode(input)
+    // The comparison fails for an encoding that differs each time, such as one with a nonce.
+    if (!hasChoice(input)) return value
     const texts = [attempt(textOf, value), attempt(() => textOf(decodeExactly(input)), input)]
     if (texts[0] === texts[1] || texts.includes(failed)) return value
     throw new LostField("an earlier member of a union also matches it. Use tagged members")

@@ -31,7 +31,7 @@ export type Shape =
     readonly _tag: "Union"
     readonly members: ReadonlyArray<AST>
     readonly indexOf: (value: unknown) => number
-    /** Whether the discriminant has a transformation, so that the JSON may not identify the member. */
+    /** Whether the discriminant has a transformation that may keep a snapshot from restoring the member. */
     readonly hasEncodedTag: boolean
   }
   | { readonly _tag: "Opaque" }
@@ -125,13 +125,31 @@ const ofUnion = ({ types }: SchemaAST.Union): Shape => {
   const tag = tagOf(structs, false)
   if (tag === undefined) return opaque
   const indexes = new Map<unknown, number>(tag.tags.map((each, index) => [each, index]))
-  const hasEncodedTag = structs.some((struct) =>
-    struct?.propertySignatures.some(({ name, type }) => name === tag.name && isEncodedLiteral(type))
-  )
+  const literals = structs.flatMap((struct) => struct?.propertySignatures ?? [])
+    .flatMap(({ name, type }) => name === tag.name ? [type] : [])
+  const hasEncodedTag = literals.some(isEncodedLiteral)
+    && (!areDistinctInJson(literals) || members.some((member) => some(member, maySelectByChecks)))
   return { _tag: "Union", members, indexOf: (value) => indexes.get(Object(value)[tag.name]) ?? -1, hasEncodedTag }
 }
 
-/** Whether a schema has a union whose discriminant has a transformation. */
+/** Whether tags are encoded as different literals, of which at most one may be absent. */
+const areDistinctInJson = (tags: ReadonlyArray<AST>): boolean => {
+  const encoded = tags.map((tag) => SchemaAST.toEncoded(tag))
+  const literals = new Set(encoded.flatMap((each) => each._tag === "Literal" ? [String(each.literal)] : []))
+  return literals.size === tags.length && encoded.filter(SchemaAST.isOptional).length <= 1
+}
+
+/**
+ * Whether a union may select another member once checks are disabled. A snapshot disables them for all of an invalid
+ * value that has an encoded tag (`partCodec.ts`).
+ */
+const maySelectByChecks = (ast: AST): boolean => {
+  const types = ast._tag === "Union" ? ast.types.filter(({ _tag }) => _tag !== "Null" && _tag !== "Undefined") : []
+  return types.length > 1 && types.some((type) => type._tag !== "Literal" || type.encoding !== undefined)
+    && tagOf(types.map((type) => type._tag === "Objects" ? type : structOf(type)), false) === undefined
+}
+
+/** Whether a schema has a union whose members a snapshot may not restore, because of an encoded discriminant. */
 export const hasEncodedTag = (ast: AST): boolean =>
   some(ast, (each) => {
     const shape = each._tag === "Union" ? shapeOf(each) : opaque

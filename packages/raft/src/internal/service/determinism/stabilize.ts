@@ -11,6 +11,9 @@ import { Rejection } from "./stateRule.ts"
 
 const maxRoundTrips = 16
 
+/** The rule that a stable state must pass. */
+export type StableRule = "normalize" | "tagged"
+
 /** Returns a state as a snapshot restores it. */
 export const restored = ({ encode, read }: StateCodec, state: unknown): unknown => {
   const steps = roundTrip(encode(state), read)
@@ -18,11 +21,16 @@ export const restored = ({ encode, read }: StateCodec, state: unknown): unknown 
 }
 
 /** Returns the state unchanged if it cannot be encoded, or if it still changes after `maxRoundTrips`. */
-export const stabilize = ({ rules }: Pick<Codecs, "rules">, snapshots: StateCodec, state: unknown): unknown => {
+export const stabilize = (
+  { rules }: Pick<Codecs, "rules">,
+  snapshots: StateCodec,
+  state: unknown,
+  rule: StableRule = "normalize"
+): unknown => {
   try {
     for (let count = 0, current = state; count <= maxRoundTrips; count++) {
       try {
-        return rules.normalize(undefined, current, { invalid: undefined })
+        return rules[rule](undefined, current, { invalid: undefined })
       } catch (error) {
         if (!Rejection.is(error)) throw error
         current = restored(snapshots, current)
