@@ -121,6 +121,45 @@ it.each(["index_list", "index_xinfo", "table_xinfo"])("a table named pragma_%s d
   assert.include(findCorruption(deserialize(bytes)), "missing from index")
 })
 
+it("the integrity check finds a record whose header does not match its size", () => {
+  const database = new DatabaseSync(":memory:")
+  database.exec("CREATE TABLE notes (text TEXT); INSERT INTO notes VALUES ('needle')")
+  const bytes = Buffer.from(database.serialize())
+  const serialType = bytes.indexOf("needle") - 1
+  bytes.writeUInt8(bytes.readUInt8(serialType) ^ 2, serialType)
+  assert.throws(() => deserialize(bytes).prepare("SELECT * FROM notes").all(), /malformed/)
+  assert.include(findCorruption(deserialize(bytes)) ?? "", "malformed")
+})
+
+it.each([
+  "CREATE TABLE c (n); CREATE VIRTUAL TABLE s USING fts4(content=c); ALTER TABLE c RENAME TO d",
+  "CREATE TABLE c (n); ALTER TABLE c ADD m TEXT AS (unknown_function(n))",
+  "CREATE TABLE c (n); ALTER TABLE c ADD m TEXT AS (n COLLATE unknown_collation = 1)",
+  "CREATE VIRTUAL TABLE r USING rtree(id, low, high); UPDATE r_node SET data = x''"
+])("a table whose check cannot be compiled does not hide corruption in other tables: %s", (definition) => {
+  const database = new DatabaseSync(":memory:", { defensive: false })
+  database.exec(`${definition}; ${createDocs}`)
+  const bytes = Buffer.from(database.serialize())
+  assert.isUndefined(findCorruption(deserialize(bytes)))
+  const leaf = database.prepare("SELECT pageno FROM dbstat WHERE name = 'docs' AND pagetype = 'leaf'").get()
+  bytes.writeUInt16BE(0, (Number(leaf?.["pageno"]) - 1) * 4096 + 3)
+  assert.isString(findCorruption(deserialize(bytes), "quick_check"))
+})
+
+it("many harmless findings do not hide corruption", () => {
+  const database = new DatabaseSync(":memory:")
+  database.function("abs", { deterministic: true }, (n) => Number(n) + 0.5)
+  database.exec(`CREATE TABLE a (name UNIQUE); CREATE TABLE t (n); CREATE TABLE b (name UNIQUE);
+    CREATE INDEX i ON t (abs(n)); INSERT INTO a VALUES ('needle'); INSERT INTO b VALUES ('thread');
+    WITH RECURSIVE c (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM c LIMIT 10001) INSERT INTO t SELECT n FROM c`)
+  assert.isUndefined(findCorruption(deserialize(database.serialize())))
+  for (const value of ["needle", "thread"]) {
+    const bytes = Buffer.from(database.serialize())
+    bytes.write("z", bytes.indexOf(value))
+    assert.include(findCorruption(deserialize(bytes)) ?? "", "missing from index")
+  }
+})
+
 it("a generated column whose value is too large does not fail the check, and with it every snapshot", () => {
   const database = new DatabaseSync(":memory:")
   database.exec(

@@ -4,7 +4,7 @@
  * An intact database can fail the full check: a `CHECK` constraint, a generated column or an index expression may give
  * another result at another time or in another SQLite version. Every member would then declare its file corrupt.
  */
-import type { DatabaseSync } from "node:sqlite"
+import type { DatabaseSync, StatementSync } from "node:sqlite"
 
 /** `SQLITE_CORRUPT` and `SQLITE_NOTADB`. */
 const corruptionCodes = [11, 26]
@@ -12,13 +12,16 @@ const corruptionCodes = [11, 26]
 /** `SQLITE_CORRUPT_VTAB`, which an application can cause, and `SQLITE_IOERR_SHORT_READ`, from a truncated WAL. */
 const [corruptVirtualTable, shortRead] = [267, 522] as const
 
-/** The errors of an expression in an intact file: `SQLITE_ERROR` and `SQLITE_TOOBIG`. */
-const expressionCodes = [1, 18]
-
-/** The check stops after this many findings, harmless ones included. Findings about pages come first. */
-const maxFindings = 10_000
+/**
+ * A check stops after this many findings, harmless ones included. Findings about pages come first, in one string, so
+ * the second limit is used only if the pages are intact.
+ */
+const findingLimits = [10_000, 2 ** 31 - 1]
 
 const codeOf = (error: unknown): number => error instanceof Error && "errcode" in error ? Number(error.errcode) : 0
+
+/** The errors of an expression or a definition in an intact file: `SQLITE_ERROR` and `SQLITE_TOOBIG`. */
+const isExpressionError = (error: unknown): error is Error => [1, 18].includes(codeOf(error) & 0xff)
 
 /** Whether SQLite reported that the file's content is invalid. */
 export const isCorruption = (error: unknown): error is Error => {
@@ -42,17 +45,32 @@ const indexFinding =
 /** SQLite reports misordered row IDs with the pages, but misordered keys of a `WITHOUT ROWID` table with the rows. */
 const keyOrderFinding = /^row not in PRIMARY KEY order for /
 
+/** SQLite reports a record with an invalid header as a finding and not as an error, and ends the check. */
+const recordFinding = "database disk image is malformed"
+
+/** The start of the finding for a table whose check cannot be compiled. */
+export const uncheckedTable = "cannot check the table"
+
 /** `quick_check` examines all pages, but does not compare indexes with their tables. */
 export type Check = "integrity_check" | "quick_check"
 
+/** Compiling fails if a virtual table cannot be opened, or if a generated column uses an unknown function. */
+const compile = (database: DatabaseSync, check: Check, argument: string): StatementSync | Error => {
+  try {
+    return database.prepare(`PRAGMA main.${check}(${argument})`)
+  } catch (error) {
+    if (isExpressionError(error) || error instanceof Error && codeOf(error) === corruptVirtualTable) return error
+    throw error
+  }
+}
+
 /** Yields the findings of one check. Returns false if an expression has ended it, after it has examined the pages. */
-function* run(database: DatabaseSync, check: Check, argument: string): Generator<string, boolean> {
-  const statement = database.prepare(`PRAGMA main.${check}(${argument})`)
+function* run(statement: StatementSync, check: Check): Generator<string, boolean> {
   try {
     for (const row of statement.iterate()) yield String(row[check])
     return true
   } catch (error) {
-    if (expressionCodes.includes(codeOf(error))) return false
+    if (isExpressionError(error)) return false
     throw error
   }
 }
@@ -61,21 +79,35 @@ function* run(database: DatabaseSync, check: Check, argument: string): Generator
 const quotedTables = "SELECT quote(name) AS name FROM sqlite_schema WHERE type = 'table' ORDER BY rootpage = 0"
 
 /**
- * Yields SQLite's findings, possibly twice. A generated column may fail for a row that is older than the column, which
- * ends the check. Each table is then checked by itself, so that only the rest of that table is skipped.
+ * Yields SQLite's findings, possibly twice. One table can prevent or end the check: a generated column may fail for a
+ * row that is older than the column, for example. Each table is then checked by itself, so that only that table is
+ * skipped.
  */
 export function* findingsOf(database: DatabaseSync, check: Check, limit: number): Generator<string, void> {
-  if (yield* run(database, check, String(limit))) return
-  for (const { name } of database.prepare(quotedTables).all()) yield* run(database, check, String(name))
+  const whole = compile(database, check, String(limit))
+  if (!(whole instanceof Error) && (yield* run(whole, check))) return
+  // The check of `sqlite_schema` includes the freelist.
+  for (const name of ["sqlite_schema", ...database.prepare(quotedTables).all().map(({ name }) => String(name))]) {
+    const statement = compile(database, check, name)
+    if (!(statement instanceof Error)) yield* run(statement, check)
+    else if (codeOf(statement) === corruptVirtualTable) throw statement
+    else yield `${uncheckedTable} ${name}: ${statement.message}`
+  }
 }
 
 const firstFinding = (database: DatabaseSync, check: Check): string | undefined => {
   database.exec("PRAGMA ignore_check_constraints = ON")
   const indexes = new Set<unknown>(database.prepare(plainIndexes).all().map(({ name }) => name))
-  for (const finding of findingsOf(database, check, maxFindings)) {
-    const [, ofPage] = pageFinding.exec(finding) ?? []
-    if (ofPage !== undefined) return ofPage
-    if (keyOrderFinding.test(finding) || indexes.has(indexFinding.exec(finding)?.[1])) return finding
+  for (const limit of findingLimits) {
+    let harmless = 0
+    for (const finding of findingsOf(database, check, limit)) {
+      const [, ofPage] = pageFinding.exec(finding) ?? []
+      if (ofPage !== undefined) return ofPage
+      if (finding === recordFinding || keyOrderFinding.test(finding)) return finding
+      if (indexes.has(indexFinding.exec(finding)?.[1])) return finding
+      harmless++
+    }
+    if (harmless < limit) break
   }
   return undefined
 }
@@ -86,8 +118,8 @@ export const findCorruption = (database: DatabaseSync, check: Check = "integrity
     return firstFinding(database, check)
   } catch (error) {
     if (isCorruption(error)) return error.message
-    // An expression cannot be compiled, or a virtual table has failed after all pages were checked.
-    if ([...expressionCodes, corruptVirtualTable].includes(codeOf(error))) return undefined
+    // A virtual table has failed after all pages were checked.
+    if (codeOf(error) === corruptVirtualTable) return undefined
     throw error
   }
 }

@@ -5,7 +5,7 @@
 import { DatabaseSync } from "node:sqlite"
 import type { Position } from "../database/appliedIndex.ts"
 import { quote } from "../database/catalog.ts"
-import { type Check, findingsOf } from "../files/integrity.ts"
+import { type Check, findingsOf, uncheckedTable } from "../files/integrity.ts"
 import { addInternalTables, markAsReplicated, removeInternalTables } from "./internalTables.ts"
 import { errcodeOf, isCausedByContent, listOf, maxListed, messageOf, type Reason, Rejection } from "./rejection.ts"
 import { checkSchema } from "./schemaCheck.ts"
@@ -77,7 +77,9 @@ const problemsIn = (database: DatabaseSync, check: Check): ReadonlyArray<string>
   return messages.flatMap((each) => each.split("\n")).filter((line) => line !== "ok" && !line.startsWith("***"))
 }
 
-const isFullText = (problem: string): boolean => /inverted index|^fts5: /.test(problem)
+/** An application can cause a full-text index that does not match its rows, or a table that cannot be opened. */
+const isWarning = (problem: string): boolean =>
+  /inverted index|^fts5: /.test(problem) || problem.startsWith(uncheckedTable)
 
 const assertIntact = (problems: ReadonlyArray<string>): void => {
   if (problems.length > 0) throw new Rejection("Corrupt", `the database is corrupt:${listOf(problems)}`)
@@ -88,7 +90,7 @@ const assertIntact = (problems: ReadonlyArray<string>): void => {
  * check.
  */
 const assertPagesIntact = (database: DatabaseSync): void =>
-  assertIntact(problemsIn(database, "quick_check").filter((problem) => !isFullText(problem)))
+  assertIntact(problemsIn(database, "quick_check").filter((problem) => !isWarning(problem)))
 
 const foreignKeyWarnings = (database: DatabaseSync): ReadonlyArray<string> =>
   database.prepare(`SELECT "table" AS child, parent, count(*) AS n FROM pragma_foreign_key_check GROUP BY 1, 2`).all()
@@ -159,11 +161,10 @@ export class TransferTasks {
     })
   }
 
-  /** A full-text index that does not match its rows is only a warning, because an application can cause that. */
   checkPlain(file: string): TaskResult {
     return attempt(() => {
       const problems = using(file, (database) => problemsIn(database, "integrity_check"))
-      assertIntact(problems.filter((problem) => !isFullText(problem)))
+      assertIntact(problems.filter((problem) => !isWarning(problem)))
       return problems
     })
   }
