@@ -3,7 +3,7 @@ import * as Inspection from "@effect-raft/storage/Inspection"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { execFileSync, spawn } from "node:child_process"
-import { existsSync, readdirSync, readFileSync, renameSync, writeFileSync } from "node:fs"
+import { closeSync, existsSync, openSync, readdirSync, readFileSync, renameSync, writeFileSync } from "node:fs"
 import { createServer } from "node:http"
 import { join } from "node:path"
 import { programOf } from "../../../test/programs.ts"
@@ -259,3 +259,21 @@ describe("effect-raft restore", () => {
       yield* fails(1, /it is not an effect-raft backup/, ...clusterFlags, members)
     }))
 })
+
+it.effect.skipIf(process.platform !== "linux")("a backup in a pipe is rejected, and not reported as corrupt", () =>
+  Effect.gen(function*() {
+    const { file, root } = yield* backedUp
+    const pipe = join(root, "pipe")
+    execFileSync("mkfifo", [pipe])
+    // On Linux, opening both ends does not block.
+    const writer = yield* Effect.acquireRelease(
+      Effect.sync(() => openSync(pipe, "r+")),
+      (descriptor) => Effect.sync(() => closeSync(descriptor))
+    )
+    writeFileSync(writer, readFileSync(file).subarray(0, 4096))
+    const restore = ["restore", pipe, join(root, "new"), "--cluster", "kv-2", "--members", members]
+    for (const args of [["verify", pipe], restore]) {
+      const { code, err } = yield* effectRaft(...args)
+      assert.deepStrictEqual([code, err.includes("is a pipe")], [2, true], err)
+    }
+  }))

@@ -87,6 +87,7 @@ const errnoMessages: ReadonlyMap<unknown, string> = new Map([
   ["ENOENT", "no such file or directory"],
   ["ENOTDIR", "not a directory"],
   ["EISDIR", "is a directory"],
+  ["ESPIPE", "is a pipe. Save its contents to a file first"],
   ["EACCES", "permission denied"],
   ["EPERM", "operation not permitted"],
   ["EROFS", "read-only file system"],

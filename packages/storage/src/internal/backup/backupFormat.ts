@@ -62,7 +62,8 @@ const checksumOf = (line: Uint8Array): string => crc32(line).toString(16).padSta
 
 /** Reads the description and the offset of the snapshot bytes, or returns an error message. */
 export const readHeader = Effect.fnUntraced(function*(file: File) {
-  const bytes = Buffer.alloc(Math.min(maxHeaderBytes, yield* file.size))
+  // A pipe has size 0. The extra byte makes its read fail, so that it is not mistaken for an empty, corrupt file.
+  const bytes = Buffer.alloc(Math.min(maxHeaderBytes, (yield* file.size) + 1))
   const prefix = bytes.subarray(0, yield* readAll(file, bytes, 0))
   const line = prefix.subarray(0, prefix.indexOf("\n") + 1)
   const text = line.toString()
