@@ -260,20 +260,23 @@ describe("effect-raft restore", () => {
     }))
 })
 
-it.effect.skipIf(process.platform !== "linux")("a backup in a pipe is rejected, and not reported as corrupt", () =>
-  Effect.gen(function*() {
-    const { file, root } = yield* backedUp
-    const pipe = join(root, "pipe")
-    execFileSync("mkfifo", [pipe])
-    // On Linux, opening both ends does not block.
-    const writer = yield* Effect.acquireRelease(
-      Effect.sync(() => openSync(pipe, "r+")),
-      (descriptor) => Effect.sync(() => closeSync(descriptor))
-    )
-    writeFileSync(writer, readFileSync(file).subarray(0, 4096))
-    const restore = ["restore", pipe, join(root, "new"), "--cluster", "kv-2", "--members", members]
-    for (const args of [["verify", pipe], restore]) {
-      const { code, err } = yield* effectRaft(...args)
-      assert.deepStrictEqual([code, err.includes("is a pipe")], [2, true], err)
-    }
-  }))
+it.effect.skipIf(process.platform !== "linux")(
+  "a backup in a pipe is rejected, and not reported as corrupt",
+  () =>
+    Effect.gen(function*() {
+      const { file, root } = yield* backedUp
+      const pipe = join(root, "pipe")
+      execFileSync("mkfifo", [pipe])
+      // On Linux, opening both ends does not block.
+      const writer = yield* Effect.acquireRelease(
+        Effect.sync(() => openSync(pipe, "r+")),
+        (descriptor) => Effect.sync(() => closeSync(descriptor))
+      )
+      writeFileSync(writer, readFileSync(file).subarray(0, 4096))
+      const restore = ["restore", pipe, join(root, "new"), "--cluster", "kv-2", "--members", members]
+      for (const args of [["verify", pipe], restore]) {
+        const { code, err } = yield* effectRaft(...args)
+        assert.deepStrictEqual([code, err.includes("is a pipe")], [2, true], err)
+      }
+    })
+)
