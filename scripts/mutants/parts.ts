@@ -77,6 +77,22 @@ export const parts: ReadonlyArray<Row> = [
     test: testOf("partRebuild")
   },
   {
+    name: "rebuild-precedes-an-older-snapshot",
+    file: "raft/rebuild.ts",
+    find: "    if (applier.isRestorePending()) return\n",
+    replace: "",
+    removes: "leaves the repair to a snapshot that the leader has already sent",
+    test: testOf("partRebuild")
+  },
+  {
+    name: "idle-leader-keeps-a-suspect-snapshot",
+    file: "raft/rebuild.ts",
+    find: "      else requestEntry()\n",
+    replace: "",
+    removes: "appends an entry so that an idle leader can replace its snapshot after a rebuild",
+    test: testOf("partRebuild")
+  },
+  {
     name: "rebuild-trusts-an-old-hash",
     file: "raft/divergenceCheck.ts",
     find: "      this.hashes.forget(id, index)\n",

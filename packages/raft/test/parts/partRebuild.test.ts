@@ -3,7 +3,7 @@ import { assert, it } from "@effect/vitest"
 import { Context, Effect } from "effect"
 import * as Replicated from "effect-raft/Replicated"
 import { TestClock } from "effect/testing"
-import { seeded } from "../TestNodes.ts"
+import { member, seeded } from "../TestNodes.ts"
 import * as FakePart from "./FakePart.ts"
 import * as MixedCluster from "./MixedCluster.ts"
 
@@ -156,4 +156,43 @@ it.effect("a part that reports damage while another waits for its rebuild is not
     yield* network.heal
     yield* TestClock.adjust(3000)
     assert.deepStrictEqual(yield* run(Context.getUnsafe(services, FakePart.Names).read(undefined)), ["x"])
+  })))
+
+it.effect("a part in memory applies no command twice if the leader sends an older snapshot during a rebuild", () =>
+  seeded(Effect.gen(function*() {
+    const { node } = withNames({ cannotCompare: true, isVolatile: true })
+    const { get, leader, network } = yield* MixedCluster.make({ node, config: { entriesKept: 1 } })
+    if (leader.id !== "n3") yield* run(leader.raft.transfer("n3"))
+    const namesOn = (id: string) => Context.getUnsafe(get(id).services, FakePart.Names)
+    yield* network.isolate("n2")
+    yield* run(Effect.forEach(["a", "b", "c", "d"], get("n3").words.propose))
+    // The leader's snapshot has no section of the part. That of `n1`, which `n2` tries first, has one.
+    yield* run(get("n3").raft.snapshot)
+    yield* run(namesOn("n3").propose("x"))
+    yield* TestClock.adjust(500)
+    yield* run(get("n1").raft.snapshot)
+    get("n2").disk.control!.rebuild("the file is corrupt")
+    yield* TestClock.adjust(300)
+    yield* network.heal
+    yield* TestClock.adjust(6000)
+    assert.deepStrictEqual(yield* run(namesOn("n2").read(undefined)), ["x"])
+    assert.deepStrictEqual(yield* run(get("n2").words.read(undefined)), ["a", "b", "c", "d"])
+  })))
+
+it.effect("a member catches up from the snapshot of an idle leader that has rebuilt its state", () =>
+  seeded(Effect.gen(function*() {
+    // Only `n1` may lead, so no election appends an entry.
+    const members = ["n1", "n2", "n3"].map((id) => ({ ...member(id), priority: id === "n1" ? 1 : 0 }))
+    const node: MixedCluster.NodeOf = (disk, own) => MixedCluster.mixed()(disk, { ...own, bootstrap: { members } })
+    const { leader, start, stop } = yield* MixedCluster.make({ node, config: { entriesKept: 1 } })
+    yield* run(leader.words.propose("a"))
+    yield* stop("n3")
+    yield* run(Effect.forEach(["b", "c", "d"], leader.words.propose))
+    yield* run(leader.raft.snapshot)
+    leader.disk.control!.rebuild("the file is corrupt")
+    yield* TestClock.adjust(5000)
+    const { disk } = yield* start("n3")
+    yield* TestClock.adjust(3000)
+    assert.deepStrictEqual(disk.content.items, ["a", "b", "c", "d"])
+    assert.deepStrictEqual([leader.disk.restores, disk.restores], [1, 1])
   })))

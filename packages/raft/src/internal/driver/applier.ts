@@ -204,6 +204,7 @@ export class Applier {
       applier: {
         lastApplied: () => this.lastApplied,
         isDiverged: () => this.isDiverged,
+        isRestorePending: () => this.restoring !== undefined,
         exclusively: (effect) => Effect.ensuring(Effect.andThen(acquire, effect), release),
         onRestored: (position) => this.onRestored(position, Math.min(position.index, this.applyLimit))
       }

@@ -26,6 +26,7 @@ import type { Current } from "../driver/loop.ts"
 import * as MessageSender from "../driver/messageSender.ts"
 import { share } from "../driver/peers/channels.ts"
 import type { PeerHandshake } from "../driver/peers/peerHandshake.ts"
+import type { Parts as RebuildParts } from "../driver/repair/rebuild.ts"
 import { AdminRequests } from "../driver/requests/adminRequests.ts"
 import { Reads } from "../driver/requests/reads.ts"
 import * as ChunkSender from "../driver/snapshots/chunkSender.ts"
@@ -95,7 +96,7 @@ const applierOf = Effect.fnUntraced(
     machine: ApplyTarget,
     notes: ReturnType<typeof share>,
     listeners: Pick<SaveAndRestore.Options, "onBackoff" | "onChunk">,
-    { exporter, takeSnapshot }: { readonly exporter: SnapshotExport; readonly takeSnapshot: Effect.Effect<unknown> }
+    forRebuild: Pick<RebuildParts, "requestEntry" | "takeSnapshot"> & { readonly exporter: SnapshotExport }
   ) {
     const { repair } = yield* StateMachine
     const storage = yield* Storage
@@ -107,7 +108,7 @@ const applierOf = Effect.fnUntraced(
       snapshotEntries: Math.max(config.snapshotEntries, parts?.queues === undefined ? 0 : maxEntriesPastSnapshot),
       isWithoutState: (snapshot) => SnapshotSending.isWithoutState(current.state, snapshot),
       ...listeners,
-      untilReplaceable: () => exporter.whileExporting() ?? untilPartsReached(),
+      untilReplaceable: () => forRebuild.exporter.whileExporting() ?? untilPartsReached(),
       onTaken: inbox.snapshotTaken,
       onFailed: inbox.snapshotFailed,
       spans
@@ -130,7 +131,7 @@ const applierOf = Effect.fnUntraced(
       lastIterationAt: () => current.state.now,
       lastAtStart: current.state.log.last,
       onApplied: inbox.applied,
-      rebuild: repair && { repair, notes: notes("rebuilds"), exporter, current, record, takeSnapshot }
+      rebuild: repair && { repair, notes: notes("rebuilds"), current, record, ...forRebuild }
     })
     return applier
   }
@@ -180,7 +181,10 @@ export const assemble = Effect.fnUntraced(
     const maxNoteBytes = connection.maxEntryBytes ?? Number.POSITIVE_INFINITY
     const exporter = new SnapshotExport({ storage, clock, current, maxBytes: maxNoteBytes, onChunk: countChunk })
     const takeSnapshot: Effect.Effect<void> = Effect.ignore(Effect.suspend(() => operations.snapshot()))
-    const snapshots = { exporter, takeSnapshot }
+    const requestEntry = () => {
+      if (isLeader(current.state) && current.state.log.last === applier.applied) commandParts.commands.requestTick()
+    }
+    const snapshots = { exporter, requestEntry, takeSnapshot }
     let isBackingOff = false
     const listeners = { onChunk: countChunk, onBackoff: (now: boolean) => void (isBackingOff = now) }
     const applier: Applier = yield* applierOf(fitted, commandParts.machine, notes, listeners, snapshots)

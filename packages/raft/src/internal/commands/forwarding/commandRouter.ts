@@ -193,6 +193,12 @@ export class CommandRouter implements CommandSource {
     this.options.wake()
   }
 
+  /** Appends an entry without a command in the next iteration, if this node can append one then. */
+  requestTick(): void {
+    this.leaderEntries.isTickRequested = true
+    this.options.wake()
+  }
+
   /** Whether `collect` may have work to do. */
   private hasWork(state: State): boolean {
     return this.options.proposals.isWaiting || this.receiver.hasArrivals || (isLeader(state) && this.clients.hasWork)
@@ -221,6 +227,7 @@ export class CommandRouter implements CommandSource {
     const term = this.readyTerm(state)
     this.collectedIn = term
     const metadata = term === undefined || !hasSessions(state) ? [] : this.leaderEntries.next(now, time)
+    this.leaderEntries.isTickRequested = false
     return this.receiver.collect(now, { isLeader: state.role._tag === "Leader", term, time, metadata })
   }
 

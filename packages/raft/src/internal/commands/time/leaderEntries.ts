@@ -29,6 +29,8 @@ export class LeaderEntries {
   due = never
   /** When this node applied the last time in the log. */
   advancedAt = Number.NEGATIVE_INFINITY
+  /** Whether a tick is requested although no change is due. */
+  isTickRequested = false
   /** When this node last appended a tick. */
   private tickedAt = Number.NEGATIVE_INFINITY
   /** The earliest time at which this node may log the agreed capabilities again. */
@@ -42,7 +44,7 @@ export class LeaderEntries {
 
   /** Whether `next` may have something to write. */
   get hasWork(): boolean {
-    return this.due < never || this.changedCapabilities() !== undefined
+    return this.due < never || this.isTickRequested || this.changedCapabilities() !== undefined
   }
 
   /** Returns the entries to append now. `time` is the cluster time. */
@@ -52,7 +54,7 @@ export class LeaderEntries {
       this.nextAgreementAt = now + this.options.limits.electionTimeout
       return [{ agreed: wanted }]
     }
-    if (time === undefined || now < this.tickAt(now, time)) return []
+    if (time === undefined || (!this.isTickRequested && now < this.tickAt(now, time))) return []
     this.tickedAt = now
     return [{ time }]
   }

@@ -29,6 +29,8 @@ export interface Parts {
   readonly record: Pick<OperatorStore, "read" | "write">
   /** Requests a snapshot, and waits until it is durable or has failed. */
   readonly takeSnapshot: Effect.Effect<unknown>
+  /** Requests an entry without a command, if this node is the leader and has applied its whole log. */
+  readonly requestEntry: () => void
 }
 
 export interface Options extends Parts {
@@ -40,6 +42,8 @@ export interface Options extends Parts {
   readonly applier: {
     readonly lastApplied: () => Index
     readonly isDiverged: () => boolean
+    /** Whether a snapshot from the leader waits to be restored. */
+    readonly isRestorePending: () => boolean
     /** Runs an effect while the applier does not use the state machine. */
     readonly exclusively: <A, E>(effect: Effect.Effect<A, E>) => Effect.Effect<A, E>
     readonly onRestored: (position: LogPosition) => void
@@ -129,10 +133,11 @@ export class Rebuild {
 
   /** Replaces a suspect snapshot, unless another rebuild is requested first. */
   private readonly replaceSnapshot = Effect.gen({ self: this }, function*() {
-    const { applier, takeSnapshot } = this.options
+    const { applier, requestEntry, takeSnapshot } = this.options
     while (this.hasSuspectSnapshot && !this.isWanted.isOpen()) {
-      // The engine takes no second snapshot at the same index.
+      // The engine takes no second snapshot at the same index, and a member may be waiting for that of an idle leader.
       if (applier.lastApplied() > this.suspectUpTo) yield* Effect.raceFirst(takeSnapshot, this.isWanted.await)
+      else requestEntry()
       yield* Effect.sleep(pollInterval)
     }
   })
@@ -172,6 +177,8 @@ export class Rebuild {
       if (waited >= catchUpTimeout) return yield* new FetchFailed({ message: `its log is behind that of ${source}` })
       yield* Effect.sleep(pollInterval)
     }
+    // One that it has sent already repairs the state too, and may be older, which would move the state backward.
+    if (applier.isRestorePending()) return
     this.fetchedUpTo = position.index
     yield* Effect.catchDefect(
       machine.restore(bytes),
