@@ -196,3 +196,20 @@ it.effect("a member catches up from the snapshot of an idle leader that has rebu
     assert.deepStrictEqual(disk.content.items, ["a", "b", "c", "d"])
     assert.deepStrictEqual([leader.disk.restores, disk.restores], [1, 1])
   })))
+
+it.effect("an idle member applies its log after the leader's snapshot has overtaken its rebuild", () =>
+  seeded(Effect.gen(function*() {
+    const { followers: [follower], leader, network } = yield* MixedCluster.make({ config: { entriesKept: 1 } })
+    const { disk, id } = follower!
+    yield* network.isolate(id)
+    yield* run(Effect.forEach(["a", "b", "c"], leader.words.propose))
+    yield* run(leader.raft.snapshot)
+    yield* run(leader.words.propose("d"))
+    disk.restoreDelay = 3000
+    disk.control!.rebuild("the file is corrupt")
+    // The first attempt has timed out on both members, and the second starts during the restore.
+    yield* TestClock.adjust(10_050)
+    yield* network.heal
+    yield* TestClock.adjust(5000)
+    assert.deepStrictEqual(disk.content.items, ["a", "b", "c", "d"])
+  })))

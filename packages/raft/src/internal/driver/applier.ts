@@ -321,7 +321,8 @@ export class Applier {
   /** Returns the next task that is not a read. */
   private nextOther(): Effect.Effect<void, Fatal | StorageError> | undefined {
     const { blocked, exclusive, restoring } = this
-    if (exclusive !== undefined) return void exclusive.openUnsafe()
+    // Opening the latch counts as a task, because the rebuild may release the state machine synchronously.
+    if (exclusive !== undefined) return exclusive.openUnsafe() ? Effect.void : undefined
     if (restoring !== undefined) return this.persisted >= restoring.after ? this.restoreSnapshot(restoring) : undefined
     if (this.reported < this.lastApplied) this.report(Math.min(this.lastApplied, this.applyLimit))
     const stop = this.snapshotsDue[0]
