@@ -123,6 +123,14 @@ export const sql: ReadonlyArray<Row> = [
     test: "packages/sql/test/semantics.test.ts"
   },
   {
+    name: "rolled-back-search-option-remains",
+    file: "sql/sqliteConnection.ts",
+    find: "return this.#hasChangedPlans || this.#hasSetOption",
+    replace: "return this.#hasChangedPlans",
+    removes: "discards an FTS5 option that was rolled back",
+    test: "packages/sql/test/semantics.test.ts"
+  },
+  {
     name: "upgrade-keeps-old-indexes",
     file: "sql/formatVersion.ts",
     find: "callsChangedFunction(String(sql))",

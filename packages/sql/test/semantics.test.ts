@@ -364,6 +364,21 @@ it("last_insert_rowid() is rejected outside a transaction, and works in a batch 
   assert.strictEqual(one.value("SELECT group_concat(n) FROM u"), "7,8,8")
 })
 
+it.each([
+  "PRAGMA recursive_triggers = ON",
+  "PRAGMA defer_foreign_keys = ON nonsense",
+  "PRAGMA defer_foreign_keys = OFF nonsense"
+])("a deferred foreign key violation fails the commit after the handled error of %s", (pragma) => {
+  const one = databaseWith(
+    "CREATE TABLE parent (id INTEGER PRIMARY KEY)",
+    "CREATE TABLE child (id REFERENCES parent DEFERRABLE INITIALLY DEFERRED)"
+  )
+  const transaction = one.begin()
+  transaction.execute("INSERT INTO child VALUES (7)")
+  assert.property(transaction.execute(pragma), "rejection")
+  assert.strictEqual(summarize(one.apply(transaction.command())[0]), "FOREIGN KEY constraint failed")
+})
+
 describe("a write does not depend on what its connection has run before", () => {
   it("if the same SQL has run without foreign keys", () => {
     const one = databaseWith(
@@ -386,6 +401,30 @@ describe("a write does not depend on what its connection has run before", () => 
     )
     assert.include(JSON.stringify(one.begin().execute("PRAGMA defer_foreign_keys = ON DELETE FROM parent")), "syntax")
     assert.include(JSON.stringify(one.begin().execute("INSERT INTO child VALUES (7)")), "FOREIGN KEY")
+  })
+
+  it.each([
+    ["it is abandoned", (one: OneDatabase, sql: string) => one.begin().execute(sql)],
+    ["its command fails", (one: OneDatabase, sql: string) => errorOf(one, sql, "SELECT nonsense")],
+    ["it is undone", (one: OneDatabase, sql: string) => errorOf(one, "SAVEPOINT s", sql, "ROLLBACK TO s")]
+  ])("if an FTS5 option was set and %s", (_, attempt) => {
+    const setup = ["CREATE VIRTUAL TABLE f USING fts5(t)", "INSERT INTO f VALUES ('a'), ('b'), ('c')"]
+    const [one, other] = [databaseWith(...setup), databaseWith(...setup)]
+    for (const weight of [10, 20]) {
+      attempt(one, `INSERT INTO f (f, rank) VALUES ('rank', 'bm25(${weight})')`)
+      const rankOf = (each: OneDatabase) => summarize(each.run("SELECT rank FROM f('a')")[0])
+      assert.deepStrictEqual(rankOf(one), rankOf(other))
+    }
+  })
+
+  it("if it is the first to read an R*Tree table that has the largest row ID", () => {
+    const one = databaseWith(
+      "CREATE VIRTUAL TABLE geo USING rtree(id, x0, x1)",
+      "INSERT INTO geo VALUES (9223372036854775807, 5, 5)",
+      "CREATE TABLE t (n)"
+    )
+    assert.isUndefined(errorOf(one, "SELECT 1", "INSERT INTO t SELECT last_insert_rowid() FROM geo"))
+    assert.include(errorOf(one, "INSERT INTO geo VALUES (NULL, 1, 1)"), "maximum row id")
   })
 
   it.each([false, true])("if it reads an R*Tree table while foreign keys are off (read before: %s)", (wasRead) => {

@@ -1,6 +1,15 @@
 /** Random statement generators for a small schema. Many of the statements fail by design. */
 import type { Value } from "../src/internal/protocol/statement.ts"
 
+/** A seeded generator of integers below a limit. */
+export const seededRandom = (seed: number) => {
+  let state = seed * 2_654_435_761 >>> 0
+  return (limit: number): number => {
+    state = Math.imul(state ^ state >>> 15, 2_246_822_519) + 3_266_489_917 >>> 0
+    return ((state ^ state >>> 13) >>> 0) % limit
+  }
+}
+
 export const schema = [
   "CREATE TABLE a (id INTEGER PRIMARY KEY, n INTEGER CHECK (n > -50), at TEXT DEFAULT CURRENT_TIMESTAMP, r DEFAULT (random()))",
   "CREATE TABLE b (x TEXT, y)",

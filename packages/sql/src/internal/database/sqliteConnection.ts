@@ -37,6 +37,13 @@ const returningSavepoint = "effect_raft_statement"
 
 const rowWrites = new Set([constants.SQLITE_INSERT, constants.SQLITE_UPDATE, constants.SQLITE_DELETE])
 
+/**
+ * Whether FTS5 may be compiling the statement that stores an option. It caches that statement, but only until
+ * `restorePlans`.
+ */
+const storesOption = ({ action, first }: Action): boolean =>
+  action === constants.SQLITE_INSERT && first?.endsWith("_config") === true
+
 export const rolledBack: { readonly rejection: Rejection } = {
   rejection: { errcode: 1, message: "an earlier statement has rolled back the transaction" }
 }
@@ -57,6 +64,8 @@ export class SqliteConnection {
   /** Whether the current statement is an `EXPLAIN`, which compiles a write without running it. */
   #isExplaining = false
   #hasChangedPlans = false
+  /** Whether an FTS5 option may have been set. The connection keeps a new option even if it is rolled back. */
+  #hasSetOption = false
   /** The tables that statements have changed. */
   touched = new Set<string>()
   /** The number of statements that have read internal tables. See `StatementAccess`. */
@@ -90,6 +99,8 @@ export class SqliteConnection {
   #authorize(compiled: Action): number {
     const { action, first, second } = compiled
     const source = this.#source
+    // FTS5 may also compile it during an internal statement, such as a savepoint.
+    this.#hasSetOption ||= this.#compiling === undefined && storesOption(compiled)
     if (source === "node" || this.#running !== undefined && isModuleProbe(action, first)) return constants.SQLITE_OK
     if (this.#isExplaining && rowWrites.has(action)) return constants.SQLITE_OK
     // A query is not in the log, so it gets the current rules at any version.
@@ -188,9 +199,9 @@ export class SqliteConnection {
     return statement
   }
 
-  /** Whether the schema or the statistics have changed since the last `restorePlans`. */
+  /** Whether the schema, the statistics or an FTS5 option have changed since the last `restorePlans`. */
   get hasChangedPlans(): boolean {
-    return this.#hasChangedPlans
+    return this.#hasChangedPlans || this.#hasSetOption
   }
 
   /**
@@ -199,13 +210,13 @@ export class SqliteConnection {
    * transactions, because full-text search keeps unflushed data in the schema.
    */
   restorePlans(): void {
-    if (!this.#hasChangedPlans) return
-    // Reloads the schema and the statistics.
+    if (!this.hasChangedPlans) return
+    // Reloads the schema, the statistics and the virtual tables.
     this.database.exec("PRAGMA writable_schema = RESET")
     // The cached table sets may reflect a trigger that was rolled back.
     this.#forgetSchema()
     this.#logged.endTransaction()
-    this.#hasChangedPlans = false
+    this.#hasChangedPlans = this.#hasSetOption = false
   }
 
   /** Runs an internal query. */

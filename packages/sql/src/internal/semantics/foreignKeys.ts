@@ -98,7 +98,10 @@ export class ForeignKeys {
     this.#wasOff ||= this.#isOff
   }
 
-  /** Undoes a pragma that has failed. SQLite applies a pragma before it finds a syntax error that follows it. */
+  /**
+   * Undoes a pragma that has failed. SQLite applies a pragma before it finds a syntax error that follows it. This may
+   * discard pending violations, so the caller must then roll back to a savepoint, which restores them.
+   */
   undoPragma(): void {
     this.#internal.exec(`PRAGMA defer_foreign_keys = ${this.#isDeferred}`)
   }

@@ -68,16 +68,23 @@ export class LoggedStatements {
       if (kind === "read" || kind === "savepoint") {
         return this.#execute(statement.prepare(!isPragma(request.sql)), request)
       }
+      if (isPragma(request.sql)) return atomically(this.#connection, () => this.#setPragma(statement))
       return atomically(this.#connection, () =>
-        !isPragma(request.sql) && this.#foreignKeys.isOffFor(request.sql)
+        this.#foreignKeys.isOffFor(request.sql)
           ? this.#foreignKeys.unenforced(() => statement.prepare(false), (prepared) => this.#write(statement, prepared))
           : this.#write(statement, statement.prepare(true)))
-    } catch (error) {
-      if (kind === "schema" && isPragma(request.sql)) this.#foreignKeys.undoPragma()
-      throw error
     } finally {
       this.#isRunning = false
       if (this.#inspected.size > 0) this.#inspected.clear()
+    }
+  }
+
+  #setPragma(statement: LoggedStatement): ResultSet {
+    try {
+      return this.#write(statement, statement.prepare(true))
+    } catch (error) {
+      this.#foreignKeys.undoPragma()
+      throw error
     }
   }
 

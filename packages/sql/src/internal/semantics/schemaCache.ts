@@ -99,7 +99,7 @@ export class SchemaCache {
         functions: dateCalls(tokens).map((call) => call.name)
       }))
     ).filter(({ functions }) => functions.length > 0)
-    const stored = root === 0 ? shadowSuffixes.map((suffix) => name + suffix) : [name]
+    const stored = root === 0 ? shadowSuffixes.map((suffix) => name + suffix) : this.#isOfRTree(name) ? [] : [name]
     return {
       name,
       columns: columns.map((column) => String(column["name"])),
@@ -109,6 +109,15 @@ export class SchemaCache {
       defaultFunctions: columns.flatMap(({ dflt_value }) => dateCalls(tokensOf(String(dflt_value))))
         .map((call) => call.name)
     }
+  }
+
+  /**
+   * Whether this is the shadow table with the row IDs of an R*Tree table. The statement that first uses an R*Tree table
+   * on a connection appears to write it, even if it only reads.
+   */
+  #isOfRTree(table: string): boolean {
+    const isShadow = "SELECT 1 FROM temp.pragma_table_list(?) WHERE type = 'shadow'"
+    return table.endsWith("_rowid") && this.#internal.rows(isShadow, table).length > 0
   }
 
   #columnsOf(table: string) {

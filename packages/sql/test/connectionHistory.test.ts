@@ -1,0 +1,89 @@
+/** A connection that also runs uncommitted work must agree with one that is reopened before each command. */
+import { assert, it } from "@effect/vitest"
+import * as Seeds from "../../raft/test/Seeds.ts"
+import type { Command } from "../src/internal/protocol/statement.ts"
+import { command, OneDatabase, request } from "./OneDatabase.ts"
+import { seededRandom } from "./statements.ts"
+
+const schema = [
+  "CREATE TABLE users (id INTEGER PRIMARY KEY, born CHECK (date(born) IS born))",
+  "CREATE TABLE posts (author REFERENCES users ON UPDATE CASCADE ON DELETE CASCADE, edited)",
+  "CREATE TRIGGER touch AFTER UPDATE OF author ON posts BEGIN UPDATE posts SET edited = date('now'); END",
+  "INSERT INTO users VALUES (1, '2000-01-01'), (2, '2000-01-02')",
+  "INSERT INTO posts VALUES (1, NULL), (2, NULL)"
+]
+
+const statements = [
+  "PRAGMA foreign_keys = OFF",
+  "PRAGMA defer_foreign_keys = ON",
+  "PRAGMA defer_foreign_keys = ON nonsense",
+  "UPDATE users SET id = 10 - id",
+  "INSERT OR ROLLBACK INTO users VALUES (3, NULL)",
+  "DELETE FROM users WHERE id = 3",
+  "INSERT INTO posts VALUES (3, last_insert_rowid())",
+  "UPDATE posts SET edited = (SELECT count(*) FROM json_each('[1]')) WHERE author > 0",
+  "SELECT * FROM users LEFT JOIN posts ON author = id",
+  "ANALYZE"
+]
+
+const virtualTables = [
+  "CREATE VIRTUAL TABLE geo USING rtree(id, x0, x1)",
+  "CREATE VIRTUAL TABLE words USING fts5(text)",
+  "INSERT INTO geo VALUES (1, 5, 5)",
+  "INSERT INTO words VALUES ('a'), ('b'), ('c')"
+]
+
+const searching = [
+  "UPDATE posts SET edited = (SELECT x0 FROM geo) WHERE author > 0 RETURNING edited",
+  "INSERT INTO geo VALUES (NULL, 1, 2)",
+  "INSERT INTO words VALUES ('d')",
+  "INSERT INTO words (words, rank) VALUES ('rank', 'bm25(10)')",
+  "SELECT rank FROM words('a')"
+]
+
+const reopen = ({ database }: OneDatabase): void => {
+  const image = database.serialize()
+  assert.isTrue(database.beginRestore(Number.MAX_SAFE_INTEGER))
+  database.writeRestore(image)
+  database.finishRestore()
+}
+
+const commandOf = (all: ReadonlyArray<string>): Command => command(...all.map((sql) => request(sql)))
+
+const run = (seed: number, setup: ReadonlyArray<string>, pool: ReadonlyArray<string>): void => {
+  const random = seededRandom(seed)
+  const [used, fresh] = [new OneDatabase(undefined, 2), new OneDatabase(undefined, 2)]
+  const apply = (next: Command) => {
+    reopen(fresh)
+    const results = used.apply(next)
+    assert.deepStrictEqual(results, fresh.apply(next), `SEED=${seed}: ${next.steps.map(({ sql }) => sql).join("; ")}`)
+    assert.strictEqual(used.database.outcomeHash(), fresh.database.outcomeHash(), `SEED=${seed}`)
+    return results[0]
+  }
+  const execute = ({ ignoresForeignKeys, steps }: Command): Command => {
+    const transaction = used.begin(ignoresForeignKeys)
+    for (const { sql } of steps) transaction.execute(sql)
+    return transaction.command()
+  }
+  const actions: ReadonlyArray<(next: Command) => unknown> = [
+    (next) => used.database.trial(next),
+    (next) => used.speculate(next),
+    execute,
+    (next) => apply(execute(next)),
+    apply
+  ]
+  assert.property(apply(commandOf(setup)), "resultSets")
+  for (let step = 0; step < 60; step++) {
+    const picked = Array.from({ length: 1 + random(3) }, () => pool[random(pool.length)]!)
+    actions[random(actions.length)]!({ ...commandOf(picked), ignoresForeignKeys: random(6) === 0 })
+  }
+  assert.property(apply(commandOf(["SELECT * FROM users", "SELECT * FROM posts"])), "resultSets")
+  for (const { database } of [used, fresh]) database.close()
+}
+
+it.each([
+  ["ordinary tables", schema, statements],
+  ["virtual tables", [...schema, ...virtualTables], [...statements, ...searching, ...searching]]
+])("a used and a new connection give the same replies on %s", (_, setup, pool) => {
+  for (const seed of Seeds.several(8, 100)) run(seed, setup, pool)
+})
