@@ -15,6 +15,7 @@ import { SnapshotReader } from "../files/snapshotReader.ts"
 import { TransferTasks } from "../transfer/tasks.ts"
 import { callByName } from "./callByName.ts"
 import * as Frames from "./frames.ts"
+import * as RowBatches from "./rowBatches.ts"
 import { awaitsRestore } from "./stuckApply.ts"
 import { Watchdog } from "./watchdog.ts"
 
@@ -78,10 +79,18 @@ for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => {
 const watchdog = new Watchdog()
 
 /** Writes synchronously, because the next call may never return to the event loop. */
+const write = (frame: Uint8Array): void => {
+  for (let at = 0; at < frame.length;) at += writeSync(Frames.descriptors.responses, frame, at)
+}
+
 const send = (messages: ReadonlyArray<CallResponse<unknown> | Started>): void => {
   if (messages.length === 0) return
   const frame = Frames.encode(messages)
-  for (let at = 0; at < frame.length;) at += writeSync(Frames.descriptors.responses, frame, at)
+  if (frame.length <= RowBatches.maxFrameBytes) return write(frame)
+  const sendOne = (message: unknown) => write(Frames.encode([message]))
+  for (const each of messages) {
+    sendOne("value" in each ? { ...each, value: RowBatches.split(each.id, each.value, sendOne) } : each)
+  }
 }
 
 /** A call is slow if it takes this many nanoseconds. Responses are also buffered for at most this long. */

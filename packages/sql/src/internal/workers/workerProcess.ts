@@ -1,10 +1,13 @@
 /** One operating system process that runs `worker.ts`. */
+import { MixedScheduler } from "effect/Scheduler"
 import { type ChildProcess, spawn } from "node:child_process"
 import { Socket } from "node:net"
 import { basename, dirname, extname } from "node:path"
 import { createInterface } from "node:readline"
 import { fileURLToPath } from "node:url"
+import type { Row } from "../protocol/statement.ts"
 import * as Frames from "./frames.ts"
+import * as RowBatches from "./rowBatches.ts"
 import type { Progress } from "./watchdog.ts"
 import type { CallRequest, CallResponse, Role, Started } from "./worker.ts"
 
@@ -57,6 +60,27 @@ const socketOf = (child: ChildProcess, descriptor: number): Socket | undefined =
   return socket instanceof Socket ? socket.on("error", () => {}).unref() : undefined
 }
 
+/** Decodes a worker's messages, and reassembles the results that arrive in batches. */
+const receive = (socket: Socket, onMessage: Events["onMessage"]): void => {
+  // The socket is real, so it needs the real event loop even in a simulation.
+  const dispatcher = new MixedScheduler().makeDispatcher()
+  let rows: Array<Row> | undefined
+  const handle = (message: CallResponse<never> | Started | RowBatches.RowBatch): void => {
+    if ("rowsOf" in message) {
+      rows ??= []
+      for (const row of message.rows) rows.push(row)
+      socket.pause()
+      dispatcher.scheduleTask(() => socket.resume(), 0)
+      return
+    }
+    const received = rows
+    rows = undefined
+    if (received === undefined || !("value" in message)) return onMessage(message)
+    onMessage({ ...message, value: RowBatches.join(message.value, received) })
+  }
+  socket.on("data", Frames.decoder<ReadonlyArray<Parameters<typeof handle>[0]>>((all) => all.forEach(handle)))
+}
+
 export const start = (role: Role, { onExit, onMessage, onProgress }: Events): WorkerProcess => {
   if (isBundled) throw new Error(bundled)
   const flags = [...process.execArgv.filter((flag) => inheritedFlag.test(flag)), "--no-warnings"]
@@ -73,7 +97,7 @@ export const start = (role: Role, { onExit, onMessage, onProgress }: Events): Wo
   const watchdog = socketOf(child, Frames.descriptors.watchdog)
   let errorOutput = ""
   errors?.on("data", (chunk) => errorOutput = `${errorOutput}${chunk}`.slice(0, maxErrorOutput))
-  responses?.on("data", Frames.decoder<ReadonlyArray<CallResponse<never> | Started>>((all) => all.forEach(onMessage)))
+  if (responses !== undefined) receive(responses, onMessage)
   if (watchdog !== undefined) {
     createInterface({ input: watchdog }).on("line", (line) => onProgress(JSON.parse(line))).on("error", () => {})
   }
