@@ -96,9 +96,12 @@ describe("the examples", () => {
 
   it.live("exit with 0 on SIGTERM: three nodes in one process", () =>
     Effect.gen(function*() {
-      const counter = yield* run("counter/src/main.ts", [])
-      yield* counter.untilPrinted("adding 1")
-      assert.strictEqual(yield* counter.stop, 0)
+      // The example signals itself at its first output. It exits within milliseconds, so a signal from here could be
+      // late.
+      const hook = `console.log = () => { console.log = () => {}; process.kill(process.pid, "SIGTERM") }`
+      const NODE_OPTIONS = `--import=data:text/javascript,${encodeURIComponent(hook)}`
+      const counter = yield* run("counter/src/main.ts", [], { NODE_OPTIONS })
+      assert.strictEqual(yield* counter.exited, 0)
     }))
 
   it("have the files and scripts that their READMEs run, starting from the root of a fresh clone", () => {
