@@ -20,19 +20,11 @@ export interface Spread {
   readonly high: number
 }
 
-/** A target for the ratio of an effect-raft result to a reference result. */
-export interface Goal {
+/** An effect-raft result divided by the same result of another subject. */
+export interface Ratio extends Spread {
   readonly what: string
   readonly unit: string
   readonly against: string
-  /** The reference result, if it has a different label. */
-  readonly reference?: { readonly what: string; readonly unit: string }
-  readonly must: number
-  readonly aim: number
-}
-
-export interface Ratio extends Goal, Spread {
-  readonly verdict: "aim reached" | "reached" | "missed"
 }
 
 export interface Row extends Spread {
@@ -41,7 +33,7 @@ export interface Row extends Spread {
   readonly unit: string
 }
 
-/** The subject that every goal applies to. */
+/** The subject that the others are compared with. */
 export const ours = "effect-raft"
 
 export const spread = (values: ReadonlyArray<number>): Spread => {
@@ -63,21 +55,14 @@ export const rows = (samples: ReadonlyArray<Sample>): ReadonlyArray<Row> => {
   })
 }
 
-/** Lower is better for times and memory, and higher for everything else. */
-export const isLessBetter = (unit: string): boolean => /\b(?:µs|ms|s|[KM]iB)$/.test(unit) && !unit.includes("/")
-
-/** The ratios of effect-raft to the reference, from the rounds in which both were measured. */
-export const ratios = (samples: ReadonlyArray<Sample>, goals: ReadonlyArray<Goal>): ReadonlyArray<Ratio> =>
-  goals.flatMap((goal) => {
-    const of = (contestant: string, { unit, what }: { readonly what: string; readonly unit: string }) =>
-      samples.filter((each) => each.contestant === contestant && each.what === what && each.unit === unit)
-    const references = of(goal.against, goal.reference ?? goal)
-    const values = of(ours, goal).flatMap(({ round, value }) => {
-      const other = references.find((each) => each.round === round)
-      return other === undefined ? [] : [value / other.value]
-    })
-    if (values.length === 0) return []
-    const all = spread(values)
-    const reaches = (bound: number) => isLessBetter(goal.unit) ? all.median <= bound : all.median >= bound
-    return [{ ...goal, ...all, verdict: reaches(goal.aim) ? "aim reached" : reaches(goal.must) ? "reached" : "missed" }]
+/** The ratios of effect-raft to each other subject, from the rounds in which both were measured. */
+export const ratios = (samples: ReadonlyArray<Sample>): ReadonlyArray<Ratio> => {
+  const own = samples.filter(({ contestant }) => contestant === ours)
+  const quotients = samples.flatMap((other) => {
+    const match = own.find(({ round, unit, what }) =>
+      round === other.round && what === other.what && unit === other.unit
+    )
+    return match === undefined || other.contestant === ours ? [] : [{ ...other, value: match.value / other.value }]
   })
+  return rows(quotients).map(({ contestant, ...ratio }) => ({ ...ratio, against: contestant }))
+}

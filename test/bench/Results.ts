@@ -1,12 +1,15 @@
 /** The results of one benchmark run with their context, and their formatting. */
+import { execFileSync } from "node:child_process"
 import { cpus, release, totalmem } from "node:os"
-import { type Goal, isLessBetter, type Ratio, type Row } from "./Figures.ts"
+import { type Ratio, type Row } from "./Figures.ts"
 
 export interface Results {
   readonly table: string
   readonly title: string
   readonly command: string
   readonly day: string
+  /** The measured commit, with the suffix `-dirty` if the checkout had changes. */
+  readonly commit: string
   readonly machine: string
   readonly conditions: string
   readonly rounds: number
@@ -16,6 +19,12 @@ export interface Results {
   readonly rows: ReadonlyArray<Row>
   readonly ratios: ReadonlyArray<Ratio>
 }
+
+export const commit = (): string =>
+  execFileSync("git", ["describe", "--always", "--dirty", "--exclude=*"], {
+    cwd: import.meta.dirname,
+    encoding: "utf8"
+  }).trim()
 
 export const machine = (): string => {
   const [cpu] = cpus()
@@ -35,9 +44,6 @@ export const formatValue = (value: number): string => {
 
 export const roundsOf = ({ rounds }: Results): string => `${rounds} round${rounds === 1 ? "" : "s"}`
 
-export const bound = ({ unit }: Goal, value: number): string =>
-  `${isLessBetter(unit) ? "≤" : "≥"} ${formatValue(value)} ×`
-
 /** The results table: one row per measurement, one column per subject. */
 export const figures = ({ rows }: Results): ReadonlyArray<ReadonlyArray<string>> => {
   const names = [...new Set(rows.map(({ contestant }) => contestant))]
@@ -56,16 +62,13 @@ export const figures = ({ rows }: Results): ReadonlyArray<ReadonlyArray<string>>
   ]
 }
 
-/** The comparison table: each ratio and its goals. */
-export const comparison = ({ ratios }: Results): ReadonlyArray<ReadonlyArray<string>> => [
-  ["compared with", "", "ratio", "required", "target", ""],
+/** The comparison table: effect-raft divided by each other subject. */
+const comparison = ({ ratios }: Results): ReadonlyArray<ReadonlyArray<string>> => [
+  ["compared with", "", "ratio"],
   ...ratios.map((ratio) => [
     ratio.against,
     `${ratio.what}, ${ratio.unit}`,
-    `${formatValue(ratio.median)} × (${formatValue(ratio.low)}–${formatValue(ratio.high)})`,
-    bound(ratio, ratio.must),
-    bound(ratio, ratio.aim),
-    ratio.verdict
+    `${formatValue(ratio.median)} × (${formatValue(ratio.low)}–${formatValue(ratio.high)})`
   ])
 ]
 

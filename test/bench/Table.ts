@@ -1,7 +1,6 @@
-/** The definition of one benchmark table: its subjects, their measurements, and its goals. */
+/** The definition of one benchmark table: its subjects and their measurements. */
 import type { Enter, Plan } from "./Bursts.ts"
-import type { Chart } from "./Chart.ts"
-import type { Goal, Sample } from "./Figures.ts"
+import type { Sample } from "./Figures.ts"
 
 /** A subject's results in one round. */
 export type Measured = ReadonlyArray<Omit<Sample, "contestant" | "round">>
@@ -40,7 +39,4 @@ export interface Table {
   readonly flags?: Readonly<Record<string, string>>
   readonly contestants: ReadonlyArray<Subject>
   readonly plan?: (options: Options) => Plan
-  readonly goals: ReadonlyArray<Goal>
-  /** The charts to draw from the results. */
-  readonly charts?: ReadonlyArray<Chart>
 }

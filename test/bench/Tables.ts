@@ -1,5 +1,3 @@
-/** All benchmark tables, in print order. */
-import type { Chart } from "./Chart.ts"
 import type { Table } from "./Table.ts"
 import { clients } from "./tables/clients.ts"
 import { durable } from "./tables/durable.ts"
@@ -17,25 +15,12 @@ import { snapshot } from "./tables/snapshot.ts"
 import { sql, sqlReads } from "./tables/sql.ts"
 import { stores } from "./tables/stores.ts"
 
-export const tables: ReadonlyArray<Table> = [
-  durable,
-  engine,
-  reads,
-  failover,
-  http,
-  clients,
-  stores,
-  sql,
-  sqlReads,
-  places,
-  sides,
-  page,
-  memory,
-  snapshot,
-  recovery,
-  growth
-]
+/** The tables of `docs/performance.md`. */
+const forUsers = [durable, reads, failover, clients, sql, sqlReads, stores, snapshot, recovery, memory]
 
-export const names: ReadonlyArray<string> = tables.map(({ name }) => name)
+/** The tables that locate a cost inside the library. */
+const forContributors = [engine, places, sides, http, page, growth]
 
-export const chartsOf = (table: string): ReadonlyArray<Chart> => tables.find(({ name }) => name === table)?.charts ?? []
+export const tables: ReadonlyArray<Table> = [...forUsers, ...forContributors]
+
+export const published: ReadonlyArray<string> = forUsers.map(({ name }) => name)

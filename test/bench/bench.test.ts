@@ -6,56 +6,31 @@ import { mkdtemp, readFile, rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import * as Contents from "./Contents.ts"
-import { type Goal, ours, ratios, type Sample } from "./Figures.ts"
+import { ours, ratios, type Sample } from "./Figures.ts"
 import * as Page from "./Page.ts"
 import * as Soak from "./Soak.ts"
-import { chartsOf, names } from "./Tables.ts"
+import { published } from "./Tables.ts"
 
 const docs = join(import.meta.dirname, "../../docs")
 
-describe("the performance pages", () => {
-  it("match the recorded results", async () => {
-    const all = Page.records(join(docs, "performance"), names)
+describe("the performance page", () => {
+  const all = () => Page.records(join(docs, "performance"), published)
 
-    assert.strictEqual(await readFile(join(docs, "performance.md"), "utf8"), Page.print(all, chartsOf))
-    assert.strictEqual(await readFile(join(docs, "internals/performance-goals.md"), "utf8"), Page.printGoals(all))
+  it("matches the recorded results", async () => {
+    assert.strictEqual(await readFile(join(docs, "performance.md"), "utf8"), Page.print(all()))
   })
 
-  it("match the README's figures", async () => {
-    const readme = await readFile(join(docs, "../README.md"), "utf8")
-    const figures = Page.headlineFigures(Page.records(join(docs, "performance"), names))
-
-    assert.strictEqual(figures.length, 4)
-    for (const figure of figures) assert.include(readme, `**${figure} `)
+  it("rejects results of several commits", () => {
+    assert.throws(() => Page.print(all().map((results, at) => ({ ...results, commit: `${at}` }))), /one commit/)
   })
 })
 
-describe("a ratio", () => {
-  const goal: Goal = { what: "16 clients", unit: "writes/s", against: "them", must: 1, aim: 2 }
-  const sample = (contestant: string, round: number, value: number): Sample => ({
-    what: "16 clients",
-    unit: "writes/s",
-    contestant,
-    round,
-    value
-  })
+it("a ratio is computed within a round, so drift between rounds cancels out", () => {
+  const row = { what: "16 clients", unit: "writes/s" }
+  const sample = (contestant: string, round: number, value: number): Sample => ({ ...row, contestant, round, value })
+  const samples = [sample(ours, 1, 30), sample("them", 1, 20), sample(ours, 2, 300), sample("them", 2, 200)]
 
-  it("is computed within a round, so drift between rounds cancels out", () => {
-    const samples = [sample(ours, 1, 30), sample("them", 1, 20), sample(ours, 2, 300), sample("them", 2, 200)]
-
-    const [ratio] = ratios(samples, [goal])
-
-    assert.deepInclude(ratio, { median: 1.5, low: 1.5, high: 1.5, verdict: "reached" })
-  })
-
-  it("of times is better when lower", () => {
-    const inTime = (each: Sample) => ({ ...each, unit: "p50 µs" })
-    const samples = [sample(ours, 1, 30), sample("them", 1, 20)].map(inTime)
-
-    const [ratio] = ratios(samples, [{ ...goal, unit: "p50 µs", must: 1.25, aim: 1 }])
-
-    assert.strictEqual(ratio?.verdict, "missed")
-  })
+  assert.deepStrictEqual(ratios(samples), [{ ...row, against: "them", median: 1.5, low: 1.5, high: 1.5 }])
 })
 
 describe("a soak test", () => {

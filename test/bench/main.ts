@@ -11,19 +11,19 @@
  *     --beside ../other       also measures another checkout of this project
  *
  * Results are saved in `results/bench`, and those of quick or partial runs in `results/bench/trials`.
- * `pnpm bench record` copies the former into the docs. Run nothing else meanwhile: other load distorts even the ratios
- * within a run.
+ * `pnpm bench record` copies those of the published tables into the docs, if all are of one commit. Run nothing else
+ * meanwhile: other load distorts even the ratios within a run.
  */
 import { mkdirSync, writeFileSync } from "node:fs"
 import { join, resolve } from "node:path"
 import { parseArgs } from "node:util"
 import * as Bursts from "./Bursts.ts"
-import { type Goal, ours, ratios, rows, type Sample } from "./Figures.ts"
+import { ours, ratios, rows, type Sample } from "./Figures.ts"
 import * as Page from "./Page.ts"
 import * as Results from "./Results.ts"
 import * as Soak from "./Soak.ts"
 import type { Measured, Options, Subject, Table } from "./Table.ts"
-import { chartsOf, names, tables } from "./Tables.ts"
+import { published, tables } from "./Tables.ts"
 
 const root = join(import.meta.dirname, "../..")
 const folder = join(root, "results/bench")
@@ -134,15 +134,9 @@ const runRounds = async (invocation: Invocation) => {
   return { absent, present, samples }
 }
 
-/** This checkout should be at least as good as the other one. */
-const checkoutGoals = (samples: ReadonlyArray<Sample>): ReadonlyArray<Goal> =>
-  rows(samples).flatMap(({ contestant, unit, what }) =>
-    contestant === other ? [{ what, unit, against: other, must: 1, aim: 1 }] : []
-  )
-
 if (process.argv[2] === "soak") process.exit(await Soak.run(process.argv.slice(3)))
 if (process.argv[2] === "record") {
-  Page.record(folder, join(root, "docs"), names, chartsOf)
+  Page.record(folder, join(root, "docs"), published)
   process.exit()
 }
 const invocation = read(process.argv.slice(2))
@@ -158,13 +152,14 @@ const results: Results.Results = {
   title: variant.length === 0 ? table.title : `${table.title} (\`--${variant.join(" --")}\`)`,
   command: ["pnpm bench", ...process.argv.slice(2)].join(" "),
   day: new Date().toISOString().slice(0, 10),
+  commit: Results.commit(),
   machine: Results.machine(),
   conditions: table.conditions(options),
   rounds,
   contestants: present.map(({ name, settings }) => ({ name, settings })),
   absent,
   rows: rows(samples),
-  ratios: ratios(samples, [...table.goals, ...checkoutGoals(samples)])
+  ratios: ratios(samples)
 }
 console.log(Results.print(results))
 const name = [table.name, ...variant].join("-").replaceAll(/[ ,]/g, "-")

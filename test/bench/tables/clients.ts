@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process"
 import { join } from "node:path"
 import * as Bursts from "../Bursts.ts"
 import * as Cluster from "../Cluster.ts"
-import { type Goal, ours } from "../Figures.ts"
+import { ours } from "../Figures.ts"
 import { untilListening } from "../Listening.ts"
 import * as Peers from "../Peers.ts"
 import * as Program from "../Program.ts"
@@ -70,8 +70,6 @@ const enterEtcd: Bursts.Enter = (_, body) =>
 const prepareEtcd = async (): Promise<string | undefined> =>
   spawnSync(etcd, ["--version"]).error === undefined ? Peers.build("etcd-client") : "`etcd` is not installed"
 
-const goal = (what: string): Goal => ({ what, unit: "/s", against: etcd, must: 10, aim: 20 })
-
 export const clients: Table = {
   name: "clients",
   title: "Remote clients",
@@ -81,7 +79,6 @@ export const clients: Table = {
   rounds: { full: 3, quick: 1 },
   flags: { clients: "256" },
   plan,
-  goals: [goal("writes"), goal("linearizable reads")],
   contestants: [
     { name: ours, settings: "`Replicated.client` and `FileStorage`, all defaults", enter: enterOurs },
     {

@@ -5,7 +5,7 @@ import { join } from "node:path"
 import * as Bursts from "../Bursts.ts"
 import * as Cluster from "../Cluster.ts"
 import * as Contents from "../Contents.ts"
-import { type Goal, ours } from "../Figures.ts"
+import { ours } from "../Figures.ts"
 import type { Load } from "../nodes/Load.ts"
 import * as Peers from "../Peers.ts"
 import { line, node } from "../Program.ts"
@@ -79,17 +79,6 @@ const measureDisk = async (): Promise<Measured> => {
 const canonical = "canonical raft (C)"
 const hashicorp = "hashicorp/raft (Go)"
 
-const goals: ReadonlyArray<Goal> = [
-  { what: "1 client", unit: "p50 µs", against: canonical, must: 1.25, aim: 1 },
-  { what: "1 client", unit: "p50 µs", against: hashicorp, must: 0.4, aim: 0.3 },
-  { what: "16 clients", unit: "writes/s", against: canonical, must: 1, aim: 1.5 },
-  { what: "16 clients", unit: "writes/s", against: hashicorp, must: 5, aim: 8 },
-  { what: "256 clients", unit: "writes/s", against: canonical, must: 3, aim: 6 },
-  { what: "256 clients", unit: "writes/s", against: hashicorp, must: 6, aim: 15 },
-  { what: "1024 clients", unit: "writes/s", against: canonical, must: 4, aim: 10 },
-  { what: "1024 clients", unit: "writes/s", against: hashicorp, must: 10, aim: 30 }
-]
-
 export const durable: Table = {
   name: "durable",
   title: "Durable writes",
@@ -100,7 +89,6 @@ export const durable: Table = {
   rounds: { full: 3, quick: 1 },
   flags: { bytes: "16", clients: "1,16,256,1024" },
   plan,
-  goals,
   contestants: [
     {
       name: ours,

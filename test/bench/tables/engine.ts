@@ -1,6 +1,6 @@
 /** The protocol alone: three nodes in one thread, without a disk or a network. */
 import { join } from "node:path"
-import { type Goal, ours } from "../Figures.ts"
+import { ours } from "../Figures.ts"
 import * as Peers from "../Peers.ts"
 import { type Command, line, node } from "../Program.ts"
 import type { Measured, Options, Subject, Table } from "../Table.ts"
@@ -28,14 +28,6 @@ const peer = (name: string, title: string, settings: string): Subject => ({
   measure: (options) => measure(options, (args) => ({ program: Peers.programOf(name), args }))
 })
 
-const goal = (perRound: number, against: string, must: number, aim: number): Goal => ({
-  what: `${perRound} per round`,
-  unit: "proposals/s",
-  against,
-  must,
-  aim
-})
-
 const noraft = "noraft (Rust)"
 const yggr = "yggr-core (Rust)"
 const raftIo = "raft-io (Rust)"
@@ -50,13 +42,6 @@ export const engine: Table = {
       lengthOf(options)
     } ms of CPU time, after a warm-up of half that.`,
   rounds: { full: 5, quick: 2 },
-  goals: [
-    goal(1, noraft, 0.4, 1),
-    goal(1, yggr, 0.9, 2),
-    goal(1, etcd, 3, 8),
-    goal(64, noraft, 0.7, 1.2),
-    goal(64, raftIo, 1.8, 3)
-  ],
   contestants: [
     {
       name: ours,

@@ -5,7 +5,7 @@ import { join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
 import { freePorts } from "../../freePorts.ts"
 import * as Cluster from "../Cluster.ts"
-import { type Goal, ours, spread } from "../Figures.ts"
+import { ours } from "../Figures.ts"
 import { node } from "../Program.ts"
 import type { Measured, Options, Table } from "../Table.ts"
 
@@ -93,20 +93,14 @@ const run = async ({ rows, signal, workload }: Scenario, options: Options): Prom
   })
 }
 
-/** Measures each scenario, and adds the median of the frozen leader as the reference. */
 const measure = async (options: Options): Promise<Measured> => {
   // Every fault restarts a node, and loading its sources would take most of the run.
   const { bundlePrograms } = await import("../../bundle.ts")
   await bundlePrograms({ failover: source }, bundles)
   const measured: Array<Measured[number]> = []
   for (const scenario of scenarios) measured.push(...await run(scenario, options))
-  const { median } = spread(measured.filter(({ what }) => what === frozen).map(({ value }) => value))
-  return [...measured, { ...reference, value: median }]
+  return measured
 }
-
-const reference = { what: "median with a frozen leader", unit: "ms" }
-
-const goalOf = ([what]: Row): Goal => ({ what, unit: "ms", against: ours, reference, must: 0.2, aim: 0.1 })
 
 export const failover: Table = {
   name: "failover",
@@ -117,6 +111,5 @@ export const failover: Table = {
     + `(SIGSTOP) ${faultsOf(options)} times per row, and rejoins before the next fault. A result is the time until a `
     + `call that began after the fault has succeeded.`,
   rounds: { full: 1, quick: 1 },
-  goals: killed.flatMap(({ rows }) => rows.map(goalOf)),
   contestants: [{ name: ours, settings: "all defaults, invariants on", measure }]
 }

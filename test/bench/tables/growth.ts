@@ -2,7 +2,6 @@
 import { execFile } from "node:child_process"
 import { join } from "node:path"
 import { promisify } from "node:util"
-import type { Chart } from "../Chart.ts"
 import * as Cluster from "../Cluster.ts"
 import { ours } from "../Figures.ts"
 import type { Load } from "../nodes/Load.ts"
@@ -90,21 +89,6 @@ const measure = async (options: Options): Promise<Measured> => {
   return measured
 }
 
-const chart = (
-  name: string,
-  title: string,
-  xLabel: string,
-  unit: string,
-  values: ReadonlyArray<number>,
-  label: (value: number) => string
-): Chart => ({
-  name: `growth-${name}`,
-  title,
-  xLabel,
-  unit,
-  xValues: Object.fromEntries(values.map((value) => [label(value), value]))
-})
-
 export const growth: Table = {
   name: "growth",
   title: "Scaling",
@@ -113,13 +97,5 @@ export const growth: Table = {
     + `processes: 16 B and 256 clients unless stated otherwise, and 64 clients where the command size varies. `
     + `Each is measured for ${lengthOf(options)} ms.`,
   rounds: { full: 3, quick: 1 },
-  goals: [],
-  charts: [
-    chart("entries", "Engine throughput by log length", "entries", engine, entries, afterEntries),
-    chart("nodes", "Engine throughput by cluster size", "nodes", engine, members, withMembers),
-    chart("writes", "Write throughput by log length", "preceding writes", durable, writes, afterWrites),
-    chart("clients", "Write throughput by number of clients", "clients", durable, clients, withClients),
-    chart("bytes", "Write throughput by command size", "command size in bytes", durable, sizes, ofBytes)
-  ],
   contestants: [{ name: ours, settings: "all defaults, invariants on", measure }]
 }

@@ -2,7 +2,7 @@
 import { Effect } from "effect"
 import { join } from "node:path"
 import { KvCluster } from "../../KvCluster.ts"
-import { type Goal, ours } from "../Figures.ts"
+import { ours } from "../Figures.ts"
 import * as HttpLoad from "../HttpLoad.ts"
 import * as Program from "../Program.ts"
 import type { Measured, Options, Table } from "../Table.ts"
@@ -53,8 +53,6 @@ const measureBare = async (options: Options): Promise<Measured> => {
   }
 }
 
-const goal = (what: string): Goal => ({ what, unit: "requests/s", against: bare, must: 0.35, aim: 0.6 })
-
 export const http: Table = {
   name: "http",
   title: "Key-value store over HTTP",
@@ -67,7 +65,6 @@ export const http: Table = {
     + `and a \`GET\` is linearizable.`,
   rounds: { full: 5, quick: 2 },
   flags: { clients: "64" },
-  goals: [goal("PUT"), goal("GET")],
   contestants: [
     { name: ours, settings: "`examples/kv`, three processes, all defaults", measure: measureOurs },
     { name: bare, settings: "one process; reads the request and responds with 51 B", measure: measureBare }

@@ -11,7 +11,6 @@ const mebibyte = 1024 * 1024
 const logCache = RaftConfig.defaults.maxTailBytes / mebibyte
 
 const what = "leader, in use"
-const reference = { what: "log cache plus 64 MiB", unit: "MiB" }
 
 const writesOf = ({ flags, isQuick }: Options): number => isQuick ? 100_000 : Number(flags["writes"])
 
@@ -31,8 +30,7 @@ const measure = (options: Options): Promise<Measured> => {
     return [
       { what: "leader, in use after 10,000 writes", unit: "MiB", value: before.used / mebibyte },
       { what, unit: "MiB", value: after.used / mebibyte },
-      { what: "leader, resident", unit: "MiB", value: after.resident / mebibyte },
-      { ...reference, value: logCache + 64 }
+      { what: "leader, resident", unit: "MiB", value: after.resident / mebibyte }
     ]
   })
 }
@@ -48,6 +46,5 @@ export const memory: Table = {
     + `itself. The state machine holds one command. The log cache (\`maxTailBytes\`) is ${logCache} MiB.`,
   rounds: { full: 3, quick: 1 },
   flags: { bytes: "256", writes: "1000000" },
-  goals: [{ what, unit: "MiB", against: ours, reference, must: 1, aim: (logCache + 32) / (logCache + 64) }],
   contestants: [{ name: ours, settings: "all defaults, invariants on", measure }]
 }

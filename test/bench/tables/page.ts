@@ -23,8 +23,7 @@ const measure = async (): Promise<Measured> => {
     all.filter(({ isEntry }) => isEntry === isFirst).reduce((sum, { code }) => sum + gzipSync(code).length, 0) / 1024
   return [
     { what: "initial bundle", unit: "KiB", value: size(true) },
-    { what: "lazily loaded", unit: "KiB", value: size(false) },
-    { what: "initial bundle, limit", unit: "KiB", value: 97 }
+    { what: "lazily loaded", unit: "KiB", value: size(false) }
   ]
 }
 
@@ -34,13 +33,5 @@ export const page: Table = {
   conditions: () =>
     "The JavaScript of a web page that shows a query result and sends a command, built by Vite, minified and gzipped.",
   rounds: { full: 1, quick: 1 },
-  goals: [{
-    what: "initial bundle",
-    unit: "KiB",
-    against: ours,
-    reference: { what: "initial bundle, limit", unit: "KiB" },
-    must: 1,
-    aim: 0.5
-  }],
   contestants: [{ name: ours, settings: "`Replicated.clientHttp`", measure }]
 }

@@ -2,30 +2,22 @@
 import { join } from "node:path"
 import * as Bursts from "../Bursts.ts"
 import * as Cluster from "../Cluster.ts"
-import { type Goal, ours } from "../Figures.ts"
+import { ours } from "../Figures.ts"
 import * as Program from "../Program.ts"
 import type { Measured, Options, Table } from "../Table.ts"
 
 const names = { leader: "on the leader", follower: "on a follower", outside: "from another process" }
 
-/** The allowed write latency above that on the leader, in microseconds. */
-const allowed = { "on a follower": 500, "from another process": 150 }
-
 const stagesOf = (callers: number) => Object.keys(names).map((work) => ({ work, callers }))
 
 const figures = (totals: ReadonlyArray<Bursts.Total>): Measured => {
-  const samples = Object.entries(names).flatMap(([name, location]) =>
+  return Object.entries(names).flatMap(([name, location]) =>
     totals.filter(({ work }) => work === name).flatMap(({ callers, p50, perSecond, cpuTime }) => {
       const what = `${location}, ${Bursts.counted(callers, "client")}`
       const first = callers === 1 ? { what, unit: "p50 µs", value: p50 } : { what, unit: "/s", value: perSecond }
       return [first, { what, unit: "CPU µs", value: cpuTime }]
     })
   )
-  const alone = samples[0]?.value ?? Number.NaN
-  const limits = Object.entries(allowed).map(([location, extra]) => (
-    { what: `${location}, 1 client, limit`, unit: "p50 µs", value: alone + extra }
-  ))
-  return [...samples, ...limits]
 }
 
 const plan = ({ isQuick }: Options): Bursts.Plan => ({
@@ -54,35 +46,14 @@ const enter: Bursts.Enter = ({ nodes }, body) =>
     })
   })
 
-const latency = (location: string): Goal => ({
-  what: `${location}, 1 client`,
-  unit: "p50 µs",
-  against: ours,
-  reference: { what: `${location}, 1 client, limit`, unit: "p50 µs" },
-  must: 1,
-  aim: 0.8
-})
-
 export const places: Table = {
   name: "places",
   title: "Writes by client location",
   conditions: (options) =>
     "Three processes on loopback TCP. Clients write 16 B from the leader's process, a follower's process or a fourth "
-    + "process, each with one request in flight. The latency limit is that of the leader plus 500 µs on a follower, and "
-    + `plus 150 µs from another process. ${Bursts.describe(plan(options))}`,
+    + "process, each with one request in flight. "
+    + `${Bursts.describe(plan(options))}`,
   rounds: { full: 3, quick: 1 },
   plan,
-  goals: [
-    latency("on a follower"),
-    {
-      what: "on a follower, 1024 clients",
-      unit: "/s",
-      against: ours,
-      reference: { what: "on the leader, 1024 clients", unit: "/s" },
-      must: 0.8,
-      aim: 1
-    },
-    latency("from another process")
-  ],
   contestants: [{ name: ours, settings: "all defaults, invariants on", enter }]
 }

@@ -1,7 +1,7 @@
 /** Reads on the leader, compared with writes on the same cluster. */
 import { join } from "node:path"
 import * as Cluster from "../Cluster.ts"
-import { type Goal, ours } from "../Figures.ts"
+import { ours } from "../Figures.ts"
 import type { Load } from "../nodes/Load.ts"
 import { node } from "../Program.ts"
 import type { Measured, Options, Table } from "../Table.ts"
@@ -25,11 +25,6 @@ const measure = async (options: Options): Promise<Measured> => {
   })
 }
 
-const goal = (what: string, must: number, aim: number): Goal => {
-  const unit = "/s"
-  return { what, unit, against: ours, reference: { what: "writes", unit }, must, aim }
-}
-
 export const reads: Table = {
   name: "reads",
   title: "Reads on the leader",
@@ -42,6 +37,5 @@ export const reads: Table = {
     + `A query returns a number.`,
   rounds: { full: 5, quick: 1 },
   flags: { clients: "256" },
-  goals: [goal("ReadIndex", 2, 4), goal("lease", 4, 10)],
   contestants: [{ name: ours, settings: "all defaults, invariants on", measure }]
 }

@@ -48,6 +48,5 @@ export const recovery: Table = {
     `${sizeOf(options)} MiB of 256 B entries, 64 per write, in the page cache. Each run is a separate process.`,
   rounds: { full: 5, quick: 2 },
   flags: { size: "1024" },
-  goals: [],
   contestants: [{ name: ours, settings: "`FileStorage` with its defaults", measure: measure("open") }, plain]
 }

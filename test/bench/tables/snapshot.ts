@@ -75,7 +75,6 @@ export const snapshot: Table = {
     + `leader's process for ${lengthOf(options)} ms. One node is down meanwhile, and is then restarted.`,
   rounds: { full: 3, quick: 1 },
   flags: { texts: "50000" },
-  goals: [],
   contestants: [{
     name: ours,
     settings: "defaults, except that no entries are retained after a snapshot, and the election timeout is longer",

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import * as Bursts from "../Bursts.ts"
 import * as Cluster from "../Cluster.ts"
-import { type Goal, ours } from "../Figures.ts"
+import { ours } from "../Figures.ts"
 import * as Postgres from "../Postgres.ts"
 import * as Program from "../Program.ts"
 import type { Measured, Options, Table } from "../Table.ts"
@@ -56,16 +56,6 @@ const measureFile = async ({ isQuick, nodes }: Options): Promise<Measured> => {
   }
 }
 
-/** The ratios to PostgreSQL that the prototype reached. */
-const goals: ReadonlyArray<Goal> = [
-  { what: "inserts, 1 caller", must: 0.18, aim: 0.3 },
-  { what: "inserts, 16 callers", must: 0.6, aim: 1 },
-  { what: "inserts, 64 callers", must: 1.2, aim: 1.5 },
-  { what: "transactions, 1 caller", must: 0.28, aim: 0.4 },
-  { what: "transactions, 16 callers", must: 1, aim: 1.2 },
-  { what: "transactions, 64 callers", must: 1.4, aim: 1.6 }
-].map((goal) => ({ ...goal, unit: "per second", against: postgres }))
-
 export const sql: Table = {
   name: "sql",
   title: "Replicated SQLite",
@@ -75,7 +65,6 @@ export const sql: Table = {
     + `and its transactions are READ COMMITTED. ${Bursts.describe(plan(options))}`,
   rounds: { full: 3, quick: 1 },
   plan,
-  goals,
   contestants: [
     {
       name: ours,
@@ -105,6 +94,5 @@ export const sqlReads: Table = {
     + `one consistency level. ${Bursts.describe(readPlan(options))}`,
   rounds: { full: 3, quick: 1 },
   plan: readPlan,
-  goals: [],
   contestants: sql.contestants.slice(0, 2)
 }

@@ -4,7 +4,7 @@ import { join } from "node:path"
 import { freePorts } from "../../freePorts.ts"
 import * as Bursts from "../Bursts.ts"
 import * as Cluster from "../Cluster.ts"
-import { type Goal, ours } from "../Figures.ts"
+import { ours } from "../Figures.ts"
 import * as Postgres from "../Postgres.ts"
 import * as Program from "../Program.ts"
 import type { Options, Table } from "../Table.ts"
@@ -43,8 +43,6 @@ const enter = (url: ReadonlyArray<string>, others: ReadonlyArray<number>): Burst
   })
 }
 
-const latencyGoal = (what: string): Goal => ({ what, unit: "p50 ms", against: postgres, must: 1, aim: 0.8 })
-
 export const stores: Table = {
   name: "stores",
   title: "Effect Cluster without a database",
@@ -54,11 +52,6 @@ export const stores: Table = {
     + `runners; PostgreSQL has one copy. ${Bursts.describe(plan(options))}`,
   rounds: { full: 3, quick: 1 },
   plan,
-  goals: [
-    latencyGoal("request, 1 caller"),
-    latencyGoal("two-step workflow, 1 caller"),
-    { what: "request, 64 callers", unit: "CPU ms", against: postgres, must: 0.25, aim: 0.2 }
-  ],
   contestants: [
     {
       name: ours,
