@@ -7,6 +7,7 @@ import type { Conflict, TransactionState } from "../database/openTransaction.ts"
 import type { Chunk } from "../database/rowChunks.ts"
 import type { Command, Outcome, Reply, Request, Step } from "../protocol/statement.ts"
 
+/** The errors of a request to a member. */
 export type Failure = NotLeader | Busy | Unknown | Fatal
 
 /** The state shared by all attempts of one transaction. See `transactions/reservations.ts`. */

@@ -2,6 +2,7 @@
 import { textOf } from "../parsing/scanner.ts"
 import { statementsOf, type TransactionControl, transactionControlOf } from "../parsing/script.ts"
 
+/** A statement or a dot command of a script. */
 export interface Item {
   /** A statement without its semicolon, or the line of a dot command. */
   readonly text: string

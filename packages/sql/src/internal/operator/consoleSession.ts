@@ -23,6 +23,7 @@ export interface Rows {
   readonly isLast: boolean
 }
 
+/** A callback that receives the rows of a result, one chunk at a time. */
 export type OnRows<E> = (rows: Rows) => Effect.Effect<void, E>
 
 /** What a session has committed. */
@@ -71,6 +72,7 @@ const stream = Effect.fnUntraced(function*<E>(view: View, request: Request, onRo
   }
 })
 
+/** A console session, which runs an operator's statements and has at most one open transaction. */
 export class Session {
   readonly #backend: Backend
   readonly #makeRequests: MakeRequests

@@ -57,6 +57,7 @@ export type Listener = (
   exit: Exit.Exit<Outcome | Reply | Chunk, unknown> | undefined
 ) => void
 
+/** The result of cancelling a statement. A `proposed` write has been proposed to the log, and cannot be cancelled. */
 export type Cancellation = "cancelled" | "proposed" | "notRunning"
 
 interface Running extends Statement {
