@@ -5,6 +5,7 @@
  * another result at another time or in another SQLite version. Every member would then declare its file corrupt.
  */
 import type { DatabaseSync, StatementSync } from "node:sqlite"
+import { errcodeOf } from "../database/errcode.ts"
 
 /** `SQLITE_CORRUPT` and `SQLITE_NOTADB`. */
 const corruptionCodes = [11, 26]
@@ -18,14 +19,12 @@ const [corruptVirtualTable, shortRead] = [267, 522] as const
  */
 const findingLimits = [10_000, 2 ** 31 - 1]
 
-const codeOf = (error: unknown): number => error instanceof Error && "errcode" in error ? Number(error.errcode) : 0
-
 /** The errors of an expression or a definition in an intact file: `SQLITE_ERROR` and `SQLITE_TOOBIG`. */
-const isExpressionError = (error: unknown): error is Error => [1, 18].includes(codeOf(error) & 0xff)
+const isExpressionError = (error: unknown): error is Error => [1, 18].includes(errcodeOf(error) & 0xff)
 
 /** Whether SQLite reported that the file's content is invalid. */
 export const isCorruption = (error: unknown): error is Error => {
-  const code = codeOf(error)
+  const code = errcodeOf(error)
   return code === shortRead || code !== corruptVirtualTable && corruptionCodes.includes(code & 0xff)
 }
 
@@ -59,7 +58,7 @@ const compile = (database: DatabaseSync, check: Check, argument: string): Statem
   try {
     return database.prepare(`PRAGMA main.${check}(${argument})`)
   } catch (error) {
-    if (isExpressionError(error) || error instanceof Error && codeOf(error) === corruptVirtualTable) return error
+    if (isExpressionError(error) || error instanceof Error && errcodeOf(error) === corruptVirtualTable) return error
     throw error
   }
 }
@@ -90,7 +89,7 @@ export function* findingsOf(database: DatabaseSync, check: Check, limit: number)
   for (const name of ["sqlite_schema", ...database.prepare(quotedTables).all().map(({ name }) => String(name))]) {
     const statement = compile(database, check, name)
     if (!(statement instanceof Error)) yield* run(statement, check)
-    else if (codeOf(statement) === corruptVirtualTable) throw statement
+    else if (errcodeOf(statement) === corruptVirtualTable) throw statement
     else yield `${uncheckedTable} ${name}: ${statement.message}`
   }
 }
@@ -119,7 +118,7 @@ export const findCorruption = (database: DatabaseSync, check: Check = "integrity
   } catch (error) {
     if (isCorruption(error)) return error.message
     // A virtual table has failed after all pages were checked.
-    if (codeOf(error) === corruptVirtualTable) return undefined
+    if (errcodeOf(error) === corruptVirtualTable) return undefined
     throw error
   }
 }

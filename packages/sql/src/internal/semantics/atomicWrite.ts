@@ -1,4 +1,5 @@
 /** Runs a write so that it is atomic and gives the same result on every node. This is part of format version 2. */
+import { errcodeOf } from "../database/errcode.ts"
 import { ownTable } from "../determinism/authorizer.ts"
 import type { TimeAndSeed } from "../determinism/timeAndSeed.ts"
 import { withClockGuard } from "./clockGuard.ts"
@@ -16,8 +17,7 @@ const [constraint, wrongType] = [19, 3091] as const
  * rows. After any other error, SQLite may keep a part of the statement, unless it is in autocommit mode.
  */
 const isResolved = (error: unknown): boolean =>
-  error instanceof Error && "errcode" in error && (Number(error.errcode) & 0xff) === constraint &&
-  error.errcode !== wrongType
+  (errcodeOf(error) & 0xff) === constraint && errcodeOf(error) !== wrongType
 
 export interface Connection extends Internal {
   readonly isTransaction: () => boolean

@@ -1,4 +1,5 @@
 /** The failure of a transfer task in a worker process, which does not import Effect. */
+import { errcodeOf } from "../database/errcode.ts"
 
 /** See `SqlFileError`. */
 export const reasons = ["Source", "Schema", "Target", "OutOfRange", "Corrupt", "Failed"] as const
@@ -15,10 +16,6 @@ export class Rejection extends Error {
 }
 
 export const messageOf = (error: unknown): string => error instanceof Error ? error.message : String(error)
-
-/** The extended result code of a SQLite error, or 0 for any other error. */
-export const errcodeOf = (error: unknown): number =>
-  error instanceof Error && "errcode" in error ? Number(error.errcode) : 0
 
 /** Whether SQLite reported `SQLITE_ERROR` or `SQLITE_CONSTRAINT`, which the schema or the rows cause. */
 export const isCausedByContent = (error: unknown): boolean => [1, 19].includes(errcodeOf(error) & 0xff)

@@ -2,7 +2,8 @@
 import { closeSync, existsSync, openSync, readSync, realpathSync, statSync } from "node:fs"
 import { DatabaseSync } from "node:sqlite"
 import { pathToFileURL } from "node:url"
-import { errcodeOf, messageOf, Rejection } from "./rejection.ts"
+import { errcodeOf } from "../database/errcode.ts"
+import { messageOf, Rejection } from "./rejection.ts"
 
 const magic = "SQLite format 3\0"
 

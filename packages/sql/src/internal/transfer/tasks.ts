@@ -5,9 +5,10 @@
 import { DatabaseSync } from "node:sqlite"
 import type { Position } from "../database/appliedIndex.ts"
 import { quote } from "../database/catalog.ts"
+import { errcodeOf } from "../database/errcode.ts"
 import { type Check, findingsOf, uncheckedTable } from "../files/integrity.ts"
 import { addInternalTables, markAsReplicated, removeInternalTables } from "./internalTables.ts"
-import { errcodeOf, isCausedByContent, listOf, maxListed, messageOf, type Reason, Rejection } from "./rejection.ts"
+import { isCausedByContent, listOf, maxListed, messageOf, type Reason, Rejection } from "./rejection.ts"
 import { checkSchema } from "./schemaCheck.ts"
 import { withSource } from "./sourceFile.ts"
 

@@ -1,0 +1,5 @@
+/** Reads the result code of an error that `node:sqlite` has thrown. */
+
+/** The extended result code of a SQLite error, or 0 for any other error. */
+export const errcodeOf = (error: unknown): number =>
+  error instanceof Error && "errcode" in error ? Number(error.errcode) : 0
