@@ -172,8 +172,9 @@ type Guard = (storage: Storage["Service"]) => Storage["Service"]
 
 /** Refuses to bootstrap a cluster whose initial state would lose a field. An existing cluster must replay its log. */
 const guardOf = (parts: HostedServices, { bootstrap }: Raft.Options): Guard => (storage) => {
+  if (bootstrap === undefined) return storage
   const [lost] = initialLossesOf(parts)
-  if (lost === undefined || bootstrap === undefined) return storage
+  if (lost === undefined) return storage
   const reject = Effect.die(new TypeError(`${lost}, or omit the field`))
   return {
     ...storage,
