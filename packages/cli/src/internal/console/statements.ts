@@ -24,7 +24,8 @@ const list = Effect.fnUntraced(function*(cluster: Connect.Cluster, only: string 
   const listOf = (member: string) =>
     Effect.match(running(cluster.operator, member), {
       onSuccess: ({ statements, total }) => {
-        if (total > statements.length) problems.push(`${member} runs ${total - statements.length} newer statements`)
+        const omitted = total - statements.length
+        if (omitted > 0) problems.push(`${member} runs ${omitted} newer statements that are not listed`)
         return statements.map((each) => ({ ...each, id: `${member}:${each.id}`, member }))
       },
       onFailure: (error) => {

@@ -33,7 +33,7 @@ import * as NodeAccess from "./nodeAccess.ts"
 type Services = ReadonlyArray<Context.Key<unknown, unknown>>
 
 /**
- * Options shared by all remote clients. Functions accept any `Duration.Input` as `Time`.
+ * Options shared by all remote clients. The client constructors accept any `Duration.Input` for durations.
  *
  * @category models
  * @since 0.1.0
@@ -158,8 +158,8 @@ export interface AnswerOptions {
 }
 
 /**
- * The response of an older member that does not open a session. The client then sends its command without a session
- * and receives the rejection reason. This keeps clients that may send no commands from filling the session table.
+ * Declines to open a session, so that clients that may send no commands cannot fill the session table. The client then
+ * sends its command without a session, as it does to an older member, and receives the rejection reason.
  */
 const withoutSession = "{\"seen\":0}"
 

@@ -91,7 +91,7 @@ const split = (batch: AppliedEntries): ReadonlyArray<BufferedBatch> => {
   let bytes = 0
   for (let i = 0; i < replies.length; i++) {
     const more = weightOf(replies[i])
-    // Untested: without the first condition there would also be an empty batch.
+    // Untested: `bytes > 0`, which avoids an empty batch before an oversized reply.
     if (bytes > 0 && bytes + more > maxPageBytes) {
       batches.push(toBuffered(sliceOf(batch, from, i), bytes))
       from = i

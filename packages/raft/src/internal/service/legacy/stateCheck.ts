@@ -1,6 +1,6 @@
 /**
- * The rule for log entries from before the capability in `determinism/stateRule.ts`: it checks the changed parts of a
- * state, and keeps them as the handler returned them.
+ * Validates the state for log entries from before the capability `effect-raft/normalized-states`. It checks the changed
+ * parts of a state, and keeps them as the handler returned them.
  *
  * **Frozen.** Its verdicts, including the wrong ones, are part of the meaning of those entries, and members of older
  * versions reach the same verdicts. `test/compatible/verdicts.test.ts` compares them with the last release.
@@ -96,8 +96,8 @@ interface Field {
 }
 
 /**
- * Small fields that always round-trip are checked together, and every other field only if it changed. A small field is
- * wrapped in a struct for the check, so that the reason includes its path.
+ * Fields that cannot grow and always round-trip are checked together. Every other field is checked only if it changed.
+ * If such a field cannot grow, it is wrapped in a struct for the check, so that the reason includes its path.
  */
 const ofStruct = ({ fields: propertySignatures }: Of<"Struct">): Check => {
   const isSimple = ({ type }: SchemaAST.PropertySignature) => RoundTripCheck.alwaysRoundTrips(type) && !canGrow(type)

@@ -90,8 +90,8 @@ export const holdsLocks = (
 ) => Effect.map(readClocks, (now) => shards.every((shard) => locks.has(runner, shard, now, lockExpiration / 3)))
 
 /**
- * Whether the local node can serve reads for these shards. This runner certainly holds their locks, so no other runner
- * can store a reply in them.
+ * Whether the local node can serve reads for these shards. That requires this runner to hold their locks, so that no
+ * other runner can store a reply for these shards.
  */
 export const canReadLocally = (self: LocalRunner["Service"], shards: ReadonlyArray<string>) =>
   self.hasNode && self.runner !== undefined
