@@ -186,7 +186,7 @@ interface Report {
   }>
 }
 
-/** Up to this many test files run in a single worker. */
+/** A run with at most this many test files uses a single worker. */
 const fewFiles = 10
 
 /**
@@ -222,7 +222,7 @@ export const runTests = async (root: string, files: ReadonlyArray<string>, secon
 export const outerEnvironment = (): NodeJS.ProcessEnv =>
   Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^(VITEST|NODE_ENV|NODE_OPTIONS)/.test(name)))
 
-/** Prefers a failed test to a file that did not load, because Vitest aborts the running files after a failure. */
+/** The first failed test, or else a file that did not load, which Vitest may have aborted after a failure. */
 const firstFailure = (root: string, { testResults }: Report): Finding => {
   const nameOf = (path: string) => relative(root, path).split(sep).join("/")
   for (const { assertionResults, name } of testResults) {

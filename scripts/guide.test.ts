@@ -11,7 +11,7 @@ import { bundlePrograms } from "../test/bundle.ts"
 import { withoutRoutine } from "../test/printed.ts"
 
 const root = new URL("../", import.meta.url)
-// Inside the project, so that imports resolve to the workspace packages as if they were installed.
+// The examples run inside the project, so that their imports resolve to the workspace packages.
 const work = new URL("results/guide/", root)
 
 const run = promisify(execFile)

@@ -18,7 +18,7 @@ const sample = [
 
 it("a mutant is killed, and its file is restored afterwards", async () => {
   const bench = makeBench(root)
-  // The rest of the suite checks that these pass unmutated.
+  // The rest of the suite checks that these tests pass without a mutant.
   for (const file of globSync("packages/*/test/**/*.test.ts", { cwd: bench.root })) bench.passing.add(file)
   for (const [name, layer] of sample) {
     const mutant = mutants.find((each) => each.name === name) ?? assert.fail(name)

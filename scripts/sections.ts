@@ -1,6 +1,6 @@
 /**
- * The sections that comments may cite with §. They are those of Diego Ongaro, "Consensus: Bridging Theory and Practice"
- * (Stanford, 2014).
+ * The sections that comments may cite with §. They refer to Diego Ongaro's dissertation, "Consensus: Bridging Theory
+ * and Practice" (Stanford, 2014).
  */
 export const sections: Readonly<Record<string, string>> = {
   "3": "Basic Raft algorithm",

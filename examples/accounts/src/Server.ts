@@ -1,16 +1,16 @@
-/** The HTTP server. At shutdown it finishes open requests, but waits for no live stream and no idle connection. */
+/** The HTTP server. At shutdown it finishes open requests, but does not wait for streams or idle connections. */
 import { NodeHttpServer } from "@effect/platform-node"
 import { Config, Context, Effect, Latch, Layer, Schedule } from "effect"
 import * as Environment from "effect-raft/Environment"
 import { createServer } from "node:http"
 
-/** Opens when the server starts to shut down. An endless response must end then, and its client reconnects. */
+/** A latch that opens when shutdown starts. Streaming responses must then end, and their clients reconnect. */
 export class Stopping extends Context.Service<Stopping, Latch.Latch>()("accounts/Stopping") {}
 
 export const layer = Layer.unwrap(Effect.gen(function*() {
   const server = createServer()
   const stopping = yield* Latch.make()
-  // Node.js closes idle connections only once, and would wait for those whose response ends later.
+  // Node.js closes idle connections only once, and would wait for connections that become idle later.
   const closeIdle = Effect.repeat(Effect.sync(() => server.closeIdleConnections()), Schedule.spaced(50))
   yield* Effect.forkScoped(stopping.whenOpen(closeIdle))
   const http = NodeHttpServer.layerConfig(() => server, {
@@ -21,5 +21,5 @@ export const layer = Layer.unwrap(Effect.gen(function*() {
   return Layer.merge(http, Layer.succeed(Stopping, stopping))
 }))
 
-/** Opens `Stopping`. Provide the served routes to this layer, so that it is closed before them. */
+/** Opens `Stopping`. Provide the served routes to this layer, so that its finalizer runs before the routes close. */
 export const signalsStop = Layer.effectDiscard(Stopping.use((stopping) => Effect.addFinalizer(() => stopping.open)))

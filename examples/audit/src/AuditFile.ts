@@ -88,10 +88,10 @@ class AuditFile {
     return count
   }
 
-  /** Later commands only append, and the open handle outlives a replacement of the file. */
+  /** Later commands only append, and the open handle stays valid if the file is replaced. */
   async snapshot(): Promise<Stream.Stream<Uint8Array>> {
     const { size } = this.summary
-    // A node logs a warning if a snapshot is empty.
+    // Without records, emit a newline, because a node logs a warning for an empty snapshot.
     if (size === headerBytes) return Stream.make(Buffer.from("\n"))
     const handle = await open(this.#file)
     return Stream.suspend(() => {

@@ -30,7 +30,7 @@ const served: Part.Served = {
   }
 }
 
-/** The part, for the list of `Replicated.node`. */
+/** The member side of the part. Pass it to `Replicated.node`. */
 export const part = (file: string) =>
   Part.make({
     id: AuditLog.key,
@@ -41,7 +41,7 @@ export const part = (file: string) =>
     }))
   })
 
-/** The part, for the list of `Replicated.client`. */
+/** The client side of the part. Pass it to `Replicated.client`. */
 export const Remote = Part.remote<"example/AuditLog/Remote">(AuditLog.key)
 
 export const layerClient = Layer.effect(AuditLog, Effect.map(Remote, clientOf))

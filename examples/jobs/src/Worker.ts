@@ -10,7 +10,7 @@ import { Jobs, type Lost } from "./Jobs.ts"
 /** How long a claim lasts, in milliseconds. */
 const lease = 60_000
 
-/** Shorter than the lease, because the response to the claim may have taken several seconds. */
+/** A job's time limit. It is shorter than the lease, because the claim's response may have taken several seconds. */
 const jobTimeout = "50 seconds"
 
 export interface Task {

@@ -16,7 +16,7 @@ import type * as Route from "./Route.ts"
 
 export type Failure = NotLeader | Unknown | Fatal | MembershipError | TransferError | Answer.Rejection
 
-/** The maximum request body size. Any member fits, even with fully escaped names. */
+/** The maximum request body size. The JSON of any member fits, even with fully escaped names. */
 const maxBodyBytes = 16 * 1024
 
 /** The wire protocol cannot carry longer names. */

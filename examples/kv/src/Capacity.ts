@@ -4,7 +4,7 @@
  */
 import { Option, Schema } from "effect"
 
-/** This server is not designed for more clients. */
+/** The maximum number of clients that this server is designed for. */
 const maxConnections = 4096
 
 /** The minimum number of descriptors reserved for the process itself, its disk and its peers. */

@@ -11,7 +11,7 @@ import * as Quit from "./Quit.ts"
 
 const maxFileBytes = 64 * 1024 * 1024
 
-/** Lines are dropped while more than this is buffered. */
+/** Lines are dropped while more than this many bytes are buffered. */
 const maxBufferedBytes = 8 * 1024 * 1024
 
 class JournalFile {

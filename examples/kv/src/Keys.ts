@@ -71,7 +71,10 @@ export class Keys {
     }
   }
 
-  /** With `wait`, long-polls until the value differs from `If-None-Match`, or exists if that header is absent. */
+  /**
+   * With `wait`, long-polls until the value differs from `If-None-Match`, or, without that header, until the key
+   * exists.
+   */
   #get({ freshness, key, wait }: Route.Get, { noneMatch }: Conditions.Conditions, exchange: Exchange) {
     const { kv, watchers } = this.#components
     const get = kv.Get({ key }, freshness)

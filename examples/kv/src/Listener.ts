@@ -38,17 +38,17 @@ export interface Listener {
 
 /** Client timeouts, in milliseconds. */
 export interface Timeouts {
-  /** For receiving a whole request. */
+  /** The timeout for receiving a whole request. */
   readonly request: number
-  /** For receiving the request headers. */
+  /** The timeout for receiving the request headers. */
   readonly head: number
-  /** For a client that reads none of a pending response. */
+  /** The timeout for a client that has stopped reading its response. */
   readonly reader: number
 }
 
 const defaultTimeouts: Timeouts = { request: 60_000, head: 10_000, reader: 60_000 }
 
-/** Large enough for an oversized key, so that it gets a specific error response. */
+/** The header size limit. An oversized key still fits, so that the request gets a specific error response. */
 const maxHeaderSize = 64 * 1024
 
 /** How long in-flight requests have to finish at shutdown. */

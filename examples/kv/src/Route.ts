@@ -9,7 +9,7 @@ import { Buffer } from "node:buffer"
 import * as Answer from "./Answer.ts"
 import * as Query from "./Query.ts"
 
-/** In UTF-8 bytes. */
+/** The maximum key size, in UTF-8 bytes. */
 export const maxKeyBytes = 1024
 
 /**
@@ -131,7 +131,7 @@ const ofKey = (method: string, key: string, query: string): Parsed => {
   }
 }
 
-/** A key that ends in `/cas` must be sent with `%2Fcas`. */
+/** If a key ends in `/cas`, the client must encode that suffix as `%2Fcas`. */
 const ofCas = (method: string, key: string, query: string): Parsed =>
   only("POST", method, plain(query, { _tag: "Cas", key }))
 

@@ -28,7 +28,7 @@ const storageOf = ({ directory, storage }: Flags.Serve) => {
     : FileStorage.layer({ directory })
 }
 
-/** Detects data from the other storage backend, which the node would ignore and start empty. */
+/** Detects data from the other storage backend. Otherwise the node would ignore that data and start empty. */
 const storageMismatch = ({ directory, storage }: Flags.Serve): string | undefined => {
   if (directory === undefined || !existsSync(directory)) return undefined
   const hasDatabase = existsSync(databaseIn(directory))
@@ -59,7 +59,7 @@ const networkOf = ({ address, listen, maxProtocol, secretFile, tls }: Flags.Serv
     RAFT_TCP_tls_authority: tls?.authority
   }
   const given = Object.fromEntries(Object.entries(flags).filter(([, value]) => value !== undefined))
-  // The mixed-case name wins over the upper-case one, so the default must not be set alongside it.
+  // `RAFT_TCP_listen` overrides `RAFT_TCP_LISTEN`, so set the default only if `RAFT_TCP_LISTEN` is absent.
   const defaults = process.env["RAFT_TCP_LISTEN"] === undefined ? { RAFT_TCP_listen: address } : {}
   return ConfigProvider.fromEnvRecord({ ...defaults, ...process.env, ...given })
 }

@@ -2,7 +2,7 @@
  * Maelstrom's error codes, and the mapping from Raft errors to them.
  *
  * A definite error guarantees that the request did not happen and never will. With the indefinite errors, `timeout` and
- * `crash`, it may have.
+ * `crash`, the request may have happened.
  */
 import { Schema } from "effect"
 import type { RequestError } from "effect-raft/Replicated"

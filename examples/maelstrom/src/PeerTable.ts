@@ -2,12 +2,12 @@
  * The peer table. Maelstrom's network is connectionless, so nodes emulate connections with a periodic handshake
  * (hello).
  *
- * A hello carries the sender's cluster name, disk ID and session, which changes on every restart, and the last known
- * session of the receiver. Two nodes are connected while each has the other's current session and a recent hello from
- * it. Messages to or from an earlier session are therefore never accepted.
+ * A hello carries the sender's cluster name, disk ID and session, and the receiver's last known session. A node's
+ * session changes on every restart. Two nodes are connected while each has the other's current session and a recent
+ * hello from it. Messages to or from an earlier session are therefore never accepted.
  *
- * A hello can request a reply. A node that sees a new session requests one immediately, to complete the handshake. Only
- * hellos keep a connection alive, so two nodes that no longer list each other time out.
+ * A hello can request a reply. A node that sees a new session requests a reply immediately, to complete the handshake.
+ * Only hellos keep a connection alive, so two nodes that no longer list each other time out.
  */
 import { Option, Schema } from "effect"
 import type { Peer, Self } from "effect-raft/Transport"
@@ -37,7 +37,7 @@ const maxPeers = 1024
 
 interface PeerState extends Peer {
   readonly session: number
-  /** Whether its last hello carried this node's current session. */
+  /** Whether the peer's last hello carried this node's current session. */
   readonly hasOurSession: boolean
   readonly lastHelloAt: number
 }

@@ -27,7 +27,7 @@ export const types = ["read", "write", "cas"] as const satisfies ReadonlyArray<R
 const decodeRequest = Schema.decodeUnknownOption(Request)
 const encodeReply = Schema.encodeSync(Reply)
 
-/** Decodes a request; undefined if the body is not one. */
+/** Decodes a request; undefined if the body is not a valid request. */
 export const decode = (body: Body): Request | undefined => Option.getOrUndefined(decodeRequest(body))
 
 export const encode = (reply: Reply): Body => encodeReply(reply)

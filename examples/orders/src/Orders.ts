@@ -13,8 +13,8 @@ export const Order = Workflow.make("Order", {
 const Parcels = PersistedQueue.make({ name: "parcels", schema: Schema.String })
 
 /**
- * A stand-in for a payment service. If a runner dies before it records a charge, the next runner repeats it. A real
- * service must therefore use the order ID as an idempotency key.
+ * A stand-in for a payment service. If a runner dies before it records a charge, the next runner repeats the charge. A
+ * real service must therefore use the order ID as an idempotency key.
  */
 const charge = (id: string) => Console.log(`charges ${id}`)
 

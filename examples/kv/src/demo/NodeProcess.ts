@@ -6,7 +6,7 @@ import type { Process } from "../page/ServerEvents.ts"
 export class NodeProcess {
   readonly id: string
   state: Process["state"] = "running"
-  /** Whether it was killed from the dashboard. */
+  /** Whether the process was killed from the dashboard. */
   isKilled = false
   #child: Child.Child
   readonly #start: Effect.Effect<Child.Child>

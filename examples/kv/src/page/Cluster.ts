@@ -1,5 +1,5 @@
 /**
- * The dashboard's model of the cluster, and what it derives from it: the leader, reachability and replication lag.
+ * The dashboard's model of the cluster, and the values derived from it: the leader, reachability and replication lag.
  *
  * Functions take the current time as an argument. All times use the browser's clock.
  */
@@ -31,7 +31,7 @@ export const labels: Readonly<Record<Status, string>> = {
   gone: "Unreachable"
 }
 
-/** A node sends a sample every second. After this long without one, it is considered unreachable. */
+/** A node sends a sample every second. After this long without a sample, the node is considered unreachable. */
 const silenceTimeout = lostMillis + 500
 
 const emptyNode = { http: undefined, isConnected: false, lastSeenAt: Number.NEGATIVE_INFINITY, samples: [], events: [] }

@@ -14,7 +14,7 @@ export class Editor {
   readonly #save = html("button", { type: "submit", class: "main" }, "Save")
   readonly #title = html("h2", { id: "editor-title" })
   readonly #onChange: () => void
-  /** The open key, which the input field may display differently; undefined for a new key. */
+  /** The key being edited, which the input field may display differently; undefined for a new key. */
   #opened: string | undefined
   #seen: Store.Seen = { value: "", tag: undefined }
   readonly element: HTMLDialogElement

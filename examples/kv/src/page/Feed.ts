@@ -6,7 +6,7 @@ import type { ServerEvents } from "./ServerEvents.ts"
 
 export type Handlers = { readonly [Name in keyof ServerEvents]?: (data: ServerEvents[Name]) => void }
 
-/** `EventSource` reconnects by itself after most failures. This delay is for the rest. */
+/** `EventSource` reconnects by itself after most failures. This is the reconnect delay after other failures. */
 const retryMillis = 1000
 
 export class Feed {

@@ -1,6 +1,6 @@
 /**
- * Subscribes to every node. Each node reports the addresses of the others, so the dashboard survives the loss of any
- * one.
+ * Subscribes to every node. Each node reports the addresses of its peers, so the dashboard survives the loss of any
+ * node.
  */
 import * as Cluster from "./Cluster.ts"
 import { Feed } from "./Feed.ts"
