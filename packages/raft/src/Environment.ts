@@ -124,9 +124,9 @@ const units = {
  * A duration setting, parsed to milliseconds. Accepts a number with a unit: `ms`, `millis`, `s`, `sec`, `min`, or the
  * spelled-out `millisecond`, `second` and `minute`, singular or plural.
  *
- * A number without a unit means milliseconds, but is rejected if it was probably meant as seconds: if it is at most 60,
- * and reading it as seconds is closer, by ratio, to the `typical` value in milliseconds. For example, `time(5000)`
- * rejects `5` but accepts `5 ms`.
+ * A number without a unit means milliseconds, but is rejected if it was probably meant as seconds. That is assumed if
+ * the number is at most 60 and is closer to `typical` (by ratio) as seconds than as milliseconds. `typical` is in
+ * milliseconds. For example, `time(5000)` rejects `5` but accepts `5 ms`.
  *
  * @category kinds
  * @since 0.1.0
@@ -247,8 +247,8 @@ const isSet = (name: string): Config.Config<boolean> =>
   Config.withDefault(Config.map(nested(name, Config.String()), () => true), false)
 
 /**
- * The spelling under which `setting` reads a name: its upper-case form if only that is set, and otherwise the name
- * itself. Use it in error messages.
+ * Returns the spelling that `setting` reads: the upper-case form if only that form is set, and otherwise `name`. Use it
+ * in error messages.
  *
  * @category constructors
  * @since 0.1.0

@@ -19,7 +19,7 @@ export interface Named {
 }
 
 /**
- * Characters that get into a list by accident, for example when it is pasted from a document, with their descriptions.
+ * Stray characters and their descriptions. They get into a list by accident, for example when pasted from a document.
  */
 const strayCharacters: ReadonlyArray<readonly [pattern: RegExp, name: string]> = [
   [/["'`\u2018-\u201f\u00ab\u00bb]/, "a quotation mark"],

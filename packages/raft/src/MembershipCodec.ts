@@ -2,7 +2,7 @@
  * The encoding of a membership in log entries, snapshots, backups and messages.
  *
  * The encoding is JSON, because memberships are small and rare, and JSON is readable when inspecting a log. A
- * membership with a log `format` is wrapped in an outer object, which versions that do not support the format reject:
+ * membership with a log `format` is wrapped in an outer object, so that older versions reject it:
  *
  * ```text
  * {"members":[…],"voters":[…],"outgoing":[…],"departing":[…],"promoting":[…]}

@@ -24,8 +24,8 @@ import * as Millis from "./shared/Millis.ts"
  */
 export interface Options extends Settings.Settings {
   /**
-   * The maximum duration of one disk write. Beyond it, a leader transfers leadership and a follower does not start
-   * elections. Default: 1000 ms.
+   * The maximum duration of one disk write. If a write takes longer, a leader transfers leadership and a follower does
+   * not start elections. Default: 1000 ms.
    */
   readonly maxDiskStall: number
   /**
@@ -49,8 +49,8 @@ export interface Options extends Settings.Settings {
    */
   readonly maxTailBytes: number
   /**
-   * The maximum number of messages held back until this node's disk writes complete. Beyond it, the oldest are dropped.
-   * Default: 4096.
+   * The maximum number of messages held back until this node's disk writes complete. Above this limit, the oldest
+   * messages are dropped. Default: 4096.
    */
   readonly maxHeldMessages: number
   /**
@@ -129,7 +129,7 @@ export class ConfigError extends Schema.TaggedError<ConfigError>()("ConfigError"
   /** The full name of the setting, such as `RAFT_electionTimeout`, if the value came from a `ConfigProvider`. */
   setting: Schema.optionalKey(Schema.String)
 }) {
-  /** A restart would fail in the same way; see `Raft.teardown`. */
+  /** Exit code 78, because a restart would fail in the same way; see `Raft.teardown`. */
   override get [Runtime.errorExitCode]() {
     return 78
   }

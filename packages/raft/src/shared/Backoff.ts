@@ -10,7 +10,7 @@ export interface Limits {
   readonly longest: number
 }
 
-/** Returns the delay after a failure that follows `failures` consecutive ones. */
+/** Returns the delay after a failure. `failures` is the number of consecutive failures before it. */
 export const after = ({ first, longest }: Limits, failures: number): number => Math.min(longest, first * 2 ** failures)
 
 export class Backoff {

@@ -1,8 +1,8 @@
 /**
  * A cache of data derived from a map or set in a replicated state, such as an index that snapshots must not contain.
  *
- * A `WeakMap` is not enough: normalization replaces the collection that a handler returns with an equal one. This cache
- * follows that replacement.
+ * A `WeakMap` is not enough: normalization replaces the collection that a handler returns with an equal collection.
+ * This cache moves its values to the replacement.
  *
  * @since 0.1.0
  */
@@ -19,7 +19,7 @@ const derived = new WeakMap<object, Map<object, unknown>>()
 export class DerivedCache<A> {
   /** Returns the value for a collection, if there is one. */
   get(collection: object): A | undefined {
-    // Only `set` stores values under this cache.
+    // The cast is safe, because only `set` stores values under this cache.
     return derived.get(collection)?.get(this) as A | undefined
   }
 

@@ -48,7 +48,7 @@ export const ofStatus = (status: number, isRedirected: boolean): HttpFailure => 
   isCertain: !isRedirected && rejections.includes(status)
 })
 
-/** Node errors that occur before anything is sent. Browsers hide the cause, so there the request may have arrived. */
+/** Node errors that occur before anything is sent. Browsers hide the cause, so a browser's request may have arrived. */
 const unsent = /ECONNREFUSED|ENOTFOUND|EAI_AGAIN|EHOSTUNREACH|ENETUNREACH|CONNECT_TIMEOUT|INVALID_URL|bad port/
 /** TLS handshake errors, which also precede the request. Not all of OpenSSL's error names contain "CERT". */
 const untrusted = /CERT|CRL_|ERR_(?:SSL|TLS)|UNABLE_TO_|INVALID_(?:CA|PURPOSE)|PATH_LENGTH_EXCEEDED|HOSTNAME_MISMATCH/

@@ -1,10 +1,10 @@
 /**
  * Internal commands: commands of a built-in service that its public type omits.
  *
- * A new command in the type would break applications that implement the service's client, for example as a test double.
- * An internal command has no payload, and a client may lack it. The library sends it without a request from the
- * application, so it must never block a member or prevent a rollback: the admission check rejects it until the cluster
- * has enabled state normalization, which no older version supports.
+ * Adding a command to the public type would break applications that implement the service's client, for example as a
+ * test double. An internal command has no payload, and a client may lack it. The library sends internal commands
+ * automatically, so they must never block a member or prevent a rollback. The admission check therefore rejects them
+ * until the cluster has enabled state normalization, which no older version supports.
  *
  * @since 0.1.0
  */
@@ -16,7 +16,8 @@ type Command = () => Effect.Effect<void, NotLeader | Busy | Unknown | Fatal>
 const hidden = new WeakSet<object>()
 
 /**
- * Hides the type of commands or their handlers, to spread them into a service's definition.
+ * Erases the type of commands or handlers, so that spreading them into a service's definition leaves its type
+ * unchanged.
  *
  * @category constructors
  * @since 0.1.0
@@ -34,7 +35,7 @@ export const hide = (members: Readonly<Record<string, object>>): Record<never, n
  */
 export const isInternal = (command: object): boolean => hidden.has(command)
 
-/** A client's functions are the commands and queries of its service. */
+/** Checking for a function is enough, because every function of a client is a command or query. */
 const isCommand = (member: unknown): member is Command => typeof member === "function"
 
 /**

@@ -3,7 +3,8 @@
  *
  * `JSON.parse` of V8 13.6 (Node 24) can return a wrong key if the key contains an escape sequence: it compares the
  * undecoded characters with the keys of objects that the process has parsed before. After `{"\\":1}`, it parses
- * `{"\n":1}` with a backslash as the key. Nodes would diverge, so such keys never reach `JSON.parse` as keys.
+ * `{"\n":1}` with a backslash as the key. Nodes would diverge, so escaped keys are replaced with placeholders before
+ * parsing.
  *
  * @since 0.1.0
  */

@@ -7,7 +7,7 @@ import type * as Schema from "effect/Schema"
 import { toSchema } from "../internal/service/codec/losslessCodec.ts"
 
 /**
- * Like `Schema.toCodecJson`, but keeps every field that a matching union member declares, or fails.
+ * Like `Schema.toCodecJson`, but fails rather than drop a field that a matching union member declares.
  *
  * @category constructors
  * @since 0.1.0

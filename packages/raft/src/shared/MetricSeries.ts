@@ -24,7 +24,7 @@ export interface Series {
   readonly description: string
   readonly attributes?: Metric.Metric.AttributeSet
   readonly get: () => Metric.GaugeState<bigint> | Metric.CounterState<number> | Metric.HistogramState
-  /** The series is registered on this histogram's first value, because an empty one has no minimum or maximum. */
+  /** Delays registration until this histogram has a value, because an empty histogram has no minimum or maximum. */
   readonly histogram?: Histogram
 }
 
@@ -81,8 +81,8 @@ export const seconds = (
 })
 
 /**
- * Registers series with the labels of their node, until the scope closes. Returns a function that registers one more
- * series, and returns its removal.
+ * Registers series with the labels of their node, until the scope closes. Returns a function that registers a further
+ * series. Call that function's result to unregister the series.
  *
  * @category constructors
  * @since 0.1.0

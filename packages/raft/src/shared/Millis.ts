@@ -2,7 +2,7 @@
 import * as Duration from "effect/Duration"
 import * as Option from "effect/Option"
 
-/** `Options`, in which the fields `Time` accept any `Duration.Input`. */
+/** `Options`, except that the fields named in `Time` accept any `Duration.Input`. */
 export type WithDurations<Options, Time extends keyof Options> = {
   readonly [Field in keyof Options]: Field extends Time ? Duration.Input : Options[Field]
 }

@@ -1,10 +1,12 @@
 /**
- * The snapshot format of a node with several state machines. It follows the session table, and is streamed.
+ * The snapshot format of a node with several state machines. The data follows the session table, and is streamed. Each
+ * number below is a field's width in bytes.
  *
  *     0xFF "parts" │ version 1 │ size 4 │ table of contents as JSON │ for each section: (size 4 │ bytes)* │ 0 4
  *
- * The table of contents comes first, so that a reader can stop after the last section that it needs. While only the
- * typed services or only SQL have had commands, the snapshot is that state machine's own, without sections.
+ * The table of contents comes first, so that a reader can stop after the last section that it needs. As long as all
+ * commands have gone to the typed services, or all to SQL, the snapshot has that state machine's own format, without
+ * sections.
  *
  * @since 0.1.0
  */
@@ -91,7 +93,7 @@ export const write = <E>(sections: ReadonlyArray<Section<E>>): Stream.Stream<Uin
 
 const truncated = () => Effect.die(new RangeError("the snapshot ends in the middle of a section"))
 
-/** Reads a stream of chunks by byte counts. */
+/** Reads a requested number of bytes at a time from a stream of chunks. */
 class ByteReader<E> {
   readonly #pull: Pull.Pull<ReadonlyArray<Uint8Array>, E>
   #chunks: Array<Uint8Array> = []
@@ -145,7 +147,7 @@ const streamOf = <E>(next: Effect.Effect<Uint8Array | undefined, E>): Stream.Str
 /** Returns a function that reads the chunks of a section. It first skips the unread bytes of earlier sections. */
 const sectionReader = <E>(reader: ByteReader<E>) => {
   let current = 0
-  /** The unread bytes of the current frame. */
+  /** The number of unread bytes in the current frame. */
   let left = 0
   return Effect.fnUntraced(function*(section: number) {
     while (current <= section) {
@@ -163,7 +165,7 @@ const sectionReader = <E>(reader: ByteReader<E>) => {
 }
 
 /**
- * An opened snapshot: either its sections, or the bytes of a single state machine and the first 16 of them.
+ * An opened snapshot: either its sections, or the bytes of a single state machine, with the first 16 bytes in `head`.
  *
  * @category models
  * @since 0.1.0

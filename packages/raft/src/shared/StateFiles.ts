@@ -9,6 +9,6 @@ const decode = Schema.decodeUnknownOption(
   Schema.fromJsonString(Schema.Struct({ [section]: Schema.Array(Schema.String) }))
 )
 
-/** Returns the paths in a stored string. There are none if it is corrupt, or if only older versions wrote it. */
+/** Returns the paths in a stored string, or none if the string is corrupt or was written only by older versions. */
 export const pathsIn = (stored: string | undefined): ReadonlyArray<string> =>
   Option.match(decode(stored), { onNone: () => [], onSome: (sections) => sections[section] })

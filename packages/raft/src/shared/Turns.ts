@@ -8,9 +8,9 @@
  * A woken waiter that does not retry in time has crashed or given up, and is removed. All other waiters of its queue
  * are then probed: each must retry to keep its position, so any number of dead waiters expire together.
  *
- * Older versions have no probes. They double the number of woken waiters instead, and serve whichever retries first.
- * That rule applies until the log contains the service's `EnableProbes` command, so that their entries replay
- * unchanged.
+ * Older versions have no probes. After a missed wake-up, they double the number of woken waiters instead, and serve
+ * whichever retries first. That rule applies until the log contains the service's `EnableProbes` command, so that older
+ * entries replay unchanged.
  *
  * The queue operations are pure, and `now` is the cluster time that a service's handlers receive.
  *
@@ -48,7 +48,7 @@ export const Turns = Struct({
   places: SortedMap.schema(Tuple([Text, Text]), Int),
   /** The waiters, ordered by expiry time. */
   ends: SortedMap.schema(Tuple([Finite, Text, Int]), Null),
-  /** The number of consecutive missed wake-ups for each queue that has any. Empty after `EnableProbes`. */
+  /** The number of consecutive missed wake-ups of each queue, if not zero. Empty after `EnableProbes`. */
   missed: Schema.HashMap(Text, Int),
   /** The position to assign to the next waiter. */
   nextPlace: Int,
@@ -185,8 +185,8 @@ export const serve = (turns: Turns, name: string, ticket: string): Turns => {
 }
 
 /**
- * Checks whether a caller may be served when `free` resources are available. A waiter must have been woken for one of
- * them, and not just probed. A caller that is not in the queue is served only if there are more resources than waiters.
+ * Checks whether a caller may be served when `free` resources are available. A waiter must have been woken for a free
+ * resource, not just probed. A caller that is not in the queue is served only if there are more resources than waiters.
  *
  * @category getters
  * @since 0.1.0
@@ -254,7 +254,7 @@ export const probeHandlers: Record<never, never> = InternalCommands.hide({
   EnableProbes: (state: { readonly turns?: Turns }) => [{ ...state, turns: enableProbes(state.turns) }, undefined]
 })
 
-/** The clients that have sent `EnableProbes`, unless it failed. */
+/** The clients whose `EnableProbes` command is in flight or has succeeded. */
 const probingClients = new WeakSet<object>()
 
 /**
@@ -274,7 +274,7 @@ export const requestProbes = (client: object): Effect.Effect<void> =>
   })
 
 /**
- * Wakes every waiter of a queue, so that dead waiters expire together. Call it on a sign that a process has died. It
+ * Wakes every waiter of a queue, so that dead waiters expire together. Call it when a process seems to have died. It
  * does nothing before `EnableProbes`.
  *
  * @category transforming

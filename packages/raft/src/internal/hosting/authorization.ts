@@ -1,8 +1,8 @@
 /**
  * Authorization for browser clients: restricts which commands, queries and change feeds they may use.
  *
- * The client server receives wrapped services whose payload decoders throw unless the operation is allowed. Every
- * request therefore passes the same check, whether it is single, batched or a watch.
+ * `RequestServer` receives wrapped services whose payload decoders throw unless the operation is allowed. Every request
+ * therefore passes the same check, whether it is single, batched or a watch.
  */
 import type { ServedService } from "../remote/server/queryHandler.ts"
 import type { Change } from "../service/watch/changeStream.ts"
@@ -30,7 +30,7 @@ export type Allowed = ReadonlyArray<string> | ((use: Use) => boolean)
 
 type Services = ReadonlyMap<string, ServedService>
 
-/** If a command or query is named `changes`, only the service ID allows the change feed. */
+/** The allowlist name of the change feed. It is the service ID if a command or query is already named `changes`. */
 const nameOfChanges = (id: string, { commands, queries }: ServedService): string =>
   commands.has("changes") || queries.has("changes") ? id : `${id}.changes`
 
@@ -61,7 +61,7 @@ export const limit = (services: Services, allowed: Allowed): Services => {
   return new Map([...services].map(([id, service]) => [id, limitOne(id, service, check)]))
 }
 
-/** Whether at least one command may be allowed. */
+/** Whether `allowed` permits at least one command. A predicate is assumed to permit some. */
 export const hasCommands = (services: Services, allowed: Allowed): boolean =>
   typeof allowed === "function" ||
   [...services].some(([id, { commands }]) =>

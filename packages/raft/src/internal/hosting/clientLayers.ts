@@ -158,8 +158,8 @@ export interface AnswerOptions {
 }
 
 /**
- * Declines to open a session, so that clients that may send no commands cannot fill the session table. The client then
- * sends its command without a session, as it does to an older member, and receives the rejection reason.
+ * The response that declines to open a session, so that read-only clients cannot fill the session table. Such a client
+ * then sends its command without a session, as it does to an older member, and receives the rejection reason.
  */
 const withoutSession = "{\"seen\":0}"
 

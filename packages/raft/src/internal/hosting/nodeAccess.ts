@@ -1,4 +1,4 @@
-/** Internal node APIs that typed services and the client server need in addition to the public `Raft` service. */
+/** Internal node APIs that typed services and `RequestServer` need in addition to the public `Raft` service. */
 import type * as Effect from "effect/Effect"
 import type { Notes } from "../../Transport.ts"
 import type { Alarm } from "../driver/health/alarms.ts"
@@ -9,7 +9,7 @@ import type { Host, RequestServer } from "../remote/server/clientServer.ts"
 import type { Propose } from "../service/localClient.ts"
 import type { Node as Watched } from "../service/watch/watchScheduler.ts"
 
-/** The node internals exposed to typed services and the client server. */
+/** The node internals exposed to typed services and `RequestServer`. */
 export interface NodeAccess extends Omit<Host, "clock" | "feed" | "watches" | "deadlines"> {
   readonly notes: Notes
   readonly read: Watched["read"]
@@ -19,7 +19,7 @@ export interface NodeAccess extends Omit<Host, "clock" | "feed" | "watches" | "d
   readonly propose: Propose
 }
 
-/** Attached to the `Raft` service, which is the only reference to a node that users hold. */
+/** The internals are attached to the `Raft` service, because applications hold no other reference to a node. */
 export const access = Attachment.make<NodeAccess>("NodeAccess")
 
 /** A node's alarms and histories, for operators. */
@@ -29,7 +29,7 @@ export interface Records {
   readonly clearAlarms: (kind: string | undefined) => Effect.Effect<ReadonlyArray<Alarm>>
 }
 
-/** Also an attachment, so that test doubles of the `Raft` service need not implement it. */
+/** The records are attached to the `Raft` service, so that test doubles of that service need not implement them. */
 export const records = Attachment.make<Records>("Records")
 
 /** The server that handles a node's remote clients. */

@@ -3,7 +3,7 @@
  *
  * - SIGHUP, from a closed terminal or a log rotation tool, would kill the process immediately and force a leader
  *   election. It is treated as SIGTERM if the application listens for SIGTERM.
- * - An HTTP server closes before the node behind it, and Node's server waits for busy keep-alive connections. Once the
+ * - The application's HTTP server closes before the Raft node, and waits for busy keep-alive connections. Once the
  *   server is closing, each connection is therefore closed after its current response.
  *
  * Both hooks need Node or a runtime with the same APIs, and do nothing elsewhere.
@@ -41,7 +41,7 @@ const channels = {
   "http.server.request.start": ({ response, server }: HttpEvent) => {
     if (!server.listening && !response.headersSent) response.setHeader("connection", "close")
   },
-  // The response to a request that arrived before the server closed still keeps its connection alive.
+  // A request that arrived before the server began closing got no `connection: close` header.
   "http.server.response.finish": ({ server }: HttpEvent) => {
     if (!server.listening) queueMicrotask(() => server.closeIdleConnections())
   }
@@ -96,7 +96,7 @@ export const install: Effect.Effect<void, never, Scope.Scope> = Effect.suspend((
   return Effect.acquireRelease(register, () => end)
 })
 
-/** How long a worker thread waits before SIGKILL so that its log output is flushed, in milliseconds. */
+/** The delay that lets a worker thread flush its log output before it sends SIGKILL, in milliseconds. */
 const logFlushDelay = 100
 
 /** Exits the process after the node has stopped with a fatal error and logged it. */

@@ -63,7 +63,7 @@ export const serve = Effect.fnUntraced(
   }
 )
 
-/** The service behind each layer, for `together`. For a retired service, this is only its ID. */
+/** Maps each layer to its service, for `together`. The layer of a retired service maps to the service ID. */
 const described = Attachment.make<HostedService | string>("HostedService")
 
 /** The `retryAfter` of a command whose service does not run on all members yet, in milliseconds. */
@@ -88,9 +88,7 @@ const sourceOf = (
   return { feed, read: TypedClient.changeOf(part.described.id, codecs, (name) => tags.get(name)) }
 }
 
-/**
- * Holds a service's commands until all members run the service. On a node with parts, this includes the first service.
- */
+/** Delays a service's commands until all members run it. On a node with parts, even the first service has a gate. */
 export interface Gate {
   readonly isOpen: () => boolean
   /** Waits until the gate is open, for up to `requestTimeout`. */
@@ -98,7 +96,7 @@ export interface Gate {
 }
 
 const gated = Effect.fnUntraced(function*(propose: TypedClient.Propose, { isOpen, wait }: Gate) {
-  // Not in the node's scope: an interrupted fiber would never resume its caller. `wait` ends when the node stops.
+  // Fork outside the node's scope: an interrupted fiber would never resume its caller. `wait` ends when the node stops.
   const run = Effect.runForkWith(yield* Effect.context<never>())
   const later: TypedClient.Propose = (command, applied) => Effect.andThen(wait, propose(command, applied))
   const submit: TypedClient.Propose["submit"] = (command, resume, applied) =>
@@ -150,7 +148,7 @@ const clientsOf = Effect.fnUntraced(function*(
   return new Map([parts.first, ...parts.others].map((part) => [part.described.id, clientOf(part)]))
 })
 
-/** Describes the services for the client server. */
+/** Describes the services for `RequestServer`. */
 const servicesOf = Effect.fnUntraced(function*(parts: HostedServices, { codecs }: Machine.Options, gate?: Gate) {
   const feed = yield* ChangeNotifier.Current
   return [parts.first, ...parts.others].map((part) => ({
@@ -170,7 +168,10 @@ const initialLossesOf = ({ first, others }: HostedServices) =>
 
 type Guard = (storage: Storage["Service"]) => Storage["Service"]
 
-/** Refuses to bootstrap a cluster whose initial state would lose a field. An existing cluster must replay its log. */
+/**
+ * Wraps the storage to reject a bootstrap whose initial state would lose a field. A node with existing data still
+ * starts, because it must replay its log.
+ */
 const guardOf = (parts: HostedServices, { bootstrap }: Raft.Options): Guard => (storage) => {
   if (bootstrap === undefined) return storage
   const [lost] = initialLossesOf(parts)
@@ -212,7 +213,7 @@ const machineOf = Effect.fnUntraced(function*(parts: HostedServices) {
 
 const run = <Self>(parts: HostedServices, options: Raft.Options): ReturnType<NodeLayer<Self>> => {
   const machine = optionsOf(parts)
-  // Each client has the methods of its service, whose types the compiler has checked.
+  // The unchecked context is safe: each client has its service's methods, whose types the compiler has checked.
   const clients = Layer.effectContext(
     Effect.map(clientsOf(parts, machine, options), (made) => Context.makeUnsafe<Self>(made))
   )
@@ -307,7 +308,7 @@ export type Host = <Self>(
   options: Raft.Options
 ) => ReturnType<NodeLayer<Self>>
 
-/** Attached to the layer of each part, so that an application without parts does not load their code. */
+/** The `Host` is attached to each part's layer, so that an application without parts does not load the hosting code. */
 export const hosts = Attachment.make<Host>("Host")
 
 /** Creates the layer of a node that hosts several services. */

@@ -42,7 +42,7 @@ const describeChange = (change: Change): string => {
 /** The intervals at which a stuck entry is checked, and at which its skip command is appended, in milliseconds. */
 const [pollInterval, appendInterval] = [50, 1000] as const
 
-/** Repeats `append` until the entry is no longer slow, because a leader drops commands during a transfer. */
+/** Repeats `append` until the entry no longer runs, because a leader drops commands during a leadership transfer. */
 const skipAsLeader = Effect.fnUntraced(function*(append: () => boolean, isSlow: () => boolean, timeout: number) {
   for (let waited = 0; isSlow(); waited += pollInterval) {
     const isLeader = waited % appendInterval !== 0 || append()
@@ -67,7 +67,7 @@ export const make = (
 ) => {
   const application = `the application on ${current.state.id}`
   const record = (message: string, by: string) => Effect.sync(() => events.add("changed", message, by))
-  /** A caller retries a slow change after each timeout, and these attempts are one change. */
+  /** Records a change with an unknown outcome only once, although the caller retries it after each timeout. */
   const recordUnknown = (change: Change, by: string) => {
     const message = `it is not known whether ${describeChange(change)}`
     const last = events.all.findLast(({ kind }) => kind === "changed")

@@ -74,12 +74,12 @@ export interface NodeContext {
   readonly record: OperatorStore
 }
 
-/** A node reports itself to clients as partitioned once its state is this many election timeouts stale. */
+/** A node reports to clients that it is partitioned once its staleness exceeds this many election timeouts. */
 const partitionedAfter = 3
 
 /**
  * How many entries a node with several state machines may apply while a snapshot is being written; see
- * `SnapshotBackpressure`. A slow part delays the snapshot, and must not stall the others.
+ * `SnapshotBackpressure`. A slow part delays the snapshot, and must not stall the other state machines.
  */
 const maxEntriesPastSnapshot = 1_000_000
 
@@ -137,7 +137,7 @@ const applierOf = Effect.fnUntraced(
   }
 )
 
-/** Creates the check whether this node may serve a stale read with a given `maxAge`; see `Reads`. */
+/** Creates the function that checks whether this node may serve a stale read with a given `maxAge`; see `Reads`. */
 const stalenessCheck = ({ clock, current }: NodeContext, applier: Applier) => (maxAge: number) => {
   const { id, leader, log } = current.state
   const isStale = maxAge < Number.POSITIVE_INFINITY
@@ -190,7 +190,7 @@ export const assemble = Effect.fnUntraced(
     const applier: Applier = yield* applierOf(fitted, commandParts.machine, notes, listeners, snapshots)
     const checkStaleness = stalenessCheck(context, applier)
     const reads = new Reads(config, inbox.wake, applier, checkStaleness)
-    // Sending a snapshot to a member counts as progress, because a new snapshot must wait for it.
+    // Sending a snapshot to a member counts as progress, because a new snapshot must wait for the transfer.
     const progress = () => snapshotChunks + SnapshotSending.movedAt(current.state)
     const failure = () => applier.blockedReason ?? applier.snapshotFailure
     const status = { progress, failure, isBackingOff: () => isBackingOff }

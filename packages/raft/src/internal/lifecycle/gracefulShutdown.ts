@@ -54,11 +54,11 @@ export const shutDownGracefully = Effect.fnUntraced(function*(options: Options) 
   if (shutdownTimeout === 0) return
   const successor = Engine.successor(current.state)
   if (successor !== undefined) {
-    const handover = Effect.interruptible(
+    const transferAttempt = Effect.interruptible(
       Effect.exit(operations.transfer(successor, `${current.state.id} is shutting down`))
     )
-    const transfer = yield* Effect.forkChild(handover, { startImmediately: true })
-    // After an election timeout, the other nodes elect a leader anyway, unless they are also shutting down.
+    const transfer = yield* Effect.forkChild(transferAttempt, { startImmediately: true })
+    // Wait at most one election timeout. By then the other nodes elect a leader anyway, unless they are also stopping.
     const deadline = Math.min(end, clock.now() + current.state.settings.electionTimeout)
     yield* waitUntil(clock, () => transfer.pollUnsafe() !== undefined, deadline)
   }

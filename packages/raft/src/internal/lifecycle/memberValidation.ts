@@ -37,7 +37,7 @@ export const validateInitialMembers = (
   return MemberValidation.ofMembers(members, members) ?? validateForTransport(members, connection)
 }
 
-/** Returns why other nodes could not connect to a member that the change adds or moves, if there is a reason. */
+/** Returns why a member that the change adds or moves would be unreachable, or undefined if all are valid. */
 export const validateChange = ({ log }: State, change: Change, connection: Connection): string | undefined => {
   const named = "member" in change ? [change.member] : "members" in change ? change.members : []
   const current = Log.membership(log)

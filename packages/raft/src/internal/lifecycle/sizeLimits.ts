@@ -9,7 +9,7 @@ import type { Options } from "../../RaftConfig.ts"
 import type { Storage } from "../../Storage.ts"
 import type { Connection } from "../../Transport.ts"
 
-/** The maximum overhead per entry in a message or on disk, for its end offset and term, in bytes. */
+/** The maximum overhead of an entry (its end offset and term) in a message or on disk, in bytes. */
 const bytesPerEntry = 20
 
 /** Returns the clamped limits, and logs a warning if `maxCommandBytes` had to be lowered. */

@@ -112,7 +112,7 @@ const join = Effect.fnUntraced(function*({ cluster, id }: Options, context: Node
 /** How often to poll `peers` on a transport without handshake callbacks, in milliseconds. */
 const peersInterval = 1000
 
-/** Polls for peer metadata if the transport does not call `judge`, to learn what the other members can apply. */
+/** Polls for peer metadata, which lists what each member can apply. Only for a transport that does not call `judge`. */
 const pollPeers = ({ introduce, peers }: Connection, handshake: PeerHandshake) =>
   introduce === undefined
     ? Effect.map(peers, (known) => known.forEach((peer) => handshake.recordPeer(peer))).pipe(
@@ -135,7 +135,7 @@ const explanationOf =
     Effect.sync(() => {
       const now = Math.max(clock.now(), current.state.now)
       const explanation = Explain.explain({ ...current.state, now }, index)
-      // Skip disk alarms that the engine still tracks, because its own explanation includes the time.
+      // Skip disk alarms that the engine also reports, because the engine's message includes the time.
       const { losses, strangers: unknownPeers } = current.state
       const explained = new Set([...losses, ...unknownPeers].map(({ id }) => id))
       const raised = alarms.all.flatMap(({ about, kind, message }) =>
