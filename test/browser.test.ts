@@ -43,7 +43,7 @@ it.live("the engine's bundle has no imports and runs without Node.js globals", (
 
 it.live("a browser client's entry chunk contains no node code", () =>
   Effect.gen(function*() {
-    const input = join(import.meta.dirname, "bench/nodes/page.ts")
+    const input = join(import.meta.dirname, "bench/nodes/browserClient.ts")
     const chunks = yield* bundle({ rolldownOptions: { input } })
 
     const page = chunks.find(({ isEntry }) => isEntry)

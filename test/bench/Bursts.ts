@@ -5,10 +5,10 @@
  * A load generator reads one line per burst, `<work> <callers> <milliseconds>`, and responds with a `Load` as a JSON
  * line.
  */
-import { spread } from "./Figures.ts"
+import * as CpuTime from "./CpuTime.ts"
 import type { Load } from "./nodes/Load.ts"
-import * as Processor from "./Processor.ts"
 import * as Program from "./Program.ts"
+import { spread } from "./Statistics.ts"
 import type { Measured, Options } from "./Table.ts"
 
 /** A workload and its number of concurrent callers. */
@@ -68,9 +68,9 @@ export const callers = <A>(
 type Burst = Load & { readonly hottest?: ReadonlyArray<string>; readonly millis: number }
 
 const burst = async ({ request, processes }: RunningSubject, { callers, work }: Stage, how: string): Promise<Burst> => {
-  const before = Processor.millis(processes)
+  const before = CpuTime.millis(processes)
   const load: Load = JSON.parse(await request(`${work} ${callers} ${how}`, work))
-  return { ...load, millis: Processor.millis(processes) - before }
+  return { ...load, millis: CpuTime.millis(processes) - before }
 }
 
 const warmUp = async (subject: RunningSubject, { calls = 0, seconds = 0, ...stage }: WarmUp): Promise<void> => {

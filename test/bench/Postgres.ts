@@ -5,8 +5,8 @@ import { chmodSync, existsSync, globSync, mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { delimiter, join } from "node:path"
 import { freePorts } from "../freePorts.ts"
-import { untilListening } from "./Listening.ts"
 import * as Program from "./Program.ts"
+import { untilListening } from "./Readiness.ts"
 
 /** Debian does not put the server on the PATH. */
 const folders = (): ReadonlyArray<string> => [

@@ -1,7 +1,7 @@
 /** The results of one benchmark run with their context, and their formatting. */
 import { execFileSync } from "node:child_process"
 import { cpus, release, totalmem } from "node:os"
-import { type Ratio, type Row } from "./Figures.ts"
+import { type Ratio, type Row } from "./Statistics.ts"
 
 export interface Results {
   readonly table: string

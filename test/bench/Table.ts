@@ -1,6 +1,6 @@
 /** The definition of one benchmark table: its subjects and their measurements. */
 import type { Enter, Plan } from "./Bursts.ts"
-import type { Sample } from "./Figures.ts"
+import type { Sample } from "./Statistics.ts"
 
 /** A subject's results in one round. */
 export type Measured = ReadonlyArray<Omit<Sample, "contestant" | "round">>

@@ -1,16 +1,16 @@
 import type { Table } from "./Table.ts"
+import { bundleSize } from "./tables/bundleSize.ts"
 import { clients } from "./tables/clients.ts"
 import { durable } from "./tables/durable.ts"
 import { engine } from "./tables/engine.ts"
 import { failover } from "./tables/failover.ts"
+import { forwarding } from "./tables/forwarding.ts"
 import { growth } from "./tables/growth.ts"
 import { http } from "./tables/http.ts"
 import { memory } from "./tables/memory.ts"
-import { page } from "./tables/page.ts"
-import { places } from "./tables/places.ts"
 import { reads } from "./tables/reads.ts"
 import { recovery } from "./tables/recovery.ts"
-import { sides } from "./tables/sides.ts"
+import { remoteCpu } from "./tables/remoteCpu.ts"
 import { snapshot } from "./tables/snapshot.ts"
 import { sql, sqlReads } from "./tables/sql.ts"
 import { stores } from "./tables/stores.ts"
@@ -19,7 +19,7 @@ import { stores } from "./tables/stores.ts"
 const forUsers = [durable, reads, failover, clients, sql, sqlReads, stores, snapshot, recovery, memory]
 
 /** The tables that locate a cost inside the library. */
-const forContributors = [engine, places, sides, http, page, growth]
+const forContributors = [engine, forwarding, remoteCpu, http, bundleSize, growth]
 
 export const tables: ReadonlyArray<Table> = [...forUsers, ...forContributors]
 

@@ -5,23 +5,23 @@ import { Entries } from "effect-raft"
 import { mkdtemp, readFile, rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import * as Contents from "./Contents.ts"
-import { ours, ratios, type Sample } from "./Figures.ts"
-import * as Page from "./Page.ts"
+import * as LogCheck from "./LogCheck.ts"
+import * as Report from "./Report.ts"
 import * as Soak from "./Soak.ts"
+import { ours, ratios, type Sample } from "./Statistics.ts"
 import { published } from "./Tables.ts"
 
 const docs = join(import.meta.dirname, "../../docs")
 
 describe("the performance page", () => {
-  const all = () => Page.records(join(docs, "performance"), published)
+  const all = () => Report.records(join(docs, "performance"), published)
 
   it("matches the recorded results", async () => {
-    assert.strictEqual(await readFile(join(docs, "performance.md"), "utf8"), Page.print(all()))
+    assert.strictEqual(await readFile(join(docs, "performance.md"), "utf8"), Report.print(all()))
   })
 
   it("rejects results of several commits", () => {
-    assert.throws(() => Page.print(all().map((results, at) => ({ ...results, commit: `${at}` }))), /one commit/)
+    assert.throws(() => Report.print(all().map((results, at) => ({ ...results, commit: `${at}` }))), /one commit/)
   })
 })
 
@@ -72,7 +72,7 @@ describe("log verification after a run", () => {
     )
 
   const verify = (directories: ReadonlyArray<string>, acknowledged: number) =>
-    Effect.tryPromise(() => Contents.verify(directories, "bench", acknowledged))
+    Effect.tryPromise(() => LogCheck.verify(directories, "bench", acknowledged))
 
   it.effect("passes only if a quorum has every acknowledged entry", () =>
     Effect.gen(function*() {

@@ -18,10 +18,10 @@ import { mkdirSync, writeFileSync } from "node:fs"
 import { join, resolve } from "node:path"
 import { parseArgs } from "node:util"
 import * as Bursts from "./Bursts.ts"
-import { ours, ratios, rows, type Sample } from "./Figures.ts"
-import * as Page from "./Page.ts"
+import * as Report from "./Report.ts"
 import * as Results from "./Results.ts"
 import * as Soak from "./Soak.ts"
+import { ours, ratios, rows, type Sample } from "./Statistics.ts"
 import type { Measured, Options, Subject, Table } from "./Table.ts"
 import { published, tables } from "./Tables.ts"
 
@@ -136,7 +136,7 @@ const runRounds = async (invocation: Invocation) => {
 
 if (process.argv[2] === "soak") process.exit(await Soak.run(process.argv.slice(3)))
 if (process.argv[2] === "record") {
-  Page.record(folder, join(root, "docs"), published)
+  Report.record(folder, join(root, "docs"), published)
   process.exit()
 }
 const invocation = read(process.argv.slice(2))

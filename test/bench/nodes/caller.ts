@@ -4,8 +4,8 @@
  *     node caller.ts <port,port,port> [url of PostgreSQL]
  */
 import { Clock, Effect, Schedule } from "effect"
+import * as BurstRunner from "./BurstRunner.ts"
 import { Account, Order } from "./ClusterWorkload.ts"
-import * as Orders from "./Orders.ts"
 import * as Sharded from "./sharded.ts"
 
 const [ports = "", url] = process.argv.slice(2)
@@ -26,8 +26,8 @@ const program = Effect.gen(function*() {
   // The runners may not have started yet.
   yield* Effect.retry(Effect.sandbox(deposit), Schedule.spaced("500 millis"))
   yield* Effect.sleep(settling)
-  yield* Orders.signalReady
-  yield* Orders.serve({ request: deposit, workflow: order })
+  yield* BurstRunner.signalReady
+  yield* BurstRunner.serve({ request: deposit, workflow: order })
 })
 
 await Effect.runPromise(Effect.provide(program, Sharded.layerCaller(ports.split(",").map(Number), url)))

@@ -6,9 +6,9 @@
 import { TcpTransport } from "@effect-raft/transport"
 import { Effect, Layer } from "effect"
 import { Replicated } from "effect-raft"
+import * as BurstRunner from "./BurstRunner.ts"
 import { commandOf, Counter } from "./Counter.ts"
 import * as Member from "./member.ts"
-import * as Orders from "./Orders.ts"
 
 const [ports = ""] = process.argv.slice(2)
 
@@ -20,8 +20,8 @@ const client = Replicated.client([Counter], { members, cluster: Member.cluster }
 
 const program = Effect.gen(function*() {
   const service = yield* Counter
-  yield* Orders.signalReady
-  yield* Orders.serve({ write: commandOf(service, 16), read: service.Total() })
+  yield* BurstRunner.signalReady
+  yield* BurstRunner.serve({ write: commandOf(service, 16), read: service.Total() })
 })
 
 await Effect.runPromise(Effect.provide(program, client))

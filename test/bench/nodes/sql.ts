@@ -10,7 +10,7 @@ import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import { Effect, Layer } from "effect"
 import { join } from "node:path"
 import * as Member from "./member.ts"
-import * as Work from "./sqlWork.ts"
+import * as Work from "./sqlWorkload.ts"
 
 const [nodeArgs] = Member.parseArguments()
 const { listen, members } = Member.addresses(nodeArgs)

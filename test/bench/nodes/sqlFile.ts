@@ -5,7 +5,7 @@
  */
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
-import { randomAccount } from "./sqlWork.ts"
+import { randomAccount } from "./sqlWorkload.ts"
 
 const [directory = "", milliseconds] = process.argv.slice(2)
 

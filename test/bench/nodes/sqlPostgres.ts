@@ -5,7 +5,7 @@
  */
 import { PgClient } from "@effect/sql-pg"
 import { Effect, Redacted } from "effect"
-import * as Work from "./sqlWork.ts"
+import * as Work from "./sqlWorkload.ts"
 
 const [url = ""] = process.argv.slice(2)
 

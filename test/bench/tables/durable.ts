@@ -4,11 +4,11 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import * as Bursts from "../Bursts.ts"
 import * as Cluster from "../Cluster.ts"
-import * as Contents from "../Contents.ts"
-import { ours } from "../Figures.ts"
+import * as LogCheck from "../LogCheck.ts"
 import type { Load } from "../nodes/Load.ts"
 import * as Peers from "../Peers.ts"
 import { line, node } from "../Program.ts"
+import { ours } from "../Statistics.ts"
 import type { Measured, Options, Subject, Table } from "../Table.ts"
 
 const diskProgram = join(import.meta.dirname, "../nodes/disk.ts")
@@ -56,7 +56,7 @@ const enterOurs: Bursts.Enter = ({ flags, nodes }, body) =>
       }
       const result = await body({ ...subject, request })
       await cluster.stopAll()
-      await Contents.verify(cluster.directories, "bench", acknowledged)
+      await LogCheck.verify(cluster.directories, "bench", acknowledged)
       return result
     }
   )

@@ -1,8 +1,8 @@
 /** The protocol alone: three nodes in one thread, without a disk or a network. */
 import { join } from "node:path"
-import { ours } from "../Figures.ts"
 import * as Peers from "../Peers.ts"
 import { type Command, line, node } from "../Program.ts"
+import { ours } from "../Statistics.ts"
 import type { Measured, Options, Subject, Table } from "../Table.ts"
 
 const program = join(import.meta.dirname, "../nodes/engine.ts")

@@ -5,8 +5,8 @@ import { join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
 import { freePorts } from "../../freePorts.ts"
 import * as Cluster from "../Cluster.ts"
-import { ours } from "../Figures.ts"
 import { node } from "../Program.ts"
+import { ours } from "../Statistics.ts"
 import type { Measured, Options, Table } from "../Table.ts"
 
 const source = join(import.meta.dirname, "../nodes/failover.ts")

@@ -3,9 +3,9 @@ import { execFile } from "node:child_process"
 import { join } from "node:path"
 import { promisify } from "node:util"
 import * as Cluster from "../Cluster.ts"
-import { ours } from "../Figures.ts"
 import type { Load } from "../nodes/Load.ts"
 import { line, node } from "../Program.ts"
+import { ours } from "../Statistics.ts"
 import type { Measured, Options, Table } from "../Table.ts"
 
 const programOf = (name: string): string => join(import.meta.dirname, `../nodes/${name}.ts`)
@@ -85,7 +85,7 @@ const measure = async (options: Options): Promise<Measured> => {
   measured.push(...await durableAt(16, length, some(clients, options), withClients))
   for (const size of some(sizes, options)) measured.push(...await durableAt(size, length, [64], () => ofBytes(size)))
   // The cost of a command as the state grows, and the cost of lightly loaded nodes.
-  measured.push(...await inMemory("states"), ...await inMemory("quiet"))
+  measured.push(...await inMemory("stateSize"), ...await inMemory("lightLoad"))
   return measured
 }
 

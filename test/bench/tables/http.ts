@@ -2,9 +2,9 @@
 import { Effect } from "effect"
 import { join } from "node:path"
 import { KvCluster } from "../../KvCluster.ts"
-import { ours } from "../Figures.ts"
 import * as HttpLoad from "../HttpLoad.ts"
 import * as Program from "../Program.ts"
+import { ours } from "../Statistics.ts"
 import type { Measured, Options, Table } from "../Table.ts"
 
 const bare = "bare node:http"
@@ -42,7 +42,7 @@ const measureBare = async (options: Options): Promise<Measured> => {
   const listening = new Promise<string>((resolve) => {
     listen = resolve
   })
-  const server = Program.start(Program.node(join(import.meta.dirname, "../nodes/bare.ts"), []), listen)
+  const server = Program.start(Program.node(join(import.meta.dirname, "../nodes/httpBaseline.ts"), []), listen)
   try {
     const line = await Promise.race([listening, server.ended])
     if (line === undefined) throw new Error(`the server exited: ${server.diagnostics()}`)

@@ -2,8 +2,8 @@
 import { RaftConfig } from "effect-raft"
 import { join } from "node:path"
 import * as Cluster from "../Cluster.ts"
-import { ours } from "../Figures.ts"
 import { node } from "../Program.ts"
+import { ours } from "../Statistics.ts"
 import type { Measured, Options, Table } from "../Table.ts"
 
 const program = join(import.meta.dirname, "../nodes/memory.ts")

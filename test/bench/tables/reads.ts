@@ -1,9 +1,9 @@
 /** Reads on the leader, compared with writes on the same cluster. */
 import { join } from "node:path"
 import * as Cluster from "../Cluster.ts"
-import { ours } from "../Figures.ts"
 import type { Load } from "../nodes/Load.ts"
 import { node } from "../Program.ts"
+import { ours } from "../Statistics.ts"
 import type { Measured, Options, Table } from "../Table.ts"
 
 const program = join(import.meta.dirname, "../nodes/reads.ts")

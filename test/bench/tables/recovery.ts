@@ -2,8 +2,8 @@
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { ours } from "../Figures.ts"
 import * as Program from "../Program.ts"
+import { ours } from "../Statistics.ts"
 import type { Measured, Options, Subject, Table } from "../Table.ts"
 
 const program = join(import.meta.dirname, "../nodes/recovery.ts")

@@ -1,10 +1,10 @@
 /** The effect of a large snapshot on concurrent writes, and the time for a lagging node to restore it. */
 import { join } from "node:path"
 import * as Cluster from "../Cluster.ts"
-import { ours } from "../Figures.ts"
 import type { Stalls } from "../nodes/EventLoopStalls.ts"
 import type { Load } from "../nodes/Load.ts"
 import { node } from "../Program.ts"
+import { ours } from "../Statistics.ts"
 import type { Measured, Options, Table } from "../Table.ts"
 
 const program = join(import.meta.dirname, "../nodes/snapshot.ts")

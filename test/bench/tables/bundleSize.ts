@@ -2,10 +2,10 @@
 import { join } from "node:path"
 import { gzipSync } from "node:zlib"
 import { build } from "vite"
-import { ours } from "../Figures.ts"
+import { ours } from "../Statistics.ts"
 import type { Measured, Table } from "../Table.ts"
 
-const entry = join(import.meta.dirname, "../nodes/page.ts")
+const entry = join(import.meta.dirname, "../nodes/browserClient.ts")
 
 const measure = async (): Promise<Measured> => {
   const built = await build({
@@ -27,8 +27,8 @@ const measure = async (): Promise<Measured> => {
   ]
 }
 
-export const page: Table = {
-  name: "page",
+export const bundleSize: Table = {
+  name: "bundle",
   title: "Browser bundle size",
   conditions: () =>
     "The JavaScript of a web page that shows a query result and sends a command, built by Vite, minified and gzipped.",

@@ -2,8 +2,8 @@
 import { join } from "node:path"
 import * as Bursts from "../Bursts.ts"
 import * as Cluster from "../Cluster.ts"
-import { ours } from "../Figures.ts"
 import * as Program from "../Program.ts"
+import { ours } from "../Statistics.ts"
 import type { Measured, Options, Table } from "../Table.ts"
 
 const names = { leader: "on the leader", follower: "on a follower", outside: "from another process" }
@@ -46,8 +46,8 @@ const enter: Bursts.Enter = ({ nodes }, body) =>
     })
   })
 
-export const places: Table = {
-  name: "places",
+export const forwarding: Table = {
+  name: "forwarding",
   title: "Writes by client location",
   conditions: (options) =>
     "Three processes on loopback TCP. Clients write 16 B from the leader's process, a follower's process or a fourth "

@@ -1,7 +1,7 @@
 /**
  * Measures the CPU time of a remote command and query separately for the member and the client, in one process.
  *
- *     node sides.ts
+ *     node remoteCpu.ts
  *
  * Prints one JSON line per side, operation and batch size.
  */

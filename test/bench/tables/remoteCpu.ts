@@ -1,10 +1,10 @@
 /** The CPU cost of remote requests, for the client and for the member. */
 import { join } from "node:path"
-import { ours } from "../Figures.ts"
 import * as Program from "../Program.ts"
+import { ours } from "../Statistics.ts"
 import type { Measured, Table } from "../Table.ts"
 
-const program = join(import.meta.dirname, "../nodes/sides.ts")
+const program = join(import.meta.dirname, "../nodes/remoteCpu.ts")
 const lines = 12
 
 const measure = async (): Promise<Measured> => {
@@ -16,8 +16,8 @@ const measure = async (): Promise<Measured> => {
   })
 }
 
-export const sides: Table = {
-  name: "sides",
+export const remoteCpu: Table = {
+  name: "remote-cpu",
   title: "CPU time of a remote request, by side",
   conditions: () =>
     "CPU time per operation. The member is a single in-memory node that serves requests without a network, and the client "

@@ -2,7 +2,7 @@
 import * as Sql from "@effect-raft/sql"
 import { Array as Arr, Effect } from "effect"
 import { SqlClient, type SqlError } from "effect/sql"
-import * as Orders from "./Orders.ts"
+import * as BurstRunner from "./BurstRunner.ts"
 
 const accounts = 1000
 
@@ -52,8 +52,8 @@ const isDeadlock = ({ reason }: SqlError.SqlError): boolean => reason._tag === "
 export const serve = Effect.gen(function*() {
   const sql = yield* SqlClient.SqlClient
   yield* prepare
-  yield* Orders.signalReady
-  yield* Orders.serve({
+  yield* BurstRunner.signalReady
+  yield* BurstRunner.serve({
     inserts: Effect.suspend(() => insert(sql)),
     transactions: Effect.retry(transfer(sql), { while: isDeadlock }),
     "point-queries": point(sql),
