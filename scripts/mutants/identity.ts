@@ -20,7 +20,7 @@ export const identity: ReadonlyArray<Row> = [
   {
     name: "disks-are-not-recorded",
     file: "raft/Reconfiguration.ts",
-    find: "return isKnown && isTime ? appendMembership",
+    find: "return isKnown && isDue ? appendMembership",
     replace: "return isKnown && !isTime ? appendMembership",
     removes: "records the disk IDs of members"
   },

@@ -86,8 +86,8 @@ export interface Envelope {
  */
 export interface Past {
   /**
-   * The random cluster ID, once this node knows that the entry containing it is committed. 1 if the log has no cluster
-   * ID, and 0 if the log is empty.
+   * The random cluster ID, once its entry is known to be committed. The value is 1 if the log has no cluster ID, and 0
+   * if the log is empty.
    */
   readonly origin: number
   /** While the log is empty, a checksum of this node's list of initial members. Otherwise 0. */
@@ -125,7 +125,7 @@ export interface Self {
    * remote client does not reconnect, so it gets the report when its connection closes.
    *
    * Followers then replace a dead leader without waiting for the election timeout. The report is only a hint: it may be
-   * wrong, repeated or missing. It does not block.
+   * wrong, repeated or missing. The callback does not block.
    */
   readonly onPeerDown?: (peer: NodeId) => void
   /** `true` for a remote client, which has no log and exchanges only side-channel messages (`Notes`). */
@@ -165,8 +165,8 @@ export interface Notes {
    */
   readonly isReadBy?: (node: NodeId) => boolean
   /**
-   * Returns whether a message of any kind from this node is partially received, which shows that the node is
-   * responding. If omitted, clients may retry a request whose large response is still in flight.
+   * Returns whether any message from `from` is partially received, which shows that the sender is responding. If
+   * omitted, clients may retry a request whose large response is still in flight.
    */
   readonly isArriving?: (from: NodeId) => boolean
   /** Registers a callback for incoming side-channel messages. `isClient` is `true` if the sender is a remote client. */
@@ -211,8 +211,8 @@ export interface Connection {
   readonly peers: Effect.Effect<ReadonlyArray<Peer>>
   /**
    * Signals that `Self.past` has changed. The transport sends the new value to all connected peers, ahead of any later
-   * message, and validates them again with `judge`. It must not block. A transport that omits it does not use `past` or
-   * `judge` either.
+   * message, and validates them again with `judge`. The call must not block. A transport that omits `introduce` does
+   * not use `past` or `judge` either.
    */
   readonly introduce?: () => void
   /** The maximum size of the entries or snapshot chunk in one message, in bytes. Undefined if there is no limit. */
@@ -248,8 +248,8 @@ export class Transport extends Context.Service<Transport, {
    * and `receive` does not block.
    *
    * Messages are delivered only from nodes with the same cluster name, under the ID from their handshake. `incarnation`
-   * is the sender's disk ID. `past` is the cluster identity that it last sent, or undefined if the two nodes' versions
-   * do not exchange it.
+   * is the sender's disk ID. `past` is the cluster identity that the sender last advertised, or undefined if the two
+   * nodes' versions do not exchange it.
    */
   readonly join: (
     self: Self,

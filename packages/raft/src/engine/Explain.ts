@@ -78,7 +78,7 @@ const underRepair = ({ id, log }: State, lost: LogPosition): string => {
 }
 
 /** Why this node cannot bootstrap, and which peers it rejects. Each reason includes the fix. */
-const ofIdentity = (state: State): ReadonlyArray<string> => {
+const identityProblems = (state: State): ReadonlyArray<string> => {
   const { id, identity, leader } = state
   const cluster = identity?.met === undefined
     ? "A cluster already exists"
@@ -93,10 +93,10 @@ const ofIdentity = (state: State): ReadonlyArray<string> => {
 }
 
 /** Why the leader has not upgraded the log format yet. */
-const ofFormat = (state: State<Leader>): ReadonlyArray<string> => {
+const formatUpgradeBlockers = (state: State<Leader>): ReadonlyArray<string> => {
   const { identity, log } = state
-  const isOpen = identity === undefined || identity.drawn === 0 || Log.membership(log).format !== undefined
-  const old = isOpen ? [] : LogFormatUpgrade.cannotReadFormat(state)
+  const needsNoUpgrade = identity === undefined || identity.drawn === 0 || Log.membership(log).format !== undefined
+  const old = needsNoUpgrade ? [] : LogFormatUpgrade.cannotReadFormat(state)
   return old.length === 0
     ? []
     : [`the log keeps the old format until ${old.join(", ")} can read the new one`]
@@ -179,7 +179,7 @@ const uncommitted = (state: State<Leader>, index: Index): ReadonlyArray<string> 
   ]
 }
 
-/** Divergence and corruption block a state machine too. */
+/** Why a state machine is blocked. It mentions a rebuild, because divergence and corruption also block it. */
 const blockedReason = "its state machine needs a different application version or a rebuild"
 
 /** The reason for an automatic leadership transfer, as a clause to follow "because". */
@@ -241,8 +241,8 @@ const losses = (state: State): ReadonlyArray<string> =>
   })
 
 /**
- * Explains which node is the leader or why there is none, and why the entry at `index` is not committed. Without
- * `index`, explains the last entry, unless it is only in flight.
+ * Explains which node is the leader or why there is none, and why the entry at `index` is not committed. `index`
+ * defaults to the last entry. While replication is healthy, that entry is just reported as in flight.
  */
 export const explain = (state: State, index?: Index): Explanation => {
   const { commit, log, snapshot } = state
@@ -258,14 +258,18 @@ export const explain = (state: State, index?: Index): Explanation => {
         ...blockedMembers(state),
         ...losses(state),
         ...diskMismatches(state),
-        ...ofIdentity(state),
-        ...ofFormat(state)
+        ...identityProblems(state),
+        ...formatUpgradeBlockers(state)
       ],
       members: state.role.progress.map((each) => viewOf(state, each))
     }
   }
   if (state.leader === undefined) {
-    return { ...known, reasons: [...ofIdentity(state), ...withoutLeader(state), ...diskMismatches(state)], members: [] }
+    return {
+      ...known,
+      reasons: [...identityProblems(state), ...withoutLeader(state), ...diskMismatches(state)],
+      members: []
+    }
   }
   const leaderStatus = `${state.leader} is the leader of term ${state.term}, last seen ${
     ago(state, state.heardLeaderAt)
@@ -278,7 +282,7 @@ export const explain = (state: State, index?: Index): Explanation => {
   const repair = state.lost === undefined ? [] : [underRepair(state, state.lost)]
   return {
     ...known,
-    reasons: [leaderStatus, commitStatus, ...repair, ...diskMismatches(state), ...ofIdentity(state)],
+    reasons: [leaderStatus, commitStatus, ...repair, ...diskMismatches(state), ...identityProblems(state)],
     members: []
   }
 }

@@ -6,8 +6,8 @@
  * receives a follower's acknowledgement. Otherwise it returns `undefined` and `Step` runs the rules. A test compares
  * both paths on more than 200,000 steps.
  *
- * In ten paired benchmark runs, removing it reduced write throughput by 7 to 9 % with 16 clients and by 1 % with one
- * client.
+ * In ten paired benchmark runs, removing the fast path reduced write throughput by 7 to 9 % with 16 clients and by 1 %
+ * with one client.
  *
  * @stability experimental
  */
@@ -156,7 +156,7 @@ const recordAcceptance = (draft: Leading, receive: Receive, reply: AppendReply):
   ) {
     return false
   }
-  // The rules record a disk ID that the leader has not seen before.
+  // Fall back to the rules, which record a disk ID that the leader has not seen before.
   if (receive.incarnation !== undefined && receive.incarnation !== member.incarnation) return false
   if (receive.now > draft.now) draft.now = receive.now
   const updated = Replication.afterAcceptance(draft, member, reply)

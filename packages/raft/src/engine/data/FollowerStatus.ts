@@ -1,8 +1,8 @@
 /**
  * The status that a follower reports to its leader: its applied index, and any obstacle to becoming leader.
  *
- * The status is packed into one number, which a successful `AppendReply` adds to `match` in its `last` field. Older
- * versions write only `match` there and ignore the field, so their status is 0.
+ * The status is packed into one number. A successful `AppendReply` carries `match` plus that number in its `last`
+ * field. Older versions write only `match` there and ignore the field, so their status is 0.
  */
 import type { Index } from "./LogPosition.ts"
 
@@ -18,7 +18,7 @@ const obstacles: ReadonlyArray<Obstacle | undefined> = [undefined, "Work", "Rele
 /** The number of codes reserved for obstacles. Must never change. */
 const obstacleCodes = 8
 
-/** The status of a member that reports none. */
+/** The status of a member whose version does not report a status. */
 export const untold = 0
 
 /** Encodes the status of a node that has applied entries up to `applied`. */

@@ -206,7 +206,8 @@ export const membershipIndex = (log: Log): Index => Sizes.newest(log.memberships
 
 /**
  * Whether a membership entry is an operator's change. Leaders also append memberships that only record disk IDs or set
- * the cluster ID. A node that was not configured with the initial members receives them from the latter.
+ * the cluster ID. A node that was not configured with the initial members receives them in the entry that sets the
+ * cluster ID.
  */
 const isChange = (log: Log, { index, membership }: MembershipEntry): boolean => {
   const before = membershipAt(log, index - 1)
@@ -228,8 +229,8 @@ export const previousMembership = (log: Log): Membership =>
   log.memberships.at(-2)?.membership ?? log.boundary.membership
 
 /**
- * The latest membership that includes `id`: the current one, or the previous one if `id` was just removed. Until the
- * removal commits, a removed node may still vote, and a removed witness still has no payloads.
+ * The latest membership that includes `id`: the current membership, or the previous membership if `id` was just
+ * removed. Until the removal commits, a removed node may still vote, and a removed witness still has no payloads.
  */
 export const membershipOf = (log: Log, id: NodeId): Membership => {
   const current = membership(log)

@@ -13,8 +13,8 @@ export type NodeId = string
 export type Term = number
 
 /**
- * The number of terms per epoch. A forced membership (`LastResort`) starts a new epoch, whose terms no election in an
- * earlier epoch can reach.
+ * The number of terms per epoch. A forced membership (`LastResort`) starts a new epoch. No election in an earlier epoch
+ * can reach the new epoch's terms.
  */
 const termsPerEpoch = 2 ** 32
 

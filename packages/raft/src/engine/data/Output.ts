@@ -44,7 +44,7 @@ export interface Write {
   readonly chunk: Chunk | undefined
   /** The new current snapshot, either taken locally or received in chunks up to this write. */
   readonly snapshot: Snapshot | undefined
-  /** Set when the log is again as up to date as it was before the disk lost part of it. */
+  /** Set once a log that lost entries is as up to date as before the loss. */
   readonly isRepaired?: true | undefined
 }
 
@@ -191,9 +191,9 @@ export interface TransferFailed {
 
 /**
  * Why a leadership transfer failed. `NotVoter`: the target is a learner or witness. `Pending`: another target was
- * already sent `TimeoutNow`, and the outcome is open. `Superseded`: a later transfer replaced this one. `Aborted`: an
- * operator cancelled it. `Timeout`: the deadline passed. After `Aborted` or `Timeout`, the transfer may still happen if
- * `TimeoutNow` was already sent.
+ * already sent `TimeoutNow`, and the outcome is not known yet. `Superseded`: a later transfer replaced this one.
+ * `Aborted`: an operator cancelled it. `Timeout`: the deadline passed. After `Aborted` or `Timeout`, the transfer may
+ * still happen if `TimeoutNow` was already sent.
  */
 export type TransferRefusal = "NotLeader" | "NotVoter" | "Pending" | "Superseded" | "Aborted" | "Timeout"
 

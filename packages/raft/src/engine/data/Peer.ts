@@ -45,13 +45,13 @@ export interface Reader {
 
 /** A node's in-memory view of its cluster's identity. Not persisted. */
 export interface Identity {
-  /** The cluster ID to use if this node becomes the first leader. If 0, this node writes none. */
+  /** The cluster ID to use if this node becomes the first leader. If 0, this node writes no cluster ID. */
   readonly drawn: number
   /** A checksum of this node's configured initial members, or 0 if there are none. */
   readonly founders: number
   /** The cluster ID that another member has confirmed, or 0 if none has reported one. */
   readonly told: number
-  /** A peer with a log, and when it was seen while this node's log was empty. Proves that a cluster already exists. */
+  /** A peer that had a log while this node's log was empty, and the time of contact. Proves that a cluster exists. */
   readonly met: { readonly id: NodeId; readonly at: number } | undefined
   /** The log formats supported by this node and its known peers. */
   readonly readers: ReadonlyArray<Reader>
@@ -62,7 +62,8 @@ export interface Identity {
 }
 
 /**
- * The identity of a node whose driver does not support cluster IDs. It bootstraps without one and accepts all peers.
+ * The identity of a node whose driver does not support cluster IDs. The node bootstraps without a cluster ID and
+ * accepts all peers.
  */
 export const unidentified: Identity = {
   drawn: 0,

@@ -13,12 +13,13 @@ export interface Settings {
   readonly heartbeatInterval: number
   /**
    * The heartbeat interval while all members have the whole log and the current commit index. Capped at a third of the
-   * election timeout. If absent or shorter than `heartbeatInterval`, that is used instead.
+   * election timeout. `heartbeatInterval` applies instead if this value is absent or shorter.
    */
   readonly quietHeartbeatInterval?: number
   /**
-   * How long the leader waits to piggyback the commit index on new entries before sending it separately. Delays
-   * followers' applies by at most this much, but not reads. Under load, it saves every other message. Default: 5.
+   * How long the leader waits to piggyback the commit index on new entries before sending it separately. Followers
+   * apply entries up to this much later; reads are not delayed. Under load, this halves the number of messages.
+   * Default: 5.
    */
   readonly commitDelay: number
   /**
@@ -41,12 +42,12 @@ export interface Settings {
   /** The maximum number of entries dispatched to the state machine but not yet applied. Default: 4,096. */
   readonly maxEntriesApplying: number
   /**
-   * Takes a snapshot at each multiple of this index, so that all nodes take the same snapshots. 0 disables this
-   * threshold; if `snapshotBytes` is also 0, the log grows without bound. Default: 50,000.
+   * Takes a snapshot at each index that is a multiple of this number, so that all nodes take the same snapshots. 0
+   * disables this threshold; if `snapshotBytes` is also 0, the log grows without bound. Default: 50,000.
    */
   readonly snapshotEntries: number
   /**
-   * Takes a snapshot earlier if the entries since the last one reach this many bytes. 0 disables this threshold.
+   * Takes a snapshot earlier if the entries since the last snapshot reach this many bytes. 0 disables this threshold.
    * Default: 128 MiB.
    */
   readonly snapshotBytes: number
@@ -55,8 +56,8 @@ export interface Settings {
    */
   readonly entriesKept: number
   /**
-   * The maximum bytes of the entries kept before a snapshot, whatever `entriesKept` allows. If absent, there is no
-   * limit. Default of a node: 64 MiB.
+   * The maximum bytes of the entries kept before a snapshot, even if `entriesKept` allows more. If absent, there is no
+   * limit. Default in `RaftConfig`: 64 MiB.
    */
   readonly maxKeptBytes?: number
   /** The size of a snapshot chunk in bytes. Default: 256 KiB. */

@@ -1,10 +1,10 @@
 /**
  * Estimates the byte size of log ranges.
  *
- * Some limits are in bytes, but the engine has no payloads. The driver reports their sizes, and a few marks store the
- * cumulative size at selected indexes, with linear interpolation between them. Old marks are thinned out, so the list
- * stays short for any log length. After a restart, existing entries count as 0 bytes, so only the entry-count limits
- * apply until new entries arrive.
+ * Some limits are in bytes, but the engine has no payloads. The driver reports their sizes. A few marks store the
+ * cumulative size at selected indexes, and sizes between marks are interpolated linearly. Old marks are thinned out, so
+ * the list stays short for any log length. After a restart, existing entries count as 0 bytes, so only the entry-count
+ * limits apply until new entries arrive.
  *
  * @stability experimental
  */
@@ -22,7 +22,7 @@ export type Sizes = ReadonlyArray<Mark>
 const maxMarks = 16
 
 /** The minimum distance between marks, in bytes. */
-const grain = 16 * 1024
+const minMarkDistance = 16 * 1024
 
 /** The sizes of a log with no counted entries. */
 export const none: Sizes = []
@@ -92,10 +92,10 @@ export const add = (sizes: Sizes, last: Index, to: Index, bytes: number): Sizes 
   const latest = newest(base)
   const before = base.at(-2)
   const mark = { index: to, bytes: upTo(base, last) + bytes }
-  const isClose = latest !== undefined && before !== undefined && mark.bytes - before.bytes < grain &&
+  const isClose = latest !== undefined && before !== undefined && mark.bytes - before.bytes < minMarkDistance &&
     latest.index <= last
   if (isClose) return base.with(base.length - 1, mark)
-  // Entries of unknown size may lie in between. Do not spread the new bytes over them.
+  // Entries of unknown size may follow the latest mark. Add a mark, so that the new bytes are not spread over them.
   const start: Sizes = latest !== undefined && latest.index < last ? [{ index: last, bytes: latest.bytes }] : []
   return thin([...base, ...start, mark])
 }

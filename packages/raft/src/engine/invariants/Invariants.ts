@@ -1,11 +1,11 @@
 /**
  * Runtime invariant checks for every state and every step.
  *
- * Each invariant is named by the statement that it asserts, which a violation prints. The engine checks every step, in
- * tests and in production. On a violation it throws, and the node stops before sending anything.
+ * Each invariant's name states what it asserts, and appears in the error on a violation. The engine checks every step,
+ * in tests and in production. On a violation it throws, and the node stops before sending anything.
  *
- * A node runs 100,000 steps per second, and most change little. `QuickCheck` verifies those with a few comparisons. All
- * other steps are checked against every invariant.
+ * A node runs 100,000 steps per second, and most change little. `QuickCheck` verifies such steps with a few
+ * comparisons. All other steps are checked against every invariant.
  */
 import type { Input } from "../data/Input.ts"
 import { halt, type Next } from "../data/Next.ts"

@@ -102,7 +102,7 @@ const areOutputsValid = (before: State, after: State, outputs: ReadonlyArray<Out
 const isReadIndexValid = (state: State, { index, validUntil }: ReadReady): boolean =>
   isLeader(state) && index <= state.commit && index >= state.role.since && validUntil === Number.POSITIVE_INFINITY
 
-/** Whether the message waits for all issued writes, or depends only on durable ones. */
+/** Whether the message waits for all issued writes, or depends only on durable writes. */
 const maySend = (
   { durable, hardStateWrite, issued, persisted }: Durability,
   { after, message }: Send

@@ -63,7 +63,7 @@ const proposal = (step: Step, batch: number, index: number): Waiter | undefined 
 const count = (ranges: ReadonlyArray<Waiter>): number => ranges.reduce((sum, { from, to }) => sum + to - from + 1, 0)
 
 /** The net change in pending proposals caused by these outputs. */
-const balance = (outputs: ReadonlyArray<Output>): number => {
+const pendingDelta = (outputs: ReadonlyArray<Output>): number => {
   let sum = 0
   for (const output of outputs) {
     switch (output._tag) {
@@ -97,7 +97,7 @@ const requiredWrite = (durability: Durability.Durability, { message }: Of<"Send"
   return Math.max(log, durability.hardStateWrite)
 }
 
-/** A cheap sufficient check: the message waits for all issued writes, or depends only on durable ones. */
+/** A cheap sufficient check: the message waits for all issued writes, or depends only on durable writes. */
 const isSafe = (
   { hardStateWrite, issued, persisted }: Durability.Durability,
   { after, message }: Of<"Send">
@@ -275,7 +275,7 @@ export const ofStep: InvariantSet<Step> = {
     })
   },
   "every accepted proposal is pending or has exactly one outcome": ({ after, before, outputs }) =>
-    count(before.waiters) + balance(outputs) === count(after.waiters),
+    count(before.waiters) + pendingDelta(outputs) === count(after.waiters),
   "a resolved proposal is committed at its index and term": (step) =>
     all(
       step,

@@ -98,12 +98,12 @@ export interface Gate {
 const gated = Effect.fnUntraced(function*(propose: TypedClient.Propose, { isOpen, wait }: Gate) {
   // Fork outside the node's scope: an interrupted fiber would never resume its caller. `wait` ends when the node stops.
   const run = Effect.runForkWith(yield* Effect.context<never>())
-  const later: TypedClient.Propose = (command, applied) => Effect.andThen(wait, propose(command, applied))
+  const proposeWhenOpen: TypedClient.Propose = (command, applied) => Effect.andThen(wait, propose(command, applied))
   const submit: TypedClient.Propose["submit"] = (command, resume, applied) =>
     isOpen() && propose.submit !== undefined
       ? propose.submit(command, resume, applied)
-      : void run(Effect.map(Effect.exit(later(command, applied)), resume))
-  return Object.assign(later, { submit })
+      : void run(Effect.map(Effect.exit(proposeWhenOpen(command, applied)), resume))
+  return Object.assign(proposeWhenOpen, { submit })
 })
 
 /** Creates the local client of each service. */

@@ -87,10 +87,10 @@ const maxEntriesPastSnapshot = 1_000_000
  * The delay before a snapshot is retried while a part's disk is ahead of the log, in milliseconds. All state in a
  * snapshot must be at the same log position.
  */
-const aheadInterval = 100
+const snapshotRetryDelay = 100
 
 /** Creates the applier, which applies entries and takes and restores snapshots. */
-const applierOf = Effect.fnUntraced(
+const makeApplier = Effect.fnUntraced(
   function*(
     { alarms, clock, config, current, inbox, record, spans, tail }: NodeContext,
     machine: ApplyTarget,
@@ -101,14 +101,15 @@ const applierOf = Effect.fnUntraced(
     const { repair } = yield* StateMachine
     const storage = yield* Storage
     const { parts } = machine
-    const untilPartsReached = () => parts?.isAhead(applier.applied) === true ? Effect.sleep(aheadInterval) : undefined
+    const waitIfPartIsAhead = () =>
+      parts?.isAhead(applier.applied) === true ? Effect.sleep(snapshotRetryDelay) : undefined
     const snapshots = yield* SaveAndRestore.make({
       machine,
       storage,
       snapshotEntries: Math.max(config.snapshotEntries, parts?.queues === undefined ? 0 : maxEntriesPastSnapshot),
       isWithoutState: (snapshot) => SnapshotSending.isWithoutState(current.state, snapshot),
       ...listeners,
-      untilReplaceable: () => forRebuild.exporter.whileExporting() ?? untilPartsReached(),
+      untilReplaceable: () => forRebuild.exporter.whileExporting() ?? waitIfPartIsAhead(),
       onTaken: inbox.snapshotTaken,
       onFailed: inbox.snapshotFailed,
       spans
@@ -187,7 +188,7 @@ export const assemble = Effect.fnUntraced(
     const snapshots = { exporter, requestEntry, takeSnapshot }
     let isBackingOff = false
     const listeners = { onChunk: countChunk, onBackoff: (now: boolean) => void (isBackingOff = now) }
-    const applier: Applier = yield* applierOf(fitted, commandParts.machine, notes, listeners, snapshots)
+    const applier: Applier = yield* makeApplier(fitted, commandParts.machine, notes, listeners, snapshots)
     const checkStaleness = stalenessCheck(context, applier)
     const reads = new Reads(config, inbox.wake, applier, checkStaleness)
     // Sending a snapshot to a member counts as progress, because a new snapshot must wait for the transfer.

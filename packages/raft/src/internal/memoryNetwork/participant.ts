@@ -33,7 +33,7 @@ interface Link {
 
 type Receive = (envelope: Envelope, incarnation: number, past?: Past) => void
 
-/** A node from joining the network until leaving it. A node that rejoins is a new participant. */
+/** One run of a node, from joining the network to leaving it. A node that rejoins is a new participant. */
 export class Participant {
   readonly self: Self
   readonly inbox: Queue.Queue<Arrival | PeerDown>

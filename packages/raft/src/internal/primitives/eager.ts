@@ -1,7 +1,7 @@
 /**
  * Eager combinators: continue synchronously if an effect has already succeeded.
  *
- * An `Exit` is an effect that is already complete. Most in-memory writes and most command batches return one, and
+ * An `Exit` is an effect that is already complete. Most in-memory writes and most command batches return an `Exit`, and
  * running a fiber for them would cost more than the work itself.
  */
 import * as Effect from "effect/Effect"

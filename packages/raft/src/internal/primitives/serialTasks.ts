@@ -3,7 +3,7 @@
  * in the loop iteration that requested it, without waiting for another fiber.
  *
  * The `run` fiber only supervises: it fails when a task fails, and interrupting it interrupts the task in flight.
- * Waking it for each task would cost more than most tasks, so each task runs in its own fiber, and most complete
+ * Waking `run` for each task would cost more than most tasks, so each task runs in its own fiber, and most complete
  * without suspending.
  */
 import * as Effect from "effect/Effect"
@@ -19,7 +19,7 @@ export interface Options<E> {
   readonly uninterruptible?: boolean
 }
 
-/** The functions with which tasks use the context of the `run` fiber. */
+/** The functions that run tasks in the context of the `run` fiber. */
 interface Runner<E> {
   readonly fork: (effect: Effect.Effect<void, E>) => Fiber.Fiber<void, E>
   readonly dispatcher: SchedulerDispatcher
@@ -88,7 +88,7 @@ export class SerialTasks<E> {
     }
   }
 
-  /** Returns whether the task has succeeded. If not, arranges for the next task to run when it does. */
+  /** Returns whether the task has already succeeded. Otherwise schedules the next task for when it succeeds. */
   private observe(fiber: Fiber.Fiber<void, E>): boolean {
     const exit = fiber.pollUnsafe()
     if (exit !== undefined && Exit.isSuccess(exit)) return true

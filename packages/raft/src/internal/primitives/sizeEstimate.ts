@@ -1,7 +1,7 @@
 /**
  * Estimates the memory size of a reply.
  *
- * Replies are application values of any size. A node caches some for later requests, and needs their size to decide
+ * Replies are application values of any size. A node caches replies for later requests, and needs their size to decide
  * when to evict them. The estimate runs for every command, so it samples large collections and extrapolates.
  */
 
@@ -11,7 +11,7 @@ const primitiveBytes = 8
 /** The overhead of an object, array or string, excluding its contents, in bytes. */
 const overheadBytes = 32
 
-/** The approximate number of objects that one estimate visits at most. */
+/** The approximate maximum number of objects that one estimate visits. */
 const maxObjects = 4096
 
 const isObject = (value: unknown): value is object => typeof value === "object" && value !== null
@@ -34,7 +34,7 @@ const isPlain = (value: object): value is Readonly<Record<string, unknown>> =>
   Object.getPrototypeOf(value) === Object.prototype
 
 const partsOf = (value: object): ReadonlyArray<unknown> => {
-  // Faster: `Object.values` would copy it.
+  // Faster: `Object.values` would copy the array.
   if (Array.isArray(value)) return value
   return value instanceof Map || value instanceof Set ? [...value] : Object.values(value)
 }

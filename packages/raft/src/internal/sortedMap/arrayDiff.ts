@@ -9,7 +9,8 @@
 export type Change<A> = readonly [before: A | undefined, after: A]
 
 /**
- * Uses `Object.is`, which unlike `===` does not dereference identical objects. Most of them are not in the CPU cache.
+ * Returns the new elements of `after`. Compares with `Object.is` to avoid CPU cache misses: unlike `===`, it does not
+ * dereference identical objects.
  */
 export const newMembers = <A>(before: ReadonlyArray<A>, after: ReadonlyArray<A>): ReadonlyArray<Change<A>> => {
   const found: Array<Change<A>> = []
@@ -34,7 +35,7 @@ export const finder = <A>(array: ReadonlyArray<A>) => {
   let remaining = maxSearches
   let indexes: Map<A, number> | undefined
   return (element: A, expected: number): number => {
-    // An element past the end is usually new, and the caller can check a primitive faster than this can search for it.
+    // A primitive past the end is usually new, and checking it again costs the caller less than a search.
     if (expected >= array.length && typeof element !== "object") return -1
     if (expected > 0 && array[expected - 1] === element) return expected - 1
     if (remaining-- > 0) return array.indexOf(element)

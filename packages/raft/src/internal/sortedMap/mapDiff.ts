@@ -53,7 +53,10 @@ const entriesOf = (nodes: Nodes): Entries => {
   }
 }
 
-/** Skips shared children, which are nearly all of them, and compares the rest up to the next common first key. */
+/**
+ * Compares the children of two branches. Skips shared children (nearly all), and compares each differing range up to
+ * the next key that starts a child in both branches.
+ */
 const compareChildren = (old: Children, found: Children, changes: Array<Change>): void => {
   let [from, start] = [0, 0]
   while (start < found.children.length) {
@@ -83,7 +86,7 @@ const nextCommon = (
   return [old.length, found.length]
 }
 
-/** Nearly all entries of a leaf are unchanged, so the common prefix and suffix are skipped. */
+/** Compares the entries of two leaves. Skips the common prefix and suffix, because nearly all are unchanged. */
 const compareEntries = (old: Entries, found: Entries, changes: Array<Change>): void => {
   const isSame = (index: number, other: number) =>
     Object.is(old.keys[index], found.keys[other]) && Object.is(old.values[index], found.values[other])

@@ -1,8 +1,8 @@
 /**
  * Validates user-supplied members before they are written to the log.
  *
- * Every node reads the membership on each start, so an ID that does not fit in a message, or an address that every node
- * resolves to itself, would break the whole cluster. Members stored by older versions are not revalidated.
+ * Every node reads the membership on each start, so one invalid member would break the whole cluster. Examples are an
+ * ID that does not fit in a message, and a wildcard address. Members stored by older versions are not revalidated.
  */
 import * as Schema from "effect/Schema"
 import { Member } from "./Member.ts"

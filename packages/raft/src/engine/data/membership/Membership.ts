@@ -31,8 +31,8 @@ export interface Membership {
   /** Learners to promote once they have caught up, by the current leader or a later one. */
   readonly promoting: ReadonlyArray<NodeId>
   /**
-   * Takes effect once all promoting learners have caught up. A leader on an older version ignores it: that leader
-   * promotes the learners one by one and removes no members.
+   * The target of a pending `Replace`. It takes effect once all promoting learners have caught up. A leader on an older
+   * version ignores it: that leader promotes the learners one by one and removes no members.
    */
   readonly replacement?: Replacement
   /**
@@ -49,7 +49,7 @@ export interface Membership {
   readonly electionTimeout?: number
   /**
    * The index of the last operator-requested change. Set only in log boundaries and snapshots, where that entry may be
-   * compacted. Absent if they were written by an older version.
+   * compacted. Absent if an older version wrote the boundary or snapshot.
    */
   readonly lastChange?: Index
 }
@@ -129,7 +129,7 @@ export const isSameSet = (left: ReadonlyArray<NodeId>, right: ReadonlyArray<Node
 
 /**
  * Whether `after` is a legal successor of `before` in the log: it has the same voters, enters a joint configuration, or
- * leaves one for its new voters (§4.3). Any membership may follow the empty one.
+ * moves from a joint configuration to its new voters (§4.3). Any membership may follow the empty one.
  */
 export const mayFollow = (before: Membership, after: Membership): boolean => {
   if (before.members.length === 0) return true
@@ -137,7 +137,7 @@ export const mayFollow = (before: Membership, after: Membership): boolean => {
   return isSameSet(before.voters, isJoint(after) ? after.outgoing : after.voters)
 }
 
-/** Adds the disk IDs that the leader has seen to the members that have none. */
+/** Fills in the members' missing disk IDs with those that the leader has seen. */
 export const record = (current: Membership, seen: (id: NodeId) => number | undefined): Membership => ({
   ...current,
   members: current.members.map((member) => {

@@ -94,8 +94,8 @@ export const begin = (current: Membership, change: Change): Membership | string 
 }
 
 /**
- * Rejects converting a member to or from a witness. A witness's log has no payloads, so that needs a new disk and a new
- * ID.
+ * Rejects converting a member to or from a witness. A witness's log has no payloads, so a conversion needs a new disk
+ * and a new ID.
  */
 const validateWitnesses = (current: Membership, { members }: Target): string | undefined => {
   const converted = members.find((member) => {

@@ -2,8 +2,9 @@
  * Cluster bootstrap: when nodes with empty logs may form a new cluster.
  *
  * The first leader writes the first entry. If a cluster already exists, nodes with empty logs could elect their own
- * leader and create a second cluster. An initial member therefore sends a pre-vote to all others (`Election`) and
- * aborts if any rejects it. A node rejects if it has seen an existing cluster or has different initial members.
+ * leader and create a second cluster. An initial member therefore sends a pre-vote to all other members (`Election`),
+ * and aborts on any rejection. A node rejects the pre-vote if it has seen an existing cluster or has different initial
+ * members.
  *
  * New nodes that cannot reach any existing member can still bootstrap a second cluster; only a coordinator could
  * prevent that. The cluster IDs then keep the two clusters separate.
@@ -54,8 +55,8 @@ export const hasBootstrapConflict = (state: State): boolean =>
   isBootstrapping(state) && identityOf(state).objections.length > 0
 
 /**
- * Discards this node's configured initial members if it is added to a cluster that started with different ones, as
- * shown by the leader's first membership. The discarded list never took effect.
+ * Discards this node's configured initial members if the leader's first membership shows that the cluster started with
+ * different members. The discarded list never took effect.
  */
 export const dropUnusedInitialMembers = (state: State, { memberships: [first], runs }: AppendEntries): Next => {
   const { boundary, memberships } = state.log

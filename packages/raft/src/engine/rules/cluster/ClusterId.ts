@@ -1,13 +1,13 @@
 /**
  * The cluster ID (`origin`), which identifies the cluster that a log belongs to.
  *
- * A node *confirms* the cluster ID once the entry that contains it is known to be committed, by rewriting the log
- * boundary with it. Nodes advertise only confirmed IDs: an initial member that lost the first election may hold an
- * entry with an ID that never commits, and must still be able to join.
+ * Once the entry with the cluster ID is known to be committed, a node *confirms* the ID by writing it into its log
+ * boundary. Nodes advertise only confirmed IDs: an initial member that lost the first election may hold an entry with
+ * an ID that never commits, and must still be able to join.
  *
  * After confirming, a node rejects peers from other clusters (`PeerHandshake`), and accepts messages from leaders and
- * candidates only if they advertise the same ID (`isAccepted`). All checks are skipped for messages without `past`, as
- * from a transport that does not carry it.
+ * candidates only if they advertise the same ID (`isAccepted`). All checks are skipped for messages without a cluster
+ * identity (`past`), which some transports do not carry.
  */
 import type { Receive } from "../../data/Input.ts"
 import * as Log from "../../data/Log.ts"
@@ -76,8 +76,8 @@ export const confirmOrigin = (state: State): Next | undefined => {
 }
 
 /**
- * Whether `origin` can be this node's cluster ID: it is in the local log, or comes from a member with its recorded disk
- * ID.
+ * Whether `origin` can be this node's cluster ID. Either the local log contains `origin`, or the sender is a member
+ * whose disk ID matches the membership.
  */
 const isOwnOrigin = (
   { log, ...state }: State,

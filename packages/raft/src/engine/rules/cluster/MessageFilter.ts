@@ -2,8 +2,8 @@
  * Filters messages by sender before any rule handles them.
  *
  * A member is identified by its node ID and disk ID. A node that uses a member's ID with a different disk has lost that
- * member's votes and acknowledged entries, and must not count as it (openraft#2002). A node removed by a forced
- * membership (`LastResort`) may not have received its removal, so it is notified.
+ * member's votes and acknowledged entries, and must not be counted as that member (openraft#2002). A node removed by a
+ * forced membership (`LastResort`) may not have received its removal, so it is notified.
  */
 import type { Receive } from "../../data/Input.ts"
 import * as Log from "../../data/Log.ts"

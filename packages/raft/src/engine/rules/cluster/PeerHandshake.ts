@@ -41,7 +41,7 @@ const conflictWith = (state: State, peer: Handshake, isDialled: boolean): string
     ? `${peer.id} has different initial members than ${state.id}. Give every initial member exactly the same list.`
     : undefined)
 
-/** The recorded rejections that still apply after any removals or bootstrap since then. */
+/** The recorded rejections that still apply. A later removal or bootstrap can make a rejection obsolete. */
 export const currentRejections = (state: State): ReadonlyArray<string> =>
   identityOf(state).objections.flatMap(({ sentence: reason, told }) =>
     told === undefined ? reason : conflictWith(state, told.peer, told.isDialled) ?? []
@@ -69,8 +69,8 @@ export const recordPeer = (state: State, peer: Peer, isDialled: boolean): State 
 }
 
 /**
- * Stores the disk ID of a member that runs an older version. Once the cluster has an ID, a log without one is accepted
- * only from a disk recorded in the membership.
+ * Stores the disk ID of a member that runs an older version. Once the cluster has an ID, a log without that ID is
+ * accepted only from a disk recorded in the membership.
  */
 const rememberDisk = (state: State, { id, incarnation, past }: Peer): State => {
   const { disks = [] } = identityOf(state)

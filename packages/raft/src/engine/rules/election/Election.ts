@@ -34,8 +34,8 @@ import * as Roles from "./Roles.ts"
 import * as Successor from "./Successor.ts"
 
 /**
- * Whether there was leader contact within the last election timeout. If so, candidates are ignored (§4.2.3, §6.4.1).
- * If the leader was reported down, only contact that its lease may rely on counts.
+ * Whether there was leader contact within the last election timeout. If so, candidates are ignored (§4.2.3, §6.4.1). If
+ * the leader was reported down, messages that waived the lease do not count as contact.
  */
 export const hasActiveLeader = (state: State): boolean => {
   const contactAt = state.suspect === undefined ? state.heardLeaderAt : Roles.promisedAt(state)
@@ -49,7 +49,7 @@ export const hasActiveLeader = (state: State): boolean => {
 export const onTimer = (state: State): Next => {
   const { electionDeadline, id, isStalled, log, now } = state
   if (now < electionDeadline) return next(state)
-  // The agreed election timeout has increased since the deadline was set. A sole voter has no leader to wait for.
+  // Keep waiting if the agreed timeout has grown since the deadline was set. A sole voter has no leader to wait for.
   if (hasActiveLeader(state) && !Membership.isSoleVoter(Log.membership(log), id)) return next(Roles.awaitLeader(state))
   const waiting = Roles.awaitLeader({ ...state, leader: undefined })
   const isEligible = Roles.mayStartElection(waiting) && Membership.mayLead(Log.membershipOf(log, id), id) && !isStalled
@@ -64,8 +64,8 @@ export const onFollowerTimer = (state: State<Follower>, { peerDown }: Timer): Ne
   onTimer(peerDown === undefined ? state : FastFailover.onPeerDown(state, peerDown))
 
 /**
- * Starts a pre-vote and grants it to itself. A node that was notified of its removal also includes the current members,
- * so that their leader sends it the rest of the log.
+ * Starts a pre-vote, counting this node's own vote. A node that was notified of its removal also sends the request to
+ * the current members, so that their leader sends it the rest of the log.
  */
 const startPreVote = (state: State): Next => {
   const preCandidate = becomePreCandidate(state)
@@ -83,7 +83,10 @@ const startPreVote = (state: State): Next => {
   return flow(() => next(withDeadline, ...requests), startElectionIfElectable)(withDeadline)
 }
 
-/** Starts a new attempt. A retry in a slot continues the previous one, because a round trip may outlast a slot. */
+/**
+ * Starts a new pre-vote attempt. A `FastFailover` retry continues the previous attempt instead, because a round trip
+ * may take longer than a time slot.
+ */
 const becomePreCandidate = (state: State): State<PreCandidate> => {
   const { role } = state
   if (role._tag === "PreCandidate" && FastFailover.usesSlots(state)) return { ...state, role }
@@ -138,7 +141,7 @@ const recordDenial = <R extends PreCandidate | Candidate>(state: State<R>, from:
 
 /**
  * Starts an election once a quorum grants the pre-vote. A bootstrapping node first waits for all responses, because any
- * node that has seen an existing cluster rejects it.
+ * node that has seen an existing cluster rejects the pre-vote.
  */
 const startElectionIfElectable = (state: State): Next =>
   state.role._tag === "PreCandidate" && Quorum.isMajority(Log.membership(state.log), state.role.granted)
@@ -164,10 +167,10 @@ const startElection = (state: State, isTransfer: boolean): Next => {
 }
 
 /**
- * Handles a leadership transfer to this node (§3.10). It skips the pre-vote, which the others would reject while they
- * have an active leader. A delayed request has no effect, because the term or last entry has changed. A busy node also
- * ignores it, and the old leader continues. A node that needs a different application version accepts: it can then
- * transfer to a better target, which leaders on older versions cannot select.
+ * Handles a leadership transfer to this node (§3.10). The node skips the pre-vote, which voters with an active leader
+ * would reject. A delayed request has no effect, because the term or last entry has changed. A busy node ignores the
+ * request, and the old leader continues. A node that needs a different application version accepts, so that it can
+ * transfer leadership to a better target. A leader on an older version cannot select that target itself.
  */
 export const onTimeoutNow = (state: State, { from, last }: TimeoutNow): Next =>
   Membership.isVoter(Log.membership(state.log), state.id) && Roles.mayStartElection(state)
@@ -209,7 +212,8 @@ export const countVotes = (state: State): Next | undefined => {
 
 /**
  * Appends the first entry of the leader's term. Until that entry commits, the leader's commit index may be stale
- * (§3.6.2, §6.4). In a new cluster it holds the membership and cluster ID, if all initial members support the format.
+ * (§3.6.2, §6.4). In a new cluster the entry holds the membership and cluster ID, if all initial members support the
+ * format.
  */
 const openTerm = (state: State): Next => {
   const membership = Bootstrap.isBootstrapping(state) && LogFormatUpgrade.isUpgradeDue(state)

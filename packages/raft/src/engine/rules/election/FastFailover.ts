@@ -1,9 +1,9 @@
 /**
  * Fast failover: an election without the election timeout, after a hint that the leader's process has died.
  *
- * A follower whose leader is reported down (`Timer.peerDown`) suspects it. Once its lease promise has expired, it
- * grants pre-votes and starts its own. The hint may be wrong, so a quorum must suspect the leader before any term
- * changes.
+ * A follower whose leader is reported down (`Timer.peerDown`) marks the leader as suspect. The follower first waits out
+ * any lease promise (its promise to reject candidates for an election timeout). It then grants pre-votes and starts its
+ * own pre-vote. The hint may be wrong, so a quorum must suspect the leader before any term changes.
  *
  * The followers receive the hint at the same time. To avoid a split vote, each starts its pre-vote in its own time
  * slot, ordered by priority and then by ID. A follower with a shorter log only wastes its slot.
@@ -36,7 +36,7 @@ const precedes = ({ log }: State, one: NodeId, other: NodeId): boolean => {
 
 /**
  * The delay until this node's slot. A contender with a higher priority gets a whole heartbeat interval, so that it can
- * retry a pre-vote that overtook the hint.
+ * retry if its pre-vote reached the voters before the hint did.
  */
 const slotDelay = (state: State): number => {
   const membership = Log.membership(state.log)
@@ -47,14 +47,14 @@ const slotDelay = (state: State): number => {
 }
 
 /**
- * Whether this node uses slots instead of the election timer. Slots last for the longest election timeout, so that they
- * outlast the promises of other voters. A node with an obstacle leaves the election to the others.
+ * Whether this node uses slots instead of the election timer. Slots stay in use for two election timeouts, to outlast
+ * other voters' lease promises. A node that could not serve as leader (`Successor.obstacleOf`) gets no slot.
  */
 export const usesSlots = (state: State): boolean =>
   state.suspect !== undefined && state.now < state.heardLeaderAt + 2 * Roles.electionTimeoutOf(state)
   && contenders(state).includes(state.id) && Successor.obstacleOf(state) === undefined
 
-/** Suspects the leader if it is reported down, and moves the election deadline forward to this node's slot. */
+/** Suspects the leader if it is reported down, and shortens the election deadline to this node's slot. */
 export const onPeerDown = (state: State<Follower>, peer: NodeId): State => {
   if (peer !== state.leader) return state
   const suspecting = { ...state, leader: undefined, suspect: peer }
@@ -70,7 +70,7 @@ export const awaitNextSlot = (state: State): State =>
 
 /**
  * Delays this node's next slot after it granted a pre-vote, because the requester must fsync before it requests votes.
- * If two pre-votes cross, the node with the shorter log or else the later slot abandons its own.
+ * If two nodes run pre-votes concurrently, a node with a shorter log or a later slot abandons its attempt.
  */
 export const yieldTo = (state: State, { from, last }: RequestPreVote): State => {
   if (!usesSlots(state)) return state
@@ -79,8 +79,6 @@ export const yieldTo = (state: State, { from, last }: RequestPreVote): State => 
   return { ...state, role: abandons ? Roles.follower : state.role, electionDeadline }
 }
 
-/**
- * Ends the suspicion when a real election starts. Votes need an fsync, so the election gets a full election timeout.
- */
+/** Clears `suspect` when a real election starts. Votes need an fsync, so the election gets a full election timeout. */
 export const finish = (state: State): State =>
   state.suspect === undefined ? state : Roles.awaitLeader({ ...state, suspect: undefined })

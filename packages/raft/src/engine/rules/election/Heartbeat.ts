@@ -20,7 +20,9 @@ export const beginRound = (state: State<Leader>): State<Leader> => {
 export const confirmedRound = (state: State<Leader>): number =>
   Quorum.reachedByOthers(state, state.role.sequence, (progress) => progress?.acknowledged ?? 0)
 
-/** The start of the oldest round not acknowledged by a quorum, or now if all are. */
+/**
+ * The start time of the oldest round that no quorum has acknowledged, or the current time if there is no such round.
+ */
 const oldestUnconfirmedAt = (state: State<Leader>): number => {
   const confirmed = confirmedRound(state)
   return state.role.rounds.find(({ sequence }) => sequence > confirmed)?.at ?? state.now

@@ -1,9 +1,9 @@
 /**
  * Leadership transfer (§3.10).
  *
- * The leader catches the target up, stops accepting commands when it is nearly done, and sends `TimeoutNow`. Delivery
- * is not acknowledged, so only a leader in a later term proves success. If none appears within an election timeout, the
- * old leader resumes.
+ * The leader replicates its log to the target, stops accepting commands once the target has nearly caught up, and sends
+ * `TimeoutNow`. Delivery is not acknowledged, so only a leader in a later term proves success. If no such leader
+ * appears within an election timeout, the old leader resumes.
  */
 import type { TransferLeadership } from "../../data/Input.ts"
 import * as Log from "../../data/Log.ts"
@@ -42,7 +42,8 @@ export const onTransferLeadership = (state: State<Leader>, { deadline, request, 
 }
 
 /**
- * Starts an automatic transfer if another member should lead. The leader can replicate entries without its own disk.
+ * Starts an automatic transfer if another member should lead. This works even with a stalled disk, because replication
+ * does not wait for the leader's writes.
  */
 export const startAutomaticTransfer = (state: State): Next | undefined => {
   if (!isLeader(state) || state.transfer !== undefined) return undefined
@@ -81,7 +82,7 @@ const prepare = (state: State<Leader>, transfer: Transfer): Next | undefined => 
     return next({ ...state, transfer: { ...transfer, waitsUntil: now + electionTimeout } })
   }
   const last = Log.lastPosition(log)
-  // The message may be delayed. The target can win with it until an entry that it lacks is committed.
+  // Suspend the lease: a delayed `TimeoutNow` can elect the target until an entry that the target lacks is committed.
   const lease = { ...role.lease, index: log.last + 1 }
   const sent = { ...transfer, leadsUntil: Math.min(deadline, now + electionTimeout), isAsked: true }
   const transferring = { ...state, transfer: sent, role: { ...role, lease } }

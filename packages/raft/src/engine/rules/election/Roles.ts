@@ -68,8 +68,8 @@ export const changeNeedsLeader = (request: Handle): Output => ({
 
 /**
  * Whether this node's term is in a newer epoch than its log, so that it lacks a forced membership (`LastResort`). That
- * membership may exclude it, so it stays out of elections until a leader of the new epoch has updated its log. A new
- * node without any membership is not fenced.
+ * membership may exclude this node, so the node stays out of elections until a leader of the new epoch has updated its
+ * log. A new node without any membership is not fenced.
  */
 export const isFenced = ({ log, term }: State): boolean =>
   epochOf(term) > epochOf(Log.lastTerm(log)) && Log.membership(log).members.length > 0
@@ -78,9 +78,9 @@ export const isFenced = ({ log, term }: State): boolean =>
 export const isBarredFromElections = (state: State): boolean => isFenced(state) || LogRepair.isRepairing(state)
 
 /**
- * Whether this node may start an election. Voters may, and so may a node that an uncommitted membership demotes or
- * removes, because it may be the only one with that entry (§4.2.2). A node that lacks a committed entry may not, nor
- * may a witness, which has no payloads to replicate.
+ * Whether this node may start an election. Voters are eligible. A voter whose demotion or removal is uncommitted stays
+ * eligible, because it may be the only node with that entry (§4.2.2). A node that lacks a committed entry is not
+ * eligible, nor is a witness, which has no payloads to replicate.
  */
 export const mayStartElection = (state: State): boolean => {
   const { commit, id, lacks, log } = state

@@ -1,8 +1,8 @@
 /**
  * Selects the next leader, for shutdowns, automatic transfers and elections.
  *
- * Among responsive members, the best target has no obstacle, is not on transfer cooldown, and has the highest applied
- * index. Priority breaks ties.
+ * Among responsive members, the best target has no obstacle (a reason why it could not serve requests), is not on
+ * transfer cooldown, and has the highest applied index. Priority breaks ties.
  *
  * Each member reports its own obstacle in its replies (`FollowerStatus`). Older versions report nothing, so they rank
  * below members known to be ready. Without a leader, no node can compare members, so a node with an obstacle delays its
@@ -25,7 +25,7 @@ export const obstacleOf = (state: State): FollowerStatus.Obstacle | undefined =>
   return Roles.isRestoring(state) || state.isLagging === true || isBehind(state) ? "Work" : undefined
 }
 
-/** Applying more entries than this may take longer than an election. */
+/** The apply backlog limit, in entries. A larger backlog may take longer to apply than an election takes. */
 const maxBacklog = 1000
 
 /**
@@ -39,7 +39,9 @@ const isBehind = (state: State): boolean => {
   return applied < Math.max(commit, tidings.commit) && now - receivedAt >= settings.electionTimeout
 }
 
-/** Whether this node delays its election because it has an obstacle. The delay covers voters of every priority. */
+/**
+ * Whether an obstacle delays the election of this node. The delay lets voters of every priority go first.
+ */
 export const defersElection = (state: State): boolean => {
   const { heardLeaderAt, id, log, now } = state
   const membership = Log.membership(log)
@@ -52,9 +54,7 @@ export const defersElection = (state: State): boolean => {
 
 // ---- the leader's view of other members ----
 
-/**
- * Whether `id` is a valid transfer target: it is a voter, remains one after any change in progress, and has payloads.
- */
+/** Whether `id` is a valid transfer target: a non-witness voter that keeps its vote after any change in progress. */
 export const isCandidate = ({ log }: State, id: NodeId): boolean => {
   const membership = Log.membership(log)
   return membership.voters.includes(id) && !Membership.isWitness(membership, id)
@@ -78,8 +78,8 @@ const isBetter = (left: ReadonlyArray<number>, right: ReadonlyArray<number>): bo
 }
 
 /**
- * The best transfer target, or `undefined` if no member could serve requests. Never a member with priority 0, which
- * could not commit anything if no other voter remains.
+ * The best transfer target, or `undefined` if no member could serve requests. A member with priority 0 is never chosen,
+ * because it could not commit anything if no other voter remains.
  */
 export const successorOf = (state: State<Leader>): NodeId | undefined => {
   const { log, now, role, settings: { electionTimeout } } = state
@@ -98,8 +98,8 @@ export const successorOf = (state: State<Leader>): NodeId | undefined => {
 
 /**
  * The target of an automatic transfer, needed when the leader is blocked or its disk has stalled. A leader that is
- * still applying earlier terms also transfers to a member with a higher applied index, since it won only because no
- * better node could.
+ * still applying earlier terms also transfers to a member with a higher applied index. Such a leader won only because
+ * no better node could win.
  */
 export const automaticTransferTarget = (state: State<Leader>): NodeId | undefined => {
   const isUnfit = state.isStalled || state.isBlocked === true

@@ -4,10 +4,10 @@
  * Raft cannot continue without a quorum, because the lost nodes may have committed entries that no survivor has. Only
  * an operator can confirm that they will not return and accept that loss. The operator's tool compares the survivors'
  * logs (`plan`), shows what may be lost, and sends the plan to the survivor with the most up-to-date log. That node
- * becomes the sole voter. The others catch up from it and then vote again.
+ * becomes the sole voter. The other survivors catch up from it and then vote again.
  *
- * This also applies when a quorum is reachable but cannot elect a leader (`canElect`), for example after disk
- * corruption. A corrupted log is shorter but valid up to its end, so it is compared like any other.
+ * Disaster recovery also applies when a quorum is reachable but cannot elect a leader (`canElect`), for example after
+ * disk corruption. A corrupted log is shorter but valid up to its end, so it is compared like any other.
  *
  * If removed nodes return, they must neither be trusted nor continue as a separate cluster. The forced membership
  * therefore starts a new epoch: a term that no earlier election can reach. A node that sees such a term without an
@@ -62,8 +62,8 @@ export const summarize = ({ commit, durability, id, lacks, log, lost, term }: St
 declare const isPlanned: unique symbol
 
 /**
- * A recovery plan: the new leader and what may be lost. Only `plan` creates one, which proves that the survivors were
- * compared.
+ * A recovery plan: the new leader and what may be lost. Only `plan` can create this type, which proves that the
+ * survivors were compared.
  */
 export interface Plan {
   readonly [isPlanned]: true

@@ -1,12 +1,12 @@
 /**
  * Online membership changes by joint consensus (chapter 4).
  *
- * A membership takes effect as soon as it is appended; if its entry is truncated, the previous one applies again. To
- * change the voters, the leader first appends a joint configuration, which needs a majority of both old and new voters.
- * Once that commits, it appends the new configuration (§4.3). Two disjoint quorums therefore never exist.
+ * A membership takes effect as soon as it is appended; if its entry is truncated, the previous membership applies
+ * again. To change the voters, the leader first appends a joint configuration, which needs a majority of both old and
+ * new voters. Once that commits, it appends the new configuration (§4.3). Two disjoint quorums therefore never exist.
  *
- * Only one change runs at a time, and none before the leader has committed an entry from its own term. Otherwise a
- * leader with a stale commit index could start a second change concurrently with an earlier one.
+ * Only one change runs at a time, and no change starts before the leader has committed an entry from its own term.
+ * Otherwise a leader with a stale commit index could start a second change concurrently with an earlier change.
  *
  * Any leader completes a change in progress, regardless of which leader started it.
  */
@@ -63,7 +63,9 @@ const isCurrent = (log: Log.Log, expected: Index): boolean =>
   expected >= Log.changeIndex(log)
   && (expected <= log.boundary.index || log.memberships.some(({ index }) => index === expected))
 
-/** Accepts a change unless another is in progress. It starts once any recorded disk IDs are committed. */
+/**
+ * Accepts a change unless another is in progress. The change first waits for any entry that records disk IDs to commit.
+ */
 export const onChangeMembership = (state: State<Leader>, input: ChangeMembership): Next => {
   const { change, expected, ignoresHealth = false, request } = input
   const pending = pendingReason(state)
@@ -113,7 +115,7 @@ const startQueuedChange = (state: State): Next | undefined => {
   return next(adopted, ...superseded, ...outputs)
 }
 
-/** Appends a membership, which takes effect immediately. Removed members are still replicated to for a while. */
+/** Appends a membership, which takes effect immediately. Removed members still receive entries for a while. */
 const appendMembership = (state: State<Leader>, membership: Membership.Membership): Next => {
   const [appended, written] = Proposing.addToLog(state, { count: 1, membership })
   const others = Membership.others(membership, state.id)
@@ -127,7 +129,7 @@ const appendMembership = (state: State<Leader>, membership: Membership.Membershi
   )
   const added = others.filter((id) => !kept.some((each) => each.id === id))
   const progress = [...kept, ...added.map((id) => Progress.begin(id, state.log.last, state.now))]
-  // New voters are not bound by the lease yet, so it needs a new round that they acknowledge.
+  // New voters have made no lease promise yet, so the lease needs a new heartbeat round.
   const withRound = Heartbeat.beginRound({ ...appended, role: { ...appended.role, progress } })
   const lease = { ...withRound.role.lease, sequence: withRound.role.sequence }
   return next({ ...withRound, role: { ...withRound.role, lease } }, written)
@@ -171,8 +173,8 @@ const recordDisks = (state: State): Next | undefined => {
   const seen = (id: string) => id === state.id ? incarnation : Progress.find(role.progress, id)?.incarnation
   const missing = membership.members.filter((member) => member.incarnation === undefined)
   const isKnown = missing.some(({ id }) => seen(id) !== undefined)
-  const isTime = missing.every(({ id }) => seen(id) !== undefined) || role.sequence > 2
-  return isKnown && isTime ? appendMembership(state, Membership.record(membership, seen)) : undefined
+  const isDue = missing.every(({ id }) => seen(id) !== undefined) || role.sequence > 2
+  return isKnown && isDue ? appendMembership(state, Membership.record(membership, seen)) : undefined
 }
 
 /** Appends the log format upgrade once all members support it. New entry kinds may follow. */
@@ -203,7 +205,7 @@ const promoteNext = (state: State): Next | undefined => {
 
 /**
  * Stops replicating to removed members one election timeout after their removal commits, by which time they should have
- * received it.
+ * received the removal entry.
  */
 const releaseRemoved = (state: State): Next | undefined => {
   if (!isLeader(state) || !isSettled(state)) return undefined
@@ -216,8 +218,8 @@ const releaseRemoved = (state: State): Next | undefined => {
 }
 
 /**
- * Replicates to a removed node for one election timeout when it requests votes, because it missed its removal while
- * offline. The node must advertise this cluster's ID, or it would receive a foreign cluster's log.
+ * Handles a pre-vote from a node that missed its removal while offline, by replicating to it for one election timeout.
+ * The node must advertise this cluster's ID, or it would receive a foreign cluster's log.
  */
 export const serveRemoved = (state: State<Leader>, { message: { from }, past }: Receive): State<Leader> => {
   const { log, now, role, settings: { electionTimeout } } = state

@@ -5,8 +5,8 @@
  * quorum therefore gives the leader a lease from the start of that round. This assumes bounded clock drift, and
  * `maxClockDrift` shortens the lease accordingly.
  *
- * That promise delays failover (`FastFailover`), so the leader requests it only while lease reads are in use. At other
- * times its messages waive the lease.
+ * This lease promise delays failover (`FastFailover`), so the leader requests it only while lease reads are in use. At
+ * other times its messages waive the lease.
  */
 import * as Log from "../../data/Log.ts"
 import * as Membership from "../../data/membership/Membership.ts"
@@ -18,11 +18,11 @@ import * as Heartbeat from "../election/Heartbeat.ts"
 /** How long the leader keeps requesting a lease after a lease read, in election timeouts. */
 const idleTimeouts = 2
 
-/** Whether the leader's messages request the members' promise. */
+/** Whether the leader's messages request the lease promise. */
 export const isRequested = ({ now, role }: State<Leader>): boolean =>
   now < (role.lease.requestedUntil ?? Number.NEGATIVE_INFINITY)
 
-/** Records a lease read. If messages have waived the lease so far, only a new round can establish one. */
+/** Records a lease read. If messages have waived the lease so far, only a new round can establish a lease. */
 export const request = (state: State<Leader>): State<Leader> => {
   const requestedUntil = state.now + idleTimeouts * state.settings.electionTimeout
   if (isRequested(state)) return { ...state, role: { ...state.role, lease: { ...state.role.lease, requestedUntil } } }
@@ -52,7 +52,7 @@ const confirmedRound = (state: State<Leader>): number => {
 /**
  * The lease expiry: no other node can be leader before this time. Minus infinity if there is no lease:
  *
- * - while it is not requested, and afterwards until a quorum has acknowledged a round that requested it;
+ * - while no lease is requested, and then until a quorum has acknowledged a round that requested a lease;
  * - before an entry from the leader's own term is committed;
  * - during a leadership transfer, and afterwards until an entry that the target lacks is committed, because a delayed
  *   `TimeoutNow` could still succeed;

@@ -120,7 +120,7 @@ export const forwardRead = (state: State, { isLease, isOptimistic, read }: Read)
   return next({ ...state, seed, forwarded: [...state.forwarded, queued] })
 }
 
-/** Requests a read index for each queued read. If this node has become the leader, it confirms them itself. */
+/** Requests a read index for each queued read. If this node has become the leader, it confirms the reads itself. */
 export const requestReadIndexes = (state: State): Next | undefined => {
   if (state.forwarded.length === 0 || state.leader === undefined) return undefined
   if (isLeader(state)) return next(adoptForwarded(state))

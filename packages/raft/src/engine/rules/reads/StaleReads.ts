@@ -13,8 +13,8 @@ import { isLeader, type Leader, type LeaderCommit, type State } from "../../data
 import * as Heartbeat from "../election/Heartbeat.ts"
 
 /**
- * The tracked leader commit index after a message. It is replaced only once applied, or a busy node might never reach
- * it.
+ * The leader commit index to track after a message. The tracked index is replaced only after this node has applied it.
+ * Otherwise a busy node might never reach the tracked index.
  */
 export const leaderCommitOf = ({ applied, now, tidings }: State, { commit, term }: AppendEntries): LeaderCommit =>
   applied < tidings.commit ? tidings : { term, commit, at: now }
@@ -35,8 +35,8 @@ export const ownCommit = (state: State<Leader>): LeaderCommit => {
 }
 
 /**
- * The time up to which this node has applied everything committed. A leader's commit index may be stale, and is
- * ignored, until it has committed an entry from its own term.
+ * The time up to which this node has applied everything committed. The commit index of a new leader may be stale, so it
+ * is ignored until that leader commits an entry from its own term.
  */
 export const freshUntil = ({ applied, freshAt, log, tidings }: State): number =>
   applied >= tidings.commit && Log.termAt(log, tidings.commit) === tidings.term
@@ -51,7 +51,8 @@ export const updateFreshness = (state: State): Next | undefined => {
 }
 
 /**
- * The staleness bound of this node's data in milliseconds, or infinity until a leader has reported its commit index. It
- * excludes message latency and one election timeout, for which a deposed leader may keep acting as leader.
+ * The staleness bound of this node's data in milliseconds, or infinity until a leader has reported its commit index.
+ * The bound excludes message latency, and the one election timeout during which a deposed leader may keep acting as
+ * leader.
  */
 export const age = (state: State): number => state.now - (updateFreshness(state)?.[0] ?? state).freshAt

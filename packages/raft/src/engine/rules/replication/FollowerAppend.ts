@@ -64,7 +64,7 @@ export const onAppendEntries = (state: State, message: AppendEntries, received: 
 }
 
 /**
- * Builds the acknowledgement. For entries, it waits until they are durable. For a heartbeat, it is sent immediately
+ * Builds the acknowledgement. Entries are acknowledged once they are durable. A heartbeat is acknowledged immediately
  * with the current durable index, so that a slow disk does not delay leadership confirmation.
  */
 export const acknowledgement = (state: State, message: AppendEntries, agreed: Index): Output => {

@@ -2,12 +2,12 @@
  * Log repair for a node whose disk has lost acknowledged entries (§3.6.1).
  *
  * A leader may have committed those entries by counting this node. If the node voted now, it could elect a leader that
- * lacks them, or become one. It therefore stays out of elections until its log is as up to date as before. Its new
- * acknowledgements are valid and still count. If a majority is corrupted, no leader can be elected and an operator must
- * intervene (`LastResort`).
+ * lacks them, or become such a leader. The node therefore stays out of elections until its log is as up to date as
+ * before. Its new acknowledgements are valid and still count. If a majority is corrupted, no leader can be elected and
+ * an operator must intervene (`LastResort`).
  *
- * The leader repairs the log through normal replication. The node starts in a term in which it has not voted and no
- * leader has recorded its old match index.
+ * The leader repairs the log through normal replication. The node restarts in a new term, so it has cast no vote in
+ * that term and no leader of that term has its old match index.
  *
  * The latest entries can also be lost silently, as if they had never been written. The leader detects this when the
  * node rejects an append that follows entries it acknowledged (`Progress.isLoss`). That message also identifies a
@@ -25,15 +25,18 @@ export const isRepairing = ({ lost }: State): boolean => lost !== undefined
 export const lossesOfMembers = ({ log, losses }: State): ReadonlyArray<MemberLoss> =>
   losses.filter(({ id }) => Membership.find(Log.membership(log), id) !== undefined)
 
-/** The minimum log position for this node's vote: the later of its last entry and any committed entry that it lacks. */
+/**
+ * The log position that a candidate must have reached to get this node's vote: this node's last entry, or a later
+ * committed entry that it lacks.
+ */
 export const requiredOfCandidates = ({ lacks, log }: State): LogPosition.LogPosition => {
   const last = Log.lastPosition(log)
   return lacks === undefined || LogPosition.isUpToDate(last, lacks) ? last : lacks
 }
 
 /**
- * Ends the repair once the durable log is as up to date as before. If it ends in the same term, it is the lost log. If
- * it ends in a later term, it matches a leader that had every entry committed before that term.
+ * Ends the repair once the durable log is as up to date as before the loss. A log that ends in the same term contains
+ * all lost entries. A log that ends in a later term matches a leader that had every entry committed before that term.
  */
 export const finishRepair = (state: State): Next | undefined => {
   const { durability: { durable }, lacks, log, lost } = state

@@ -21,7 +21,7 @@ import * as SnapshotSending from "../snapshots/SnapshotSending.ts"
 
 // ---- responses ----
 
-/** Any response in this term proves that the member still follows, although its log information may be stale. */
+/** Handles an `AppendReply`. Any reply in this term counts as contact, although its log information may be stale. */
 export const onAppendReply = (state: State<Leader>, reply: AppendReply): Next => {
   // A valid response cannot refer to a future round or to entries beyond the leader's log.
   if (reply.sequence > state.role.sequence || (reply.accepted && reply.match > state.log.last)) return next(state)
@@ -55,15 +55,15 @@ export const afterAcceptance = (
   // While probing, a response for an earlier entry proves nothing. A member that matches only below the boundary needs
   // the snapshot.
   const isReached = progress.mode === "probe" ? match >= progress.next - 1 : match >= log.boundary.index
-  const isFound = isReached || progress.mode === "replicate"
+  const isMatchKnown = isReached || progress.mode === "replicate"
   return {
     ...Progress.hear(progress, sequence, now),
     match: hasAdvanced ? match : progress.match,
     matchedIn: hasAdvanced ? role.sequence : progress.matchedIn,
     next: Math.max(progress.next, match + 1),
-    mode: isFound ? "replicate" : progress.mode,
-    waiting: !isFound && progress.waiting,
-    sending: isFound ? undefined : progress.sending,
+    mode: isMatchKnown ? "replicate" : progress.mode,
+    waiting: !isMatchKnown && progress.waiting,
+    sending: isMatchKnown ? undefined : progress.sending,
     readiness: last - match
   }
 }
@@ -102,8 +102,8 @@ export const sendToMembers = (state: State): Next | undefined => {
 }
 
 /**
- * Adds the due messages to `outputs`: entries within each member's window, or else a heartbeat for a new round or the
- * commit index. Returns the updated leader role, or the same object if nothing was sent.
+ * Adds the due messages to `outputs`. A member gets the entries that fit in its window, or else a heartbeat if a new
+ * round or the commit index is due. Returns the updated leader role, or the same object if nothing was sent.
  */
 export const sendUpdates = (state: State<Leader>, outputs: Array<Output>): Leader => {
   const { commit, now, role, settings } = state
@@ -114,7 +114,7 @@ export const sendUpdates = (state: State<Leader>, outputs: Array<Output>): Leade
   return outputs.length === before && newsDeadline === role.newsDeadline ? role : { ...role, progress, newsDeadline }
 }
 
-/** Whether the member has committed entries but was not sent their commit index. */
+/** Whether the member was sent entries that are now committed, but not the new commit index. */
 const lacksCommit = ({ mode, next, toldCommit, waiting }: Progress.Progress, commit: Index): boolean =>
   toldCommit < commit && toldCommit < next - 1 && !waiting && mode !== "snapshot"
 
@@ -136,7 +136,7 @@ const lastSendable = (state: State<Leader>, id: NodeId): Index => {
   )
 }
 
-/** Whether a heartbeat is due and the previous one is unacknowledged, possibly queued behind a large message. */
+/** Whether a heartbeat is due and the previous heartbeat is unacknowledged, possibly queued behind a large message. */
 const isBlocked = ({ now, role, settings }: State<Leader>, progress: Progress.Progress): boolean =>
   progress.told < role.sequence && now - progress.heardAt > settings.heartbeatInterval
   && (progress.mode !== "replicate" || progress.match < progress.next - 1)

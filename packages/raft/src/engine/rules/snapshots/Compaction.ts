@@ -11,8 +11,8 @@
  * the same snapshots, and a new leader can resume a partial transfer. A snapshot that falls due while another is in
  * progress is skipped.
  *
- * After a large snapshot, the next is due only once the log has grown by the same size. Snapshots thus take the same
- * fraction of time for any state size, and a restart replays about as many bytes as it restores.
+ * After a large snapshot, the next snapshot is due only once the log has grown by that snapshot's size. Snapshots thus
+ * take the same fraction of time for any state size, and a restart replays about as many bytes as it restores.
  */
 import type { RequestSnapshot, SnapshotTaken } from "../../data/Input.ts"
 import * as Log from "../../data/Log.ts"
@@ -23,15 +23,13 @@ import type { Output } from "../../data/Output.ts"
 import * as Sizes from "../../data/Sizes.ts"
 import { isLeader, type State } from "../../data/State.ts"
 
-/**
- * Queues a request for the next snapshot, because one in progress may not include everything that the caller has seen.
- */
+/** Queues a request for the next snapshot, because a snapshot in progress may miss entries that the caller has seen. */
 export const onRequestSnapshot = (state: State, { request }: RequestSnapshot): Next =>
   next({ ...state, snapshotRequests: [...state.snapshotRequests, request] })
 
 /**
- * Whether a snapshot transfer is active. A new snapshot would restart the transfer, so it is deferred, except for
- * members that are unresponsive or make no progress.
+ * Whether a snapshot transfer is active. New snapshots are deferred meanwhile, because they would restart the transfer.
+ * A transfer to an unresponsive member, or without progress, does not count.
  */
 const isSending = ({ now, role, settings: { electionTimeout } }: State): boolean =>
   role._tag === "Leader"
@@ -45,12 +43,12 @@ const maxStalledTimeouts = 4
 
 const isWitness = ({ id, log }: State): boolean => Membership.isWitness(Log.membershipOf(log, id), id)
 
-/** Snapshots up to this size are fast enough to ignore their size. */
+/** A snapshot up to this size is cheap, so the next snapshot does not wait for the log to outgrow it. */
 const smallSnapshot = 1024 * 1024
 
 /**
  * Whether the entries since the last snapshot are as large as that snapshot. Also true if their sizes are unknown after
- * a restart, or each restart would defer compaction further.
+ * a restart; otherwise each restart would defer compaction further.
  */
 const hasOutgrown = ({ handed, log: { sizes }, snapshot: { index, size } }: State): boolean =>
   size <= smallSnapshot || (sizes[0]?.index ?? handed) > index || Sizes.between(sizes, index, handed) >= size
@@ -59,7 +57,7 @@ const hasOutgrown = ({ handed, log: { sizes }, snapshot: { index, size } }: Stat
 export const isSnapshotDue = (state: State): boolean => {
   const { handed, log, settings: { snapshotBytes, snapshotEntries }, snapshot, snapshotRequests } = state
   const isAtMultiple = handed > snapshot.index && handed % snapshotEntries === 0 && hasOutgrown(state)
-  // A witness has no state machine that stops at each multiple, so it may have skipped past one.
+  // A witness has no state machine that stops at each multiple of `snapshotEntries`, so it may pass a multiple.
   const hasPassed = Math.floor(state.applied / snapshotEntries) > Math.floor(snapshot.index / snapshotEntries)
     && isWitness(state)
   return snapshotRequests.length > 0 || isAtMultiple || hasPassed

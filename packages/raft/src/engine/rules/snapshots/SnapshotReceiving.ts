@@ -116,7 +116,7 @@ const installSnapshot = (state: State, message: InstallSnapshot, chunk: Chunk): 
       log: Log.beginAt(Log.truncateAfter(state.log, truncateAfter), boundary),
       snapshot,
       receiving: undefined,
-      // Requests for a local snapshot in progress move to the next one.
+      // The local snapshot in progress is abandoned, so its requests wait for the next snapshot.
       snapshotting: undefined,
       snapshotRequests: [...(state.snapshotting?.requests ?? []), ...state.snapshotRequests],
       commit: snapshot.index,

@@ -2,8 +2,8 @@
  * Sends a snapshot to a member whose next entries have been compacted (§5.1, figure 5.3).
  *
  * Chunks are pipelined within a window. The member reports how many contiguous bytes it has received and how many are
- * durable, and the window advances with the durable bytes. A gap means that a chunk was lost; the leader then probes,
- * one message at a time, for where to resume. Heartbeats continue between chunks.
+ * durable, and the window advances with the durable bytes. A gap means that a chunk was lost; the leader then sends one
+ * message at a time to find where to resume. Heartbeats continue between chunks.
  *
  * A member that already has part of the same snapshot, possibly from an earlier leader, receives only the rest. It
  * acknowledges the complete snapshot with an `AppendReply` for the last included entry.
@@ -22,7 +22,7 @@ import * as Roles from "../election/Roles.ts"
 /** Whether the member needs a compacted entry. */
 export const isNeeded = ({ log }: State, progress: Progress): boolean => progress.next <= log.boundary.index
 
-/** The snapshot to send to `id`. A witness has no state, so it gets an empty one. */
+/** The snapshot to send to `id`. A witness has no state, so it gets an empty snapshot. */
 const snapshotFor = ({ log, snapshot }: State, id: NodeId): Log.Snapshot =>
   Membership.isWitness(Log.membershipOf(log, id), id) ? { ...snapshot, size: 0, checksum: 0 } : snapshot
 

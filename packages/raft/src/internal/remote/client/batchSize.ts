@@ -26,14 +26,17 @@ export class BatchSize {
     this.maxCount = maxCalls
   }
 
-  /** Halves the batch after a timeout, which too many replies in one response may have caused. */
+  /** Halves the batch size after a timeout, because the response may have held too many replies. */
   timedOut(batch: ReadonlyArray<Sized>): void {
     this.maxCount = Math.ceil(batch.length / 2)
   }
 
-  /** Lowers the size limit after a server rejected a batch as too large. Returns the call if it is too large alone. */
+  /**
+   * Lowers the size limit after a server rejected a batch as too large. If the batch was a single call, returns that
+   * call.
+   */
   rejected<A extends Sized>(batch: ReadonlyArray<A>): A | undefined {
-    // The server's limit is fixed, so the client never raises its own again.
+    // The server's limit is fixed, so the client never raises `maxBytes` again.
     this.maxBytes = Math.min(this.maxBytes, batch.reduce((sum, { size }) => sum + size, 0) / 2)
     return batch.length === 1 ? batch[0] : undefined
   }

@@ -1,9 +1,9 @@
 /**
  * Limits long polls across browser tabs.
  *
- * Over HTTP/1.1 a browser opens six connections per host, shared by all tabs, and each long poll occupies one. So only
- * visible tabs hold a long poll, and at most four of them. The other connections stay free for commands and queries.
- * Clients that do not run in a browser have no limit.
+ * Over HTTP/1.1 a browser opens six connections per host, shared by all tabs, and each long poll occupies one.
+ * Therefore only visible tabs hold a long poll, and at most four tabs at a time. The other connections stay free for
+ * commands and queries. Clients that do not run in a browser have no limit.
  */
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"

@@ -5,7 +5,7 @@
  * with the same sequence numbers until each has an outcome. So each command is applied exactly once, and in call order.
  *
  * Commands that may have reached a member are always at the head of the queue. They keep their positions until they
- * have an outcome, because the position determines the sequence number. `Caller.outcome` identifies them.
+ * have an outcome, because the position determines the sequence number. `Caller.outcome` marks such commands.
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -157,7 +157,7 @@ class CommandQueue {
     return Effect.flatMap(this.failover.request(this.request(batch), timeLeft, options), (result) => {
       if (isFailure(result)) {
         this.callers.failed(batch, result)
-        // A retry would take equally long to send, so these callers would time out before it is sent.
+        // A retry would take as long to prepare as this attempt, so fail the callers that would time out meanwhile.
         if (result.isWithdrawn === true) this.callers.failWithin(this.callers.now - start, batch)
       } else {
         this.callers.batches.succeeded()
@@ -165,8 +165,8 @@ class CommandQueue {
         // Commands sent before a restore from backup may have been applied, and may be lost.
         if (result.response.not === "session" || this.isRestored()) this.resetSession()
       }
-      // Callers resumed together may call again together, and then share the next request.
-      // Faster: they need fewer requests.
+      // Yield, so that the callers that were just resumed can add their next commands to one request.
+      // Faster: batching saves requests.
       return batch.length === 1 ? Effect.void : Effect.yieldNow
     })
   }
@@ -197,9 +197,7 @@ class CommandQueue {
     return isNew
   }
 
-  /**
-   * Starts a new session because the members do not know the current one. Commands sent in it may have been applied.
-   */
+  /** Starts a new session, because the members no longer have the old session. Its commands may have been applied. */
   private resetSession(): void {
     for (const each of this.queue) if (hasSequenceNumber(each)) this.callers.settle(each, PendingCalls.unknown)
     this.key = SessionKey.toHex(this.generateKey())

@@ -1,8 +1,8 @@
 /**
  * Failover between cluster members.
  *
- * The client sticks to one member. If that member does not respond, the client moves to the next, and returns only
- * after all others have failed. It prefers the leader while it is reachable, because the leader need not forward
+ * The client sticks to one member. If that member does not respond, the client moves to the next member, and goes back
+ * only after all other members have failed. The client prefers a reachable leader, because the leader need not forward
  * commands.
  */
 import * as Effect from "effect/Effect"
@@ -32,9 +32,9 @@ export interface Attempt {
 
 /** The members that a client can contact, and the means to send requests to them. */
 export interface Endpoints {
-  /** The known members of the cluster. Each member's name here is stable. */
+  /** The names of the known members. A member's name never changes. */
   readonly members: () => ReadonlyArray<string>
-  /** The members configured by the application. The client falls back to them once all others have failed. */
+  /** The members configured by the application. The client falls back to them once all known members have failed. */
   readonly configured?: ReadonlyArray<string>
   readonly request: (member: string, request: string, attempt: Attempt) => Effect.Effect<string | Failure>
   /**
@@ -83,7 +83,7 @@ export interface Options {
   readonly excluded?: ReadonlySet<string> | undefined
   /** The only member to use. */
   readonly only?: string | undefined
-  /** Probes the leader that was last unreachable. A failed probe changes nothing. */
+  /** Sends the request to the unreachable leader, to test whether it is back. A failed probe changes nothing. */
   readonly isProbe?: boolean
   /** See `Attempt`. */
   readonly maySend?: () => boolean
@@ -110,7 +110,7 @@ export interface Failover {
   readonly seen: () => number
   /** The number of restores from backup that the client has detected. */
   readonly restorations: () => number
-  /** Whether the leader is known but was last unreachable. */
+  /** Whether the leader is known, but the last request to it failed. */
   readonly isLeaderUnreachable: () => boolean
   /** Why the last request failed, or undefined if the member responded. */
   readonly unreachable: () => Unreachable | undefined
@@ -139,19 +139,19 @@ const lacksSession = (request: Request, { origin, session }: Response): boolean 
   "do" in request && request.do.length === 0 && session === undefined && origin !== undefined
 
 /** Tracks the cluster ID and the highest applied index seen, to detect a restore from backup. */
-class History {
+class RestoreDetector {
   private origin: number | undefined
   seen = 0
   restorations = 0
 
-  /** Records a response. Returns whether the cluster was restored from a backup since the previous one. */
+  /** Records a response. Returns whether the cluster was restored from a backup since the previous response. */
   observe(request: Request, { origin = 0, outcomes = [], seen }: Response): boolean {
-    const isOther = origin >= firstOrigin && this.origin !== undefined && origin !== this.origin
-    // Older members do not send the cluster ID. But without a restore, a linearizable read is never older than what the
-    // client saw before sending it.
-    const isFresh = "see" in request && request.unlike === undefined
+    const isOtherCluster = origin >= firstOrigin && this.origin !== undefined && origin !== this.origin
+    // Older members send no cluster ID. With them, a restore shows as a linearizable read whose applied index is below
+    // an index that the client had already seen.
+    const isLinearizable = "see" in request && request.unlike === undefined
       && (request.consistency ?? "linearizable") === "linearizable" && outcomes.some((outcome) => "ok" in outcome)
-    const isRestored = isOther || (isFresh && seen < request.seen)
+    const isRestored = isOtherCluster || (isLinearizable && seen < request.seen)
     if (isRestored) {
       this.restorations++
       this.seen = 0
@@ -168,7 +168,7 @@ const read = (member: string, request: Request, text: string): MemberResponse | 
   if (response === undefined) return failureOf(member, "Version", "the response is not from a cluster member", false)
   const outcomes = response.outcomes?.map(normalize)
   if (outcomes !== undefined) return { member, response: { ...response, outcomes } }
-  // Only older members do not understand `any`, and the sender handles that case.
+  // An older member does not understand `any`. `LongPoll` handles that response, so it is not a failure.
   if (response.not !== "understood" || "any" in request) return { member, response }
   const detail = response.detail ?? "it does not understand the request"
   return { ...failureOf(member, "Version", detail, true), isRejection: true }
@@ -189,13 +189,13 @@ const outcomeOf = (result: MemberResponse | Failure, ifRejected: CommandOutcome)
 
 class Members implements Failover {
   private readonly endpoints: Endpoints
-  private readonly history = new History()
+  private readonly restoreDetector = new RestoreDetector()
   private readonly memberCache: MemberCache
   /** One member's rejection is conclusive only if no proxy could have delivered the request to other members. */
   readonly ifRejected: CommandOutcome
   /** The index of the next member to try, in the member list. */
   private cursor = 0
-  /** The leader, if a member reported one other than itself. */
+  /** The member to use next: the leader, as reported by another member. */
   private preferred: string | undefined
   /** The leader, if it is known but unreachable. */
   private unreachableLeader: string | undefined
@@ -210,8 +210,8 @@ class Members implements Failover {
   }
 
   readonly size = () => this.endpoints.members().length
-  readonly seen = () => this.history.seen
-  readonly restorations = () => this.history.restorations
+  readonly seen = () => this.restoreDetector.seen
+  readonly restorations = () => this.restoreDetector.restorations
   readonly unreachable = () => this.failure?.unreachable
   readonly isLeaderUnreachable = () => this.unreachableLeader !== undefined
 
@@ -292,13 +292,13 @@ class Members implements Failover {
     const { unreachableLeader, cursor, preferred } = this
     if (isProbe === true && unreachableLeader !== undefined) return unreachableLeader
     const isAllowed = (member: string) => excluded?.has(member) !== true
-    // Once the healthy members have failed too, retry the others, which may have recovered.
-    const isAny = attempts.haveFailed(known.filter((each) => this.memberCache.isHealthy(each)).length)
-    const isGood = (member: string) => isAllowed(member) && (isAny || this.memberCache.isHealthy(member))
-    if (preferred !== undefined && members.includes(preferred) && isGood(preferred)) return preferred
+    // Once the healthy members have failed too, retry the unhealthy members, which may have recovered.
+    const allowsUnhealthy = attempts.haveFailed(known.filter((each) => this.memberCache.isHealthy(each)).length)
+    const isUsable = (member: string) => isAllowed(member) && (allowsUnhealthy || this.memberCache.isHealthy(member))
+    if (preferred !== undefined && members.includes(preferred) && isUsable(preferred)) return preferred
     const rotated = members.map((_, step) => members[(cursor + step) % members.length])
     const find = (is: (member: string) => boolean) => rotated.find((member) => member !== undefined && is(member))
-    return find(isGood) ?? find(isAllowed) ?? rotated[0]
+    return find(isUsable) ?? find(isAllowed) ?? rotated[0]
   }
 
   /** Moves on to the member after this one. */
@@ -314,14 +314,14 @@ class Members implements Failover {
     this.memberCache.of(member).responded()
     this.failure = detail === undefined ? undefined : failureOf(member, "Refused", detail, false)
     // Log indexes of a different cluster are not comparable.
-    if (this.history.observe(request, response)) this.membersIndex = undefined
+    if (this.restoreDetector.observe(request, response)) this.membersIndex = undefined
     // A lagging member may have an older list.
     if (members.length > 0 && (this.membersIndex ?? 0) <= (membersAt ?? Number.POSITIVE_INFINITY)) {
       this.membersIndex = membersAt
       this.endpoints.updateMembers?.(members)
     }
     const hasLeft = members.length > 0 && !members.some(({ id }) => id === member)
-    // A partitioned member has no outcome, and an older member lacks some commands and queries.
+    // Fail over if the member has no outcome (it may be partitioned) or lacks an operation (it may be older).
     const isOpen = outcomes.some((outcome) => "open" in outcome || "absent" in outcome) ||
       lacksSession(request, response)
     // The client's streams share one request. Another member may support all of their queries.
@@ -333,7 +333,7 @@ class Members implements Failover {
   /** Records the leader that a member reported. */
   private prefer(leader: string, member: string): void {
     const isHealthy = this.memberCache.isHealthy(leader)
-    // After a probe, the current member is not the one that responded.
+    // A leader that responded to a probe is not the current member, so the client must switch to it.
     if (leader !== member || leader === this.unreachableLeader) this.preferred = isHealthy ? leader : undefined
     this.unreachableLeader = isHealthy ? undefined : leader
   }

@@ -23,7 +23,7 @@ declare const fetch: (url: string, options: {
   readonly signal: unknown
 }) => Promise<Reply>
 
-/** Statuses on which all servers agree, because they concern the client's identity or the request size. */
+/** Statuses that every server would return, because they depend only on the client's identity or the request size. */
 const commonRejections = [401, 403, 413, 414, 431]
 
 /** Parses `Retry-After`, which is a number of seconds or a date, into milliseconds. */
@@ -60,8 +60,8 @@ const timedOut = (url: string, detail: string): Failure => ({
 })
 
 /**
- * `headers` are supplied by the application. If they are an effect, it is evaluated for each request, and once more if
- * the server denies access.
+ * Creates the endpoints. If `headers` is an effect, it is evaluated for each request, and once more if the server
+ * denies access.
  */
 export const make = (
   urls: ReadonlyArray<string>,

@@ -24,7 +24,7 @@ import { RetryPolicy } from "./retryPolicy.ts"
 
 export type Request = Omit<RunQueries, "seen"> | AwaitChanges
 
-/** How long a member may hold a request, in milliseconds. A stream's first result, if there is one, is immediate. */
+/** How long a member may hold a request, in milliseconds. `firstWait` applies while a stream has no result yet. */
 export const wait = 10_000
 const firstWait = 1000
 
@@ -35,15 +35,15 @@ const attemptTimeout = 120_000
 const shortPollInterval = 1000
 
 /**
- * The maximum delay after receiving changes, and while a stream awaits its first result. It is short because more
- * changes may be pending, and members retain them only for a limited time.
+ * The polling delay after changes were received, or while a stream awaits its first result. The delay is short because
+ * more changes may be pending, and members retain them only for a limited time.
  */
 const shortDelay = 250
 
 const never = Number.POSITIVE_INFINITY
 
 /** Whether the stream has no result yet. */
-const isFirst = ({ unlike }: Partial<RunQueries>): boolean => unlike === ""
+const awaitsFirstResult = ({ unlike }: Partial<RunQueries>): boolean => unlike === ""
 
 /** A stream waiting for an update. */
 interface Listener {
@@ -88,8 +88,8 @@ class LongPoll {
   }
 
   /**
-   * Returns the next update. If the poll expired without one, the response has no outcomes and no changes. Fails only
-   * if all members deny access to this client.
+   * Returns the next update. If the poll expired without an update, the response has no outcomes and no changes. Fails
+   * only if all members deny access to this client.
    */
   readonly poll = (request: Request): Effect.Effect<Update, NotLeader> =>
     Effect.callback((resume) => {
@@ -103,7 +103,7 @@ class LongPoll {
       }
       this.listeners.add(listener)
       this.joined.openUnsafe()
-      if (isFirst(request)) this.needsFirstResult.openUnsafe()
+      if (awaitsFirstResult(request)) this.needsFirstResult.openUnsafe()
       return Effect.sync(() => void this.listeners.delete(listener))
     })
 
@@ -116,10 +116,10 @@ class LongPoll {
       this.responseDeadline = never
       return Effect.andThen(this.tab.leave, this.joined.await)
     }
-    const isOne = this.batches.first(all).length === all.length
+    const fitsInOneRequest = this.batches.first(all).length === all.length
     return Effect.flatMap(
       this.tab.delay,
-      (delay = isOne ? undefined : shortPollInterval) =>
+      (delay = fitsInOneRequest ? undefined : shortPollInterval) =>
         delay === undefined ? this.wait : Effect.andThen(this.shortPoll, this.sleep(delay))
     )
   })
@@ -130,7 +130,7 @@ class LongPoll {
     const now = this.now()
     this.responseDeadline = Math.min(
       this.responseDeadline,
-      now + (all.some(({ request }) => isFirst(request)) ? firstWait : wait)
+      now + (all.some(({ request }) => awaitsFirstResult(request)) ? firstWait : wait)
     )
     const left = Math.max(shortWait, Math.ceil(this.responseDeadline - now))
     return Effect.raceAllFirst([this.pollFor(all, left), this.joined.await, this.tab.changed])
@@ -151,7 +151,7 @@ class LongPoll {
    */
   private sleep(delay: number): Effect.Effect<void> {
     return Effect.suspend(() => {
-      const isUrgent = this.hasChanges || [...this.listeners].some(({ request }) => isFirst(request))
+      const isUrgent = this.hasChanges || [...this.listeners].some(({ request }) => awaitsFirstResult(request))
       return Effect.raceAllFirst([
         Effect.sleep(isUrgent ? shortDelay : delay),
         this.needsFirstResult.await,
@@ -161,7 +161,7 @@ class LongPoll {
   }
 
   private pollFor(all: ReadonlyArray<Listener>, wait: number): Effect.Effect<void> {
-    const request = { any: all.map(({ request }) => this.renew(request)), poll: this.name, wait }
+    const request = { any: all.map(({ request }) => this.withLatestSeen(request)), poll: this.name, wait }
     return Effect.map(this.failover.request(request, attemptTimeout, { attempts: this.attempts }), (result) => {
       this.responseDeadline = never
       if (isFailure(result)) return this.failed(all, result)
@@ -178,7 +178,7 @@ class LongPoll {
    * Refreshes `seen`. While a stream waited, the client may have seen newer states, or the cluster may have been
    * restored.
    */
-  private renew(request: Request): RunQueries | AwaitChanges {
+  private withLatestSeen(request: Request): RunQueries | AwaitChanges {
     return { ...request, seen: this.failover.seen() }
   }
 
@@ -186,7 +186,7 @@ class LongPoll {
     this.listeners.delete(listener)
     this.run(
       Effect.map(
-        this.failover.request(this.renew(listener.request), attemptTimeout, { attempts: this.attempts }),
+        this.failover.request(this.withLatestSeen(listener.request), attemptTimeout, { attempts: this.attempts }),
         (result) => {
           // After a failure the stream rejoins the shared poll.
           listener.settle(Effect.succeed(isFailure(result) ? {} : result.response))

@@ -2,7 +2,8 @@
 import type { Unreachable } from "../../../RaftError.ts"
 
 /**
- * The maximum number of distinct failure reasons logged until a member responds. Reasons may differ only in a number.
+ * The maximum number of distinct failure messages logged until a member responds. A limit is needed because messages
+ * may differ only in a number.
  */
 const maxReasons = 64
 
@@ -35,7 +36,7 @@ const maxMembers = 1024
 export class MemberCache {
   readonly #all = new Map<string, MemberStatus>()
 
-  /** `name` is a member's ID or URL. */
+  /** Returns the status of a member, creating it if necessary. `name` is the member's ID or URL. */
   of(name: string): MemberStatus {
     const known = this.#all.get(name)
     if (known !== undefined) return known

@@ -26,13 +26,13 @@ type Start = NonNullable<CallPart["start"]>
 const limits = { count: 16_384, bytes: 64 * 1024 * 1024 }
 
 /** Why one member gave no result. */
-interface Miss {
+interface AttemptFailure {
   readonly error: CallFailure
   /** Whether the member may have run the call. */
   readonly mayHaveRun: boolean
   /** No retry can succeed. */
   readonly isFinal?: boolean
-  /** The member does not offer the call. */
+  /** The member that does not support the call. */
   readonly absentOn?: string
 }
 
@@ -43,7 +43,7 @@ interface Call {
   readonly only: string | undefined
   readonly attempts: RetryPolicy
   readonly excluded: Set<string>
-  /** The latest attempt, until its member has ended it. */
+  /** The latest attempt, while it may still be running on its member. */
   running: { readonly head: Head; readonly member: string } | undefined
   /** Whether a member has reported that it is working on the call. */
   wasWorking: boolean
@@ -54,7 +54,7 @@ const lost = new Unknown({
   reason: "the member has not reported the outcome; the request may have happened"
 })
 
-const missOf = (result: MemberResponse | Failure): Miss => {
+const attemptFailureOf = (result: MemberResponse | Failure): AttemptFailure => {
   if (isFailure(result)) {
     const { isCertain, isFinal = false, unreachable } = result
     const error = isCertain
@@ -156,7 +156,7 @@ class PartCalls {
         call.running = undefined
         if ("died" in outcome) return yield* Effect.die(new Error(outcome.died))
         // An error from the part states the outcome exactly, even after a long call.
-        if ("refused" in outcome) return missOf(result)
+        if ("refused" in outcome) return attemptFailureOf(result)
         break
       }
       from += outcome.ok.chunk.length
@@ -168,11 +168,14 @@ class PartCalls {
       call.wasWorking = true
       result = yield* this.#poll(head, result.member, from)
     }
-    const miss = missOf(result)
-    return chunks.length > 0 ? { ...miss, mayHaveRun: true } : miss
+    const failure = attemptFailureOf(result)
+    return chunks.length > 0 ? { ...failure, mayHaveRun: true } : failure
   })
 
-  /** Requests the next chunk. A slow or leaderless member gets half the timeout, because a retry repeats work. */
+  /**
+   * Requests the next chunk. Waits up to half the timeout for a slow or leaderless member, because failing over would
+   * repeat the work.
+   */
   readonly #poll = Effect.fnUntraced({ self: this }, function*(head: Head, only: string, from: number) {
     const attempts = new RetryPolicy()
     const end = (yield* Monotonic.now) + this.#timeout / 2

@@ -39,8 +39,8 @@ export interface Caller {
 }
 
 /**
- * The placeholder for an abandoned command that still holds a sequence number. No version has such a command, so
- * members cancel the sequence number. The command may already have been reported as not having happened.
+ * The placeholder for an abandoned command that still holds a sequence number. Members reject it as an unknown command,
+ * and cancel the sequence number. The original command may already have been reported as not having happened.
  */
 const cancelled: Call = ["", "", null]
 
@@ -160,7 +160,7 @@ export class PendingCalls {
     if (failure.isFinal === true) return this.failAll()
     if (failure.isTimeout === true) this.batches.timedOut(batch)
     const caller = failure.isTooLarge === true ? this.batches.rejected(batch) : undefined
-    // Another server may have accepted it earlier.
+    // The outcome may be unknown, because another server may have accepted an earlier attempt.
     if (caller?.outcome === "DidNotHappen") this.settle(caller, Effect.die(tooLarge(failure)))
     else if (caller !== undefined) this.fail(caller)
   }

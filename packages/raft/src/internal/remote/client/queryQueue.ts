@@ -27,8 +27,8 @@ interface Group {
 const maxRequestsPerGroup = 4
 
 /**
- * A request carries at most half of the pending queries, unless half is less than this. Faster: callers resumed
- * together call again together, so the member can process one half while the client processes the other.
+ * The minimum batch size when the pending queries are split in half. Splitting pipelines the work: callers resumed
+ * together call again together, so the member processes one half while the client processes the other half.
  */
 const minSplitSize = 64
 
@@ -127,8 +127,8 @@ class QueryQueue {
         }
         callers.batches.succeeded()
         const count = this.handleResponse(batch, result)
-        // Only the first query was served, because the member is an older version or that query was slow.
-        // Faster: a query that is already alone need not be sent again.
+        // If only the first query was served (an older member, or a slow query), send the rest individually.
+        // Faster: a batch of one query needs no splitting.
         if (count !== 1 || others.length === 0) continue
         const alone = all.map((caller) => this.deliver([caller], options))
         return yield* Effect.all(alone, { concurrency: "unbounded", discard: true })

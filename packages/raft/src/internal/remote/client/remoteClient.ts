@@ -21,7 +21,7 @@ type Operate = (payload?: unknown, options?: Options) => Effect.Effect<unknown, 
 
 type Connect = (failover: Failover.Failover, requestTimeout: number) => Effect.Effect<unknown, never, Scope>
 
-/** Attached to each key of `Part.remote`, so that a client without parts does not load their code. */
+/** The client constructor attached to each `Part.remote` key, so that a client without parts does not load it. */
 export const parts = Attachment.make<Connect>("RemotePart")
 
 /** The interval between refreshes of the member list, in milliseconds. */
@@ -35,7 +35,7 @@ const refreshMembers = Effect.fnUntraced(function*(failover: Failover.Failover) 
   const attempts = new RetryPolicy()
   while (true) {
     const result = yield* failover.request({ who: "members" }, refreshTimeout, { attempts })
-    // Non-final failures have already backed off.
+    // Retry immediately, because `request` has already backed off after a non-final failure.
     if (Failover.isFailure(result) && result.isFinal !== true) continue
     // No call waits for this probe, because another member forwards commands meanwhile.
     if (failover.isLeaderUnreachable()) yield* failover.request({ who: "members" }, refreshTimeout, { isProbe: true })

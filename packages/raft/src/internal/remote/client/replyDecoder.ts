@@ -55,7 +55,7 @@ export const resultOfCommand = (
   }
 }
 
-/** Decodes a change. One that this version cannot decode is reported as `Missed`. */
+/** Decodes a change, or returns `Missed` if this version cannot decode it. */
 export const changeOf = (commands: ReadonlyMap<string, Operation>, change: EncodedChange): Change => {
   if (change._tag !== "Applied") return change
   const { at, payload, reply, tag } = change

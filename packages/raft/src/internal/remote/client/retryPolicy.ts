@@ -5,7 +5,7 @@ import * as Random from "effect/Random"
 import * as Backoff from "../../../shared/Backoff.ts"
 import * as Millis from "../../../shared/Millis.ts"
 
-/** Converts a timeout option to milliseconds. An invalid one is a defect. */
+/** Converts a timeout option to milliseconds. An invalid duration is a defect. */
 export const timeoutOf = (option: string, duration: Duration.Input): Effect.Effect<number> => {
   const millis = Millis.of(duration)
   return millis > 0
@@ -69,7 +69,7 @@ export class RetryPolicy {
 
   /**
    * Backs off after a failure. The delay doubles with each round through all members, and jitter desynchronizes
-   * clients. It is shortened when little time is left, unless the member requested a delay (`requested`).
+   * clients. The delay is shortened when little time is left, unless the member requested a delay (`requested`).
    */
   backOff(members: number, timeLeft: number, requested = 0): Effect.Effect<void> {
     return Effect.flatMap(Random.next, (jitter) => {

@@ -41,8 +41,8 @@ interface Last {
 const none: Last = { value: undefined, hash: "" }
 
 /**
- * The results of a watched query. The first can fail like the query itself. After that the client polls, failing over
- * if necessary, until the result changes.
+ * The results of a watched query. Fetching the first result can fail like the query itself. After that the client
+ * polls, failing over if necessary, until the result changes.
  */
 export const results = (options: Options, watched: Watched): Stream.Stream<unknown, RequestError> => {
   const { failover, operationOf, poll, requestOf, requestTimeout } = options

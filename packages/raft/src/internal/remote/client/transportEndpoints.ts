@@ -148,7 +148,7 @@ export class TransportEndpoints implements Endpoints {
   }
 }
 
-/** `configured` are the nodes named by the application. Runs until the scope closes. */
+/** Creates endpoints that work until the scope closes. `configured` lists the nodes that the application supplied. */
 export const make = Effect.fnUntraced(function*(
   connection: Connection,
   notes: Notes,

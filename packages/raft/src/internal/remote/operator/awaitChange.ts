@@ -21,7 +21,7 @@ const retryDelay = 500
 
 const unknown = new Unknown({ position: undefined })
 
-/** Whether another request may still reveal the outcome of the first. */
+/** Whether a retry may still reveal the outcome of the original request. */
 const isRetryable = (error: ChangeError): boolean =>
   error._tag === "Unknown" || error._tag === "NotLeader"
   || (error._tag === "MembershipError" && error.reason === "Pending")
@@ -60,7 +60,7 @@ export const complete = Effect.fnUntraced(function*(
 export const within = (timeout: number) => <A, E>(change: Effect.Effect<A, E>): Effect.Effect<A, E | Unknown> =>
   Effect.timeoutOrElse(change, { duration: timeout, orElse: () => Effect.fail(unknown) })
 
-/** Polls the node for the result of a started change, until there is one or the node is unreachable. */
+/** Polls the node for the result of a started change, until the result is available or the node is unreachable. */
 export const observe = <A>(poll: Effect.Effect<A | undefined, Unreachable>): Effect.Effect<A, Unknown> =>
   Effect.gen(function*() {
     while (true) {

@@ -17,8 +17,8 @@ export class NodeConnections {
   readonly #connection: Connection
   readonly #notes: Notes
   /**
-   * The nodes configured by the caller. Their addresses take precedence over reported ones, which may only work inside
-   * the cluster.
+   * The nodes configured by the caller. Their addresses take precedence over the addresses that nodes report, which may
+   * only work inside the cluster.
    */
   readonly #configured: ReadonlyArray<Contact>
   /** The IDs of nodes discovered by address. */
@@ -127,7 +127,7 @@ export class NodeConnections {
       }))
   }
 
-  /** For transports without `dial`, which connect to all members on their own. */
+  /** Waits for a connection on a transport without `dial`, which connects to all members automatically. */
   #await({ address, id }: Contact): Effect.Effect<NodeId, Unreachable> {
     if (id === undefined) return Effect.fail(unlisted(address))
     const absent = new Unreachable({ node: id, reason: "Absent", detail: `there is no connection to ${address}` })
@@ -140,7 +140,7 @@ export class NodeConnections {
     )
   }
 
-  /** Sends a probe, which nodes ignore. */
+  /** Checks the connection by sending a probe, which nodes ignore. */
   isConnected(id: NodeId): boolean {
     return this.#notes.send(id, probe)
   }

@@ -78,7 +78,7 @@ export class Remote {
     while (left > 0) {
       let start = nowOf(clock)
       const result = yield* this.#endpoints.request(this.#name, text, {
-        // Connecting has its own timeout and is not counted.
+        // Connecting has its own timeout, and does not count towards the response timeout.
         connect: Number.POSITIVE_INFINITY,
         limit: Math.min(left, attempts.limit("wait" in request ? request.wait : 0, text.length)),
         timeout: left,
@@ -86,7 +86,7 @@ export class Remote {
       })
       if (typeof result === "string") {
         const response = decode(result)
-        // A node that is at capacity may have started the change on an earlier attempt.
+        // Retry if the node is at capacity, because an earlier attempt may have started the change.
         const isFull = "do" in request && Option.exists(response, (each) => "not" in each && each.not === "now")
         if (Option.isSome(response) && !isFull) return response.value
       } else if (result.isCertain && result.isTimeout !== true) return yield* Effect.fail(result.unreachable)

@@ -53,7 +53,7 @@ export const forbid = <P, A, E>({ changes, name }: Operation<P, A, E>): Handler 
 /** The limits on concurrent operator requests. Client requests are counted separately and cannot use this capacity. */
 const limits = { maxRequests: 256, maxRequestBytes: 4 * maxRequestLength }
 
-/** The number of change keys that a node retains. Operators make few changes per day. */
+/** The number of idempotency keys that a node retains. Operators make few changes per day. */
 const maxKeys = 64
 
 const decode = Schema.decodeUnknownOption(Schema.fromJsonString(Request))

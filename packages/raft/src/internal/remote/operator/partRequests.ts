@@ -1,8 +1,8 @@
 /**
  * Streams the response of a part to an operator.
  *
- * Opening a request is a change, so the part handles it once. The operator then reads numbered chunks, and may repeat
- * the last read. The node reads ahead of the operator by about one chunk.
+ * The opening request has an idempotency key, so the part handles it once. The operator then reads numbered chunks, and
+ * may repeat the last read. The node reads ahead of the operator by about one chunk.
  */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
@@ -22,7 +22,7 @@ import type { Remote } from "./operatorClient.ts"
 /** The maximum number of open responses on a node. */
 export const maxOpen = 16
 
-/** A response is closed after this many milliseconds without a read, or at most twice that. */
+/** The idle timeout in milliseconds. An unread response is closed after one to two such timeouts. */
 export const idleTimeout = 60_000
 
 /** A read returns an empty chunk after this many milliseconds, so that the operator does not time out. */
@@ -36,7 +36,7 @@ const maxChunkBytes = 256 * 1024
 /** The maximum length of an error message, in characters. */
 const maxMessageLength = 4096
 
-/** A response between the part and the operator. */
+/** Buffers a part's response until the operator reads it. */
 class OpenResponse {
   readonly #chunkBytes: number
   readonly #buffered: Array<Uint8Array> = []
@@ -44,7 +44,7 @@ class OpenResponse {
   #end: Pick<Operations.PartChunk, "error" | "isLast"> | undefined
   readonly #isReadable = Latch.makeUnsafe()
   readonly #isWritable = Latch.makeUnsafe(true)
-  /** The number of the next chunk, and the chunk before it. */
+  /** The number of the next chunk. `#previous` keeps the last chunk, in case the operator repeats a read. */
   #next = 0
   #previous: Operations.PartChunk | undefined
   #wasRead = false
@@ -66,7 +66,7 @@ class OpenResponse {
     return Effect.asVoid(Effect.raceFirst(Effect.andThen(consume, Effect.never), idle))
   }
 
-  /** Returns undefined if the chunk is no longer available. */
+  /** Returns the chunk with this number, or undefined if it is no longer available. */
   read(number: number): Effect.Effect<Operations.PartChunk | undefined> {
     this.#wasRead = true
     const ready = number === this.#next ? Effect.timeoutOption(this.#isReadable.await, readTimeout) : Effect.void

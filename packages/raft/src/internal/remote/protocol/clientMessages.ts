@@ -8,7 +8,7 @@ import * as Schema from "effect/Schema"
 import * as Json from "../../../shared/Json.ts"
 import * as CompiledParsers from "../../service/codec/compiledParsers.ts"
 
-/** A non-negative integer. `Schema.Natural` makes about twenty calls per value, and every message has several. */
+/** A non-negative integer. Faster than `Schema.Natural`, which makes about twenty calls for each value. */
 const Natural = Schema.declare((value): value is number => Number.isSafeInteger(value) && Number(value) >= 0)
 
 /** A command or query of a service, with its payload as JSON. */
@@ -27,14 +27,14 @@ export const shortWait = 500
 /**
  * The client's protocol version. Version 2 adds the outcomes `busy` and `absent`, and responses that cover only the
  * leading commands. From version 3, a client sends no undeclared fields in an empty struct. Older clients do not send
- * it, and older members ignore it.
+ * this field, and older members ignore it.
  */
 const Speaks = Schema.optionalKey(Natural)
 export const speaks = 3
 
 /**
- * The `membersAt` of the client's newest member list. The response includes a list only if the member has a newer one.
- * Older clients do not send it, and older members ignore it.
+ * The `membersAt` of the client's newest member list. The response includes a list only if the member's list is newer.
+ * Older clients do not send this field, and older members ignore it.
  */
 const Knows = Schema.optionalKey(Natural)
 
@@ -51,9 +51,9 @@ const RunCommands = Schema.Struct({
   first: Natural.check(Schema.isGreaterThan(0)),
   wait: Natural,
   /**
-   * Another member may have accepted some of the commands. A member that rejects one then cancels its sequence number,
-   * and responds once it knows whether the command or the cancellation reached the log first. Older members ignore this
-   * field.
+   * Set if another member may have accepted some of the commands. A member that rejects such a command cancels its
+   * sequence number. It responds once the log shows which came first, the command or the cancellation. Older members
+   * ignore this field.
    */
   isInDoubt: Schema.optionalKey(Schema.Literal(true)),
   speaks: Speaks,
@@ -64,8 +64,8 @@ const RunCommands = Schema.Struct({
 const RunQueries = Schema.Struct({
   see: Call,
   /**
-   * Additional queries with the same options. The response may cover only the leading ones, and the client then resends
-   * the rest. Older members ignore this field and serve only `see`.
+   * Additional queries with the same options. The response may cover only the first few queries, and the client then
+   * resends the rest. Older members ignore this field and serve only `see`.
    */
   more: Schema.optionalKey(Schema.Array(Call).check(Schema.isMaxLength(maxCalls - 1))),
   seen: Natural,
@@ -99,7 +99,7 @@ const AwaitChanges = Schema.Struct({
 
 /**
  * Several long polls in one request. The member responds once any of them has an update, or after `wait` milliseconds.
- * A new request with the same `poll` ends the previous one. Older members do not support it.
+ * A new request with the same `poll` ends the previous request. Older members do not support this request type.
  */
 const AwaitAny = Schema.Struct({
   any: Schema.Array(Schema.Union([RunQueries, AwaitChanges])).check(Schema.isMaxLength(maxCalls)),
@@ -110,7 +110,7 @@ const AwaitAny = Schema.Struct({
 
 /**
  * One attempt of a query or request to a part. With `start`, the member begins the call. It responds within `wait`
- * milliseconds with the chunk of the result that begins at `from`. Older members do not support it.
+ * milliseconds with the chunk of the result that begins at `from`. Older members do not support this request type.
  */
 const CallPart = Schema.Struct({
   part: Schema.String,
@@ -161,7 +161,7 @@ export type Outcome =
   /** This member does not support the command or query, or a field of its payload. Another member may. */
   | { readonly absent: string; readonly isWithdrawn?: true }
 
-/** Converts the `died` message by which older members report an unknown command or query to `absent`. */
+/** Converts `died` to `absent` if it is an older member's report of an unknown command or query. */
 export const normalize = (outcome: Outcome): Outcome =>
   "died" in outcome && /^this member has no (command|query) /.test(outcome.died) ? { absent: outcome.died } : outcome
 

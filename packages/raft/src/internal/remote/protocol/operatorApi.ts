@@ -26,7 +26,7 @@ import type { Status as NodeStatus } from "../../observability/status/status.ts"
 /** A node operation, with the schemas of its payload, result and errors. */
 export interface Operation<P, A, E> {
   readonly name: string
-  /** Whether it changes the node or the cluster. */
+  /** Whether the operation changes the node or the cluster. */
   readonly changes: boolean
   readonly payload: Schema.Codec<P, unknown>
   readonly success: Schema.Codec<A, unknown>
@@ -251,7 +251,7 @@ export type PartRequest = typeof PartRequest.Type
 const PartChunk = Schema.Struct({
   bytes: Schema.Uint8ArrayFromBase64,
   isLast: Schema.Boolean,
-  /** The error that follows the last bytes. */
+  /** The error with which the part's stream failed. Set only on the last chunk. */
   error: Schema.optionalKey(Schema.String)
 })
 export type PartChunk = typeof PartChunk.Type

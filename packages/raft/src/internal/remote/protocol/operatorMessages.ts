@@ -40,8 +40,8 @@ export const Response = Schema.Union([
   Schema.Struct({ key: Schema.Natural }),
   Schema.Struct({ working: Schema.Literal(true) }),
   /**
-   * Why the node did nothing: the request is unsupported, its options forbid changes over the network, it is handling
-   * too many changes, or the key is unknown.
+   * Why the node did nothing: the request is unsupported (`understood`), remote changes are forbidden (`allowed`), the
+   * node is at capacity (`now`), or the key is unknown (`known`).
    */
   Schema.Struct({ not: Schema.Literals(["understood", "allowed", "now", "known"]) })
 ])

@@ -1,4 +1,4 @@
-/** The contract between a part and its remote clients. `Part` exports all of it. */
+/** The contract between a part and its remote clients. `Part` exports these types. */
 import type * as Duration from "effect/Duration"
 import type * as Effect from "effect/Effect"
 import type { Busy, Fatal, NotLeader, Unknown } from "../../../RaftError.ts"
@@ -8,7 +8,7 @@ type Failure = NotLeader | Busy | Unknown | Fatal
 
 /**
  * The operations that a part offers to the clients of `Replicated.client`. Each function enables one operation of
- * `Remote`. Clients over HTTP get none.
+ * `Remote`. Clients over HTTP cannot use any of them.
  *
  * @category models
  * @since 0.1.0
@@ -22,14 +22,15 @@ export interface Served {
   /** Enables `read`. Throw to reject a query; the caller gets a defect. */
   readonly checkQuery?: ((query: unknown) => void) | undefined
   /**
-   * Enables `request`, for a custom protocol of the part. It runs outside the apply queue, and is interrupted when its
-   * caller is. After a failure, the client tries another member. `NotLeader` and `Busy` must mean "did not happen".
+   * Enables `request`, for a custom protocol of the part. The handler runs outside the apply queue, and interrupting
+   * the caller interrupts the handler. After a failure, the client tries another member. `NotLeader` and `Busy` must
+   * mean "did not happen".
    */
   readonly handle?: ((request: string) => Effect.Effect<string, Failure>) | undefined
 }
 
 /**
- * Options for `request` of `Remote`.
+ * Options for `Remote.request`.
  *
  * @category models
  * @since 0.1.0
@@ -42,7 +43,7 @@ export interface RequestOptions {
 }
 
 /**
- * The result of `request` of `Remote`.
+ * The result of `Remote.request`.
  *
  * @category models
  * @since 0.1.0
@@ -66,9 +67,9 @@ export interface Response {
  * @since 0.1.0
  */
 export interface Remote {
-  /** `propose` of `Access`. */
+  /** Replicates a command; see `Access.propose`. */
   readonly propose: (command: Uint8Array | string) => Effect.Effect<unknown, Failure>
-  /** `read` of `Access`. */
+  /** Runs a query; see `Access.read`. */
   readonly read: (
     query: unknown,
     options?: {
@@ -76,6 +77,6 @@ export interface Remote {
       readonly maxAge?: Duration.Input | undefined
     }
   ) => Effect.Effect<unknown, Failure>
-  /** Sends a request to `handle` of `Served`, with retries and failover. */
+  /** Sends a request to `Served.handle`, with retries and failover. */
   readonly request: (body: string, options?: RequestOptions) => Effect.Effect<Response, Failure>
 }

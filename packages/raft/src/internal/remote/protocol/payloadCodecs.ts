@@ -8,10 +8,10 @@ import type { Described } from "../../service/registry.ts"
 
 /** The codecs of one command or query. Each function throws if the value does not match the schema. */
 export interface Operation {
-  /** Its name in the log, which differs from its tag if a node runs several services. */
+  /** The operation's name in the log, which differs from its tag if a node runs several services. */
   readonly name: string
   readonly payload: Codec
-  /** Removes the fields of an empty payload; undefined for any other payload. */
+  /** Strips all fields from a payload that is declared empty. Undefined for any other payload schema. */
   readonly prune?: ReturnType<typeof PayloadEncoder.prunerOf>
   readonly success: Codec
   readonly error: Codec | undefined
@@ -20,8 +20,8 @@ export interface Operation {
 const strictResults = new WeakSet<object>()
 
 /**
- * Marks the schema of a result that its caller writes back. A client rejects such a result if it has a field unknown to
- * the client's version, because the write would erase that field.
+ * Marks the schema of a result that is used for read-modify-write. A client rejects such a result if it has a field
+ * unknown to the client's version, because the write would erase that field.
  */
 export const strict = <S extends Schema.Top>(success: S): S => {
   strictResults.add(success)

@@ -22,14 +22,14 @@ export const encode = (number: number, text: string): Uint8Array => {
 }
 
 /**
- * A connection probe, which every version ignores because its body is invalid UTF-8. It is not empty: an older member
- * would read its request number from the next message, and could reject an unrelated request.
+ * A connection probe, which every version ignores because its body is invalid UTF-8. An empty probe would be unsafe: an
+ * older member would read the request number from the next message, and could reject an unrelated request.
  */
 export const probe = Uint8Array.of(0, 0, 0, 0, 0xff)
 
 /** Returns undefined for a malformed message or a connection probe. Older clients send empty probes. */
 export const decode = (message: Uint8Array): readonly [number: number, text: string] | undefined => {
-  // The message may share its buffer with later ones.
+  // Check the length first, because the underlying buffer may also hold later messages.
   if (message.length < numberBytes) return undefined
   try {
     return [new DataView(message.buffer, message.byteOffset).getUint32(0), Text.decode(message.subarray(numberBytes))]

@@ -41,14 +41,14 @@ export interface Channel {
   readonly parts?: ServedParts
 }
 
-/** A response without the fields common to all responses. `seen` counts if it is above the applied index. */
+/** A response without the fields common to all responses. `seen` overrides the applied index if it is higher. */
 type ResponseBody = Omit<Response, "seen" | "leader" | "origin"> & { readonly seen?: Index }
 
 type Members = Pick<Response, "members" | "membersAt">
 
 /**
- * How long after a membership change every response to an older client includes the member list, in milliseconds. Such
- * clients request the list once a minute, and an operator may replace all members faster than that.
+ * For this many milliseconds after a membership change, every response to an older client includes the member list.
+ * Such clients request the list once a minute, and an operator may replace all members faster than that.
  */
 const announceMembersFor = 60_000
 
@@ -77,7 +77,7 @@ class MemberList {
     return this.#list
   }
 
-  /** Returns the member list if the client's may be outdated. `known` is the client's latest membership index. */
+  /** Returns the member list if the client's copy may be outdated. `known` is the membership index of that copy. */
   for(known: Index | undefined, state: State): Members {
     const list = this.list(state)
     if (known !== undefined) return (list.membersAt ?? 0) > known ? list : none
@@ -93,7 +93,7 @@ const maxWait = 10_000
 /** The retry delay for a request rejected because the member is at capacity, in milliseconds. */
 const retryWhenFull = 200
 
-/** The delay before a client polls another member. During an outage no member has updates. */
+/** The delay before a client polls another member. It avoids a busy loop during an outage of all members. */
 const retryWhenPartitioned = 100
 
 const full: ResponseBody = { not: "now", pause: retryWhenFull, detail: "this member is handling too many requests" }
@@ -126,7 +126,7 @@ export class RequestServer {
     Effect.suspend(() => {
       const request = readRequest(text)
       const response = this.#respond(request, channel)
-      // A call of a part outlives its request, so `PartCalls` has its own limits.
+      // A call to a part outlives its request, so `PartCalls` has its own limits.
       const body = request !== undefined && "part" in request
         ? response
         : this.#limiter.within(text.length, response, full)
@@ -136,16 +136,20 @@ export class RequestServer {
   #write(body: ResponseBody, { maxBytes }: Channel, request: Request | undefined): string {
     const { applied, feed } = this.#host
     const state = this.#host.state()
-    const form = formOf(request)
+    const truncation = truncationOf(request)
     const known = request !== undefined && "knows" in request ? request.knows : undefined
     const response = {
       ...this.#members.for(known, state),
-      ...withReason(body, { applied: applied(), commit: state.commit, isBlocked: state.isBlocked === true }, form),
+      ...withReason(
+        body,
+        { applied: applied(), commit: state.commit, isBlocked: state.isBlocked === true },
+        truncation
+      ),
       seen: Math.max(applied(), body.seen ?? 0),
       origin: feed.recent.originOf(),
       ...(state.leader !== undefined && { leader: state.leader })
     }
-    return writeWithin(response, maxBytes, form)
+    return writeWithin(response, maxBytes, truncation)
   }
 
   #respond(request: Request | undefined, channel: Channel): Effect.Effect<ResponseBody> {
@@ -181,7 +185,8 @@ export class RequestServer {
 }
 
 /**
- * Adds a reason if there are no outcomes because this node is still applying its log. Another member may serve a query.
+ * Adds a reason if there are no outcomes because this node is still applying its log. A query is rejected, so that the
+ * client tries another member.
  */
 const withReason = (
   body: ResponseBody,
@@ -196,7 +201,7 @@ const withReason = (
   return isChange ? { ...body, detail } : { not: "now", pause: retryWhenFull, detail }
 }
 
-const formOf = (request: Request | undefined): Truncation => {
+const truncationOf = (request: Request | undefined): Truncation => {
   const isChange = request !== undefined && "do" in request
   return { isChange, needsAll: isChange && request.speaks === undefined }
 }

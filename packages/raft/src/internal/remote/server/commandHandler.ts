@@ -1,8 +1,8 @@
 /**
  * Handles a remote client's commands on a member, which forwards them to the leader.
  *
- * The member validates each payload first, because no node could decode an invalid one from the log. The command then
- * goes through the same admission check as local commands.
+ * The member validates each payload first, because no node could decode an invalid payload from the log. The command
+ * then goes through the same admission check as local commands.
  */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
@@ -49,7 +49,7 @@ interface Target {
   readonly tag: string
   readonly described: Described | undefined
   readonly operation: Operation | undefined
-  /** Present instead of both if the command is for a part. */
+  /** Set instead of `described` and `operation` if the command is for a part. */
   readonly part: ServedCommands | undefined
 }
 
@@ -61,7 +61,7 @@ const isCommand = (admitted: Admitted | undefined): admitted is Uint8Array | str
 
 const open: Outcome = { open: true }
 
-/** Responds within `limit` milliseconds. */
+/** Submits the request's commands, and responds within `limit` milliseconds. */
 export const handle = (
   options: Options,
   { do: calls, first, isInDoubt, key, session, speaks }: RunCommands,
@@ -69,7 +69,7 @@ export const handle = (
 ): Effect.Effect<ResponseBody> =>
   Effect.suspend((): Effect.Effect<ResponseBody> => {
     const { applied, deadlines, admission, lastOf, nameOf, sessions, wake } = options
-    // This member would never have the replies, so the client must use another one.
+    // A blocked member applies nothing and so has no replies. The client must use another member.
     if (options.state().isBlocked === true) return Effect.succeed({ not: "now" })
     // This session's commands are still being applied, so their replies are not available yet.
     if (session !== undefined && lastOf(session) > applied()) return Effect.succeed({ not: "now", pause: 50 })
@@ -81,11 +81,13 @@ export const handle = (
     }
     const targets = targetsOf(options, calls)
     // The leader may append commands of a service only once all members run it.
-    const isEarly = [...new Set(targets)].some(({ described, part }) => (part ?? described)?.isReady?.() === false)
-    if (isEarly) return Effect.succeed({ not: "now", pause: 1000 })
+    const isServicePending = [...new Set(targets)].some(({ described, part }) =>
+      (part ?? described)?.isReady?.() === false
+    )
+    if (isServicePending) return Effect.succeed({ not: "now", pause: 1000 })
     const admitted = targets.map((target, index) => admit(admission, target, calls[index]?.[2]))
     const commands = admitted.map((command) => isCommand(command) ? command : undefined)
-    // Without a session the client has sent nothing yet, and an unauthorized client must not open one.
+    // A client without a session has no commands to cancel, and an unauthorized client must not open a session.
     const cancelsRejected = isInDoubt === true && session !== undefined
     const outcomes = admitted.map((command): Outcome => cancelsRejected || isCommand(command) ? open : command)
     // A request without commands opens the session.
@@ -126,7 +128,7 @@ export const handle = (
     )
   })
 
-/** Returns the target of each call. Faster: most calls have the same target as the previous one, and share it. */
+/** Returns the target of each call. For speed, consecutive calls of the same command share one target. */
 const targetsOf = ({ parts, services }: Options, calls: ReadonlyArray<Call>): ReadonlyArray<Target> => {
   let target: Target | undefined
   return calls.map(([service, tag]) => {
@@ -152,7 +154,10 @@ const encodeCommand = ({ described, operation, part, service, tag }: Target, pay
   }
 }
 
-/** Strings up to this length are encoded directly into the entry. For longer ones the size estimate is far too high. */
+/**
+ * Strings up to this length are encoded directly into the entry. For longer strings, `maxSizeOf` overestimates too
+ * much.
+ */
 const maxInlineLength = 1024
 
 const admit = (admission: Options["admission"], target: Target, payload: unknown): Admitted => {
@@ -172,7 +177,10 @@ const admit = (admission: Options["admission"], target: Target, payload: unknown
 const forOlderClient = (outcome: Outcome): Outcome =>
   "busy" in outcome || "absent" in outcome ? { lost: true } : outcome
 
-/** `rejection` is why this member rejected the command. Another member may still have accepted it. */
+/**
+ * Converts a result to an outcome. `rejection` is why this member rejected the command, which another member may still
+ * have accepted.
+ */
 const outcomeOf = (target: Target | undefined, outcome: Delivered, rejection: Outcome | undefined): Outcome => {
   if (outcome === undefined) return { lost: true }
   if (Exit.isFailure(outcome)) {

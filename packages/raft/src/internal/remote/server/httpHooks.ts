@@ -1,11 +1,11 @@
 /**
- * HTTP handling that a custom route cannot do or easily omits: graceful shutdown and CORS.
+ * Adds graceful shutdown and CORS to custom HTTP routes, where both are hard to implement or easy to forget.
  *
- * An HTTP server closes before its node, and first waits for open requests, without notifying routes. And a browser
- * hides a response from a page served by another member unless a CORS header allows it. The core imports only stable
- * Effect modules, which the HTTP modules are not. So this module finds the request in the fiber's context and probes it
- * for the fields of Node's server. With any other server it finds nothing, and the node completes open requests only
- * when it stops.
+ * An HTTP server closes before its node and waits for open requests, but does not notify its routes. A browser lets a
+ * page read another member's response only if a CORS header allows it. Both cases need the underlying request, but the
+ * core may not import Effect's unstable HTTP modules. This module therefore takes the request from the fiber's context,
+ * and looks for the fields of Node's server. With any other server the hooks do nothing, and open requests complete
+ * only when the node stops.
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -45,8 +45,9 @@ const allowPage = (response: unknown): void => {
 }
 
 /**
- * Runs `work` with a function that reports whether the request's server is closing. If it is, closes the connection
- * after the response. Otherwise the client would reuse the connection, and the server would wait for that request too.
+ * Runs `work` with a function that reports whether the request's server is closing. If the server is closing, this
+ * closes the connection after the response. Otherwise the client would reuse the connection, and the server would wait
+ * for that request too.
  */
 export const during = <A>(work: (isClosing: () => boolean) => Effect.Effect<A>): Effect.Effect<A> =>
   Effect.contextWith((context: Context.Context<never>) => {

@@ -35,12 +35,12 @@ type ResponseBody = Omit<Response, "seen" | "leader">
 /** How long a rejected request within a poll stays open, in milliseconds. */
 const rejectDelay = 50
 
-/** How long a response waits for further updates, in milliseconds, so that it includes all that one command changed. */
+/** How long a response waits for further updates, in milliseconds, to include all updates from one command. */
 const coalesceDelay = 1
 
 const reject = (pause?: number): ResponseBody => ({ not: "now", ...(pause !== undefined && { pause }) })
 
-/** Waits until a query's result differs from the client's current one, whose hash is `unlike`. */
+/** Waits until a query's result differs from the client's current result, whose hash is `unlike`. */
 export const nextResult = Effect.fnUntraced(function*(
   options: Options,
   request: RunQueries,
@@ -90,7 +90,7 @@ export const changes = Effect.fnUntraced(function*(
 ): Effect.fn.Return<ResponseBody> {
   const service = services.get(tell)
   const source = service?.described.changes
-  // Another member may run a newer version.
+  // This member lacks the service, but another member may run a newer version.
   if (source === undefined) return reject(1000)
   let at = after
   const onProgress = (position: Place) => void (at = position)
@@ -155,7 +155,7 @@ const encodeOnce = ({ value: result }: VersionedResult, encode: Encode): Encoded
   // Faster: the result is not encoded again for the next client.
   encoded.set(encode, known)
   const found = known.get(result) ?? withHash(encode(result))
-  // Faster: for the same reason.
+  // Faster: the next client reuses this encoding.
   known.set(result, found)
   return found
 }

@@ -1,6 +1,7 @@
 /**
- * Adapts the payloads of older clients, which send whatever object their caller passed for an empty payload. A member
- * would take its fields for those of a newer version of the service, and reject the command permanently.
+ * Strips undeclared fields from the payloads of older clients. For a payload that is declared empty, such a client
+ * sends whatever object its caller passed. A member would assume that the fields belong to a newer version of the
+ * service, and reject the command permanently.
  */
 import type { Call, RunCommands } from "../protocol/clientMessages.ts"
 import type { ServedService } from "./queryHandler.ts"

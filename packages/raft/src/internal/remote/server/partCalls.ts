@@ -1,9 +1,10 @@
 /**
  * Runs the queries and requests that remote clients send to parts.
  *
- * A call may take longer than a member holds a request, and its result may exceed the transport's message size. So it
- * runs in its own fiber, and the client polls for the result, chunk by chunk. A call is interrupted when its client
- * cancels it or stops polling. A transport may duplicate a request, so a call that has ended is not started again.
+ * A call may take longer than a member holds a request, and its result may exceed the transport's message size. Each
+ * call therefore runs in its own fiber, and the client polls for the result, chunk by chunk. A call is interrupted when
+ * its client cancels it or stops polling. A transport may duplicate a request, so a call that has ended is not started
+ * again.
  */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
@@ -19,7 +20,7 @@ import type { CallPart, Response } from "../protocol/clientMessages.ts"
 import { type Chunk, decodeValue, encodeFailure, encodeValue, type Failure } from "../protocol/partMessages.ts"
 import type { Limits } from "./loadShedding.ts"
 
-/** A part of this node, as served to remote clients. An absent function is an operation that it does not offer. */
+/** A part of this node, as served to remote clients. Operations that the part does not offer are undefined. */
 export interface ServedPart {
   /** Starts a call in the node's scope. */
   readonly fork: <A, E>(call: Effect.Effect<A, E>) => Fiber.Fiber<A, E>
@@ -36,8 +37,8 @@ export interface ServedCommands {
   /** Returns the command as the log stores it. Throws if it must not enter the log. */
   readonly admit: (command: Uint8Array) => Uint8Array
   /**
-   * Passes the reply to `receive` once the part has applied the command, or undefined if this member will not have it.
-   * Returns a function that stops waiting.
+   * Calls `receive` once the part has applied the command. The argument is the reply, or undefined if this member will
+   * never have the reply. Returns a function that stops waiting.
    */
   readonly awaitReply: (reply: unknown, receive: (reply: Exit.Exit<unknown> | undefined) => void) => () => void
 }
@@ -119,7 +120,7 @@ export class PartCalls {
     this.#options = options
   }
 
-  /** Responds within `wait` milliseconds, with at most `maxBytes`. */
+  /** Starts, polls or cancels a call. Responds within `wait` milliseconds, with at most `maxBytes`. */
   handle(part: ServedPart | undefined, request: CallPart, wait: number, maxBytes: number): Effect.Effect<ResponseBody> {
     return Effect.suspend(() => {
       const known = part && this.#calls.get(request.call)
@@ -194,7 +195,7 @@ export class PartCalls {
   }
 
   #respond({ end, exit, seen }: Running, from: number, maxBytes: number): ResponseBody {
-    // The call continues, because the client may wait for an election to end.
+    // Keep the call running even without a leader, because the client may wait for the election.
     if (exit === undefined) return this.#options.isCutOff() ? { not: "leader" } : chunk({ chunk: "", isLast: false })
     if (Exit.isSuccess(exit)) {
       const to = from + Math.min(maxChunkLength, Math.ceil(maxBytes / maxBytesPerCharacter))

@@ -1,8 +1,8 @@
 /**
  * Handles a remote client's queries on a member.
  *
- * All queries of a request share one read index. If some are slow, the response covers only the leading ones, and the
- * client resends the rest. So a result never waits for slow queries.
+ * All queries of a request share one read index. If some queries are slow, the response covers only the queries before
+ * them, and the client resends the rest. So a result never waits for slow queries.
  */
 import * as Cause from "effect/Cause"
 import * as Clock from "effect/Clock"
@@ -29,7 +29,7 @@ export interface Options {
   readonly services: ReadonlyMap<string, ServedService>
 }
 
-/** How long the first outcome may wait for the others, in milliseconds. */
+/** How long the first outcome may wait for the rest of the batch, in milliseconds. */
 const maxDelay = 20
 
 /** Converts a failure to the response that explains it. */
@@ -144,7 +144,7 @@ const outcomeOf = (encode: Query["encode"], value: unknown): Outcome => {
   }
 }
 
-/** Responds within `wait` milliseconds. */
+/** Runs the request's queries, and responds within `wait` milliseconds. */
 export const handle = (options: Options, request: RunQueries, wait: number): Effect.Effect<ResponseBody> =>
   Clock.clockWith((clock) => {
     const { consistency, more = [], see, seen } = request

@@ -13,7 +13,7 @@ import { type Outcome, type Response, type Update, write } from "../protocol/cli
 export const maxResponseBytes = 1024 * 1024
 const limits = { count: Number.POSITIVE_INFINITY, bytes: maxResponseBytes }
 
-/** Most outcomes are short replies, so estimating the size of the wrapper would cost more than that of the reply. */
+/** Estimates an outcome's size. Skips the `ok` wrapper, which costs more to measure than a typical short reply. */
 // Untested: the result is about the same.
 export const sizeOf = (outcome: Outcome): number => weightOf("ok" in outcome ? outcome.ok : outcome)
 
@@ -37,7 +37,7 @@ export const fillsWith = (outcomes: ReadonlyArray<Outcome | undefined>): () => b
 
 /** How the outcomes of a request may be truncated. */
 export interface Truncation {
-  /** The request had commands, so it changed the state. */
+  /** Whether the request had commands, which may have changed the state. */
   readonly isChange: boolean
   /** The client would mistake a partial response for a response to all of its commands. */
   readonly needsAll: boolean
@@ -61,7 +61,7 @@ const fewerOutcomes = (
   return outcomes.map((outcome) => "lost" in outcome || left-- > 0 ? outcome : { lost: true })
 }
 
-/** A change too large for any message is reported as `Missed`. The client re-reads by query and continues after it. */
+/** Shrinks an update. A change too large for any message becomes `Missed`, and the client queries the state again. */
 const smallerUpdate = (update: Update, bytes: number): Update => {
   const { changes = [], outcomes } = update
   if (outcomes !== undefined) {

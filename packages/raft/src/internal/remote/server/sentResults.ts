@@ -1,8 +1,8 @@
 /**
  * Tracks the results of watched queries that this member has sent since the state last changed.
  *
- * A time-dependent query returns a different result on every request. If each counted as an update, the client would
- * poll in a tight loop, so a client that has a result for the current state revision gets no update.
+ * A time-dependent query returns a different result on every request. If each result were an update, the client would
+ * poll in a tight loop. Therefore a client that has a result for the current state revision gets no update.
  */
 import * as MutableHashMap from "effect/MutableHashMap"
 import * as Option from "effect/Option"
