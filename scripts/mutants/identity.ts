@@ -21,7 +21,7 @@ export const identity: ReadonlyArray<Row> = [
     name: "disks-are-not-recorded",
     file: "raft/Reconfiguration.ts",
     find: "return isKnown && isDue ? appendMembership",
-    replace: "return isKnown && !isTime ? appendMembership",
+    replace: "return isKnown && !isDue ? appendMembership",
     removes: "records the disk IDs of members"
   },
   {
