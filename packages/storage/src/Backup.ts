@@ -67,8 +67,8 @@ export interface Options {
   /** A log index that the backup must include, such as the result of `Raft.snapshot`. Default: 0. */
   readonly atLeast?: number | undefined
   /**
-   * Backs up the node even if a divergence alarm names it and no majority has its state, or if its snapshot predates a
-   * rebuild of its state. Default: `false`.
+   * Allows a backup of a possibly diverged state: the node has a divergence alarm and no majority confirms its state,
+   * or its snapshot predates a state rebuild. Default: `false`.
    */
   readonly allowsDiverged?: boolean | undefined
 }
@@ -106,8 +106,8 @@ export interface Made {
  */
 export interface Reading<E = StorageError> extends Made {
   /**
-   * The backup's bytes. Each block is verified as it is read. If one is corrupt, the stream fails and its output is not
-   * a valid backup.
+   * The backup's bytes. Each block is verified as it is read. If a block is corrupt, the stream fails and its output is
+   * not a valid backup.
    */
   readonly bytes: Stream.Stream<Uint8Array, E>
 }

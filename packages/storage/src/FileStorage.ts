@@ -56,8 +56,8 @@ export interface Options {
    */
   readonly syncBytes?: number | undefined
   /**
-   * The number of snapshots to retain, including the current one, which is the only one the node needs. Point-in-time
-   * recovery can start from an older one, if the log still reaches it. Default: 1. Maximum: 1000.
+   * The number of snapshots to retain, including the current one. Only point-in-time recovery uses older snapshots, and
+   * it needs all later log entries. Default: 1. Maximum: 1000.
    */
   readonly snapshotsKept?: number | undefined
   /**
@@ -65,9 +65,8 @@ export interface Options {
    *
    * - `"event-loop"`: in a blocking call. This has the lowest latency, but blocks everything else in the process.
    * - `"thread-pool"`: in the background, without blocking the process.
-   * - `"adaptive"` (default): in a blocking call while recent fsyncs average less than 1 ms. Batches over 4 KiB that
-   *   are off the critical path go to the thread pool: these are a leader's batches while its followers alone form a
-   *   quorum.
+   * - `"adaptive"` (default): in a blocking call while recent fsyncs average less than 1 ms. If the followers alone
+   *   form a quorum, the leader's fsync is off the critical path, so its batches over 4 KiB go to the thread pool.
    */
   readonly syncOn?: SyncOn | undefined
   /**

@@ -2,7 +2,7 @@
  * Read-only inspection of a node's directory or database: reports its contents and verifies every checksum. Detects
  * whether `FileStorage` or `SqliteStorage` wrote the data.
  *
- * An inspection ignores the lock, so the node may be running. Tests and benchmarks can end with one:
+ * An inspection ignores the lock, so the node may be running. For example, at the end of a test or benchmark:
  *
  * ```ts
  * const report = yield* Inspection.inspect("data/n1")
@@ -57,7 +57,7 @@ export interface LogFile {
  *   resent the lost entries.
  * - `Refused`: the node does not start.
  * - `Snapshot`: part of the snapshot is lost. The node stops when it reads that part, which it does at its next start.
- * - `Hidden`: database pages are corrupt that the node does not read at startup. It stops when it reads them.
+ * - `Hidden`: the corruption is in database pages that are not read at startup. The node stops when it reads them.
  *
  * @category models
  * @since 0.1.0
@@ -100,8 +100,8 @@ export interface Report {
    */
   readonly isUnfinished: boolean
   /**
-   * Whether a restore into this storage was interrupted. A node started on it waits for a leader; the next restore
-   * replaces it.
+   * Whether a restore into this storage was interrupted. A node started on the storage waits for a leader, and the next
+   * restore overwrites the storage.
    */
   readonly isRestorationInterrupted?: boolean
   /** The files in which the node's state machine keeps its state, such as a SQL database. They are not inspected. */
@@ -111,7 +111,7 @@ export interface Report {
 }
 
 /**
- * Inspects a whole directory, using little memory. If it contains several databases, pass the path of one.
+ * Inspects a whole directory, using little memory. If it contains several databases, pass a database's path instead.
  *
  * Fails with `NotAStorage` if no node has stored anything there. Fails with `StorageError` if the data is unreadable
  * for a reason other than corruption: `UnsupportedFormat`, or `Failed`, for example because of missing permissions.

@@ -1,5 +1,5 @@
 /**
- * Durable creation of a file that appears only when it is complete, and never replaces another.
+ * Atomic, durable file creation: the file appears only when complete, and never replaces an existing file.
  *
  * @stability experimental
  * @since 0.1.0

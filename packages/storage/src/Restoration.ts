@@ -146,7 +146,7 @@ const store = Effect.fnUntraced(function*({ bytes }: Backup, { cluster, incarnat
 const finish = Effect.fnUntraced(function*({ snapshot }: Plan) {
   const { index, membership, term } = snapshot
   const storage = yield* Storage
-  // No member will vote in the snapshot's term, because the first leader is elected in a later one.
+  // No vote is stored, because the new cluster's first election uses a later term than the snapshot's.
   const hardState = { term, votedFor: undefined }
   yield* storage.write([{ ...emptyWrite, hardState, boundary: { index, term, membership }, snapshot }])
 })
@@ -220,7 +220,7 @@ export const inDirectories = Effect.fnUntraced(function*(
   const missing = targets.flatMap(({ directory }) => RestoreTarget.missing(resolve(directory)))
   const started: Array<string> = []
   const restore = Effect.scoped(Effect.gen(function*() {
-    // No member is usable until the last step, which is so short that a power loss during it is unlikely.
+    // No member is usable until `finish` runs below. That step is short, so a power loss during it is unlikely.
     const storages = yield* Effect.forEach(targets, ({ directory, plan }) =>
       Effect.gen(function*() {
         // A node may have started in this directory while another member's state was being written.

@@ -1,8 +1,8 @@
 /**
  * Read-only access to a node's retained snapshots and log entries, for tools that replay the log.
  *
- * The node may be running: the lock is ignored, and the files stay readable after the node has compacted them. A disk
- * does not store the commit index, so the last entries may be uncommitted.
+ * The node may be running: the lock is ignored, and the files stay readable after the node has compacted them. The
+ * commit index is not stored, so the last entries may be uncommitted.
  *
  * @since 0.1.0
  */
@@ -28,12 +28,12 @@ type Index = LogPosition.Index
  */
 export interface Snapshot extends RetainedSnapshot {
   readonly bytes: Stream.Stream<Uint8Array, StorageError>
-  /** Whether it may contain a wrong state, because the node has since diverged, or rebuilt its state. */
+  /** Whether the snapshot's state may be wrong, because the node has since diverged or rebuilt its state. */
   readonly isSuspect?: boolean
 }
 
 /**
- * The snapshots and the log of a node, as they were when they were opened.
+ * A node's snapshots and log, as of the call to `open`.
  *
  * @category models
  * @since 0.1.0
@@ -44,9 +44,9 @@ export interface RetainedLog {
   readonly log: Log.Log
   /** The corruption at which the log ends, if any. */
   readonly corruption: string | undefined
-  /** The snapshots that the log continues without a gap, oldest first. */
+  /** The snapshots from which the log can be replayed without a gap, oldest first. */
   readonly snapshots: ReadonlyArray<Snapshot>
-  /** Streams the entries from `from` to `to`, inclusive, in batches of 1 MiB. They must be in the log. */
+  /** Streams the entries from `from` to `to`, inclusive, in batches of 1 MiB. The range must be in the log. */
   readonly entries: (from: Index, to: Index) => Stream.Stream<Entries.Entries, StorageError>
 }
 

@@ -1,9 +1,9 @@
 /**
  * Cluster-wide invariants: the Raft safety properties (figure 3.2) and the guarantees to clients.
  *
- * The engine's own invariants cover one node and trust its view of its disk. These cover all nodes, the contents of
- * entries and the disks. They also keep a history, because some properties refer to later leaders or earlier
- * acknowledgements. The simulated cluster reports every event, and the first violation is thrown as an error.
+ * The engine's own invariants cover one node and trust its view of its disk. The cluster invariants cover all nodes,
+ * their disks and the contents of entries. They also keep a history, because some properties refer to later leaders or
+ * earlier acknowledgements. The simulated cluster reports every event, and the first violation is thrown as an error.
  *
  * @stability experimental
  */
@@ -35,7 +35,7 @@ export const contentOf = (batch: State.Handle, offset: number): string => `#${ba
 
 const epochOf = ({ state: { log } }: Observed): number => LogPosition.epochOf(Log.lastTerm(log))
 
-/** Starts a new epoch when a log first reaches it. The committed prefix is cut back to match that log. */
+/** Starts a new epoch when the first log enters it. Drops the committed entries that this log lacks. */
 const advanceEpoch = (history: History, node: Observed): void => {
   const epoch = epochOf(node)
   if (epoch <= history.epoch) return
@@ -136,7 +136,8 @@ const quorumMembership = (
  * A committed entry stays on the disks of a quorum (both majorities during joint consensus).
  *
  * A node that lost the entry but knows its former last index still counts, because it does not vote for a candidate
- * that lacks the entry. A node that lost the entry undetectably also counts, because its leader reports the loss to it.
+ * that lacks the entry. A node that lost the entry undetectably also counts, because the leader notifies the node of
+ * the loss.
  */
 const checkQuorum = (
   history: History,
@@ -294,7 +295,7 @@ export const stored = (history: History, { id, stored: { hardState } }: Observed
   history.hardStates.set(id, hardState)
 }
 
-/** Checks an outgoing message: what it guarantees must still hold if the sender crashes. */
+/** Checks an outgoing message: its guarantees must still hold if the sender crashes. */
 export const released = (
   history: History,
   { id, stored }: Observed,

@@ -52,8 +52,8 @@ export type Event<Action, Result> =
 export interface Recorder<Action, Result> {
   /**
    * Runs `effect` as the client's next operation and records its invocation and outcome. `classify` maps the exit,
-   * including an interruption, to an outcome: see `classify` in this module. A client runs one operation at a time; a
-   * concurrent one dies with a defect.
+   * including an interruption, to an outcome: see `classify` in this module. A client runs one operation at a time;
+   * starting a second is a defect.
    */
   readonly record: <A, E, R>(
     client: string,

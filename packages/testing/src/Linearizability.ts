@@ -2,8 +2,8 @@
  * Linearizability checker: searches for a sequential order of a history's operations that produces all recorded results
  * and respects their real-time order.
  *
- * It accepts histories of any system, with a model that specifies the correct behaviour. `Linearizable` means that this
- * history has no violation; another history of the same system still may. A `Fail` operation never takes effect. An
+ * The checker accepts histories of any system, with a model that specifies the correct behaviour. `Linearizable` means
+ * that this history has no violation, not that the system is correct. A `Fail` operation never takes effect. An
  * `Unknown` operation takes effect at most once, at any time after its invocation.
  *
  * @since 0.1.0
@@ -40,7 +40,7 @@ export interface NotLinearizable<State, Action, Result> {
   readonly key: string | undefined
   /** The longest valid linearization found. */
   readonly prefix: ReadonlyArray<Operation<Action, Result>>
-  /** The operation that extends neither `prefix` nor any other order of the same length. */
+  /** The operation that cannot be linearized after `prefix`, or after any other order of the same length. */
   readonly stuck: Operation<Action, Result>
   /** The other operations that were in flight when `stuck` returned. */
   readonly open: ReadonlyArray<Operation<Action, Result>>

@@ -28,14 +28,14 @@ export interface Model<State, Action, Result> {
   readonly keyOf?: (action: Action) => string
   /**
    * Hint: an action with this result never changes the state, such as a read or a failed compare-and-set. `result` is
-   * undefined if the outcome is unknown; return true then only if no result of the action changes the state.
+   * undefined if the outcome is unknown; in that case, return true only if the action can never change the state.
    */
   readonly isRead?: (action: Action, result: Result | undefined) => boolean
   /** Hint: neither the result nor the next state depends on the previous state, as for a write or a delete. */
   readonly isBlind?: (action: Action) => boolean
   /**
-   * Hint for one key of a history. Two actions of unknown outcome have the same kind at `moment` only if no operation
-   * that returns at or after `moment`, or never returns, can distinguish them. Default: the JSON of the action.
+   * Hint: groups one key's interchangeable actions of unknown outcome. Two actions may share a kind only if all
+   * operations that can distinguish them returned before order number `moment`. Default: the action's JSON.
    */
   readonly kindOf?: (
     history: ReadonlyArray<Operation<Action, Result>>

@@ -3,7 +3,7 @@
  *
  * A configuration defines the initial cluster and the allowed events. Messages may be delayed, duplicated or lost.
  * Timers may fire early or late, writes complete at any time, and a crash keeps any prefix of the pending writes. The
- * cluster invariants are checked after every step. In terminal states and a sample of the others, all faults are
+ * cluster invariants are checked after every step. In terminal states and a sample of other states, all faults are
  * healed, and the cluster must then elect a leader and commit a write.
  *
  * States that differ only in node IDs are checked once. Breadth-first search yields the shortest counterexample of its
@@ -106,7 +106,7 @@ interface SearchTree {
 /** A state that has not been expanded yet. */
 interface FrontierState {
   readonly world: Transitions.World
-  readonly place: number
+  readonly stateId: number
 }
 
 interface Search {
@@ -114,7 +114,7 @@ interface Search {
   readonly fixed: ReadonlySet<string>
   readonly bound: Bound
   readonly known: Set<number>
-  readonly ways: SearchTree
+  readonly tree: SearchTree
   steps: number
   depth: number
   recoveries: number
@@ -126,11 +126,11 @@ interface Search {
 interface Violation {
   readonly sentence: string
   readonly from: number
-  /** The move that caused it. Undefined if the state `from` does not recover. */
+  /** The move that caused the violation. Undefined if the state `from` does not recover. */
   readonly move: number | undefined
 }
 
-const never: Transitions.Allowance = {
+const noEvents: Transitions.Allowance = {
   timeouts: 0,
   heartbeats: 0,
   losses: 0,
@@ -155,7 +155,7 @@ const limitsOf = (
     wishes = []
   }: Configuration
 ): Transitions.Limits => ({
-  allowance: { ...never, ...allowance },
+  allowance: { ...noEvents, ...allowance },
   isOrdered,
   keepsSpent,
   maxFlights,
@@ -191,7 +191,7 @@ const setUp = (configuration: Configuration, reduce: EngineCluster.Reduce | unde
 
 /**
  * Returns the nodes exempt from symmetry reduction: those named in `wishes`, witnesses, and nodes with a priority. With
- * hints all nodes are exempt, because their IDs order their election slots.
+ * peer-down hints, all nodes are exempt, because node IDs determine the order of election slots.
  */
 const fixedNodes = ({ allowance: { hints = 0 }, setup, wishes = [] }: Configuration): ReadonlySet<string> =>
   new Set([
@@ -202,7 +202,7 @@ const fixedNodes = ({ allowance: { hints = 0 }, setup, wishes = [] }: Configurat
 
 /** Records a state. Returns its index if it is new. */
 const recordState = (
-  { fixed, known, limits, ways: tree }: Search,
+  { fixed, known, limits, tree }: Search,
   world: Transitions.World,
   from: number,
   move: number
@@ -234,11 +234,11 @@ const expand = (search: Search, open: FrontierState, next: Array<FrontierState>)
   const { bound: { recoverFrom = 100, states }, limits } = search
   const moves = Transitions.movesOf(limits, open.world)
   const isEnd = moves.length === 0 && !Transitions.exceedsBounds(limits, open.world)
-  if (recoverFrom > 0 && (isEnd || open.place % recoverFrom === 0)) {
+  if (recoverFrom > 0 && (isEnd || open.stateId % recoverFrom === 0)) {
     const cause = recover(search, open)
     const violation = cause === undefined
       ? undefined
-      : { sentence: messageOf(cause), from: open.place, move: undefined }
+      : { sentence: messageOf(cause), from: open.stateId, move: undefined }
     if (cause instanceof Healing.Unhealed) return violation
     search.unrecovered ??= violation
   }
@@ -248,10 +248,10 @@ const expand = (search: Search, open: FrontierState, next: Array<FrontierState>)
     try {
       world = Transitions.after(limits, open.world, move)
     } catch (cause) {
-      return { sentence: messageOf(cause), from: open.place, move: index }
+      return { sentence: messageOf(cause), from: open.stateId, move: index }
     }
-    const found = search.known.size < states ? recordState(search, world, open.place, index) : undefined
-    if (found !== undefined) next.push({ world, place: found })
+    const found = search.known.size < states ? recordState(search, world, open.stateId, index) : undefined
+    if (found !== undefined) next.push({ world, stateId: found })
   }
   return undefined
 }
@@ -266,7 +266,7 @@ const pathTo = ({ moves, parents }: SearchTree, index: number): ReadonlyArray<nu
 /** Renders the path to a violation as a script. */
 const counterexampleOf = (search: Search, configuration: Configuration, violation: Violation): Counterexample => {
   const { reduce } = search.bound
-  const path = [...pathTo(search.ways, violation.from), ...violation.move === undefined ? [] : [violation.move]]
+  const path = [...pathTo(search.tree, violation.from), ...violation.move === undefined ? [] : [violation.move]]
   const lines = [...linesOf(configuration)]
   let world = Transitions.initial(observed(setUp(configuration, reduce)), search.limits)
   for (const [step, index] of path.entries()) {
@@ -306,7 +306,7 @@ export const check = (configuration: Configuration, bound: Bound): Report => {
     fixed: fixedNodes(configuration),
     bound,
     known: new Set(),
-    ways: { parents: [], moves: [] },
+    tree: { parents: [], moves: [] },
     steps: 0,
     depth: 0,
     recoveries: 0,
@@ -314,7 +314,7 @@ export const check = (configuration: Configuration, bound: Bound): Report => {
   }
   const first = Transitions.initial(observed(initial), limits)
   recordState(search, first, 0, 0)
-  const { fault: violation, isExhausted } = explore(search, { world: first, place: 0 })
+  const { fault: violation, isExhausted } = explore(search, { world: first, stateId: 0 })
   const counterexample = violation === undefined ? undefined : counterexampleOf(search, configuration, violation)
   return { ...progressOf(search), name, isExhausted: isExhausted && violation === undefined, counterexample }
 }

@@ -2,7 +2,7 @@
  * The faults that `TestCluster` injects.
  *
  * A fault lasts for a random time and is then undone. A killed node permanently loses what it had not written to disk.
- * Each run uses a random subset of the fault kinds, because many kinds together mask bugs that a few would expose.
+ * Each run uses a random subset of the fault kinds, because combining all kinds can mask bugs.
  *
  * @since 0.1.0
  */
@@ -75,7 +75,7 @@ export const oneWay: Fault = onNetwork(
 )
 
 /**
- * Partitions one node from the rest. Half of the time it is the leader.
+ * Partitions one node from the rest. Half of the time the node is the leader.
  *
  * @category faults
  * @since 0.1.0
@@ -87,7 +87,7 @@ export const isolate: Fault = onNetwork(
 
 /**
  * Rejects most of a running node's connections, like a firewall, so that its peers get a false report that it is down.
- * Half of the time it is the leader.
+ * Half of the time the node is the leader.
  *
  * @category faults
  * @since 0.1.0
@@ -172,7 +172,7 @@ export const rollingRestart: Fault = {
 export const pause: Fault = onNode("pause", (controls, id) => controls.pause(id), (controls, id) => controls.resume(id))
 
 /**
- * Slows down a node's disk, up to a stall.
+ * Slows down or stalls a node's disk.
  *
  * @category faults
  * @since 0.1.0
@@ -240,7 +240,7 @@ export const demotion: Fault = {
 }
 
 /**
- * A fault that affects at most as many disks as the cluster must tolerate, then waits until the cluster is repaired.
+ * A disk fault. It affects no more disks than the cluster can tolerate, and waits until the cluster is repaired.
  * `inject` returns the node to start afterwards.
  */
 const onDisks = (name: string, inject: (disks: Disks, id: string) => Effect.Effect<string>): Fault => ({
@@ -300,7 +300,7 @@ export const turnover: Fault = {
 }
 
 /**
- * Changes the members' priorities for a random time. A member with priority 0 keeps it.
+ * Changes the members' priorities for a random time. Members with priority 0 are unchanged.
  *
  * @category faults
  * @since 0.1.0

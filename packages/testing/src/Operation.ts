@@ -29,7 +29,7 @@ export type Outcome<Result> =
  * @since 0.1.0
  */
 export interface Operation<Action, Result> {
-  /** A client has one operation at a time. */
+  /** The client's name. A client runs one operation at a time. */
   readonly client: string
   readonly action: Action
   /** The order number of the invocation. */

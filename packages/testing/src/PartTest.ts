@@ -2,7 +2,8 @@
  * Conformance suite for the state machine of a `Part`: the cases of `StateMachineTest`, and the `Part.Disk` contract.
  *
  * The suite simulates a killed process by copying the directory while the state machine is open. It cannot simulate a
- * power failure, which may also tear or reorder writes. It does not check that a state which is set aside still exists.
+ * power failure, which may also tear or reorder writes. It does not check that the old files are preserved when a state
+ * is set aside.
  *
  * ```ts
  * PartTest.suite("AuditLog", {
@@ -59,12 +60,12 @@ const stateMachineCases = (subject: Subject): ReadonlyArray<DiskCase> =>
         Effect.flatMap(fixture.directory, (directory) => fixture.open(directory)),
         (opened) => ({
           ...opened,
-          // The clocks of `StateMachineTest` reject delays, but copying a file may need them.
+          // The clocks of `StateMachineTest` reject `sleep`, which a snapshot that copies a file may need.
           snapshot: Effect.map(opened.snapshot, Stream.provideService(Clock.Clock, clock))
         })
       )
       const context = yield* Effect.context<FileSystem | Scope>()
-      // Only these two: the state machine must see the clock and the random numbers of the case.
+      // Provide only these two services, so that the state machine uses the test case's `Clock` and `Random`.
       const own = Context.pick(FileSystem, Scope)(context)
       yield* Effect.provideService(check, NewMachine, Effect.orDie(Effect.provideContext(machine, own)))
     })

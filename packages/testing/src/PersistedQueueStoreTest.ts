@@ -1,7 +1,7 @@
 /**
  * Conformance suite for implementations of Effect's `PersistedQueueStore`.
  *
- * It takes a layer, so you can also run it against Effect's in-memory store for comparison. Time is virtual and
+ * The suite takes a layer, so it also runs against Effect's in-memory store for comparison. Time is virtual and
  * advances automatically: see `RunningClock`.
  *
  * ```ts

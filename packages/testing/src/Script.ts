@@ -17,8 +17,8 @@ import { commands, type Stage } from "./internal/script/commands.ts"
 import { parseArguments } from "./internal/script/notation.ts"
 
 /**
- * Formats a state, including the membership if it is not the initial one, a confirmed cluster ID, and a pending
- * leadership transfer.
+ * Formats a node's state. Includes the membership if it has changed, and any confirmed cluster ID or pending leadership
+ * transfer.
  */
 const describeState = (state: State.State, initial: Membership.Membership | undefined): string => {
   const { log, transfer } = state

@@ -62,7 +62,7 @@ export class Stage {
     return Effect.map(this.place(node), ({ address }) => ({ id: node, address }))
   }
 
-  /** Joins the network as this node. The node leaves at the end of the test at the latest. */
+  /** Joins the network as node `id`. The node leaves automatically when the test ends. */
   join(
     id: NodeId,
     self: Partial<Self> = {},
@@ -82,7 +82,7 @@ export class Stage {
     })
   }
 
-  /** Joins as each of these nodes, and sets all of them as members on each. */
+  /** Joins one node per ID, and gives every node the full member list. */
   company<const Ids extends ReadonlyArray<NodeId>>(
     ...ids: Ids
   ): Effect.Effect<{ readonly [Index in keyof Ids]: Actor }, TransportError, Scope.Scope>

@@ -3,7 +3,7 @@
  *
  * The suite starts nodes on new disks, kills them and restarts them. It compares the recovered state with `Recovery`
  * and checks every payload. It cannot simulate power loss, so your own tests must show that acknowledged writes survive
- * one.
+ * it.
  *
  * ```ts
  * StorageTest.suite("MyStorage", Effect.map(temporaryDirectory, (directory) => MyStorage.layer({ directory })))

@@ -67,8 +67,8 @@ export interface Subject<Self, Service, State, Action, Result> {
   /** Creates the remote clients (`outside`). Default: `Replicated.client` with `service`. */
   readonly client?: Release<Self>["client"]
   /**
-   * Older versions of the nodes, oldest first. All nodes start on the first one. `Nemesis.upgrade` moves them between
-   * versions, and after the faults all are upgraded to `layer`.
+   * Older versions of the nodes, oldest first. All nodes start on the oldest version. `Nemesis.upgrade` moves nodes
+   * between versions, and after the faults every node is upgraded to `layer`.
    */
   readonly releases?: ReadonlyArray<Release<Self>>
   /** The sequential specification of the service. */
@@ -118,7 +118,7 @@ export interface Options<Config extends RaftConfig.Input = Partial<RaftConfig.Op
  * The result of a run. `verdict` is one of:
  *
  * - `good`: no violation was found.
- * - `not linearizable`: no order of the operations produces the responses. `why` is a timeline of them.
+ * - `not linearizable`: no order of the operations produces the responses. `why` is a timeline of the operations.
  * - `unsafe`: two nodes contradict each other, or a node hit a fatal error.
  * - `stuck`: after the faults, the service did not respond in time, or a node did not catch up.
  * - `undecided`: the linearizability checker reached its limit. Use fewer operations per key.
@@ -133,7 +133,7 @@ export interface Report<Action, Result> {
   readonly operations: ReadonlyArray<Operation<Action, Result>>
   /** The number of faults of each kind. */
   readonly faults: Readonly<Record<string, number>>
-  /** In milliseconds of virtual time. */
+  /** The elapsed virtual time, in milliseconds. */
   readonly duration: number
   /** The number of tasks that the simulation ran. */
   readonly steps: number
@@ -150,9 +150,9 @@ interface Outcome<Action, Result> {
   readonly faults: Readonly<Record<string, number>>
 }
 
-const definite = new Set(["NotLeader", "Busy"])
+const definiteErrors = new Set(["NotLeader", "Busy"])
 
-/** Small limits, so that a short run takes snapshots and fills its windows. */
+/** Small limits, so that a short run takes snapshots and fills the flow-control windows. */
 const smallLimits = { requestTimeout: 2000, snapshotEntries: 40, entriesKept: 10, snapshotChunkBytes: 256 } as const
 
 const noNode = Symbol("isGone")
@@ -170,7 +170,7 @@ const clientOf = <Self, Service, State, Action, Result>(
     result: (value) => value,
     didNotHappen: (error) =>
       error === noNode
-      || (typeof error === "object" && error !== null && "_tag" in error && definite.has(String(error._tag)))
+      || (typeof error === "object" && error !== null && "_tag" in error && definiteErrors.has(String(error._tag)))
   })
   const send = Effect.fnUntraced(function*(action: Action, outside?: Service) {
     if (outside !== undefined) return yield* subject.perform(outside, action)

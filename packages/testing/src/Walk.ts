@@ -53,43 +53,45 @@ const settings: Settings.Settings = {
   maxEntriesApplying: 5
 }
 
-/** The maximum number of messages in flight. The oldest are dropped beyond it. */
+/** The maximum number of messages in flight. Overflow drops the oldest. */
 const maxFlights = 60
 
 /** The fault rates of a walk. They vary between walks, because a cluster under all faults makes little progress. */
 interface FaultRates {
   /** The maximum clock advance per event, in milliseconds. */
-  readonly pace: number
+  readonly maxTimeStep: number
   /** The percentages of events that are crashes and network changes. */
-  readonly deaths: number
+  readonly crashes: number
   readonly changes: number
   /** How many of every eight network changes heal the network. */
   readonly heals: number
   /** The maximum number of messages delivered per event. */
   readonly bandwidth: number
-  /** One message in `loss` is dropped, and one is duplicated. */
+  /** Each message is dropped with probability 1 / `loss`, and duplicated with the same probability. */
   readonly loss: number
-  /** One message in `disorder` is delivered out of order. */
-  readonly disorder: number
+  /** Each message is delivered out of order with probability 1 / `reordering`. */
+  readonly reordering: number
   /** How many of every 200 events are operator requests. */
-  readonly wishes: number
+  readonly adminRequests: number
 }
 
 interface Walker extends RandomAdminRequests.Chooser {
   readonly cluster: EngineCluster.Cluster
   readonly members: ReadonlyArray<Membership.Member>
   nodes: ReadonlyArray<EngineCluster.Node>
-  readonly isManaged: boolean
+  readonly hasOperator: boolean
   /** The node that never starts an election, if any. With two such nodes, no leader might be electable. */
-  readonly special: string | undefined
-  weather: FaultRates
+  readonly nonCandidate: string | undefined
+  rates: FaultRates
   crashes: number
   restored: number
 }
 
 const { oneOf, randomBelow } = RandomAdminRequests
 
-/** On most walks, nodes take snapshots after a few entries and send them in chunks of a few bytes. */
+/**
+ * Chooses the settings. On most walks, nodes take snapshots after a few entries and send them in chunks of a few bytes.
+ */
 const settingsOf = (walker: RandomAdminRequests.Chooser): Settings.Settings => {
   const bytes = randomBelow(walker, 3) === 0
     ? { maxBytesInFlight: 10 + randomBelow(walker, 30), maxBytesOutstanding: 100 }
@@ -107,23 +109,23 @@ const settingsOf = (walker: RandomAdminRequests.Chooser): Settings.Settings => {
 
 /** Chooses the fault rates. They are lower with membership changes, which need a leader. */
 const randomRates = (walker: Walker): FaultRates => {
-  const { isManaged } = walker
+  const { hasOperator } = walker
   return {
-    pace: isManaged ? 20 + randomBelow(walker, 120) : 40 + randomBelow(walker, 250),
-    bandwidth: (isManaged ? 6 : 1) + randomBelow(walker, 12),
-    deaths: randomBelow(walker, 3),
+    maxTimeStep: hasOperator ? 20 + randomBelow(walker, 120) : 40 + randomBelow(walker, 250),
+    bandwidth: (hasOperator ? 6 : 1) + randomBelow(walker, 12),
+    crashes: randomBelow(walker, 3),
     changes: 1 + randomBelow(walker, 4),
-    heals: (isManaged ? 3 : 1) + randomBelow(walker, 4),
-    loss: (isManaged ? 15 : 5) + randomBelow(walker, 60),
-    disorder: 2 + randomBelow(walker, 10),
-    wishes: isManaged ? 6 + randomBelow(walker, 36) : 0
+    heals: (hasOperator ? 3 : 1) + randomBelow(walker, 4),
+    loss: (hasOperator ? 15 : 5) + randomBelow(walker, 60),
+    reordering: 2 + randomBelow(walker, 10),
+    adminRequests: hasOperator ? 6 + randomBelow(walker, 36) : 0
   }
 }
 
 const deliverOne = (walker: Walker): void => {
   const { cluster } = walker
-  const { disorder, loss } = walker.weather
-  const flight = randomBelow(walker, disorder) === 0 ? oneOf(walker, cluster.flights) : cluster.flights[0]
+  const { reordering, loss } = walker.rates
+  const flight = randomBelow(walker, reordering) === 0 ? oneOf(walker, cluster.flights) : cluster.flights[0]
   if (flight === undefined) return
   const roll = randomBelow(walker, loss)
   if (roll === 0) cluster.flights = cluster.flights.filter((each) => each !== flight)
@@ -133,7 +135,7 @@ const deliverOne = (walker: Walker): void => {
 
 /** Delivers several messages in a row. */
 const deliverSome = (walker: Walker): void => {
-  for (let count = randomBelow(walker, walker.weather.bandwidth); count >= 0; count--) deliverOne(walker)
+  for (let count = randomBelow(walker, walker.rates.bandwidth); count >= 0; count--) deliverOne(walker)
 }
 
 /** Generates a command size, where 0 means unknown. */
@@ -156,7 +158,7 @@ const deliverMany = (walker: Walker, node: EngineCluster.Node): void => {
 
 const passTime = (walker: Walker): void => {
   const { cluster } = walker
-  cluster.now += randomBelow(walker, walker.weather.pace)
+  cluster.now += randomBelow(walker, walker.rates.maxTimeStep)
   for (const node of walker.nodes) {
     const isDue = node.isUp && Engine.deadline(node.state) <= cluster.now
     if (isDue && randomBelow(walker, 8) > 0) EngineCluster.timer(cluster, node)
@@ -185,10 +187,10 @@ const areDisksKnown = ({ nodes }: Walker): boolean =>
     return members.length > 0 && members.every(({ incarnation }) => incarnation !== undefined)
   })
 
-/** Whether a node may lose its disk: at most one does, so that a quorum remains, and only with a fixed membership. */
+/** Whether a node may lose its disk. To preserve the quorum, only one may, and only with a fixed membership. */
 const mayWipe = (walker: Walker): boolean =>
-  !walker.isManaged && walker.nodes.length > 2 && walker.cluster.history.wiped.size === 0
-  && walker.special === undefined && areDisksKnown(walker)
+  !walker.hasOperator && walker.nodes.length > 2 && walker.cluster.history.wiped.size === 0
+  && walker.nonCandidate === undefined && areDisksKnown(walker)
 
 const loseDisk = (walker: Walker): void => {
   const node = oneOf(walker, walker.nodes)
@@ -205,7 +207,7 @@ const changeNetwork = (walker: Walker, node: EngineCluster.Node): void => {
   const { cut } = walker.cluster
   const other = oneOf(walker, walker.nodes)?.id ?? node.id
   const roll = randomBelow(walker, 8)
-  if (roll < walker.weather.heals) cut.clear()
+  if (roll < walker.rates.heals) cut.clear()
   else if (roll < 6) cut.add(EngineCluster.link(node.id, other))
   else {
     for (const { id } of walker.nodes) {
@@ -225,7 +227,7 @@ const requestSnapshot = (walker: Walker): void => {
   if (node?.isUp === true) EngineCluster.take(walker.cluster, node, [Requests.snapshot(walker.cluster)])
 }
 
-/** Reports a node as down to most of the other nodes, whether or not it is. Half of the time it is a leader. */
+/** Sends most nodes a possibly false report that a peer is down. Half of the time that peer is a leader. */
 const reportDown = (walker: Walker): void => {
   const { cluster } = walker
   const peer = oneOf(walker, randomBelow(walker, 2) === 0 ? leaders(walker) : walker.nodes)?.id
@@ -238,7 +240,7 @@ const reportDown = (walker: Walker): void => {
 }
 
 const randomEvent = (walker: Walker): void => {
-  const { cluster, weather: { changes, deaths: crashes, wishes: adminRequests } } = walker
+  const { cluster, rates: { changes, crashes, adminRequests } } = walker
   if (adminRequests > 0 && randomBelow(walker, 200) < adminRequests) {
     return RandomAdminRequests.send(walker, walker.cluster, walker.nodes, walker.members)
   }
@@ -246,7 +248,7 @@ const randomEvent = (walker: Walker): void => {
   if (randomBelow(walker, 80) === 0) return reportDown(walker)
   if (randomBelow(walker, 20) === 0 && mayWipe(walker)) return loseDisk(walker)
   const kind = randomBelow(walker, 100)
-  const node = oneOf(walker, walker.isManaged && randomBelow(walker, 2) === 0 ? leaders(walker) : walker.nodes)
+  const node = oneOf(walker, walker.hasOperator && randomBelow(walker, 2) === 0 ? leaders(walker) : walker.nodes)
   if (kind < 52) return deliverSome(walker)
   if (kind < 66) return passTime(walker)
   if (node === undefined) return
@@ -270,11 +272,11 @@ const membersOf = (
 ): ReadonlyArray<Membership.Member> => {
   const isRanked = randomBelow(walker, 3) === 0
   const kind = initialCount < 3 ? 0 : randomBelow(walker, 4)
-  const special = randomBelow(walker, initialCount)
+  const nonCandidate = randomBelow(walker, initialCount)
   return Array.from({ length: count }, (_, index) => {
     const member = { id: `n${index + 1}`, address: "" }
-    if (kind === 1 && index === special) return { ...member, isWitness: true }
-    if (kind === 2 && index === special) return { ...member, priority: 0 }
+    if (kind === 1 && index === nonCandidate) return { ...member, isWitness: true }
+    if (kind === 2 && index === nonCandidate) return { ...member, priority: 0 }
     return isRanked ? { ...member, priority: 1 + randomBelow(walker, 3) } : member
   })
 }
@@ -313,21 +315,30 @@ const setUp = ({ joiners = 0, nodes: count, observe, seed }: Options): Walker =>
   })
   cluster.settings = settingsOf(rng)
   if (randomBelow(rng, 2) === 0) cluster.disks = 0
-  const noFaults = { pace: 1, bandwidth: 1, deaths: 0, changes: 0, heals: 8, loss: 100, disorder: 100, wishes: 0 }
-  const special = members.find((each) => each.isWitness === true || each.priority === 0)?.id
+  const noFaults = {
+    maxTimeStep: 1,
+    bandwidth: 1,
+    crashes: 0,
+    changes: 0,
+    heals: 8,
+    loss: 100,
+    reordering: 100,
+    adminRequests: 0
+  }
+  const nonCandidate = members.find((each) => each.isWitness === true || each.priority === 0)?.id
   const counts = { crashes: 0, restored: 0 }
   const walker: Walker = {
     cluster,
     members,
     nodes: [],
-    weather: noFaults,
+    rates: noFaults,
     seed,
-    isManaged: joiners > 0,
-    special,
+    hasOperator: joiners > 0,
+    nonCandidate,
     ...counts
   }
   walker.nodes = populate(cluster, members, count, seed)
-  walker.weather = randomRates(walker)
+  walker.rates = randomRates(walker)
   return walker
 }
 

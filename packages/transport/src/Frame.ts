@@ -11,7 +11,7 @@
  * size before allocating memory, and buffers at most one incomplete frame per stream.
  *
  * A large frame may be fragmented so that small frames can be interleaved. The fragments (`Kind.part`) carry a second
- * stream of frames with the same limits. They have no payload checksum, because the frames inside them do.
+ * stream of frames with the same limits. Fragments need no payload checksum, because each inner frame has its own.
  *
  * @stability experimental
  * @since 0.1.0

@@ -1,8 +1,8 @@
 /**
  * The Prometheus scrape route. It serves every metric in Effect's registry, including those of the process's nodes.
  *
- * It uses `effect/http` and `effect/observability`, which Effect may change in a minor version. Only applications that
- * import this module depend on them.
+ * This module uses `effect/http` and `effect/observability`, which Effect may change in a minor version. Only
+ * applications that import it are affected.
  *
  * @since 0.1.0
  */
@@ -11,12 +11,12 @@ import * as HttpRouter from "effect/http/HttpRouter"
 import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import * as PrometheusMetrics from "effect/observability/PrometheusMetrics"
 
-/** Matches the help line and series of the histograms whose names lack a unit, in Effect's output. */
+/** Matches the help line and series of each histogram whose name has no unit suffix. */
 const withoutUnit = /^# HELP (effect_raft_(?:commit|write)) (.*)\n# TYPE .*\n((?:\1_.*\n)+)/gm
 
 /**
- * Rewrites such a histogram as untyped metrics. Prometheus stores the same series but expects no unit in the name.
- * Untyped series must be grouped by name.
+ * Rewrites a match of `withoutUnit` as untyped metrics, for which Prometheus stores the same series but expects no unit
+ * suffix. Untyped series must be grouped by name.
  */
 const withoutType = (_: string, name: string, help: string, series: string): string =>
   ["bucket", "sum", "count"].map((suffix) => {

@@ -74,11 +74,11 @@ export interface TcpOptions {
    * 1024.
    */
   readonly maxClients?: number
-  /** The timeout for connecting, and then again for the handshake. Default: 2000. */
+  /** The timeout for connecting and, separately, for the handshake. Default: 2000. */
   readonly handshakeTimeout: number
   /**
-   * How long a connection may receive nothing before the node closes it. The node sends a ping well before that.
-   * Messages to a dead peer are lost until then, so keep it within a few election timeouts. Default: 2000.
+   * How long a connection may receive nothing before the node closes it. An idle peer is pinged first. Messages to a
+   * dead peer are lost until this timeout expires, so keep it within a few election timeouts. Default: 2000.
    */
   readonly idleTimeout: number
   /** The initial delay before redialling a peer. It doubles after each failure, up to `backoffMax`. Default: 50. */
@@ -102,7 +102,7 @@ const day = 86_400_000
 
 /** The integer options, each with its default, minimum and maximum. */
 const numbers = {
-  // 2 was the oldest protocol of an older version.
+  // The minimum is 2 because an older version accepted that value.
   maxProtocol: [protocols.newest, 2, protocols.newest],
   maxFrameBytes: [16 * 1024 * 1024, 1, 1024 * 1024 * 1024],
   maxQueueBytes: [32 * 1024 * 1024, 1, Number.MAX_SAFE_INTEGER],
@@ -116,8 +116,8 @@ const numbers = {
 } satisfies {
   readonly [Field in keyof TcpOptions as Required<TcpOptions>[Field] extends number ? Field : never]: readonly [
     initial: number,
-    least: number,
-    most: number
+    min: number,
+    max: number
   ]
 }
 
@@ -159,7 +159,7 @@ export class TcpOptionsError extends Schema.TaggedError<TcpOptionsError>()("TcpO
   /** The full name of the setting, if the option came from the application's configuration. */
   setting: Schema.optionalKey(Schema.String)
 }) {
-  /** A restart would fail in the same way: see `Raft.teardown`. */
+  /** A restart cannot fix this error: see `Raft.teardown`. */
   override get [Runtime.errorExitCode]() {
     return 78
   }

@@ -23,10 +23,10 @@ const ageOfSnapshot = (
   return snapshotAge === undefined ? {} : { snapshotAge }
 }
 
-/** Older versions ignore this file. */
+/** The alarm file. Older versions ignore it. */
 const alarmFile = "alarms.json"
 
-/** An unreadable file yields an empty string, because the node can run without its stored alarms. */
+/** Reads the stored alarms. An unreadable file yields an empty string, because the node can run without them. */
 export const readAlarms = (directory: string) =>
   Effect.orElseSucceed(
     Effect.map(SmallFile.read(join(directory, alarmFile)), (bytes) => bytes?.toString("utf8")),

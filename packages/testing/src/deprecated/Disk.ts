@@ -1,2 +1,2 @@
-/** @deprecated It is internal to this package. */
+/** @deprecated This module is internal. */
 export * from "../internal/engineCluster/disk.ts"

@@ -1,4 +1,4 @@
-/** @deprecated It is internal to this package. */
+/** @deprecated This module is internal. */
 export * from "../internal/invariants/membershipInvariants.ts"
 export {
   /** @deprecated Use `checkUnknownDisks`. */

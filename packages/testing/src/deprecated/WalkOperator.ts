@@ -1,4 +1,4 @@
-/** @deprecated It is internal to this package. */
+/** @deprecated This module is internal. */
 export * from "../internal/engineCluster/randomAdminRequests.ts"
 export {
   /** @deprecated Use `randomBelow`. */

@@ -1,4 +1,4 @@
-/** @deprecated This module is internal to the package. */
+/** @deprecated This module is internal. */
 export * from "../internal/connections/conversation.ts"
 export type {
   /** @deprecated Use `NodeContext`. */

@@ -1,2 +1,2 @@
-/** @deprecated This module is internal to the package. */
+/** @deprecated This module is internal. */
 export * from "../internal/connections/sendQueue.ts"

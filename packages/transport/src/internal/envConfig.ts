@@ -52,7 +52,9 @@ const settings = {
 
 const names = [...Object.keys(settings), "tls_certificate", "tls_key", "tls_authority", "tls_isMutual"]
 
-/** Secrets are used verbatim, and env file loaders differ in whether they strip quotes and whitespace. */
+/**
+ * Warns of quotes or whitespace around a secret. Secrets are used verbatim, and only some env file loaders strip them.
+ */
 const warn = (field: string, secret: Redacted.Redacted<string> | undefined) =>
   secret === undefined || !/^["'\s]|["'\s]$/.test(Redacted.value(secret))
     ? Effect.void

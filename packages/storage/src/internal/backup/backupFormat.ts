@@ -4,7 +4,7 @@
  *     {"format":"effect-raft backup","version":1,"cluster":"kv",…}      the description
  *     1a2b3c4d                                                          the CRC-32 of that line
  *
- * The version is 2 if the snapshot's membership has a `format`, and otherwise 1, which older versions can read.
+ * The format version is 2 if the snapshot's membership has a `format`. Otherwise it is 1, which older readers support.
  *
  * `head -1` prints the description, which includes the size and checksum of the snapshot.
  */
@@ -62,7 +62,7 @@ const checksumOf = (line: Uint8Array): string => crc32(line).toString(16).padSta
 
 /** Reads the description and the offset of the snapshot bytes, or returns an error message. */
 export const readHeader = Effect.fnUntraced(function*(file: File) {
-  // A pipe has size 0. The extra byte makes its read fail, so that it is not mistaken for an empty, corrupt file.
+  // Read one extra byte, so that a pipe (size 0) causes a read error instead of looking like an empty, corrupt file.
   const bytes = Buffer.alloc(Math.min(maxHeaderBytes, (yield* file.size) + 1))
   const prefix = bytes.subarray(0, yield* readAll(file, bytes, 0))
   const line = prefix.subarray(0, prefix.indexOf("\n") + 1)

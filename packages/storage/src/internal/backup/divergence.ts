@@ -1,4 +1,4 @@
-/** Reads from a node's stored alarms whether its snapshot may contain a diverged state. */
+/** Uses a node's stored alarms to determine whether its snapshot may contain a diverged state. */
 import { Log, Membership } from "effect-raft/engine"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
@@ -12,7 +12,7 @@ const decode = Schema.decodeUnknownOption(Schema.fromJsonString(Schema.Struct({
 })))
 
 /**
- * Returns the message of an unsettled divergence alarm about `node`. A running node rejects a remote backup under the
+ * Returns the message of an unresolved divergence alarm about `node`. A running node rejects a remote backup under the
  * same condition. A single-member cluster is exempt, because it has no majority to differ from.
  */
 const alarmAbout = (node: string, stored: string | undefined, log: Log.Log): string | undefined => {
@@ -28,7 +28,7 @@ export const suspectUpTo = (node: string, stored: string | undefined, log: Log.L
     ? Option.getOrUndefined(decode(stored))?.suspectUpTo ?? 0
     : Number.POSITIVE_INFINITY
 
-/** Returns why the snapshot of `node` at `index` may contain a diverged state, if it may. */
+/** Returns why the snapshot of `node` at `index` may contain a diverged state, or undefined if it is not suspect. */
 export const whySuspect = (
   node: string,
   stored: string | undefined,

@@ -28,7 +28,10 @@ const filePatterns = {
   sqlite: /^node\.db(-wal|-shm|-journal|-lock)?$/
 }
 
-/** Returns the first name that cannot belong to an interrupted restore, or undefined if all belong to the same one. */
+/**
+ * Returns the first file name that an interrupted restore cannot have left. All files must belong to one storage
+ * backend.
+ */
 export const strayAmong = (names: ReadonlyArray<string>): string | undefined => {
   const ownPattern = Object.values(filePatterns).find((pattern) => names.some((name) => pattern.test(name)))
   return names.find((name) => ownPattern?.test(name) !== true)
@@ -45,8 +48,8 @@ export const isInterrupted = (directory: string): Effect.Effect<boolean> =>
   )
 
 /**
- * Deletes only the files that a restore of one of these kinds writes. Errors are ignored, because the next restore
- * detects leftover files.
+ * Deletes only the files that a restore creates for the backends in `kinds`. Errors are ignored, because the next
+ * restore detects leftover files.
  */
 export const clear = (
   directory: string,
@@ -58,11 +61,11 @@ export const clear = (
     }
   }))
 
-/** Returns the directory and those of its ancestors that do not exist. */
+/** Returns the directories that must be created for `directory` to exist, innermost first. */
 export const missing = (directory: string): ReadonlyArray<string> =>
   existsSync(directory) ? [] : [directory, ...missing(dirname(directory))]
 
-/** Deletes each of the directories that is empty. */
+/** Deletes the given directories, skipping any that are not empty. */
 export const removeEmpty = (directories: ReadonlyArray<string>): Effect.Effect<void> => {
   const innermostFirst = [...new Set(directories)].sort((left, right) => right.length - left.length)
   return Effect.forEach(innermostFirst, (directory) => Effect.ignore(Effect.tryPromise(() => rmdir(directory))), {

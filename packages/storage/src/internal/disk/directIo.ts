@@ -122,7 +122,7 @@ export class DirectIo {
       this.#size = minSize
       return true
     }
-    // Some file systems accept the flag but reject this block size. Nothing was written.
+    // Some file systems accept `O_DIRECT` but reject this block size. Nothing was written.
     if (code === "EINVAL") this.#isPossible = false
     return false
   }

@@ -26,9 +26,9 @@ export interface Disk {
   readonly syncDirectory: (path: string) => Effect.Effect<void, StorageError>
   readonly exists: (path: string) => Effect.Effect<boolean, StorageError>
   readonly rename: (from: string, to: string) => Effect.Effect<void, StorageError>
-  /** Gives a file a second name. Fails if that name exists, or if the file system has no hard links. */
+  /** Creates a hard link. Fails if `to` exists, or if the file system has no hard links. */
   readonly link: (from: string, to: string) => Effect.Effect<void, StorageError>
-  /** Deletes a file. Open descriptors of it stay usable. */
+  /** Deletes a file. Its open descriptors stay usable. */
   readonly remove: (path: string) => Effect.Effect<void, StorageError>
   /** Returns the names in a directory, in any order. */
   readonly list: (path: string) => Effect.Effect<ReadonlyArray<string>, StorageError>
@@ -123,7 +123,8 @@ const maxReadBytes = 2 ** 30
 
 /**
  * The error for an unexpanded `~`. A shell expands it only at the start of a word: not after `--data=`, in quotes or in
- * a service definition. Data in a directory named `~` is easily lost, so one is never created. An existing one is used.
+ * a service definition. Data in a directory named `~` is easily lost, so the storage uses such a directory only if it
+ * already exists.
  */
 const unexpandedTilde = new Error("~ was not expanded to the home directory: use the full path")
 

@@ -2,8 +2,8 @@
  * Monitors a node's data file and free disk space between writes.
  *
  * Writes to a deleted file still succeed, but are lost. This happens after `rm -rf`, after a move, or when another
- * volume is mounted over the directory, and the monitor then stops the node. It also warns of low disk space while
- * there is still time to free some.
+ * volume is mounted over the directory, and the monitor then stops the node. The monitor also warns of low disk space
+ * before writes start to fail.
  *
  * Files are identified by device and inode. A file that never existed, as on a simulated disk, is not reported missing.
  */
@@ -15,7 +15,7 @@ import { failed } from "./file.ts"
 /** The interval between checks, in milliseconds. */
 const interval = 1000
 
-/** The storage itself may replace a file during a check, so two consecutive checks must fail. */
+/** Two consecutive checks must fail, because one check can race with the storage replacing a file. */
 const maxMisses = 2
 
 /** The free space that a node needs in addition to its current size: one more WAL segment. */

@@ -2,12 +2,12 @@
  * A lock file. The operating system releases the lock when the process exits.
  *
  * Node has no `flock`, but SQLite takes operating system file locks, so the lock is an exclusive transaction that stays
- * open on an empty database. It cannot become stale, unlike a PID file: a PID may be reused, or be meaningless in
- * another container. SQLite also tracks the locks of its own process, so two storages in one process exclude each other
- * too.
+ * open on an empty database. The lock cannot become stale, unlike a PID file: a PID may be reused, or be meaningless in
+ * another container. SQLite also tracks the locks of the current process, so two storages in one process exclude each
+ * other too.
  *
  * On POSIX, a process loses its lock when it closes any other descriptor of the file. An application must therefore not
- * read or copy its own lock file while its node is running. Other processes may.
+ * read or copy its own lock file while its node is running. Other processes can do so safely.
  */
 import { accessSync, constants, existsSync, lstatSync, readlinkSync, realpathSync, statSync } from "node:fs"
 import { basename, dirname, join, resolve } from "node:path"

@@ -7,7 +7,7 @@
 import { closeSync, openSync } from "node:fs"
 import { devNull } from "node:os"
 
-/** Starting a WAL segment while a snapshot is in progress needs four descriptors. */
+/** The number of spare descriptors. Starting a WAL segment while a snapshot is in progress needs four. */
 const reserveSize = 8
 
 const spares: Array<number> = []

@@ -15,7 +15,7 @@ import * as Segment from "../wal/segment.ts"
 import { collectDamage, emptyResult, type Inspect, type InspectionResult, type LogFile } from "./inspectionResult.ts"
 import * as OlderSnapshots from "./olderSnapshots.ts"
 
-/** The largest values that `FileStorage` accepts, because the node's own options are unknown. */
+/** The node's own options are unknown, so accept the largest record size that `FileStorage` allows. */
 const options: LogRecovery.Options = { maxRecordBytes: 1024 * 1024 * 1024, scanBytes: 1024 * 1024 }
 
 /** Placeholders for the options that only affect writing snapshots. */

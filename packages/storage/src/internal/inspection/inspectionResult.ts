@@ -51,11 +51,11 @@ export interface InspectionResult {
   readonly snapshots: Pick<Storage["Service"], "readSnapshot"> | undefined
   /** When the current snapshot was stored. */
   readonly takenAt?: number | undefined
-  /** Opens the retained snapshots before the current one, oldest first. */
+  /** Opens the retained snapshots that are older than the current snapshot, oldest first. */
   readonly olderSnapshots: Effect.Effect<ReadonlyArray<OlderSnapshot>, StorageError, Scope>
-  /** Reads entries of the intact log. Undefined if there is no such log. */
+  /** Reads entries from the intact part of the log. Undefined if no part could be recovered. */
   readonly read: Storage["Service"]["read"] | undefined
-  /** The number of snapshot bytes that one checksum covers, and so the unit of loss. */
+  /** The number of snapshot bytes that one checksum covers. Corruption invalidates a whole block. */
   readonly blockSize: number
   /** The errors that would prevent a node from starting. */
   readonly startupErrors: ReadonlyArray<StorageError>

@@ -8,10 +8,10 @@ import * as FileStats from "../disk/fileStats.ts"
 import { CurrentSnapshot } from "../snapshots/currentSnapshot.ts"
 import * as SnapshotNames from "../snapshots/snapshotNames.ts"
 
-/** A file name identifies the bytes of a snapshot, but not its term or membership, which reading does not need. */
+/** Placeholders for a snapshot's term and membership. The file name omits them, and reading does not need them. */
 const unknown = { term: 0, membership: Membership.make([]) }
 
-/** Omits a snapshot that cannot be opened, because the node may have just deleted it. */
+/** Opens the snapshots before index `current`. Skips unreadable files, which the node may have just deleted. */
 export const open = Effect.fnUntraced(function*(disk: Disk, directory: string, seed: number, current: number) {
   const scope = yield* Effect.scope
   const named = (yield* disk.list(directory)).toSorted().flatMap((name) => SnapshotNames.parse(name) ?? [])

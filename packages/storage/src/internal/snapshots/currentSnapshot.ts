@@ -31,7 +31,7 @@ export class CurrentSnapshot {
     this.#scope = scope
   }
 
-  /** Opens the file and verifies its header. The file is closed no later than `outer`. */
+  /** Opens the file and verifies its header. Closing the scope `outer` also closes the file. */
   static open(
     disk: Disk,
     directory: string,
@@ -49,7 +49,7 @@ export class CurrentSnapshot {
     })
   }
 
-  /** Whether this is `snapshot` and it has at least `end` bytes. */
+  /** Whether this file holds `snapshot`, and the snapshot has at least `end` bytes. */
   covers(snapshot: Log.Snapshot, end: number): boolean {
     return Log.isSameSnapshot(this.snapshot, snapshot) && end <= snapshot.size
   }

@@ -21,7 +21,7 @@ export class ReceivedSnapshot {
     this.#scope = scope
   }
 
-  /** Creates a new file at `path`. The file is closed no later than `outer`. */
+  /** Creates a new file at `path`. Closing the scope `outer` also closes the file. */
   static create(
     disk: Disk,
     path: string,

@@ -30,8 +30,8 @@ const blockChecksum = (seed: number, blockIndex: number, bytes: Uint8Array): num
 }
 
 /**
- * Writes a snapshot from chunks of any size. Fsyncs every `syncBytes`, to keep the final fsync short, since other
- * writes wait for it.
+ * Writes a snapshot from chunks of any size. Fsyncs every `syncBytes`, because one long fsync at the end would stall
+ * other writes.
  */
 export class SnapshotWriter {
   readonly #file: File

@@ -2,9 +2,9 @@
  * The snapshot files in a node's directory: the current snapshot and the candidates to replace it.
  *
  * A snapshot is taken or received into a temporary file, which is renamed once it is complete and durable. It becomes
- * current when a WAL record references it. The previous snapshot is then deleted, unless `snapshotsKept` retains it.
- * While such a record is being written, no newer snapshot replaces the one it references. After a crash, `open` deletes
- * all snapshots that never became current.
+ * current when a WAL record references it. The previous snapshot is then deleted, unless `snapshotsKept` retains it. A
+ * newer snapshot never replaces a snapshot that an in-flight WAL record references. After a crash, `open` deletes all
+ * snapshots that never became current.
  */
 import { Log, type LogPosition } from "effect-raft/engine"
 import type { RetainedSnapshot, SnapshotChunk, SnapshotTaken, Storage, StorageError } from "effect-raft/Storage"
@@ -43,7 +43,7 @@ export interface SnapshotStore {
 /** A complete snapshot that is not current yet. */
 interface Pending {
   readonly index: LogPosition.Index
-  /** Whether a record that is being written references it. */
+  /** Whether an in-flight WAL record references the snapshot. */
   readonly isReferenced: boolean
 }
 
@@ -99,7 +99,7 @@ class Store {
   readonly #pending = new Map<string, Pending>()
   /** The file names of retained older snapshots, oldest first. */
   #older: ReadonlyArray<string> = []
-  /** Cached, because the node reads it for every status. */
+  /** The cached result of `retained`, which the node calls for every status report. */
   #retained: ReadonlyArray<RetainedSnapshot> | undefined
 
   constructor(disk: Disk, options: Options, seed: number, scope: Scope.Scope) {
@@ -207,7 +207,7 @@ class Store {
     return received === undefined ? Effect.void : received.close()
   }
 
-  /** Renames a complete temporary file. The same snapshot may already have that name, and a record may reference it. */
+  /** Renames a complete temporary file. The target may be an identical snapshot that a WAL record references. */
   #publish(
     tempPath: string,
     taken: SnapshotTaken,

@@ -61,8 +61,8 @@ export class Connection {
   }
 
   /**
-   * Makes durable what an earlier process left in the WAL file. SQLite recovers the WAL without fsyncing it, so the
-   * latest transactions may be only in the page cache. With `preserveFiles`, the file contents do not change.
+   * Fsyncs the transactions that an earlier process left in the WAL file. SQLite recovers the WAL without fsyncing it,
+   * so the latest transactions may be only in the page cache. With `preserveFiles`, the file contents do not change.
    */
   makeDurable(preserveFiles: boolean): void {
     const checkpoint = this.#database.prepare("PRAGMA wal_checkpoint(PASSIVE)")

@@ -14,7 +14,7 @@ import type { Corruption } from "./databaseFiles.ts"
 import type { Failure, Rows, Statement as WorkerStatement, Value } from "./statements.ts"
 import type { WorkerRequest, WorkerResponse } from "./worker.ts"
 
-/** A statement whose blobs are lists of chunks. They are copied once, and the caller retains ownership. */
+/** A statement whose blobs are lists of chunks. The chunks are copied once, and the caller retains ownership. */
 export interface Statement extends Omit<WorkerStatement, "values"> {
   readonly values: ReadonlyArray<Exclude<Value, Uint8Array> | ReadonlyArray<Uint8Array>>
 }

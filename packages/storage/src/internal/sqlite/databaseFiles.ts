@@ -42,7 +42,7 @@ export const findCorruptPages = (database: DatabaseSync, path: string, limit: nu
       }
     }
   } catch (cause) {
-    // SQLite stopped at a page that it needs to reach other pages. If it reported nothing before, that is the first
+    // The check aborted at a corrupt page that links to other pages. If nothing was reported yet, it was the first
     // page.
     if (found.length === 0) found.push({ path, offset: 0, detail: String(cause) })
   }

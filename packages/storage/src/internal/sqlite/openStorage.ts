@@ -40,12 +40,12 @@ interface OpenStorage {
   isRemoving: boolean
 }
 
-/** Opens the database and recovers what earlier sessions made durable. */
+/** Opens the database and recovers its durable state. */
 export const open = Effect.fnUntraced(function*(path: string, identity: Identity, scanBytes: number) {
   const opening = yield* OpenDatabase.open(path, identity, scanBytes)
   const { alarms, database, incarnation, isIntact, newest, state, version } = opening
   const { damaged, number, recovered, since } = state
-  const session: OpenStorage = {
+  const storage: OpenStorage = {
     database,
     snapshots: new SnapshotBlocks(database, newest, recovered.snapshot && { snapshot: recovered.snapshot, number }),
     scope: yield* Effect.scope,
@@ -57,7 +57,7 @@ export const open = Effect.fnUntraced(function*(path: string, identity: Identity
     isRemoving: false
   }
   // A corrupt database stays unchanged until the first write.
-  if (isIntact) yield* removeUnused(session)
+  if (isIntact) yield* removeUnused(storage)
   const opened: Lifecycle.Session = {
     loaded: {
       ...recovered,
@@ -67,12 +67,12 @@ export const open = Effect.fnUntraced(function*(path: string, identity: Identity
       ...(since !== undefined && { snapshotAge: (yield* Clock.currentTimeMillis) - since })
     },
     file: () => database,
-    write: (writes) => write(session, writes),
-    read: (from, to, maxBytes) => read(session, from, to, maxBytes),
-    takeSnapshot: (index, bytes) => Effect.onExit(session.snapshots.take(index, bytes), () => removeUnused(session)),
-    readSnapshot: (snapshot, offset, length) => session.snapshots.read(snapshot, offset, length),
+    write: (writes) => write(storage, writes),
+    read: (from, to, maxBytes) => read(storage, from, to, maxBytes),
+    takeSnapshot: (index, bytes) => Effect.onExit(storage.snapshots.take(index, bytes), () => removeUnused(storage)),
+    readSnapshot: (snapshot, offset, length) => storage.snapshots.read(snapshot, offset, length),
     snapshots: () => {
-      const { recovered: { snapshot }, since: takenAt } = session.state
+      const { recovered: { snapshot }, since: takenAt } = storage.state
       return snapshot === undefined ? [] : [{ index: snapshot.index, takenAt }]
     },
     keepAlarms: (text) => Effect.asVoid(database.run("keep alarms", [MetadataRows.alarms(text)]))
@@ -113,9 +113,9 @@ const hasFormat = ({ log, snapshot }: State["recovered"]): boolean =>
   [log.boundary, ...(snapshot === undefined ? [] : [snapshot]), ...log.memberships]
     .some(({ membership }) => membership.format !== undefined)
 
-const write = (session: OpenStorage, writes: ReadonlyArray<StorageWrite>): Effect.Effect<void, StorageError> =>
+const write = (storage: OpenStorage, writes: ReadonlyArray<StorageWrite>): Effect.Effect<void, StorageError> =>
   Effect.gen(function*() {
-    const { database, isIntact, snapshots, state: before } = session
+    const { database, isIntact, snapshots, state: before } = storage
     const { added, kept, recovered } = applyAll(before.recovered, writes)
     const statements: Array<Statement> = []
     if (kept < before.recovered.log.last || !isIntact) statements.push(Tables.dropEntriesAfter(kept))
@@ -139,17 +139,17 @@ const write = (session: OpenStorage, writes: ReadonlyArray<StorageWrite>): Effec
     const state: State = { recovered, damaged, number, since }
     const isMoved = recovered.log.boundary !== before.recovered.log.boundary || current !== undefined
     if (isMoved || damaged !== before.damaged || !isIntact) statements.push(MetadataRows.beginning(state))
-    const version = hasFormat(recovered) ? Tables.versions.withFormat : session.version
-    if (version > session.version) statements.push(Tables.putVersion(version))
-    session.isRemoving = isMoved || kept < before.recovered.log.last
-    if (session.isRemoving) session.removals++
+    const version = hasFormat(recovered) ? Tables.versions.withFormat : storage.version
+    if (version > storage.version) statements.push(Tables.putVersion(version))
+    storage.isRemoving = isMoved || kept < before.recovered.log.last
+    if (storage.isRemoving) storage.removals++
     yield* database.run("write", [...statements, MetadataRows.progress(state)])
-    session.isRemoving = false
-    session.state = state
-    session.version = Math.max(version, session.version)
-    session.isIntact = true
+    storage.isRemoving = false
+    storage.state = state
+    storage.version = Math.max(version, storage.version)
+    storage.isIntact = true
     if (current !== undefined) snapshots.makeCurrent(current)
-    if (isMoved || writes.some(({ chunk }) => chunk?.offset === 0)) yield* removeUnused(session)
+    if (isMoved || writes.some(({ chunk }) => chunk?.offset === 0)) yield* removeUnused(storage)
   })
 
 /**
@@ -173,18 +173,18 @@ const removeUnused = ({ database, scope, snapshots, state, sweeping }: OpenStora
   )
 }
 
-const read = Effect.fnUntraced(function*(session: OpenStorage, from: Index, to: Index, maxBytes: number) {
-  const { removals, database, isRemoving, state } = session
+const read = Effect.fnUntraced(function*(storage: OpenStorage, from: Index, to: Index, maxBytes: number) {
+  const { removals, database, isRemoving, state } = storage
   const { boundary, last } = state.recovered.log
   const unavailable = failed("read", database.path, new Error(`entries ${from} to ${to} are not all in the log`))
   if (from <= boundary.index || from > to || to > last) return yield* unavailable
-  // A truncated row yields fewer bytes than were read, so more rows may be needed.
+  // Truncated entries count towards the limit, so more rows may be needed.
   for (let limit = maxBytes, before = 0;; limit = 2 * limit + Tables.slabBytes) {
     const [rows = []] = yield* database.run("read", [Tables.findEntries(from, to, limit)])
     const entries = entriesOf(rows, from, to)
     if (entries === undefined) {
       // A concurrent write may have removed the entries, which is not corruption.
-      if (isRemoving || session.removals > removals) return yield* unavailable
+      if (isRemoving || storage.removals > removals) return yield* unavailable
       return yield* corruptRow(database, "entries", rows[0], `entries starting at ${from} are corrupt`)
     }
     const isEnough = Entries.last(entries) === to || entries.bytes.length > maxBytes || rows.length === before

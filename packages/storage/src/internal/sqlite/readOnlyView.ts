@@ -1,7 +1,7 @@
 /**
  * A read-only, point-in-time view of a database. It writes nothing to the database's directory, which may be read-only.
  *
- * If a node has the database open, its later changes stay in the WAL file until the view closes.
+ * If a node has the database open, the node's later changes stay in the WAL file until the view closes.
  */
 import { existsSync, statSync } from "node:fs"
 import { DatabaseSync } from "node:sqlite"

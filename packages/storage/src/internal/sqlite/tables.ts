@@ -2,7 +2,8 @@
  * The database schema and row formats. SQLite has no checksums, so each row stores one, which also covers its key.
  *
  * - `facts`: the metadata, as human-readable JSON.
- * - `entries`: the log, in slabs as it was written. A slab's entries end where the next slab starts.
+ * - `entries`: the log. Each row is a slab: consecutive entries from one write. A slab's entries end where the next
+ *   slab starts.
  * - `blocks`: the snapshots, each under its own ID. The metadata identifies the current one.
  */
 import * as Entries from "effect-raft/Entries"
@@ -15,8 +16,8 @@ import type { Row } from "./statements.ts"
 /** The SQLite application ID in the file header: "Raft". */
 export const applicationId = 0x52616674
 /**
- * The format versions. Version 2 may contain memberships with a `format`, which readers of version 1 cannot decode.
- * They are otherwise identical.
+ * The format versions. Version 2 may contain memberships with a `format`, which readers of version 1 cannot decode. The
+ * versions are otherwise identical.
  */
 export const versions = { plain: 1, withFormat: 2 } as const
 /** The offsets of the format version and the application ID in the file header. */
@@ -40,7 +41,7 @@ export const create: ReadonlyArray<Statement> = [
 
 export const findVersion = statement("PRAGMA user_version")
 export const findApplicationId = statement("PRAGMA application_id")
-/** Returns a row if the file is a database of `@effect-raft/sql`, which has a lock file of the same name as a log's. */
+/** Returns a row if the file is an `@effect-raft/sql` database. Its lock file is named like that of `SqliteStorage`. */
 export const findSqlTable = statement("SELECT 1 FROM sqlite_schema WHERE name = 'effect_raft'")
 
 const checksum = (key: string, ...parts: ReadonlyArray<string | Uint8Array>): number =>
@@ -157,7 +158,7 @@ export const measureBlocks = (snapshot: number): Statement =>
     snapshot
   )
 
-/** Deletes a batch of blocks that belong to other snapshots. Returns one row per deleted block. */
+/** Deletes a batch of blocks whose snapshot ID is not in `snapshots`. Returns one row per deleted block. */
 export const sweepBlocks = (snapshots: ReadonlyArray<number>): Statement =>
   statement(
     `DELETE FROM blocks WHERE rowid IN (

@@ -25,12 +25,12 @@ export interface Options {
 const fastMillis = 1
 /** The weight of the latest sample in the average. One slow call changes little; a stall has a lasting effect. */
 const weight = 1 / 8
-/** An upper bound in milliseconds on scheduling delay. A pool call that takes longer was itself slow. */
+/** An upper bound in milliseconds on scheduling delay. A pool call that takes longer indicates a slow disk. */
 const stallMillis = 10
 /** Larger batches always go to the pool, because copying them is slow. */
 const maxBlockingBytes = 512 * 1024
 
-/** Background batches up to this size also use blocking calls, because handing them to the pool costs as much. */
+/** Background batches up to this size also use blocking calls, which cost no more than a round trip to the pool. */
 const maxBlockingBackgroundBytes = 4096
 
 /** An exponential moving average of the latency of one kind of call. */

@@ -20,7 +20,7 @@ export interface Row {
   readonly last: Index
 }
 
-/** The initial capacity, which doubles when full. It is allocated lazily, because many logs never have a row. */
+/** The initial row capacity, which doubles when full. The arrays are allocated lazily, because many logs stay empty. */
 const initialCapacity = 8
 const noNumbers = new Float64Array(0)
 
@@ -30,7 +30,7 @@ export class LogIndex {
   /** A segment's sequence number may exceed 32 bits. */
   #segments = noNumbers
   #sizes = new Uint32Array(0)
-  /** The payload size of each record in bytes. 0 after a truncation, which makes it unknown. */
+  /** The payload size of each record in bytes. 0 means unknown, for a partly truncated record. */
   #payloads = noNumbers
   #count = 0
   #last: Index = 0

@@ -15,9 +15,8 @@
  * If an intact record after the corruption gives the node's last term and log position (`reach`), the scan returns the
  * intact part and the extent of the loss, and the node can be repaired. Any other corruption is an error.
  *
- * An inspection reads the log while the node writes it, so it may read an offset before a record is written there and
- * then see later records. Since a record is durable before the next batch starts, a suspect record is read again after
- * the records that follow it.
+ * An inspection of a running node may miss a record that is being written, yet find later records. The scan therefore
+ * rereads a suspect record, which must be durable once a later batch exists.
  *
  * Where possible, `TornWrite` distinguishes corruption of the last batch from a crash while writing it. Ambiguous cases
  * are treated as a crash.
@@ -185,9 +184,9 @@ const recordAt = Effect.fnUntraced(function*(options: Options, offset: number) {
 })
 
 /**
- * Searches for intact records after the invalid bytes where record `sequence` was expected. Returns the first record of
- * a later batch, and the first with a lower sequence number, which may be part of a payload that contains a copy of the
- * log.
+ * Searches for intact records after the invalid bytes where record `sequence` was expected. `later` is the first record
+ * of a later batch. `earlier` is the first record with a lower sequence number; it may come from a payload that
+ * contains a copy of the log.
  */
 const scanAhead = Effect.fnUntraced(function*(options: Options, offset: number, sequence: number) {
   let later: IntactRecord | undefined

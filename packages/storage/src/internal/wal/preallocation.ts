@@ -16,7 +16,7 @@ export interface Allocation {
 /** The maximum and minimum number of bytes to preallocate. */
 const maxBytes = 512 * 1024
 const minBytes = 16 * 1024
-/** Nothing is preallocated after a larger batch, because it would cost more than it saves. */
+/** Larger batches skip preallocation, which would cost more than it saves. */
 const maxBatchBytes = maxBytes / 2
 const block = 4096
 const zeros = Buffer.alloc(maxBytes)

@@ -1,7 +1,7 @@
 /**
  * A WAL segment: one file of the log, named after the sequence number of its first record. Records are appended to the
- * last segment. When it is full, the next one starts with a checkpoint, which contains the whole state except payloads,
- * so that older segments can be deleted once a snapshot covers their entries.
+ * last segment. When that segment is full, a new segment starts with a checkpoint: the whole state except payloads.
+ * Older segments can therefore be deleted once a snapshot covers their entries.
  *
  * A segment is created atomically, by renaming a temporary file.
  *
@@ -46,7 +46,7 @@ export const sequences = Effect.fnUntraced(function*(directory: string) {
 
 const pathOf = (directory: string, sequence: number): string => join(directory, nameOf(sequence))
 
-/** The number of checkpoints in a segment: none in the first, and otherwise one. */
+/** The number of checkpoints in a segment: 0 in the log's first segment, and 1 in every other. */
 export const checkpointsAt = (sequence: number): number => (sequence > 1 ? 1 : 0)
 
 /**

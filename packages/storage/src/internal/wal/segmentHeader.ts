@@ -10,12 +10,12 @@ import type { Identity } from "effect-raft/Storage"
 import { crc32 } from "node:zlib"
 import { Reader, stringSize, Writer } from "../disk/bytes.ts"
 
-/** A byte with the high bit set, a name, and line endings that a text-mode transfer would change. */
+/** The magic number: a byte with the high bit set, a name, and line endings that a text-mode transfer would change. */
 const magic = Buffer.from([0x89, 0x52, 0x61, 0x66, 0x74, 0x0d, 0x0a, 0x1a])
 
 /**
- * The format versions. Version 5 may contain memberships with a `format`, which readers of version 4 cannot decode.
- * They are otherwise identical.
+ * The format versions. Version 5 may contain memberships with a `format`, which readers of version 4 cannot decode. The
+ * versions are otherwise identical.
  */
 export const versions = { plain: 4, withFormat: 5 } as const
 const block = 4096
@@ -63,8 +63,9 @@ export const encode = (identity: Identity, version: number = versions.plain): Ui
 }
 
 /**
- * Returns the checksum seed of a segment with this header. It depends only on the identity, because the version
- * followed by its checksum has the same CRC-32 for every version. Snapshots therefore stay valid across versions.
+ * Returns the checksum seed of a segment with this header. The seed depends only on the identity, not on the format
+ * version: the preamble ends in its own checksum, so its CRC-32 is constant. Snapshots therefore stay valid across
+ * versions.
  */
 export const seedOf = (header: Uint8Array): number => {
   const bytes = Buffer.from(header.buffer, header.byteOffset, header.length)

@@ -1,7 +1,7 @@
 /**
  * Torn write detection: classifies the bytes after the last intact record of the log.
  *
- * If they are all zeros, they are preallocated space and the log ends there. Otherwise they are a torn write or
+ * If those bytes are all zeros, they are preallocated space and the log ends there. Otherwise they are a torn write or
  * corruption, and the last record trailer distinguishes the two. A crash leaves each sector either written or all
  * zeros. If the batch's last trailer is present and no sector before it is empty, the whole batch reached the disk, and
  * a record with a bad checksum was corrupted afterwards.

@@ -13,9 +13,9 @@
  * records. The position in the batch shows which records were fsynced together: everything before a batch was durable
  * when the batch was written.
  *
- * `reach` is the node's term and last log position after this record. If an earlier record is corrupt, it gives the
- * extent of the loss. It is in a separately checksummed trailer because it is needed even if the rest of its record is
- * corrupt. The end marker is non-zero, so that the last trailer in a segment is easy to find.
+ * `reach` is the node's term and last log position after this record. It shows how much was lost if an earlier record
+ * is corrupt. The trailer has its own checksum, because `reach` is needed even if the rest of the record is corrupt.
+ * The end marker is non-zero, so that the last trailer in a segment is easy to find.
  */
 import { Log, Membership, type State } from "effect-raft/engine"
 import type { Entries } from "effect-raft/Entries"
@@ -33,7 +33,7 @@ export const headerSize = 28
 export interface Header {
   /** The sequence number: 1 for the first record of the log, incremented for each record across all segments. */
   readonly sequence: number
-  /** The number of records before it in the same batch. */
+  /** The record's zero-based position in its batch. */
   readonly batchPosition: number
   /** The size of the body in bytes. */
   readonly size: number

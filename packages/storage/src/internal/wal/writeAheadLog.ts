@@ -52,7 +52,7 @@ export interface Options extends SnapshotStore.Options, FsyncPolicy.Options {
   readonly segmentBytes: number
 }
 
-/** Opens the log and recovers what earlier sessions made durable. */
+/** Opens the log and recovers its durable state. */
 export const open = Effect.fnUntraced(function*(options: Options, identity: Identity) {
   const { directory } = options
   const disk = yield* Disk
@@ -71,7 +71,7 @@ export const open = Effect.fnUntraced(function*(options: Options, identity: Iden
   const damaged = yield* LogRecovery.damageIn(recovery, yield* CorruptionMarker.read(directory, seed), options)
   const recovered = damaged === undefined ? recovery.recovered : Recovery.damaged(recovery.recovered, damaged)
   const snapshots = yield* SnapshotStore.open(options, seed, recovered.snapshot)
-  const session: WriteAheadLog = {
+  const wal: WriteAheadLog = {
     options,
     disk,
     identity: owner,
@@ -88,15 +88,15 @@ export const open = Effect.fnUntraced(function*(options: Options, identity: Iden
     nextSequence: intact.nextSequence
   }
   // All checks have passed, and only now is existing data modified. A corrupt log stays unchanged.
-  if (session.damagedLog !== undefined) return session
+  if (wal.damagedLog !== undefined) return wal
   yield* Segment.makeDurable(segment, intact, options.scanBytes)
   // A crash may have occurred after a segment was created but before its directory entry was durable.
   yield* disk.syncDirectory(directory)
   yield* snapshots.removeLeftovers
-  yield* removeCompactedSegments(session)
+  yield* removeCompactedSegments(wal)
   yield* Segment.removeTempFiles(directory)
-  yield* prepareForWrites(session, recovery.recovered)
-  return session
+  yield* prepareForWrites(wal, recovery.recovered)
+  return wal
 })
 
 export const loaded = ({ damaged, identity: { incarnation }, recovered }: WriteAheadLog): Loaded => ({
@@ -105,20 +105,20 @@ export const loaded = ({ damaged, identity: { incarnation }, recovered }: WriteA
   ...(damaged && { damaged })
 })
 
-/** Persists the term inferred from corruption, if it is higher than the term in the intact log. */
-const prepareForWrites = Effect.fnUntraced(function*(session: WriteAheadLog, stored: State.Recovered) {
-  const { hardState } = session.recovered
+/** Persists the term inferred from the corrupt part of the log, if the intact part has a lower term. */
+const prepareForWrites = Effect.fnUntraced(function*(wal: WriteAheadLog, stored: State.Recovered) {
+  const { hardState } = wal.recovered
   if (stored.hardState.term >= hardState.term) return
-  yield* appendBatch(session, [{ hardState, truncateAfter: undefined, entries: undefined, boundary: undefined }])
+  yield* appendBatch(wal, [{ hardState, truncateAfter: undefined, entries: undefined, boundary: undefined }])
 })
 
 /**
- * Truncates the log at the corruption. Writes the corruption marker first, so that a crash at any point cannot lose the
- * extent of the loss.
+ * Truncates the log at the corruption. Writes the corruption marker first, so that the extent of the loss is still
+ * known after a crash.
  */
-const truncateCorruption = Effect.fnUntraced(function*(session: WriteAheadLog, lost: LogRecovery.RecoveredLog) {
+const truncateCorruption = Effect.fnUntraced(function*(wal: WriteAheadLog, lost: LogRecovery.RecoveredLog) {
   const { laterSegments, recovered: stored, segment, intact } = lost
-  const { damaged, options: { directory, scanBytes } } = session
+  const { damaged, options: { directory, scanBytes } } = wal
   const disk = yield* Disk
   if (damaged !== undefined) yield* CorruptionMarker.write(directory, segment.header.seed, damaged)
   for (const each of laterSegments) {
@@ -127,8 +127,8 @@ const truncateCorruption = Effect.fnUntraced(function*(session: WriteAheadLog, l
     yield* Segment.close(each)
   }
   yield* Segment.makeDurable(segment, { ...intact, torn: true }, scanBytes)
-  session.damagedLog = undefined
-  yield* prepareForWrites(session, stored)
+  wal.damagedLog = undefined
+  yield* prepareForWrites(wal, stored)
 })
 
 /** Whether to start a new segment. A segment that contains only its header and checkpoint is never full. */
@@ -147,18 +147,18 @@ const trimLastSegment = ({ end, reserved, segments }: WriteAheadLog): Effect.Eff
 }
 
 /** Starts a new segment. All earlier segments are durable, and the format version never decreases. */
-const rotateSegment = Effect.fnUntraced(function*(session: WriteAheadLog, recovered: State.Recovered, version = 0) {
-  const { identity, nextSequence, options, segments } = session
-  yield* trimLastSegment(session)
+const rotateSegment = Effect.fnUntraced(function*(wal: WriteAheadLog, recovered: State.Recovered, version = 0) {
+  const { identity, nextSequence, options, segments } = wal
+  yield* trimLastSegment(wal)
   const current = segments.at(-1)?.header.version ?? 0
-  // An empty segment has the same name as the new one, which replaces it.
+  // The new segment replaces an empty last segment of the same name.
   const replaced = segments.at(-1)?.sequence === nextSequence ? segments.pop() : undefined
   const end = yield* Segment.create(options.directory, identity, nextSequence, recovered, Math.max(current, version))
-  segments.push(yield* Scope.provide(Segment.open(options.directory, nextSequence, identity), session.scope))
+  segments.push(yield* Scope.provide(Segment.open(options.directory, nextSequence, identity), wal.scope))
   if (replaced !== undefined) yield* Segment.close(replaced)
-  session.end = end
-  session.reserved = end
-  session.nextSequence = nextSequence + Segment.checkpointsAt(nextSequence)
+  wal.end = end
+  wal.reserved = end
+  wal.nextSequence = nextSequence + Segment.checkpointsAt(nextSequence)
 })
 
 /**
@@ -182,15 +182,15 @@ const isPlain = ({ boundary, chunk, isRepaired, snapshot }: StorageWrite): boole
  * synchronously and returns the remaining work. `Effect.void` means that the writes are already durable.
  */
 export const append = (
-  session: WriteAheadLog,
+  wal: WriteAheadLog,
   writes: ReadonlyArray<StorageWrite>,
   { inBackground }: WriteOptions = {}
 ): Effect.Effect<void, StorageError> =>
-  session.damagedLog === undefined && !isFull(session) && writes.every(isPlain)
-    ? appendBatch(session, writes, inBackground)
-    : Effect.provideService(appendSlow(session, writes), Disk, session.disk)
+  wal.damagedLog === undefined && !isFull(wal) && writes.every(isPlain)
+    ? appendBatch(wal, writes, inBackground)
+    : Effect.provideService(appendSlow(wal, writes), Disk, wal.disk)
 
-/** A snapshot must be complete and durable before a record references it. */
+/** Makes each snapshot complete and durable before a record references it. */
 const prepareSnapshots = Effect.fnUntraced(function*(
   snapshots: SnapshotStore.SnapshotStore,
   writes: ReadonlyArray<StorageWrite>
@@ -204,58 +204,59 @@ const prepareSnapshots = Effect.fnUntraced(function*(
 /**
  * The slow path of `append`, for any kind of write. First truncates corruption and rotates the segment if necessary.
  */
-const appendSlow = Effect.fnUntraced(function*(session: WriteAheadLog, writes: ReadonlyArray<StorageWrite>) {
-  const { options: { directory }, snapshots } = session
-  if (session.damagedLog !== undefined) yield* truncateCorruption(session, session.damagedLog)
-  if (isFull(session)) yield* rotateSegment(session, session.recovered)
-  yield* appendBatch(session, writes, false, prepareSnapshots(snapshots, writes))
+const appendSlow = Effect.fnUntraced(function*(wal: WriteAheadLog, writes: ReadonlyArray<StorageWrite>) {
+  const { options: { directory }, snapshots } = wal
+  if (wal.damagedLog !== undefined) yield* truncateCorruption(wal, wal.damagedLog)
+  if (isFull(wal)) yield* rotateSegment(wal, wal.recovered)
+  yield* appendBatch(wal, writes, false, prepareSnapshots(snapshots, writes))
   if (writes.some(({ boundary, snapshot }) => boundary !== undefined || snapshot !== undefined)) {
-    if (session.recovered.snapshot !== undefined) yield* snapshots.makeCurrent(session.recovered.snapshot)
-    yield* removeCompactedSegments(session)
+    if (wal.recovered.snapshot !== undefined) yield* snapshots.makeCurrent(wal.recovered.snapshot)
+    yield* removeCompactedSegments(wal)
   }
-  if (session.damaged === undefined || !writes.some(({ isRepaired }) => isRepaired === true)) return
+  if (wal.damaged === undefined || !writes.some(({ isRepaired }) => isRepaired === true)) return
   yield* CorruptionMarker.remove(directory)
-  session.damaged = undefined
+  wal.damaged = undefined
 })
 
 /** Appends one batch. Runs `preparing` after checking that the writes are consistent with the log. */
 const appendBatch = (
-  session: WriteAheadLog,
+  wal: WriteAheadLog,
   writes: ReadonlyArray<StorageWrite>,
   inBackground?: boolean,
   preparing?: Effect.Effect<void, StorageError>
 ): Effect.Effect<void, StorageError> => {
-  const segment = session.segments[session.segments.length - 1]
+  const segment = wal.segments[wal.segments.length - 1]
   if (segment === undefined) {
-    return Effect.fail(failed("use", session.options.directory, new Error("the log has no segments")))
+    return Effect.fail(failed("use", wal.options.directory, new Error("the log has no segments")))
   }
-  const batch = WriteBatch.encode(session, segment, writes)
+  const batch = WriteBatch.encode(wal, segment, writes)
   if (batch instanceof StorageError) return Effect.fail(batch)
   if (batch.version > segment.header.version) {
-    // Older versions that cannot decode a membership with a `format` reject the new segment, and so change nothing.
+    // Switch the segment format, so that older versions reject the log unchanged. They cannot decode a membership's
+    // `format`.
     const rotate = Effect.provideService(
-      rotateSegment(session, session.recovered, batch.version),
+      rotateSegment(wal, wal.recovered, batch.version),
       Disk,
-      session.disk
+      wal.disk
     )
-    return Effect.flatMap(rotate, () => appendBatch(session, writes, inBackground, preparing))
+    return Effect.flatMap(rotate, () => appendBatch(wal, writes, inBackground, preparing))
   }
   const appending = () => {
-    const remaining = session.syncPolicy.append(segment.file, batch, session.end, inBackground)
+    const remaining = wal.syncPolicy.append(segment.file, batch, wal.end, inBackground)
     if (remaining !== undefined) {
-      return Effect.map(remaining, () => WriteBatch.recordDurable(session, segment, writes, batch))
+      return Effect.map(remaining, () => WriteBatch.recordDurable(wal, segment, writes, batch))
     }
-    WriteBatch.recordDurable(session, segment, writes, batch)
+    WriteBatch.recordDurable(wal, segment, writes, batch)
     return Effect.void
   }
   return preparing === undefined ? appending() : Effect.flatMap(preparing, appending)
 }
 
 /** Reads entries from the disk. */
-export const read = (session: WriteAheadLog, from: Index, to: Index, maxBytes: number) => {
-  const { options: { directory }, recovered: { log: { boundary, last } } } = session
+export const read = (wal: WriteAheadLog, from: Index, to: Index, maxBytes: number) => {
+  const { options: { directory }, recovered: { log: { boundary, last } } } = wal
   if (from > boundary.index && from <= to && to <= last) {
-    return EntryReader.read(session, directory, from, to, maxBytes)
+    return EntryReader.read(wal, directory, from, to, maxBytes)
   }
   const detail = `entries ${from} to ${to} are unavailable: the log has ${boundary.index + 1} to ${last}`
   return Effect.fail(failed("read", directory, new Error(detail)))

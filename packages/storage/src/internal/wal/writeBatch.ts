@@ -77,7 +77,7 @@ export const recordDurable = (
   writes: ReadonlyArray<StorageWrite>,
   batch: WriteBatch
 ): void => {
-  // If not all zeros fit on the disk, later appends grow the file sooner.
+  // `reserved` is too high if the padding did not fit on the disk. That is harmless: later appends grow the file.
   tail.reserved = Math.max(tail.reserved, tail.end + batch.size)
   writes.forEach((write, position) => {
     const size = batch.sizes[position] ?? 0

@@ -31,7 +31,9 @@ export interface Cluster {
   now: number
   /** The last handle assigned to a proposal, read, membership change or leadership transfer. */
   handles: number
-  /** The last handle assigned to a received message. These start high, so proposals are #1, #2, … in a script. */
+  /**
+   * The last handle assigned to a received message. Message handles start high, so proposals are #1, #2, … in a script.
+   */
   arrivals: number
   settings: Settings.Settings
   /** The last disk ID assigned. Undefined if disk IDs are disabled. */

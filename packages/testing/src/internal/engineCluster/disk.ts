@@ -53,7 +53,7 @@ export interface Received {
 /** The durable state that a restarted node recovers. `entries[0]` has index 1. */
 export interface Stored {
   readonly hardState: State.HardState
-  /** The membership at the boundary of the log. Later memberships are in entries. */
+  /** The membership as of the last compacted entry. Later memberships are in entries. */
   readonly membership: Membership.Membership
   readonly entries: ReadonlyArray<Entry>
   /** The last compacted entry. Absent if nothing was compacted. */
@@ -92,7 +92,7 @@ export const make = (stored: Stored): Disk => ({ stored, waiting: [] })
 /** Adds a write to the end of the queue. */
 export const submit = (disk: Disk, waiting: Waiting): Disk => ({ ...disk, waiting: [...disk.waiting, waiting] })
 
-/** Stores a snapshot from the state machine. It replaces an earlier one that has not become current. */
+/** Stores a snapshot from the state machine. It replaces any earlier snapshot that has not become current. */
 export const keep = (disk: Disk, taken: Taken): Disk => ({ ...disk, stored: { ...disk.stored, taken } })
 
 const isSameSnapshot = (left: Log.Snapshot, right: Log.Snapshot): boolean =>
@@ -126,9 +126,7 @@ const adopt = (
   throw new Error(`write ${write} references a snapshot at index ${index} that does not exist`)
 }
 
-/**
- * Returns the entries after setting a boundary. If the log is shorter, they are the entries that the snapshot covers.
- */
+/** Returns the entries after compaction to `boundary`. A shorter log is replaced by the snapshot's entries. */
 export const beginAt = (
   entries: ReadonlyArray<Entry>,
   boundary: LogPosition.LogPosition | undefined,
@@ -163,8 +161,8 @@ const applyWrite = (stored: Stored, waiting: Waiting): Stored => {
 }
 
 /**
- * Simulates detectable corruption: removes the vote and the entries starting at `from`. The disk retains its term and
- * its former last position.
+ * Simulates detectable corruption: removes the vote and the entries starting at `from`. The disk advances its term by
+ * one and records its former last position.
  */
 export const damage = (disk: Disk, from: LogPosition.Index): Disk => {
   const { damaged, entries, hardState: { term } } = disk.stored

@@ -73,7 +73,7 @@ export interface Birth {
   readonly hardState: State.HardState
   readonly entries: ReadonlyArray<Disk.Entry>
   readonly commit: LogPosition.Index
-  /** The last index of its snapshot, if it has one, and the first index of its log. */
+  /** The last index of the node's snapshot, if any, and the first index of its log. */
   readonly snapshot?: LogPosition.Index
   readonly first?: LogPosition.Index
 }

@@ -12,7 +12,7 @@ import * as Requests from "./requests.ts"
 
 type Nodes = ReadonlyArray<EngineCluster.Node>
 
-/** Restarts a node that has an empty log and different initial members with the cluster's, as an operator would. */
+/** Restarts an empty node with corrected initial members, as an operator would. */
 const correctInitialMembers = (cluster: EngineCluster.Cluster, node: EngineCluster.Node): void => {
   const { founding } = cluster.history.snapshots
   const { identity, log } = node.state

@@ -61,7 +61,7 @@ export const send = (
     return EngineCluster.take(cluster, target, [{ _tag: "AbortTransfer", now: cluster.now }])
   }
   if (randomBelow(rng, 5) === 0) {
-    // A node with priority 0 never starts another election, and could be the only one with a committed entry.
+    // A priority-0 leader could become the only holder of a committed entry, yet never starts an election.
     const to = oneOf(rng, members.filter(({ priority }) => priority !== 0))?.id ?? target.id
     return EngineCluster.take(cluster, target, [Requests.transfer(cluster, to, 50 + randomBelow(rng, 600))])
   }

@@ -1,8 +1,8 @@
 /**
  * A simulated state machine whose state is the list of applied entries.
  *
- * It has one task queue (apply entries, restore a snapshot, take a snapshot) and may be slow. A snapshot that is ready
- * to restore supersedes all earlier tasks.
+ * The state machine has one task queue (apply entries, restore a snapshot, take a snapshot) and may be slow. A snapshot
+ * that is ready to restore supersedes all earlier tasks.
  */
 import type { Durability, Log, LogPosition } from "effect-raft/engine"
 import type * as Disk from "./disk.ts"

@@ -163,7 +163,7 @@ const creditOf = ({ role }: State.State, id: LogPosition.NodeId): string => {
   return `${progress?.match} ${progress?.acknowledged} ${progress?.heardAt}`
 }
 
-/** Checks that a node that has a member's disk ID ignores votes and acknowledgements from any other disk. */
+/** Checks that once a member's disk ID is known, votes and acknowledgements from any other disk are ignored. */
 export const checkUnknownDisks = (
   { forgetful }: Changes,
   before: State.State,

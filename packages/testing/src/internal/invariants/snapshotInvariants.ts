@@ -18,7 +18,10 @@ export interface Snapshots {
   readonly open: Map<State.Handle, LogPosition.NodeId>
   /** The number of completed requests. */
   done: number
-  /** Objects that passed their checks. They and the committed entries are immutable, so they need no second check. */
+  /**
+   * Objects that have passed their checks. One check suffices, because these objects and committed entries are
+   * immutable.
+   */
   readonly found: WeakSet<object>
 }
 
@@ -54,7 +57,7 @@ type Entries = ReadonlyArray<Disk.Entry>
 const membershipAt = ({ founding }: Snapshots, entries: Entries, index: LogPosition.Index) =>
   entries.slice(0, index).findLast(({ membership }) => membership !== undefined)?.membership ?? founding
 
-/** Serializes a membership without the cluster ID, which a node adds to older memberships once it is confirmed. */
+/** Serializes a membership without the cluster ID, because a node adds the confirmed ID to older memberships. */
 const partsOf = ({ departing, members, outgoing, promoting, voters }: Membership.Membership): string =>
   JSON.stringify([members, voters, outgoing, departing, promoting])
 
@@ -72,7 +75,7 @@ const checkBoundary = (
   const { index, membership, term } = boundary
   if (index === 0 || snapshots.found.has(boundary)) return
   hold(`${subject} matches the committed log`, committed[index - 1]?.term === term, detail)
-  // A node that joined has an empty membership in the boundary of its empty log.
+  // A joining node starts with an empty log, whose boundary has an empty membership.
   const isInEffect = (subject === "a boundary" && membership.members.length === 0)
     || isSameMembership(membershipAt(snapshots, committed, index), membership)
   hold(`${subject} has the membership in effect at its index`, isInEffect, detail)
@@ -145,7 +148,7 @@ export const released = (
 ): void => {
   if (message._tag !== "SnapshotReply" || message.stored === 0) return
   const { received, snapshot } = stored
-  // Another snapshot may have replaced it, or it may be installed already.
+  // Skip the check if the acknowledged snapshot has been replaced or is already installed.
   if (received === undefined || received.snapshot.index !== message.index) return
   const isHeld = received.bytes.length >= message.stored || (snapshot?.index ?? 0) >= message.index
   hold("acknowledged snapshot bytes are on disk", isHeld, () => `${message.stored} on ${id}`)

@@ -1,9 +1,9 @@
 /**
- * Prepares a history for the search: its calls, and the stages at which they are due.
+ * Prepares a history for the linearizability search, as a list of calls and a sequence of stages.
  *
- * A completed call must be linearized before it returns, so each return is a stage. A call of unknown outcome is never
- * due, and may be linearized at any time after its invocation. Each open call has one bit in the search's bit sets. The
- * bits of completed calls are reused, which keeps the sets small.
+ * A completed call must be linearized before it returns, so each return is a *stage* at which that call is *due*. A
+ * call of unknown outcome is never due, and may be linearized at any time after its invocation. Each open (in-flight)
+ * call has one bit in the search's bit sets. The bits of completed calls are reused, which keeps the sets small.
  */
 import * as Equal from "effect/Equal"
 import type { Model } from "../../Model.ts"
@@ -90,7 +90,8 @@ const callOf = <State, Action, Result>(
   const isRead = model.isRead?.(action, expected?.result) ?? false
   if (isRead && expected === undefined) return undefined
   const call = { operation, bit: takeBit(), expected, isRead, isBlind: false }
-  // A blind call with a result that the model never gives cannot be linearized, so it must not be hidden by another.
+  // Treat the call as blind only if the model can produce its result. Otherwise a later blind call could hide the
+  // invalid result.
   const isBlind = !isRead && (model.isBlind?.(action) ?? false) && linearize(model, model.initial, call) !== undefined
   return { ...call, isBlind }
 }

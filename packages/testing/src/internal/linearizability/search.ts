@@ -7,12 +7,13 @@
  * prune the search without changing the verdict:
  *
  * - A read is linearized as soon as its result matches, because it does not change the state.
- * - When a blind call is linearized, any other open blind call may have come directly before it, unobserved. Such a
- *   call is *free*: until it returns it may still be linearized visibly, but need not be. A call of unknown outcome is
- *   always free.
- * - A blind call that is not due is linearized only if the next call observes it: an open read, or a call that is
- *   neither a read nor blind. Otherwise it can be deferred.
- * - A position covers another one with the same stage and state if it has more calls settled and fewer used.
+ * - A *blind* call, such as a write, ignores the previous state. It may have overwritten other open blind calls
+ *   unobserved, which makes them *free*: linearizing them visibly is optional. A call of unknown outcome is always
+ *   free.
+ * - A blind call that is not due is linearized only if the next call observes it, which any non-blind call can do.
+ *   Otherwise the blind call can be deferred.
+ * - A position is skipped if a visited position *covers* it: same stage and state, a superset of `settled`, and a
+ *   subset of `used`.
  * - Calls of unknown outcome that no later call can distinguish are interchangeable, so only one of them is tried.
  *
  * If there are several linearizations, the first one found need not be the real order.
@@ -25,12 +26,12 @@ import { type Call, type Calls, linearize, prepare, type Stage } from "./calls.t
 /** The linearized calls as a linked list, last call first. */
 interface Linearized<Action, Result> {
   readonly call: Call<Action, Result>
-  /** Whether it was linearized unobserved, directly before the last blind call. */
+  /** Whether the call was linearized unobserved, directly before the last blind call. */
   readonly isHidden: boolean
   readonly before: Linearized<Action, Result> | undefined
 }
 
-/** A search position. `settled` has the open calls that need no further linearization, and `used` the visible ones. */
+/** A search position. Calls in `settled` need no further linearization; calls in `used` were linearized visibly. */
 interface Position<State, Action, Result> {
   readonly stage: number
   readonly state: State
@@ -46,7 +47,7 @@ interface Choice<State, Action, Result> {
   readonly at: Position<State, Action, Result>
   /** The choice that is tried last, if there is one. */
   last: Position<State, Action, Result> | undefined
-  /** Computed only after the first choice, which linearizes only the due call, has failed. */
+  /** The remaining choices. They are computed only if the first choice, linearizing just the due call, fails. */
   others: Array<Position<State, Action, Result>> | undefined
   isStarted: boolean
 }
@@ -211,7 +212,7 @@ const nextOf = <State, Action, Result>(
   return choice.others.pop()
 }
 
-/** Choice heuristic: whether the next read that distinguishes the two states observes the later one. */
+/** Choice heuristic: whether the next read that distinguishes `before` from `after` observes `after`. */
 const isSeenNext = <State, Action, Result>(
   model: Model<State, Action, Result>,
   { stages }: Calls<Action, Result>,
@@ -253,7 +254,7 @@ const step = <State, Action, Result>(
   return { stage: at.stage, state: after.state, settled, used: at.used | call.bit, linearized, isUnseen: call.isBlind }
 }
 
-/** Tries each other call that may precede the due one. Those that make the due call's result match come first. */
+/** Tries each call that may precede the due call, preferring calls that make its result match. */
 const othersAt = <State, Action, Result>(
   model: Model<State, Action, Result>,
   calls: Calls<Action, Result>,
@@ -278,9 +279,7 @@ const othersAt = <State, Action, Result>(
   return [...others, ...helpful]
 }
 
-/**
- * Whether the call can be linearized in this state and matters. One of unknown outcome matters if it changes the state.
- */
+/** Whether the call can be linearized in this state. A call of unknown outcome must also change the state. */
 const observes = <State, Action, Result>(
   model: Model<State, Action, Result>,
   state: State,

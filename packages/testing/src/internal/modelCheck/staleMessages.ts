@@ -1,9 +1,9 @@
 /**
  * Finds stale messages, which can no longer have an effect, so that the model checker need not deliver them.
  *
- * A reply is stale if its receiver has a later term on disk, or has left the role in which it sent the request, which
- * it cannot regain in that term. Most replies become stale, and each one kept doubles the number of states. The engine
- * under test may have a bug, so a reply is kept if that engine would still react to it.
+ * A reply is stale if its receiver has a later term on disk, or has left the role in which it sent the request. A node
+ * cannot regain that role in the same term. Most replies become stale, and each retained reply doubles the number of
+ * states. The engine under test may have a bug, so a reply is kept if that engine would still react to it.
  */
 import type { State } from "effect-raft/engine"
 import type * as EngineCluster from "../../EngineCluster.ts"
@@ -38,7 +38,7 @@ const isIgnored = ({ now, reduce }: EngineCluster.Cluster, node: Node, flight: F
   return after === current && outputs.length === 0
 }
 
-/** Finds the stale messages in flight. `before` has those found earlier. */
+/** Finds the stale messages in flight. `before` lists the messages already known to be stale. */
 export const find = (
   cluster: EngineCluster.Cluster,
   before: ReadonlyArray<Flight>

@@ -15,7 +15,7 @@ type NodeId = LogPosition.NodeId
 /** The canonical renaming of one state. */
 export interface Symmetry {
   readonly cluster: Cluster
-  /** In canonical order. */
+  /** The nodes, in canonical order. */
   readonly nodes: ReadonlyArray<Node>
   /** Nodes that are not interchangeable. */
   readonly fixed: ReadonlySet<NodeId>
@@ -141,7 +141,7 @@ export const originOf = ({ origins }: Symmetry, origin: number | undefined): num
   return known
 }
 
-/** 1 if it is the current disk of the node, and 2 if it is an earlier one. */
+/** Returns 1 for the node's current disk, and 2 for an earlier disk. */
 export const diskOf = ({ cluster: { nodes } }: Symmetry, id: NodeId, incarnation: number): number =>
   nodes.get(id)?.incarnation === incarnation ? 1 : 2
 

@@ -18,7 +18,7 @@ type Flight = EngineCluster.Flight
 export interface Allowance {
   /** Election timeouts of followers and candidates. */
   readonly timeouts: number
-  /** Timers of leaders. */
+  /** Heartbeat timeouts of leaders. */
   readonly heartbeats: number
   readonly losses: number
   /** Messages that arrive twice. */
@@ -32,7 +32,7 @@ export interface Allowance {
   /** Reads on leaders, or on all nodes if `readers` is `all`. */
   readonly reads: number
   readonly leaseReads: number
-  /** Reports to a follower that its leader is down, whether or not it is. */
+  /** Possibly false reports to a follower that its leader is down. */
   readonly hints: number
 }
 
@@ -52,7 +52,8 @@ export interface Limits {
 }
 
 /**
- * A search state. `left` has the remaining allowance in the order of `kinds`, then a bit set of the remaining `wishes`.
+ * A search state. `left` has the remaining allowance in the order of `kinds`, then a bit set of the remaining operator
+ * requests (`wishes`).
  */
 export interface World {
   readonly cluster: Cluster
@@ -101,11 +102,14 @@ const isLeader = ({ state }: Node): boolean => state.role._tag === "Leader"
 
 const leftOf = ({ left }: World, kind: keyof Allowance): number => left[kinds.indexOf(kind)] ?? 0
 
-/** Whether a node suspects its leader or may still do so. Only then do lease promises affect elections. */
+/**
+ * Whether a node suspects its leader or can still receive a peer-down hint. Only then do lease promises affect
+ * elections.
+ */
 export const hasHints = (world: World): boolean =>
   leftOf(world, "hints") > 0 || [...world.cluster.nodes.values()].some(({ state }) => state.suspect !== undefined)
 
-const onNetwork = (
+const addNetworkMoves = (
   { isOrdered }: Limits,
   world: World,
   flights: ReadonlyArray<Flight>,
@@ -124,7 +128,7 @@ const onNetwork = (
   }
 }
 
-const onDisk = (world: World, node: Node, moves: Array<Move>): void => {
+const addDiskMoves = (world: World, node: Node, moves: Array<Move>): void => {
   const { disk: { waiting }, state: { durability: { issued, persisted } } } = node
   if (waiting.length > 1) moves.push({ _tag: "Persist", node, write: persisted + 1 })
   if (waiting.length > 0) moves.push({ _tag: "Persist", node, write: issued })
@@ -132,7 +136,7 @@ const onDisk = (world: World, node: Node, moves: Array<Move>): void => {
   for (let keeping = 0; keeping <= waiting.length; keeping++) moves.push({ _tag: "Crash", node, keeping })
 }
 
-const whileDown = (world: World, node: Node, moves: Array<Move>): void => {
+const addStoppedNodeMoves = (world: World, node: Node, moves: Array<Move>): void => {
   moves.push({ _tag: "Restart", node })
   if (leftOf(world, "wipes") > 0) moves.push({ _tag: "Wipe", node })
   if (leftOf(world, "damages") === 0) return
@@ -140,7 +144,7 @@ const whileDown = (world: World, node: Node, moves: Array<Move>): void => {
   for (let from = entries.length; from > (boundary?.index ?? 0); from--) moves.push({ _tag: "Damage", node, from })
 }
 
-const ofClients = ({ readers, wishes }: Limits, world: World, node: Node, moves: Array<Move>): void => {
+const addRequestMoves = ({ readers, wishes }: Limits, world: World, node: Node, moves: Array<Move>): void => {
   if (readers === "all" || isLeader(node)) {
     if (leftOf(world, "reads") > 0) moves.push({ _tag: "Read", node, isLease: false })
     if (leftOf(world, "leaseReads") > 0) moves.push({ _tag: "Read", node, isLease: true })
@@ -163,10 +167,10 @@ export const movesOf = (limits: Limits, world: World): ReadonlyArray<Move> => {
   const flights = openFlights(world)
   const moves: Array<Move> = []
   if (exceedsBounds(limits, world)) return moves
-  onNetwork(limits, world, flights, moves)
+  addNetworkMoves(limits, world, flights, moves)
   for (const node of nodes.values()) {
     if (!node.isUp) {
-      whileDown(world, node, moves)
+      addStoppedNodeMoves(world, node, moves)
       continue
     }
     if (leftOf(world, isLeader(node) ? "heartbeats" : "timeouts") > 0) moves.push({ _tag: "Timeout", node })
@@ -175,8 +179,8 @@ export const movesOf = (limits: Limits, world: World): ReadonlyArray<Move> => {
     if (leftOf(world, "hints") > 0 && leader !== undefined && leader !== node.id) {
       moves.push({ _tag: "Hint", node, peer: leader })
     }
-    onDisk(world, node, moves)
-    ofClients(limits, world, node, moves)
+    addDiskMoves(world, node, moves)
+    addRequestMoves(limits, world, node, moves)
   }
   return moves
 }

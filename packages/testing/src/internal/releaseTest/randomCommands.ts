@@ -1,7 +1,7 @@
 /**
  * Generates the random commands that members append to the log during a rolling upgrade.
  *
- * Commands that never refer to the same data test little, so half of their strings and numbers are reused from earlier
+ * Commands on unrelated data find few bugs, so each command reuses half of its strings and numbers from earlier
  * commands.
  */
 import type * as Replicated from "effect-raft/Replicated"
@@ -21,10 +21,10 @@ export interface Step {
   readonly name: string
   readonly json: unknown
   readonly bytes: Uint8Array
-  /** The delay before it in milliseconds, or `due` for the time until the state's next scheduled change. */
+  /** The delay before the command in milliseconds, or `due` for the time until the state's next scheduled change. */
   readonly delay: number | "due"
   readonly writer: Writer
-  /** Whether it can enter the log while some members run the old version. */
+  /** Whether the command can enter the log while some members run the old version. */
   readonly isShared: boolean
 }
 
@@ -127,7 +127,7 @@ const mix = (step: Step, seen: Array<unknown>, random: Random.Random): Step => {
 /** The number of commands during the mixed-version phase, and after it. */
 const [shared, later] = [30, 12]
 
-/** Makes the commands of a cluster whose members are upgraded while they apply the first ones. */
+/** Generates a command sequence: the mixed-version phase first, then commands for the fully upgraded cluster. */
 export const make = Effect.fnUntraced(function*(before: Writer, after: Writer, payloads: Payloads, seed: number) {
   const random = yield* Random.Random
   const generate = (writer: Writer) =>

@@ -1,9 +1,9 @@
 /**
  * Simulates an upgrade after each command, and checks for diverging states.
  *
- * One node runs the new version from the start. A second runs the old version, and after each command a third restores
- * its snapshot with the new version. If their states are equal, the time of the upgrade does not matter. Each node has
- * its own clock and random numbers.
+ * A reference node always runs the new version, and a second node the old version. After each command, the second
+ * node's snapshot is restored with the new version and must equal the reference state. Each node has its own clock and
+ * random numbers.
  */
 import type { Description } from "effect-raft/Replicated"
 import * as Text from "effect-raft/shared/Text"
@@ -100,7 +100,7 @@ interface ClusterContext {
   readonly agreed: ReadonlyArray<string>
 }
 
-/** Returns the cluster's capabilities before and after the upgrade. Fails if the new version lacks an old one. */
+/** Returns the cluster's capabilities before and after the upgrade. Fails if the new version drops a capability. */
 const capabilitiesOf = Effect.fnUntraced(function*({ after, before }: Versions, target: string) {
   const all = [(yield* before.machine).abilities ?? [], (yield* after.machine).abilities ?? []] as const
   const [known, next] = all.map((capabilities) => capabilities.filter((each) => !each.startsWith("-")))

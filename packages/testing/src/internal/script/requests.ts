@@ -5,7 +5,7 @@ import * as Requests from "../engineCluster/requests.ts"
 import { type Command, type Commands, liveNode, nodeNamed } from "./context.ts"
 import * as Notation from "./notation.ts"
 
-/** Prints the disaster recovery plan for these survivors, and what it may lose. */
+/** Prints the disaster recovery plan for these survivors, and the entries that may be lost. */
 const plan: Command = (context, { words }) => {
   const planned = Requests.plan(words.map((id) => nodeNamed(context, id)))
   context.plan = typeof planned === "string" ? undefined : planned

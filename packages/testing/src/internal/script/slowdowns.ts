@@ -3,7 +3,7 @@ import * as EngineCluster from "../../EngineCluster.ts"
 import { type Command, type Commands, liveNode, type Stage } from "./context.ts"
 import * as Notation from "./notation.ts"
 
-const setSpeed = (context: Stage, words: ReadonlyArray<string>): { node: EngineCluster.Node; isSlow: boolean } => {
+const parseSpeed = (context: Stage, words: ReadonlyArray<string>): { node: EngineCluster.Node; isSlow: boolean } => {
   const [id, speed] = words
   if (speed !== "slow" && speed !== "fast") throw new Error(`expected slow or fast, got "${speed}"`)
   return { node: liveNode(context, id), isSlow: speed === "slow" }
@@ -32,10 +32,10 @@ const snapshots: Command = (context, { words: [id, mode] }) => {
 /** Commands for slow disks and state machines. */
 export const speeds: Commands = {
   disk: (context, { words }) => {
-    const { isSlow, node } = setSpeed(context, words)
+    const { isSlow, node } = parseSpeed(context, words)
     if (!isSlow) EngineCluster.persist(context.cluster, node, node.state.durability.issued)
     node.isDiskSlow = isSlow
-    // Writes triggered by that completion are fast too.
+    // Also complete any writes that the first `persist` triggered.
     if (!isSlow) EngineCluster.persist(context.cluster, node, node.state.durability.issued)
   },
   stall: (context, { words: [id, mode] }) => {
@@ -53,7 +53,7 @@ export const speeds: Commands = {
     EngineCluster.persist(context.cluster, writer, upTo)
   },
   apply: (context, { words }) => {
-    const { isSlow, node } = setSpeed(context, words)
+    const { isSlow, node } = parseSpeed(context, words)
     node.isApplySlow = isSlow
     if (!isSlow) EngineCluster.applied(context.cluster, node, node.state.handed)
   },

@@ -50,8 +50,8 @@ const quietly = (context: Stage, act: () => void): void => {
 }
 
 /**
- * Delivers messages until the leader has a joint configuration in its log, leaving the messages that carry it in
- * flight.
+ * Delivers messages until the leader has a joint configuration in its log. The messages that replicate that entry stay
+ * in flight.
  */
 const deliverUntilJoint = ({ cluster }: Stage, leader: EngineCluster.Node): void => {
   for (let count = 0; !Membership.isJoint(Log.membership(leader.state.log)); count++) {

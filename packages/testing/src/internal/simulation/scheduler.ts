@@ -18,9 +18,9 @@ import { SimulatedTime } from "./virtualClock.ts"
 export interface Owner {
   readonly name: string
   status: "running" | "paused" | "dead"
-  /** The tasks held while it is paused. */
+  /** The tasks held while the process is paused. */
   held: Array<() => void>
-  /** The time at which it last ran. */
+  /** The time at which the process last ran. */
   ranAt?: number
 }
 
@@ -39,7 +39,8 @@ export class SimulatedScheduler {
   readonly time: SimulatedTime<Owner>
   readonly trace: Trace.Trace = Trace.make()
   /**
-   * Random numbers for simulated code. The scheduler has its own generator, so it does not depend on how many are used.
+   * Random numbers for simulated code. The scheduler has its own generator, so using these numbers does not change the
+   * schedule.
    */
   readonly random: Random.Random
   readonly #scheduleRandom: Random.Random
@@ -142,7 +143,7 @@ export class SimulatedScheduler {
   #wake(): boolean {
     const due = this.time.advance(({ owner }) => owner.status !== "dead")
     this.trace.mix(this.time.now)
-    // Timers with the same deadline fire in random order. One may cancel another, which then does nothing.
+    // Timers with the same deadline fire in random order. A timer that is cancelled in the meantime has no effect.
     for (const { fire, owner } of due) this.schedule(owner, fire)
     return due.length > 0
   }

@@ -31,7 +31,7 @@ export class SimulatedHost {
   private latest: Process | undefined
   private pausedAt: number | undefined
   private isSuspended = false
-  /** The processes that were stopped or killed, and those among them that were killed. */
+  /** `terminating` holds the processes that were stopped or killed, and `killed` only the latter. */
   private readonly terminating = new WeakSet<Process>()
   private readonly killed = new WeakSet<Process>()
 
@@ -51,7 +51,7 @@ export class SimulatedHost {
     return this.latest?.exit ?? Effect.succeed(Exit.void)
   }
 
-  /** Runs an effect in a new process, unless one is running. */
+  /** Runs an effect in a new process, unless a process is already running. */
   readonly start = Effect.fnUntraced({ self: this }, function*(
     program: Effect.Effect<void, unknown, Scope.Scope>
   ): Effect.fn.Return<void, never, Simulation.Simulation> {

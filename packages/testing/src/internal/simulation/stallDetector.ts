@@ -11,7 +11,7 @@ export class StallDetector {
   private readonly scheduler: SimulatedScheduler
   private readonly main: Owner
   private lastCheck = { time: -1, checks: 0 }
-  /** The time since which the program is idle, and the number of timers set when the idle timeout expired. */
+  /** When the program became idle, and how many timers had been created when the idle timeout expired. */
   private waiting: { readonly since: number; readonly timers: number } | undefined
 
   constructor(scheduler: SimulatedScheduler, main: Owner) {

@@ -59,7 +59,7 @@ export const platform = <A, E>(seed: number, effect: Effect.Effect<A, E>): Effec
     const now = () => (seed % 1000) * month + next()
     const { Date: Original, performance: perf } = globalThis
     const before = { now: Original.now, random: globalThis.Math.random, performance: perf?.now }
-    // Patch both, because some code holds a reference to the original constructor.
+    // Patch both `Date.now` and `Date`, because some code holds a reference to the original constructor.
     Original.now = now
     globalThis.Date = dateAt(now)
     globalThis.Math.random = () => (next() % 10_007) / 10_007

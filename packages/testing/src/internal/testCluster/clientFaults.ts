@@ -70,8 +70,8 @@ export const upgrade: Fault = {
 }
 
 /**
- * Suspends all remote clients and opens enough sessions to evict theirs. This takes several seconds of real time, so it
- * is in no default list.
+ * Suspends all remote clients and opens enough sessions to evict the clients' sessions. This takes several seconds of
+ * real time, so the default fault lists omit it.
  *
  * @category faults
  * @since 0.1.0
@@ -89,8 +89,8 @@ export const crowd: Fault = {
 }
 
 /**
- * Takes a backup, stops all nodes and restores a new cluster from the backup. Commands acknowledged in between are
- * lost. HTTP clients keep running; other clients restart with the new cluster name.
+ * Takes a backup, stops all nodes and restores a new cluster from the backup. Commands acknowledged after the backup
+ * are lost. HTTP clients keep running; other clients restart with the new cluster name.
  *
  * @category faults
  * @since 0.1.0

@@ -1,8 +1,8 @@
 /**
  * The in-memory disks of a simulated cluster, and the operator that repairs the cluster after corruption or disk loss.
  *
- * The leader sends a corrupt node its missing entries. A node that lost its disk is always replaced by one with a new
- * ID.
+ * The leader sends a corrupt node its missing entries. A node that lost its disk is always replaced by a node with a
+ * new ID.
  */
 import type { Membership } from "effect-raft/engine"
 import * as MemoryStorage from "effect-raft/MemoryStorage"
@@ -20,7 +20,7 @@ export interface ClusterView {
   readonly nodes: ReadonlyMap<string, { readonly id: string; readonly raft: Raft.Raft["Service"] }>
   readonly leader: Effect.Effect<{ readonly id: string; readonly raft: Raft.Raft["Service"] } | undefined>
   readonly kill: (id: string) => Effect.Effect<void>
-  /** Whether every remote client may have the current member list. */
+  /** Whether every remote client could have received the current member list. */
   readonly clientsKnowMembers: boolean
   /** Called after a member was replaced. */
   readonly membersChanged: () => void
@@ -37,8 +37,8 @@ const changeTimeout = 3000
  */
 const toleratedLosses = (voters: ReadonlyArray<Membership.Member>): number => {
   const majority = Math.floor(voters.length / 2) + 1
-  const unable = voters.filter(({ isWitness, priority }) => isWitness === true || priority === 0).length
-  return Math.max(0, Math.min(majority - 1 - unable, voters.length - majority))
+  const unelectable = voters.filter(({ isWitness, priority }) => isWitness === true || priority === 0).length
+  return Math.max(0, Math.min(majority - 1 - unelectable, voters.length - majority))
 }
 
 /** Returns the change that replaces a member, keeping its role, priority and metadata. */
@@ -98,7 +98,8 @@ export class Disks {
 
   /**
    * How many disks may be corrupted or lost now. It is 0 until the cluster has recovered from earlier faults and all
-   * members vote. It is also 0 while a client has a stale member list, because it could lose its last known member.
+   * members vote. It is also 0 while a client has a stale member list, because that client could lose its last known
+   * member.
    */
   readonly spare: Effect.Effect<number> = Effect.map(
     this.stableMembers,

@@ -7,7 +7,7 @@ import type { Running, SimulatedCluster } from "./simulatedCluster.ts"
 import type { ProxyFaults } from "./simulatedHttp.ts"
 
 /**
- * The in-memory disks of a cluster. `spare` is how many of them may be corrupted or lost now.
+ * The in-memory disks of a cluster. `spare` is how many disks may be corrupted or lost now.
  *
  * @category models
  * @since 0.1.0

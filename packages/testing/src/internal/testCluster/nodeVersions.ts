@@ -49,15 +49,15 @@ export class NodeVersions<Self> {
   }
 
   /**
-   * Picks a random version for a node's next start. One node stays on the oldest, because once all nodes are newer they
-   * may write data that the oldest cannot read.
+   * Picks a random version for a node's next start. One node stays on the oldest version. Otherwise the cluster could
+   * write data that prevents a rollback.
    */
   readonly change = Effect.fnUntraced({ self: this }, function*(id: string, ids: ReadonlyArray<string>) {
     const isKept = ids.some((each) => each !== id && (this.indexes.get(each) ?? 0) === 0)
     this.indexes.set(id, isKept ? yield* Random.nextIntBetween(0, this.all.length - 1) : 0)
   })
 
-  /** Selects the newest version for a node's next start. Returns whether the node had an older one. */
+  /** Selects the newest version for a node's next start. Returns whether the node ran an older version. */
   finish(id: string): boolean {
     const newest = this.all.length - 1
     const isBehind = (this.indexes.get(id) ?? 0) < newest

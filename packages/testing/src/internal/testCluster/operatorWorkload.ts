@@ -1,6 +1,6 @@
 /**
- * A remote operator that repeatedly updates member metadata. Each change has a unique marker, which reveals a change
- * that was committed although it was reported as rejected.
+ * A remote operator that repeatedly updates member metadata. Each change has a unique marker, so the test can detect a
+ * change that was reported as rejected but committed.
  */
 import * as Operator from "effect-raft/Operator"
 import { Transport } from "effect-raft/Transport"
@@ -13,7 +13,7 @@ import type { SimulatedCluster } from "./simulatedCluster.ts"
 const timeouts = [1000, 3000]
 
 /** The errors that mean that a change did not happen and will not. */
-const definite = new Set(["NotLeader", "Unreachable"])
+const definiteErrors = new Set(["NotLeader", "Unreachable"])
 
 /** Runs until `isDone`, and then until one more request succeeds. */
 export const run = Effect.fnUntraced(
@@ -38,7 +38,7 @@ export const run = Effect.fnUntraced(
       const leading = leader === undefined ? node : operator.node(leader)
       yield* Effect.catch(
         leading.changeMembership({ _tag: "Replace", members: marked, voters }, { expected: membershipIndex }),
-        ({ _tag }) => Effect.sync(() => definite.has(_tag) && simulated.rejected.add(mark))
+        ({ _tag }) => Effect.sync(() => definiteErrors.has(_tag) && simulated.rejected.add(mark))
       )
     })
     let hasSucceeded = false

@@ -40,7 +40,7 @@ const overTcp = <Self>(
   return Layer.provide(client, Layer.succeed(Transport, Transport.of({ join: network.join })))
 }
 
-/** Creates an HTTP client. Half of them have a single URL, behind which a proxy picks a node. */
+/** Creates an HTTP client. Half of the clients have a single URL, behind which a proxy picks a node. */
 const overHttp = <Self>(
   service: Context.Key<Self, unknown>,
   { ids, releases }: SimulatedCluster<Self>,

@@ -12,7 +12,7 @@ import * as Simulation from "../../Simulation.ts"
 import { SimulatedCluster, type Traits } from "./simulatedCluster.ts"
 
 /**
- * A node of a `scenario`. Its effects resolve the node when they run.
+ * A node of a `scenario`. Each effect looks up the node when it runs.
  *
  * @category models
  * @since 0.1.0
@@ -24,7 +24,7 @@ export interface ScenarioNode<Services> {
   readonly stop: Effect.Effect<string>
   /** Kills the node immediately, like `kill -9`, and returns its ID. */
   readonly kill: Effect.Effect<string>
-  /** Partitions the node from the others until `heal`, and returns its ID. */
+  /** Partitions the node from all other nodes until `heal`, and returns its ID. */
   readonly isolate: Effect.Effect<string>
   /** Pauses the node's process until `resume`, and returns its ID. */
   readonly pause: Effect.Effect<string>
@@ -84,7 +84,7 @@ const nodeOf = <Services>(
   unavailable: Set<string>,
   find: Effect.Effect<string>
 ): ScenarioNode<Services> => {
-  const leaving = (act: (id: string) => Effect.Effect<void>) =>
+  const makeUnavailable = (act: (id: string) => Effect.Effect<void>) =>
     Effect.tap(find, (id) => Effect.andThen(Effect.sync(() => void unavailable.add(id)), act(id)))
   const ending = (act: (id: string) => Effect.Effect<void>) => Effect.tap(find, act)
   return {
@@ -92,7 +92,7 @@ const nodeOf = <Services>(
       Effect.flatMap(find, (id) => {
         const services = cluster.nodes.get(id)?.services
         if (services === undefined) return Effect.die(new Error(`${id} is not running`))
-        return untilEnd(
+        return untilExit(
           Effect.provideContext(program, services),
           cluster.ended(id),
           `${id} exited while an effect was running on it`
@@ -100,8 +100,8 @@ const nodeOf = <Services>(
       }),
     stop: ending(cluster.stop),
     kill: ending(cluster.kill),
-    isolate: leaving(cluster.network.isolate),
-    pause: leaving((id) => cluster.pause(id))
+    isolate: makeUnavailable(cluster.network.isolate),
+    pause: makeUnavailable((id) => cluster.pause(id))
   }
 }
 
@@ -109,7 +109,7 @@ const nodeOf = <Services>(
  * Runs an effect, and dies with `message` if the process exits first. The effect is then abandoned, because an
  * uninterruptible region may be waiting for the process.
  */
-const untilEnd = <A, E, R>(program: Effect.Effect<A, E, R>, ended: Effect.Effect<unknown>, message: string) =>
+const untilExit = <A, E, R>(program: Effect.Effect<A, E, R>, ended: Effect.Effect<unknown>, message: string) =>
   Effect.flatMap(Effect.forkDetach(program, { startImmediately: true }), (fiber) => {
     const interrupted = Effect.andThen(
       Effect.sync(() => fiber.interruptUnsafe()),

@@ -54,7 +54,9 @@ export interface Options<Self> {
     | undefined
   /** Nodes that are not members yet. */
   readonly spares?: ReadonlyArray<string>
-  /** Called when a node exits on its own. If omitted, its process keeps running and `inspect` returns the reason. */
+  /**
+   * Called when a node exits on its own. If omitted, the node's process keeps running and `inspect` returns the reason.
+   */
   readonly onEnd?: (id: string, exit: Exit.Exit<void, unknown>) => Effect.Effect<void, never, Simulation.Simulation>
 }
 
@@ -99,13 +101,13 @@ export class SimulatedCluster<Self> {
   private readonly witnesses: Set<string>
   /** The number of replacement nodes so far. */
   private replacements = 0
-  /** Nodes with a write in flight. Until it completes, the disk may hold entries that the node has replaced. */
+  /** Nodes with a write in flight. Until the write completes, the disk may hold entries that the node has replaced. */
   private readonly writing = new Set<string>()
   /** The leader of each term. */
   private readonly leaders = new Map<number, string>()
   /** The committed entry at each index: its term, and its kind and bytes. */
   private readonly committed = new Map<number, readonly [term: number, content: string]>()
-  /** The last compared index in each slab of each log. Slabs are immutable. */
+  /** The last compared index in each slab (stored batch of entries) of each log. Slabs are immutable. */
   private readonly compared = new Map<string, WeakMap<Entries.Entries, number>>()
 
   constructor(options: Options<Self>, seed: number) {
@@ -131,7 +133,7 @@ export class SimulatedCluster<Self> {
     this.answered.clear()
   }
 
-  /** Whether every remote client may have the current member list. */
+  /** Whether every remote client could have received the current member list. */
   get clientsKnowMembers(): boolean {
     return this.clients.every((name) => this.answered.has(name))
   }
@@ -243,7 +245,7 @@ export class SimulatedCluster<Self> {
     if (taken._tag === "None" || backup === undefined) return
     if (statuses.some(({ commit }) => commit > backup.snapshot.index)) return
     const end = this.historyPosition()
-    // Grow the old log, so that the restored cluster takes long to reach the indexes that clients have seen.
+    // Grow the old log, so that clients have seen indexes far ahead of the restored cluster's log.
     yield* Effect.timeoutOption(this.openSessions(leading, yield* Random.nextIntBetween(0, 2000)), 5000)
     yield* Effect.sleep(yield* Random.nextIntBetween(0, 300))
     const restoring = this.historyPosition()

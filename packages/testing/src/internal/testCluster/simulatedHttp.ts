@@ -66,7 +66,7 @@ const respond = (status: number, text: Exit.Exit<string, Error>, retryAfter: str
 const refused = Object.assign(new Error("connect ECONNREFUSED"), { code: "ECONNREFUSED" })
 const reset = Object.assign(new Error("read ECONNRESET"), { code: "ECONNRESET" })
 
-/** The error statuses of a proxy. Only with 502 and 504 may the request have been forwarded. */
+/** The error statuses of a proxy. The request may have been forwarded only if the status is 502 or 504. */
 const proxyStatuses = [401, 429, 502, 503, 504] as const
 
 const happens = (probability: number) => Effect.map(Random.next, (roll) => roll < probability)

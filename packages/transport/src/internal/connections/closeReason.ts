@@ -59,7 +59,7 @@ const messageOf = (error: SocketError): string => {
   return messages.length === 0 ? code ?? "no reason was given" : messages.join("; ")
 }
 
-/** The rejection for a TLS mismatch. Both nodes log its message, so it is worded neutrally. */
+/** The rejection for a TLS mismatch. Both nodes log its message, so it avoids the words "this node". */
 export const tlsMismatch = (who: "dialled" | "was dialled"): Refusal => {
   const other = who === "dialled" ? "was dialled" : "dialled"
   return refuse("Certificate", `the node that ${who} uses TLS, and the node that ${other} does not: set tls on both`)

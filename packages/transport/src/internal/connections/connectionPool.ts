@@ -1,11 +1,11 @@
 /**
  * A node's connection pool: at most one connection per peer, plus the metadata of previously connected peers.
  *
- * Each node dials the members that it lists, so a node that lists none is still reached, and two nodes may dial each
- * other simultaneously. Of two connections between the same nodes, the one dialled by the node with the lower ID is
- * kept. Both nodes see the same pair, so they keep the same connection. If one node dialled both, the newer is kept,
- * because a node redials only after losing its connection. A connection from a restarted peer has a new session and
- * always replaces the old one, which may still appear alive.
+ * Each node dials all members that it lists, so even a node with no membership gets connected. If two nodes dial each
+ * other simultaneously, the connection dialled by the lower node ID is kept. Both nodes see the same pair, so they keep
+ * the same connection. If one node dialled both, the newer is kept, because a node redials only after losing its
+ * connection. A connection from a restarted peer has a new session and always replaces the old connection, which may
+ * still appear alive.
  *
  * @since 0.1.0
  */
@@ -48,10 +48,10 @@ export class Connections {
   readonly #self: NodeId
   readonly #current = new Map<NodeId, Conversation>()
   /** Each peer's metadata from its last connection, ordered by most recent connect or disconnect. */
-  readonly #met = new Map<NodeId, Peer>()
+  readonly #knownPeers = new Map<NodeId, Peer>()
   /** Remote clients. They have a separate namespace, so a client is never mistaken for a node. */
   readonly #clients = new Map<NodeId, Conversation>()
-  /** Wakes the dialer of each peer that is waiting in `connected`. */
+  /** For each peer, a callback that wakes its dialer from `connected`. */
   readonly #waiters = new Map<NodeId, () => void>()
   readonly #maxClients: number
 
@@ -62,7 +62,7 @@ export class Connections {
 
   /** The peers that have completed a handshake, whether or not they are still connected. */
   get met(): ReadonlyArray<Peer> {
-    return [...this.#met.values()].map((last) => {
+    return [...this.#knownPeers.values()].map((last) => {
       const peer = this.#current.get(last.id)?.peer
       return peer === undefined ? last : peerOf(peer)
     })
@@ -123,17 +123,17 @@ export class Connections {
   }
 
   #remember(peer: Peer): void {
-    this.#met.delete(peer.id)
-    this.#met.set(peer.id, peer)
-    if (this.#met.size <= maxKnownPeers) return
-    for (const id of this.#met.keys()) {
-      if (!this.#current.has(id)) return void this.#met.delete(id)
+    this.#knownPeers.delete(peer.id)
+    this.#knownPeers.set(peer.id, peer)
+    if (this.#knownPeers.size <= maxKnownPeers) return
+    for (const id of this.#knownPeers.keys()) {
+      if (!this.#current.has(id)) return void this.#knownPeers.delete(id)
     }
   }
 
   #admitClient(candidate: Conversation, name: NodeId): Refusal | undefined {
     const current = this.#clients.get(name)
-    if (current === undefined && !this.#hasPlaceFor(name)) {
+    if (current === undefined && !this.#hasSlotFor(name)) {
       return refuse("Full", `${this.#self} has reached its limit of ${this.#maxClients} clients`)
     }
     this.#clients.set(name, candidate)
@@ -141,7 +141,7 @@ export class Connections {
     return undefined
   }
 
-  #hasPlaceFor(name: NodeId): boolean {
+  #hasSlotFor(name: NodeId): boolean {
     // A node that accepts no clients also accepts no operators.
     if (this.#maxClients === 0) return false
     if (name.startsWith(operatorPrefix)) return this.#clients.size < this.#maxClients + operatorSlots

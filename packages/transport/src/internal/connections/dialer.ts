@@ -59,7 +59,7 @@ export const dial = (
   })
   const { backoffMin } = context.options
   const inbound = connections.connected?.(member.id) ?? Effect.never
-  /** Dials until a connection has opened and closed. Returns when it was dialled. */
+  /** Dials until a connection has opened and closed. Returns the time of the successful dial. */
   const untilClosed = Effect.gen(function*() {
     const step = yield* Schedule.toStepWithSleep(backoff(context.options))
     const backOff = Effect.ignore(Effect.suspend(() => step(undefined)))
@@ -72,7 +72,7 @@ export const dial = (
       // A member that rejects the handshake is alive.
       const isDown = result.failure._tag === "Lost" && connections.get(member.id) === undefined
       if (isDown) context.card.onPeerDown?.(member.id)
-      // An inbound connection ends the backoff, so that its loss is noticed immediately.
+      // An inbound connection ends the backoff, so that the dialer notices immediately if that connection closes.
       yield* isDown ? Effect.raceFirst(backOff, Effect.andThen(Effect.sleep(backoffMin), inbound)) : backOff
     }
   })
@@ -110,8 +110,8 @@ const unreachable = ({ address, id }: Contact, closeReason: Ending): Unreachable
 }
 
 /**
- * Adds the validation error of the local certificate, if any. A peer that rejects the certificate only closes the
- * connection or sends a TLS alert code.
+ * Adds any validation error of the local certificate, because a rejecting peer only disconnects or sends a TLS alert
+ * code.
  */
 const withCertificateError = ({ credentials }: NodeContext, closeReason: Ending): Ending => {
   if (credentials === undefined || (closeReason._tag === "Refusal" && closeReason.code !== "Certificate")) {
@@ -231,7 +231,7 @@ const open = (
     rejectUnauthorized: true,
     // The certificate identifies the node, not its host. `Introduction` verifies it.
     checkServerIdentity: () => undefined,
-    // Any SNI name makes the peer use its latest certificates, including those of an intermediate CA.
+    // Sending any SNI name makes the peer select its latest TLS context, which also trusts intermediate CAs.
     servername: "effect-raft"
   }
   return [Tls.connect(options), "secureConnect"]

@@ -10,8 +10,8 @@
  *
  * The answerer's last frame signals that it has accepted the dialler. A proof is an HMAC of the sender's role and both
  * hellos, keyed with the secret, so it cannot be replayed on another connection or reflected by its receiver. The
- * dialler sends its proof first, so an attacker who dials obtains nothing to guess the secret from. A node whose secret
- * is optional still sends a proof to peers that have a secret.
+ * dialler sends its proof first, so an attacker who dials receives no HMAC to brute-force. A node whose secret is
+ * optional still sends a proof to peers that have a secret.
  *
  * @since 0.1.0
  */
@@ -27,8 +27,8 @@ import { isFor, namesIn } from "../tls/certificateValidation.ts"
 import { WireError } from "../wire/wireError.ts"
 
 /**
- * The peer's certificate, whose key the peer has proven to hold. `missing` if one was required but not presented;
- * undefined if none is required.
+ * The peer's certificate. TLS has verified that the peer holds its private key. `missing` if one was required but not
+ * presented; undefined if none is required.
  *
  * @category models
  * @since 0.1.0
@@ -79,9 +79,9 @@ export class Introduction {
   readonly #identity: LocalIdentity
   readonly #dialled: LogPosition.NodeId | undefined
   readonly #certificate: Certificate
-  readonly #say: (frame: ReadonlyArray<Uint8Array>) => void
+  readonly #send: (frame: ReadonlyArray<Uint8Array>) => void
   /** The cluster ID (`past`) sent in this node's hello. */
-  #told: Past | undefined
+  #sentClusterId: Past | undefined
   /** The payloads of both hellos, the dialler's first. */
   #hellos: ReadonlyArray<Buffer> = []
   #hello: Handshake.Hello | undefined
@@ -99,8 +99,8 @@ export class Introduction {
     this.#secrets = identity.secrets
     this.#dialled = dialled
     this.#certificate = certificate
-    this.#say = send
-    if (dialled !== undefined) send([this.#greet(dialled, this.#own.hasSecret)])
+    this.#send = send
+    if (dialled !== undefined) send([this.#makeHello(dialled, this.#own.hasSecret)])
   }
 
   /** Handles the next frame. Returns the result, a rejection, an error, or undefined if more frames are needed. */
@@ -113,7 +113,9 @@ export class Introduction {
   /** This node's cluster ID (`past`) if it has changed since the hello, and so must still be sent to the peer. */
   get news(): Past | undefined {
     const past = this.#identity.past?.()
-    return past?.origin === this.#told?.origin && past?.founders === this.#told?.founders ? undefined : past
+    return past?.origin === this.#sentClusterId?.origin && past?.founders === this.#sentClusterId?.founders
+      ? undefined
+      : past
   }
 
   #onHello(payload: Buffer): HandshakeResult | Handshake.Refusal | WireError | undefined {
@@ -128,9 +130,9 @@ export class Introduction {
     this.#hellos = [...this.#hellos, Buffer.from(payload)]
     const usesProofs = this.#own.canProve && hello.canProve
     // The answerer can already determine whether proofs will be exchanged, and reports that in its hello.
-    const reply = this.#dialled === undefined ? [this.#greet(hello.node, usesProofs)] : undefined
-    if (!usesProofs) return this.#know(hello, reply)
-    this.#say(reply ?? this.#prove("dialler"))
+    const reply = this.#dialled === undefined ? [this.#makeHello(hello.node, usesProofs)] : undefined
+    if (!usesProofs) return this.#resultOf(hello, reply)
+    this.#send(reply ?? this.#prove("dialler"))
     return undefined
   }
 
@@ -142,10 +144,10 @@ export class Introduction {
     if (known.length === 0) return Handshake.refuse("Secret", `${hello.node} does not know the secret`)
     // A client has only one of the secrets, so the node authenticates with the same one.
     if (hello.isClient === true) this.#secrets = known
-    return this.#know(hello, this.#dialled === undefined ? this.#prove("answerer") : undefined)
+    return this.#resultOf(hello, this.#dialled === undefined ? this.#prove("answerer") : undefined)
   }
 
-  #know(hello: Handshake.Hello, welcome: HandshakeResult["welcome"]): HandshakeResult {
+  #resultOf(hello: Handshake.Hello, welcome: HandshakeResult["welcome"]): HandshakeResult {
     const protocol = Handshake.newestCommon(this.#identity.protocols, hello.protocols) ?? hello.protocols.newest
     return { hello, protocol, welcome }
   }
@@ -155,11 +157,11 @@ export class Introduction {
     return { ...this.#identity, hasSecret: canProve && !this.#identity.isSecretOptional, canProve }
   }
 
-  #greet(expected: LogPosition.NodeId, hasSecret: boolean): Buffer {
+  #makeHello(expected: LogPosition.NodeId, hasSecret: boolean): Buffer {
     const nonce = randomBytes(Handshake.nonceBytes)
     const { past, ...own } = this.#own
     const clusterId = past?.()
-    this.#told = clusterId
+    this.#sentClusterId = clusterId
     const frame = Handshake.encodeHello({
       ...own,
       hasSecret,

@@ -52,7 +52,7 @@ export const makeServer = (
 ): Effect.Effect<Net.Server, never, Scope.Scope> => {
   const acquire = Effect.sync(() => {
     const server = Net.createServer({ noDelay: true })
-    if (credentials === undefined) server.on("connection", (socket) => server.emit(arrived, socket))
+    if (credentials === undefined) server.on("connection", (socket) => server.emit(connectionReady, socket))
     else requireTls(server, credentials, handshakeTimeout)
     server.maxConnections = maxConnections + maxClients + operatorSlots
     // Later errors, such as too many open files, are transient. Without a listener they would crash the process.
@@ -73,7 +73,7 @@ export const makeServer = (
 }
 
 /** Custom server events. */
-const arrived = "arrived"
+const connectionReady = "arrived"
 const withoutTls = "withoutTls"
 const untrusted = "untrusted"
 
@@ -87,12 +87,12 @@ const requireTls = (server: Net.Server, credentials: Credentials, handshakeTimeo
       ...material,
       requestCert: credentials.isMutual,
       rejectUnauthorized: credentials.isMutual,
-      // Only this context accepts certificates from an intermediate CA. Peers on this version send SNI to select it.
+      // Only `credentials.current.context` trusts an intermediate CA. Peers that run this version select it with SNI.
       SNICallback: (_, done) => done(null, credentials.current.context),
       minVersion: "TLSv1.3",
       handshakeTimeout
     })
-    tlsServer.on("secureConnection", (socket) => server.emit(arrived, socket))
+    tlsServer.on("secureConnection", (socket) => server.emit(connectionReady, socket))
     tlsServer.on("tlsClientError", (error, socket) => server.emit(untrusted, error, socket))
     return tlsServer
   }
@@ -133,7 +133,7 @@ const awaitTls = (socket: Net.Socket, timeout: number, startTls: () => void, onR
  * @since 0.1.0
  */
 export const receive = (server: Net.Server, { onFailure, onSocket }: Handlers): void => {
-  server.on(arrived, onSocket)
+  server.on(connectionReady, onSocket)
   server.on(
     withoutTls,
     (remote) => onFailure(remote, { code: "ERR_TLS_MISSING", message: tlsMismatch("was dialled").detail })
@@ -141,7 +141,7 @@ export const receive = (server: Net.Server, { onFailure, onSocket }: Handlers): 
   // If the peer's certificate is rejected, the reason is in `authorizationError` rather than in the error.
   server.on(untrusted, (error: Trouble, socket: Tls.TLSSocket) => {
     const { authorizationError, remoteAddress } = socket
-    // Node leaves such a connection open.
+    // Node does not close the socket after a TLS handshake timeout.
     if (error.code === "ERR_TLS_HANDSHAKE_TIMEOUT") socket.destroy()
     // Typed as an `Error`, but actually an error code string.
     const code: unknown = authorizationError

@@ -3,8 +3,8 @@
  * enough that an urgent message is not delayed for long.
  *
  * A socket accepts far more than a slow link can carry, and data in the socket cannot be overtaken. The sender
- * therefore follows its data with a ping, one at a time. The pong acknowledges all data before the ping, and its
- * round-trip time is compared with that of an idle link.
+ * therefore follows its data with a ping, and keeps at most one ping outstanding. The pong acknowledges all data before
+ * the ping, and its round-trip time is compared with that of an idle link.
  *
  * @since 0.1.0
  */
@@ -25,16 +25,16 @@ export class SendWindow {
   readonly #now: () => number
   #window = minWindow
   /** The total bytes written to the socket, and the total acknowledged by pongs. */
-  #given = 0
-  #arrived = 0
+  #written = 0
+  #acknowledged = 0
   /** The outstanding ping: the bytes written before it, how many of those were in flight, and when it was sent. */
-  #ping: { readonly given: number; readonly before: number; readonly at: number } | undefined
-  /** When the previous ping was sent. The bytes in flight at the outstanding ping were all written since then. */
-  #asked = 0
+  #ping: { readonly written: number; readonly inFlight: number; readonly at: number } | undefined
+  /** When the previous ping was sent. All bytes that the outstanding ping acknowledges were written after this time. */
+  #previousPingAt = 0
   /** Whether the window has blocked a message since the last ping. */
   #wasFull = false
   /** The baseline round-trip time with almost nothing in flight: link latency plus the delay of a busy peer. */
-  #alone = 0
+  #baseRoundTrip = 0
 
   /** `now` is a monotonic clock, in milliseconds. */
   constructor(now: () => number) {
@@ -43,19 +43,19 @@ export class SendWindow {
 
   /** Whether the window is full, so that non-urgent messages must wait. */
   get isFull(): boolean {
-    const isFull = this.#given - this.#arrived >= this.#window
+    const isFull = this.#written - this.#acknowledged >= this.#window
     this.#wasFull ||= isFull
     return isFull
   }
 
   /** Whether `bytes` more bytes fit in the window. */
   carries(bytes: number): boolean {
-    return this.#given - this.#arrived + bytes <= this.#window
+    return this.#written - this.#acknowledged + bytes <= this.#window
   }
 
   /** Records that `bytes` bytes were written to the socket. */
   give(bytes: number): void {
-    this.#given += bytes
+    this.#written += bytes
   }
 
   /**
@@ -63,34 +63,34 @@ export class SendWindow {
    * sending need not stall for the pong.
    */
   get isQuestionDue(): boolean {
-    return this.#given - this.#arrived >= this.#window / 2 && this.ask()
+    return this.#written - this.#acknowledged >= this.#window / 2 && this.ask()
   }
 
   /** Starts a ping unless one is outstanding. If it returns true, the caller must send the ping. */
   ask(): boolean {
     if (this.#ping !== undefined) return false
-    this.#ping = { given: this.#given, before: this.#given - this.#arrived, at: this.#now() }
+    this.#ping = { written: this.#written, inFlight: this.#written - this.#acknowledged, at: this.#now() }
     return true
   }
 
   /** Handles a pong and adjusts the window. */
   answered(): void {
     if (this.#ping === undefined) return
-    const { at, before, given } = this.#ping
+    const { at, inFlight, written } = this.#ping
     const now = this.#now()
     const roundTrip = now - at
-    this.#arrived = given
+    this.#acknowledged = written
     this.#ping = undefined
     // A busy peer sometimes responds late. Use a decaying maximum so that this is not mistaken for a slow link.
-    if (before <= minWindow) this.#alone = Math.max(roundTrip, 0.9 * this.#alone)
-    const target = this.#alone + targetDelay
+    if (inFlight <= minWindow) this.#baseRoundTrip = Math.max(roundTrip, 0.9 * this.#baseRoundTrip)
+    const target = this.#baseRoundTrip + targetDelay
     if (roundTrip > target) this.#window = Math.max(minWindow, this.#window * target / roundTrip)
-    else if (this.#wasFull && roundTrip < this.#alone + targetDelay / 2) this.#window *= 1.5
-    // All `before` bytes arrived since the previous ping, which gives a lower bound on the link's throughput.
+    else if (this.#wasFull && roundTrip < this.#baseRoundTrip + targetDelay / 2) this.#window *= 1.5
+    // All `inFlight` bytes arrived since the previous ping, which gives a lower bound on the link's throughput.
     if (roundTrip <= target) {
-      this.#window = Math.max(this.#window, targetDelay * before / Math.max(1, now - this.#asked))
+      this.#window = Math.max(this.#window, targetDelay * inFlight / Math.max(1, now - this.#previousPingAt))
     }
-    this.#asked = at
+    this.#previousPingAt = at
     this.#wasFull = false
   }
 }

@@ -23,7 +23,7 @@ export const u32At = (bytes: Uint8Array, offset: number): number =>
   (bytes[offset] ?? 0) * 0x100_0000
   + (((bytes[offset + 1] ?? 0) << 16) | ((bytes[offset + 2] ?? 0) << 8) | (bytes[offset + 3] ?? 0))
 
-/** The count from which a `DataView` is faster. */
+/** From this many values, a `DataView` is faster. */
 const dataViewThreshold = 100
 
 /**

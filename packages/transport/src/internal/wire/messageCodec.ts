@@ -26,7 +26,7 @@ import { flagsProtocol, formats, type MessageOf, type Tag } from "./messageForma
 import { WireError } from "./wireError.ts"
 
 /**
- * The maximum number of runs in a message.
+ * The maximum number of runs (consecutive entries of one term) in a message.
  *
  * @category limits
  * @since 0.1.0
@@ -91,8 +91,8 @@ const assertConsistent = ({ chunk, entries, message }: Envelope): void => {
 }
 
 /**
- * An encoder that caches its last frame. A leader sends the same entries in turn to all followers with the same log, so
- * they are encoded only once.
+ * An encoder that caches its last frame. A leader sends the same entries to each follower at the same log position, so
+ * the entries are encoded only once.
  *
  * @category encoding
  * @since 0.1.0

@@ -12,7 +12,7 @@ export interface Header {
 }
 
 /**
- * The maximum number of runs in a message. A log has one run per term that has entries, so no valid log exceeds this.
+ * The maximum number of runs in a message. A run is the consecutive entries of one term, so no valid log exceeds this.
  */
 export const maxRuns = 65_536
 

@@ -1,5 +1,5 @@
 /**
- * The wire format of each message type. One record per type ensures that a new type defines every operation.
+ * The wire format of each message type. Each type has one `Format` record, so a new type must define every operation.
  *
  * Readers validate their input, and throw a `WireError` for an inconsistent message.
  */
@@ -74,7 +74,7 @@ export const formats: { readonly [T in Tag]: Format<MessageOf<T>> } = {
     write: (writer, message) => {
       writer.u53(message.round)
       writer.bool(message.granted)
-      // Sent only to nodes that report a cluster ID. Older versions do not, and could not decode it.
+      // Only nodes that report a cluster ID receive the membership. Older versions cannot decode it.
       if (message.membership !== undefined) writer.raw(encodeMembership(message.membership))
     },
     read: (reader, header) => withoutEntries(readPreVoteReply(reader, header))
@@ -100,7 +100,7 @@ export const formats: { readonly [T in Tag]: Format<MessageOf<T>> } = {
   AppendEntries: {
     kind: Kind.message + 4,
     flag: { kind: Kind.message + 12, isSet: (message) => message.waivesLease === true },
-    // A follower rejects a heartbeat that refers to an entry it has not received. Every log contains index 0.
+    // A follower rejects a heartbeat that refers to a missing entry, so only a heartbeat for index 0 may overtake.
     mayOvertake: (message) => message.previous.index === 0,
     size: (message) => positionSize + 3 * 8 + runsSize(message.runs),
     write: (writer, message) => {

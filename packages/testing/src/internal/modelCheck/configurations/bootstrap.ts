@@ -1,8 +1,8 @@
 /**
  * Model checker configurations for bootstrap, and for assigning a cluster ID (`origin`) to an older cluster.
  *
- * Cluster IDs are enabled in all of them. Nodes complete a handshake as soon as they can reach each other; later
- * messages may be lost.
+ * Cluster IDs are enabled in all these configurations. Nodes complete a handshake as soon as they can reach each other;
+ * later messages may be lost.
  *
  * @since 0.1.0
  */
@@ -54,7 +54,7 @@ export const foundersDiffer: Configuration = {
 }
 
 /**
- * A cluster of one and two new nodes, n2 and n3, which are a majority of their configured initial members.
+ * n1 is a single-node cluster. The new nodes n2 and n3 list n1 to n3 as initial members, so they form a majority.
  *
  * @category configurations
  * @since 0.1.0
@@ -70,7 +70,8 @@ export const grownByConfiguration: Configuration = {
 }
 
 /**
- * A log format upgrade: the log has no cluster ID, and n3 cannot read one until it is upgraded at an arbitrary time.
+ * A log format upgrade: the log has no cluster ID, and n3 cannot read cluster IDs until it is upgraded at an arbitrary
+ * time.
  *
  * @category configurations
  * @since 0.1.0

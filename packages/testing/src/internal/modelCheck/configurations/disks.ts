@@ -12,7 +12,7 @@ const behind = [
   "node n3 voters=n1,n2,n3 term=1 log=1@1"
 ]
 
-/** n1 is leader. n3 was partitioned, and n1 is probing how much of the snapshot it has. */
+/** n1 is leader. n3 was partitioned, and n1 is probing how much of the snapshot n3 has. */
 const partitioned = [
   "settings snapshotEntries=2 entriesKept=0 snapshotChunkBytes=2 maxChunksInFlight=2",
   ...behind.slice(1),

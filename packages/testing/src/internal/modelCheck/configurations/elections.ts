@@ -18,7 +18,7 @@ export const election: Configuration = {
 }
 
 /**
- * n1 is a candidate in term 2 while a vote for it from term 1 is still in flight.
+ * n1 is a candidate in term 2 while a vote from its term 1 election is still in flight.
  *
  * @category configurations
  * @since 0.1.0

@@ -63,7 +63,7 @@ export const replacement: Configuration = {
 }
 
 /**
- * n1 starts to replace n2 with n3, and one of the two is removed before n3 has caught up.
+ * n1 starts to replace n2 with n3, and either n2 or n3 is removed before n3 has caught up.
  *
  * @category configurations
  * @since 0.1.0

@@ -32,7 +32,7 @@ export const leases: Configuration = {
 }
 
 /**
- * Lease reads on n1, which restarted with four times the election timeout of n2 and n3 and is leader.
+ * The leader n1 serves lease reads after restarting with four times the election timeout of n2 and n3.
  *
  * @category configurations
  * @since 0.1.0
@@ -74,7 +74,7 @@ export const leasesInTransfers: Configuration = {
 }
 
 /**
- * Followers receive true or false reports that the leader is down, while it holds a lease.
+ * While the leader holds a lease, followers receive possibly false reports that it is down.
  *
  * @category configurations
  * @since 0.1.0
@@ -88,7 +88,7 @@ export const leasesWithHints: Configuration = {
 }
 
 /**
- * Followers receive reports that the leader is down, while it starts to request a lease.
+ * While the leader acquires its first lease, followers receive reports that it is down.
  *
  * @category configurations
  * @since 0.1.0
@@ -102,7 +102,7 @@ export const firstLeaseWithHints: Configuration = {
 }
 
 /**
- * Only n3 has promised n1 a lease, and it has restarted since. The leader is reported down.
+ * Only n3 has promised n1 a lease, and n3 has since restarted. The leader is reported down.
  *
  * @category configurations
  * @since 0.1.0

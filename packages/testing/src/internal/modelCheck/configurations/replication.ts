@@ -2,7 +2,7 @@
 import type { Configuration } from "../../../ModelCheck.ts"
 import { led, slowDisks } from "./setups.ts"
 
-/** n1 and n2 have the newer log, and n3 has a longer one with older terms. */
+/** n1 and n2 have the newer log, and n3 has a longer log with older terms. */
 const divided = [
   "settings maxEntriesPerMessage=1",
   "node n1 n2 voters=n1,n2,n3 term=2 log=1@1,2@2 commit=2",
@@ -10,7 +10,7 @@ const divided = [
 ]
 
 /**
- * A leader replicates commands while another is elected, and a message is lost.
+ * A leader replicates commands while a new leader is elected, and a message is lost.
  *
  * @category configurations
  * @since 0.1.0
@@ -124,7 +124,7 @@ export const pair: Configuration = {
 }
 
 /**
- * The leader of five nodes commits a command while another is elected.
+ * The leader of five nodes commits a command while a new leader is elected.
  *
  * @category configurations
  * @since 0.1.0

@@ -6,7 +6,7 @@ export const three = ["node n1 n2 n3"]
 /** n1 is the leader of three nodes in term 1, and all of them have its first entry. */
 export const led = [...three, "timeout n1", "deliver"]
 
-/** As `led`, and n1 holds a lease. */
+/** Like `led`, but n1 holds a lease. */
 export const leased = [...led, "read n1 by lease", "deliver"]
 
 export const slowDisks = ["disk n1 slow", "disk n2 slow", "disk n3 slow"]

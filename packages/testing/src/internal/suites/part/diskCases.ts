@@ -1,4 +1,4 @@
-/** The cases for `Part.Disk`, and for the divergence check and the repair of a state that outlives its process. */
+/** `PartTest` cases for `Part.Disk`, and for the divergence check and repair of on-disk state. */
 import { assert } from "@effect/vitest"
 import type * as Part from "effect-raft/Part"
 import * as Effect from "effect/Effect"
@@ -7,7 +7,7 @@ import * as Exit from "effect/Exit"
 import * as Stream from "effect/Stream"
 import { type DiskCase, type Fixture, otherLog } from "./fixture.ts"
 
-/** Asserts the number of commands in a state on disk, and that the state matches them. */
+/** Asserts that an on-disk state is consistent, and that its number of applied commands is one of `counts`. */
 const expectOneOf = (fixture: Fixture, counts: ReadonlyArray<number>) =>
   Effect.fnUntraced(function*(machine: Part.Machine) {
     const count = yield* fixture.expectConsistent(machine)
@@ -57,7 +57,7 @@ export const diskCases: ReadonlyArray<DiskCase> = [
       const directory = yield* fixture.filled(fixture.half)
       const exit = yield* Effect.exit(fixture.run(directory, expectOneOf(fixture, [0]), otherLog))
       if (Exit.hasDies(exit)) return yield* exit
-      // The other log has applied all commands meanwhile, or none.
+      // The check above applied all commands, unless the other log was rejected.
       const [count, log] = Exit.isSuccess(exit) ? [fixture.commands.length, otherLog] : [fixture.half, undefined]
       yield* fixture.run(directory, expectOneOf(fixture, [count]), log)
     })

@@ -45,7 +45,7 @@ const agree = ({ abilities = [], agree }: Part.Machine) =>
 
 export class Fixture {
   readonly #subject: Subject
-  /** The commands of other services take the indexes in between, and terms change. */
+  /** Sample commands across several terms, with index gaps for other services' commands. */
   readonly commands: ReadonlyArray<Command>
   readonly half: number
 
@@ -61,7 +61,7 @@ export class Fixture {
 
   readonly directory = Effect.flatMap(FileSystem, (files) => files.makeTempDirectoryScoped({ prefix: "effect-raft-" }))
 
-  /** Returns a new directory with the files as a killed process would leave them now. */
+  /** Returns a copy of the directory as a killed process would leave it. */
   readonly afterKill = Effect.fnUntraced({ self: this }, function*(directory: string) {
     const copy = yield* this.directory
     yield* (yield* FileSystem).copy(directory, copy, { overwrite: true })
@@ -109,8 +109,8 @@ export class Fixture {
     Effect.forEach(this.#subject.queries, (query) => machine.read(query, this.commands.at(-1)?.position.index ?? 0))
 
   /**
-   * The bytes that the divergence check compares. Undefined if the state machine offers none now. `meanwhile` runs
-   * between the capture of the state and its serialization.
+   * The bytes that the divergence check compares. Undefined if the state machine cannot provide them now. `meanwhile`
+   * runs between the capture of the state and its serialization.
    */
   readonly keptOf = Effect.fnUntraced(function*(machine: Part.Machine, meanwhile?: Effect.Effect<unknown>) {
     const kept = machine.keep?.()
@@ -119,7 +119,7 @@ export class Fixture {
     return kept && { form: kept.form, bytes: [...kept.bytes()].flatMap((chunk) => [...chunk]) }
   })
 
-  /** The number of commands up to the position that the state machine reports. A state in memory reports none. */
+  /** The number of commands up to the position that the state machine reports. 0 for an in-memory state. */
   readonly countOf = Effect.fnUntraced({ self: this }, function*({ disk }: Part.Machine) {
     if (disk === undefined) return 0
     const { index, term } = yield* disk.position
@@ -129,8 +129,8 @@ export class Fixture {
   })
 
   /**
-   * Asserts that the state has exactly the commands up to its position, and that the remaining commands then get their
-   * usual replies. Returns the number of commands that it had.
+   * Asserts that the state reflects exactly the commands up to its reported position, and returns their number. Also
+   * applies the remaining commands and checks their replies.
    */
   readonly expectConsistent = Effect.fnUntraced({ self: this }, function*(machine: Part.Machine) {
     const count = yield* this.countOf(machine)

@@ -57,7 +57,7 @@ export const chunkOf = (
   return { message, entries: undefined, ...(end > start && { chunk: bytes.subarray(start, end) }) }
 }
 
-/** Snapshot transfer messages. Those of the same type have different terms, so that tests can match them. */
+/** Snapshot transfer messages. Messages of the same type have different terms, so that tests can match them. */
 const snapshotMessages = (from: LogPosition.NodeId): ReadonlyArray<Envelope> => {
   const whole = Uint8Array.of(0, 1, 254, 255)
   const ofWitness = { index: 1, term: 1, membership: joint, size: 0, checksum: 0 }

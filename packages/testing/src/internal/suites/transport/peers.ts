@@ -31,7 +31,7 @@ export const handshakes = (on: Declare): void => {
     "attaches the sender's disk ID to each message, also after a restart with another disk",
     Effect.fnUntraced(function*(stage) {
       const members = yield* Effect.forEach(["a", "b"], (id) => stage.member(id))
-      const received: Array<readonly [life: number, incarnation: number]> = []
+      const received: Array<readonly [generation: number, incarnation: number]> = []
       const b = yield* stage.join("b", { incarnation: 5 }, ({ message }, incarnation) => {
         received.push([message.term, incarnation])
       })
@@ -121,7 +121,7 @@ export const addresses = (on: Declare): void => {
   on(
     "a node without members is reachable by a node that lists it, and can reply",
     Effect.fnUntraced(function*(stage) {
-      // Neither the order of IDs nor the order of joining may matter.
+      // The result must not depend on the order of IDs or the order of joining.
       for (
         const [first, second, lists] of [["a", "b", "a"], ["c", "d", "d"], ["f", "e", "f"], ["h", "g", "g"]] as const
       ) {
