@@ -143,6 +143,24 @@ describe("a cluster whose other nodes are empty", () => {
 })
 
 describe("a new node with a list of initial members", () => {
+  it.effect("does not warn if it is a member and the first message from the leader is late", () =>
+    withWarnings((warnings) =>
+      Effect.gen(function*() {
+        const nodes = yield* TestNodes.make({ ids: [] })
+        const all = ["n1", "n2", "n3"].map(member)
+        for (const id of ["n1", "n2"]) yield* nodes.start(id, all)
+        const leader = yield* nodes.awaitLeader
+        yield* nodes.network.cut(leader.id, "n3")
+        yield* nodes.start("n3", all)
+        yield* TestClock.adjust(2500)
+        yield* nodes.network.heal
+        yield* TestClock.adjust(1000)
+
+        assert.strictEqual((yield* nodes.get("n3").raft.status).leader, leader.id)
+        assert.deepStrictEqual(warnings, [])
+      })
+    ))
+
   it.effect("does not bootstrap after finding a cluster, logs how to add it, and then joins", () =>
     withWarnings((warnings) =>
       Effect.gen(function*() {
@@ -150,7 +168,7 @@ describe("a new node with a list of initial members", () => {
         const leader = yield* nodes.awaitLeader
         const all = ["n1", "n2", "n3", "n4", "n5", "n6", "n7"].map(member)
         for (const id of ["n4", "n5", "n6", "n7"]) yield* nodes.start(id, all)
-        yield* TestClock.adjust(5000)
+        yield* TestClock.adjust(7000)
 
         const { raft } = nodes.get("n4")
         assert.strictEqual((yield* raft.status).leader, undefined)

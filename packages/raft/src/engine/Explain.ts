@@ -85,8 +85,9 @@ const identityProblems = (state: State): ReadonlyArray<string> => {
     : `${identity.met.id} already belongs to a cluster`
   const notAdded = Bootstrap.belongsElsewhere(state) && leader === undefined
     ? [
-      `${cluster}, and the log of ${id} is empty. Add ${id} to it: \`addVoter({ id: "${id}", … })\`. If it was a ` +
-      "member before, its disk is lost: remove it first, then add it under a new id."
+      `${cluster}, and the log of ${id} is empty. If ${id} is a new member, no leader has reached it yet. ` +
+      `Otherwise add it: \`addVoter({ id: "${id}", … })\`. If ${id} has lost its disk, remove it first, then add it ` +
+      "under a new id."
     ]
     : []
   return [...notAdded, ...PeerHandshake.currentRejections(state)]

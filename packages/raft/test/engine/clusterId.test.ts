@@ -117,8 +117,9 @@ describe("an explanation", () => {
 
   it("shows how to add a new node to an existing cluster", () => {
     assert.deepStrictEqual(reasons(Engine.meet(initialMember(), peer("n9", 99, 4321), true)), [
-      "n9 already belongs to a cluster, and the log of n1 is empty. Add n1 to it: `addVoter({ id: \"n1\", … })`. If it was a " +
-      "member before, its disk is lost: remove it first, then add it under a new id."
+      "n9 already belongs to a cluster, and the log of n1 is empty. If n1 is a new member, no leader has reached it " +
+      "yet. Otherwise add it: `addVoter({ id: \"n1\", … })`. If n1 has lost its disk, remove it first, then add it " +
+      "under a new id."
     ])
   })
 

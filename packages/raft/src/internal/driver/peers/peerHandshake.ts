@@ -101,7 +101,6 @@ export class PeerHandshake {
   private readonly warned = new Set<string>()
   private advertisedPast: Past
   private seen: State["identity"]
-  private isWaiting = false
   readonly attributes: Attributes
   private readonly abilities: ReadonlyArray<string>
   private readonly peerAttributes = new Map<NodeId, Attributes>()
@@ -193,25 +192,15 @@ export class PeerHandshake {
 
   /** Why this node and its peers reject each other, with instructions for operators. */
   get warnings(): ReadonlyArray<string> {
-    const { id, identity } = this.current.state
-    const rejections = currentRejections(this.current.state)
-    const met = identity?.met?.id
-    if (met === undefined || !Engine.waitsToBeAdded(this.current.state)) return rejections
-    return [
-      ...rejections,
-      `${met} already belongs to a cluster that ${id} is not a member of. Add it there: addVoter({ id: "${id}", … })`
-    ]
+    return currentRejections(this.current.state)
   }
 
   /** Returns an effect that logs new warnings; undefined if there are none. */
   warn(): Effect.Effect<void> | undefined {
     const { state } = this.current
-    // Fast path, because the loop calls this in every iteration. Only a node with an empty log waits to be added.
-    if (state.identity === this.seen && !this.isWaiting && state.log.last > 0) return undefined
-    const isWaiting = Engine.waitsToBeAdded(state)
-    if (state.identity === this.seen && isWaiting === this.isWaiting) return undefined
+    // Fast path, because the loop calls this in every iteration.
+    if (state.identity === this.seen) return undefined
     this.seen = state.identity
-    this.isWaiting = isWaiting
     const unlogged = this.warnings.filter((warning) => this.isNew(warning))
     return unlogged.length === 0
       ? undefined

@@ -7,9 +7,10 @@
 import * as Log from "../../../engine/data/Log.ts"
 import { isVoter } from "../../../engine/data/membership/Membership.ts"
 import { nobody, type State } from "../../../engine/data/State.ts"
+import * as Engine from "../../../engine/Engine.ts"
 import * as Explain from "../../../engine/Explain.ts"
 
-/** A voter warns after this many election timeouts without a leader. An election takes one or two. */
+/** A voter or a new node warns after this many election timeouts without a leader. An election takes one or two. */
 const maxLeaderlessTimeouts = 10
 
 export interface HealthChange {
@@ -57,9 +58,8 @@ export class LocalHealth {
       return hasWarned ? { message: `${id} has a leader again: ${leader}`, isResolved: true } : undefined
     }
     const elapsed = now - leaderlessSince
-    if (hasWarned || elapsed < maxLeaderlessTimeouts * electionTimeout || !isVoter(Log.membership(log), id)) {
-      return undefined
-    }
+    if (hasWarned || elapsed < maxLeaderlessTimeouts * electionTimeout) return undefined
+    if (!isVoter(Log.membership(log), id) && !Engine.waitsToBeAdded(state)) return undefined
     this.hasWarned = true
     const { reasons } = Explain.explain(state)
     return {
