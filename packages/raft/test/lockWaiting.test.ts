@@ -3,6 +3,7 @@ import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect, Exit, Fiber, Option } from "effect"
 import * as Locks from "effect-raft/Locks"
+import { Busy } from "effect-raft/RaftError"
 
 const config = { electionTimeout: 500, heartbeatInterval: 75 }
 
@@ -62,6 +63,46 @@ describe("withLockIfAvailable", () => {
           assert.closeTo(millis, Math.min(outage, 20_000) + 1000, 1000)
         }), { config })
   )
+
+  it.effect.each([0, 200])(
+    "with maxWait %i, callers that give up do not keep each other from a free lock",
+    (maxWait) =>
+      onLeader(Effect.gen(function*() {
+        const locks = yield* Locks.Locks
+        // Callers arrive faster than requests complete, so one of them is always about to leave.
+        const distant: typeof locks = {
+          ...locks,
+          Acquire: (request) => Effect.tap(locks.Acquire(request), Effect.sleep(40)),
+          Release: (request) => Effect.tap(locks.Release(request), Effect.sleep(40))
+        }
+        yield* hold(500)
+        let holders = 0
+        const work = Effect.gen(function*() {
+          assert.strictEqual(++holders, 1)
+          yield* Effect.sleep(10)
+          holders--
+        })
+        const attempt = Effect.provideService(Locks.withLockIfAvailable(work, "a", { maxWait }), Locks.Locks, distant)
+        const attempts = Array.from({ length: 100 }, (_, i) => Effect.delay(attempt, 15 * i))
+        const results = yield* Effect.all(attempts, { concurrency: "unbounded" })
+        assert.isAbove(results.filter(Option.isSome).length, 5)
+        yield* assertIsFree
+      }))
+  )
+
+  it.effect("works while a member does not support the last attempt", () =>
+    onLeader(Effect.gen(function*() {
+      const locks = yield* Locks.Locks
+      const unsupported = Effect.fail(new Busy({ kind: "Unsupported", retryAfter: 1000 }))
+      const attempt = Effect.provideService(Locks.withLockIfAvailable(Effect.void, "a"), Locks.Locks, {
+        ...locks,
+        Acquire: (request) => "isLast" in request ? unsupported : locks.Acquire(request)
+      })
+      const holder = yield* hold(500)
+      assert.isTrue(Option.isNone(yield* attempt))
+      yield* Fiber.join(holder)
+      assert.isTrue(Option.isSome(yield* attempt))
+    })))
 
   it.effect("limits the wait, and not the work", () =>
     onLeader(Effect.gen(function*() {

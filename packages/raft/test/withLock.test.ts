@@ -214,6 +214,7 @@ StateMachineTest.suite("Locks", {
     ...["t1", "t2", "t3", "t1"].map((ticket) =>
       Locks.Locks.encodeCommand("Acquire", { name: "a", millis: 1000, at: 9, ticket })
     ),
+    Locks.Locks.encodeCommand("Acquire", { name: "a", millis: 1000, at: 9, ticket: "t4", isLast: true }),
     Locks.Locks.encodeCommand("Release", { name: "a", token: 5 }),
     Locks.Locks.encodeCommand("Acquire", { name: "a", millis: 1000, at: 9, ticket: "t1" }),
     Locks.Locks.encodeCommand("Release", { name: "a", token: 0, ticket: "t2" }),

@@ -104,6 +104,12 @@ export const release = (
   return wakeNext(isWaiting ? { ...updated, turns: Turns.leave(turns, name, ticket) } : updated, name, now)
 }
 
+/** Acquires the lock if the caller is next. Otherwise removes the caller from the queue and returns token 0. */
+export const takeOrLeave: typeof takeOrEnqueue = (state, request, now) => {
+  const [taken, token] = takeOrEnqueue(state, request, now)
+  return [token === 0 ? release(state, { ...request, token }, now) : taken, token]
+}
+
 /** The value that a waiter watches: undefined when it must retry. */
 export const tokenFor = ({ token, turns = Turns.empty }: State, name: string, ticket: string): number | undefined =>
   Turns.mustAsk(turns, name, ticket) ? undefined : token
