@@ -186,3 +186,34 @@ it.effect("a lost member that is removed has not returned, and a retried change 
     }
     assert.strictEqual(yield* countOf("changed"), 2)
   })))
+
+it.effect("a lost member has returned once it responds to another leader", () =>
+  seeded(Effect.gen(function*() {
+    const nodes = yield* TestNodes.make()
+    const first = yield* nodes.awaitLeader
+    const lost = first.id === "n3" ? "n2" : "n3"
+    yield* TestClock.adjust(1000)
+    yield* nodes.network.isolate(lost)
+    yield* result(first.raft.propose(bytes("a")))
+    yield* TestClock.adjust(8000)
+    yield* nodes.stop(first.id)
+    yield* nodes.network.heal
+    const second = yield* nodes.awaitLeader
+    yield* TestClock.adjust(1000)
+    assert.deepStrictEqual(yield* reported(nodes, "returned"), [`${lost} responds to ${second.id} again`])
+  })))
+
+it.effect("a node that records more events than the history holds while it has no leader keeps running", () =>
+  seeded(Effect.gen(function*() {
+    const nodes = yield* TestNodes.make()
+    yield* nodes.awaitLeader
+    yield* nodes.network.cut("n2", "n1")
+    yield* nodes.network.cut("n3", "n1")
+    yield* TestClock.adjust(3000)
+    const { backedUp = assert.fail() } = (yield* operatorAt(nodes, "n1")).node("n1")
+    for (let index = 1; index <= 101; index++) yield* result(backedUp({ index, size: 1 }))
+    yield* nodes.network.heal
+    yield* TestClock.adjust(3000)
+    assert.isUndefined((yield* nodes.get("n1").raft.status).stopped)
+    assert.lengthOf(yield* reported(nodes, "backup"), 50)
+  })))

@@ -182,6 +182,45 @@ describe("the leader history", () => {
       assert.match(yield* newestReason(nodes), new RegExp(`^no contact with ${first.id} for`))
     })))
 
+  it.effect("does not attribute the re-election of a leader to its failed transfer", () =>
+    seeded(Effect.gen(function*() {
+      const nodes = yield* TestNodes.make({ ids: ["n1", "n2"] })
+      const { id, raft } = yield* nodes.awaitLeader
+      yield* TestClock.adjust(1000)
+      yield* nodes.network.isolate(id)
+      yield* Effect.forkChild(raft.transfer(id === "n1" ? "n2" : "n1"))
+      yield* TestClock.adjust(10)
+      // Abort the transfer and append an entry, so that only this node can win the next election.
+      yield* result(raft.abortTransfer)
+      yield* Effect.forkChild(raft.propose(bytes("a")))
+      yield* TestClock.adjust(3000)
+      yield* nodes.network.heal
+      yield* TestClock.adjust(3000)
+      assert.strictEqual(yield* newestReason(nodes), `${id} lost leadership and won the next election`)
+    })))
+
+  it.effect("truncates a long reason, and the new leader keeps running", () =>
+    seeded(Effect.gen(function*() {
+      const nodes = yield* TestNodes.make({ ids: ["a", "b", "c"].map((letter) => letter.repeat(80)) })
+      const first = yield* nodes.awaitLeader
+      const [next = assert.fail()] = followers(nodes, first)
+      yield* result(first.raft.transfer(next.id))
+      assert.isUndefined((yield* next.raft.status).stopped)
+      assert.include(yield* newestReason(nodes), "transferred leadership")
+    })))
+
+  it.effect("keeps the time and the reason of the current leader when a follower restarts", () =>
+    seeded(Effect.gen(function*() {
+      const nodes = yield* TestNodes.make()
+      const [{ id } = assert.fail()] = followers(nodes, yield* nodes.awaitLeader)
+      yield* TestClock.adjust(5000)
+      const before = yield* leadersOf(nodes, id)
+      yield* nodes.stop(id)
+      yield* nodes.start(id)
+      yield* TestClock.adjust(1000)
+      assert.deepStrictEqual(yield* leadersOf(nodes, id), before)
+    })))
+
   it.effect("accepts reasons only from the leader, and ignores malformed messages", () =>
     seeded(Effect.gen(function*() {
       const listeners: Array<Parameters<Notes["listen"]>[0]> = []

@@ -11,7 +11,8 @@ import * as Schema from "effect/Schema"
 import * as Log from "../../../engine/data/Log.ts"
 import type { NodeId } from "../../../engine/data/LogPosition.ts"
 import { reachable } from "../../../engine/data/membership/Membership.ts"
-import { isLeader, type State } from "../../../engine/data/State.ts"
+import { isAnswering } from "../../../engine/data/Progress.ts"
+import { isLeader, type Leader, type State } from "../../../engine/data/State.ts"
 import type { Fatal } from "../../../RaftError.ts"
 import type { Notes } from "../../../Transport.ts"
 import type { OperatorStore } from "../../driver/health/operatorStore.ts"
@@ -86,6 +87,8 @@ export class EventHistory {
   private unsent: ReadonlyArray<HistoryEvent> = []
   /** When each unresponsive member was first noticed, on this leader's clock. */
   private readonly silentSince = new Map<NodeId, number>()
+  /** The nodes whose last lifecycle event is `lost`. Cached, because the leader checks them in every iteration. */
+  private lost: ReadonlyArray<NodeId> = []
   private hasEnded = false
 
   constructor(options: Options) {
@@ -122,9 +125,9 @@ export class EventHistory {
     this.publish({ node: this.options.current.state.id, kind, message, ...(by !== undefined && { by }) })
   }
 
-  /** On the leader, records members that have been unresponsive for too long, and members that respond again. */
+  /** On the leader, records members that have been unresponsive for too long. */
   private checkMembers(now: number, silent: ReadonlyArray<NodeId>): void {
-    const { id, log } = this.options.current.state
+    const { id } = this.options.current.state
     for (const node of silent) {
       const since = this.silentSince.get(node) ?? now
       const isLong = now - since >= minOutageMillis
@@ -135,12 +138,15 @@ export class EventHistory {
       const message = `${node} does not respond to ${id}. It has crashed or is partitioned`
       this.publish({ node, kind: "lost", message }, now - since)
     }
-    for (const node of this.silentSince.keys()) {
-      if (silent.includes(node)) continue
-      this.silentSince.delete(node)
-      // A removed member also leaves `silent`, without having responded.
-      const isMember = reachable(Log.membership(log)).some((member) => member.id === node)
-      if (isMember && this.lastLifecycleEventOf(node)?.kind === "lost") {
+    for (const node of this.silentSince.keys()) if (!silent.includes(node)) this.silentSince.delete(node)
+  }
+
+  /** Records the lost members that respond to this leader, even if an earlier leader recorded their loss. */
+  private checkLost({ id, now, role, settings }: State<Leader>): void {
+    for (const progress of role.progress) {
+      const { id: node, servedUntil } = progress
+      const isLostMember = servedUntil === undefined && this.lost.includes(node)
+      if (isLostMember && isAnswering(progress, now, settings.electionTimeout)) {
         this.publish({ node, kind: "returned", message: `${node} responds to ${id} again` })
       }
     }
@@ -165,6 +171,7 @@ export class EventHistory {
   onIteration(state: State, silent: ReadonlyArray<NodeId>): void {
     if (!isLeader(state)) this.silentSince.clear()
     else if (silent.length + this.silentSince.size > 0) this.checkMembers(state.now, silent)
+    if (this.lost.length > 0 && isLeader(state)) this.checkLost(state)
     this.flush(state)
   }
 
@@ -187,7 +194,7 @@ export class EventHistory {
       ...(by !== undefined && { by: by.slice(0, maxLength.by) })
     }
     this.store([event])
-    this.unsent = [...this.unsent, event]
+    this.unsent = [...this.unsent, event].filter((each) => this.events.includes(each))
     this.flush(this.options.current.state)
   }
 
@@ -199,6 +206,8 @@ export class EventHistory {
     const requested = all.filter(({ by }) => by !== undefined).slice(-maxEvents)
     const others = all.filter(({ by }) => by === undefined).slice(-maxEvents)
     this.events = all.filter((event) => requested.includes(event) || others.includes(event))
+    this.lost = this.events.filter((event) => event.kind === "lost" && this.lastLifecycleEventOf(event.node) === event)
+      .map(({ node }) => node)
     this.options.record.writeLater({ events: this.events })
   }
 

@@ -117,11 +117,13 @@ export class LeaderHistory {
     const { id, term } = state
     const since = this.options.clock.currentTimeMillisUnsafe()
     const known = this.reported?.term === term && this.reported.leader === leader ? this.reported.reason : undefined
-    const reason = leader === id ? this.electionReason(state) : known ?? this.transferReason(state)
+    const fullReason = leader === id ? this.electionReason(state) : known ?? this.transferReason(state)
+    const reason = fullReason?.slice(0, maxLength)
+    // After a restart, the current leader is usually already stored.
+    const stored = this.earlier.find((each) => each.term === term && each.leader === leader)
+    const change = { leader, term, since, ...(reason !== undefined && { reason }), ...stored }
     if (this.leaders.length === 0) this.send(state, { before: term })
-    this.leaders = [...this.leaders, { leader, term, since, ...(reason !== undefined && { reason }) }].slice(
-      -maxLeaders
-    )
+    this.leaders = [...this.leaders, change].slice(-maxLeaders)
     if (leader === id && reason !== undefined) this.send(state, { term, reason })
     this.persist()
   }
@@ -142,10 +144,10 @@ export class LeaderHistory {
   }
 
   /** Undefined if the previous leader started no transfer, or remained the leader after it. */
-  private transferReason({ heardLeaderAt, settings }: State): string | undefined {
+  private transferReason({ heardLeaderAt, leader, settings }: State): string | undefined {
     const { transfer } = this
     if (transfer === undefined || transfer.from !== this.leaders.at(-1)?.leader) return undefined
-    if (heardLeaderAt > transfer.at + settings.electionTimeout) return undefined
+    if (leader === transfer.from || heardLeaderAt > transfer.at + settings.electionTimeout) return undefined
     return `${transfer.from} transferred leadership to ${transfer.to}, because ${transfer.why}`
   }
 
