@@ -207,6 +207,18 @@ describe("a member", () => {
     assert.deepStrictEqual(outcomes, [Exit.succeed(1), Exit.succeed(2)])
   })
 
+  it("does not move a client's command to a new session, because another member may have sent it", () => {
+    const { sessionTable, sent, sessions, submit } = make()
+    const outcomes: Array<Outcome> = []
+    submit({ first: 1 }, outcomes)
+    sessionTable.restore(undefined)
+    sessions.release(true)
+    sessionTable.admit(9, { key })
+    sessions.flush(0, target)
+    assert.deepStrictEqual(sent, [])
+    assert.match(outcomes.join(), /Unknown/)
+  })
+
   it("fails a command with Busy if the leader cancelled it", () => {
     const { sessionTable, sessions } = make()
     const outcomes: Array<Outcome> = []

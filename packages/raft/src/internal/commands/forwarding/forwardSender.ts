@@ -212,9 +212,11 @@ export class ForwardSender {
 
   /**
    * Starts a new session after the session table has evicted this one. The outcome of the sent commands cannot be
-   * determined, so their callers get `Unknown`. Unsent commands move to the new session.
+   * determined, so their callers get `Unknown`. Unsent commands of local callers move to the new session.
    */
   private restartSession(): void {
+    // A remote client may have sent the same commands through another member.
+    if (this.isRemoteClient) { for (const command of this.commands) command.isSent = true }
     for (const command of this.commands) if (command.isSent) this.deliver(command, unknownOutcome)
     this.commands = this.commands.filter(({ isSent }) => !isSent)
     this.session = undefined
