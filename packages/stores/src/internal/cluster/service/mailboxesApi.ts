@@ -194,7 +194,7 @@ export const queries = {
   }),
   /**
    * An entity's failed requests with their last reply IDs, in the order in which to retry them. For a workflow this
-   * includes its activities.
+   * includes the activities that made it fail.
    */
   Failed: Replicated.query({
     payload: { type: Text, entity: Text },

@@ -7,6 +7,7 @@ import { initial, MailboxesState } from "./mailboxesState.ts"
 import * as OverviewQueries from "./overviewQueries.ts"
 import * as ReadHandlers from "./readHandlers.ts"
 import * as Retention from "./retention.ts"
+import * as RetryableRequests from "./retryableRequests.ts"
 import * as RunnerHandlers from "./runnerHandlers.ts"
 import * as WriteHandlers from "./writeHandlers.ts"
 
@@ -45,7 +46,7 @@ export class Mailboxes extends Replicated.Service<Mailboxes>()("effect-raft/stor
       Processes: (state, address, _, now) => RunnerHandlers.processes(state, address, now),
       Count: (state, request, _, now) => OverviewQueries.count(state, request, now),
       Failures: OverviewQueries.failures,
-      Failed: OverviewQueries.failed,
+      Failed: RetryableRequests.failed,
       Size: ({ requests }) => HashMap.size(requests),
       Waiting: ReadHandlers.waiting,
       WaitingById: ReadHandlers.waitingById,
