@@ -61,3 +61,15 @@ describe("an outage shorter than the lock expiration", () => {
       assert.isAbove((yield* Clock.currentTimeMillis) - start, 17_000)
     }).pipe(Effect.scoped, inCluster))
 })
+
+it.effect("during a longer outage, concurrent requests fail after the lock expiration, and may have happened", () =>
+  Effect.gen(function*() {
+    const { leader } = yield* TestRunners.three(() => jobs([]), 500)
+    const client = yield* Effect.provideContext(Job.client, leader)
+    yield* Effect.forkChild(outage(60_000), { startImmediately: true })
+    const start = yield* Clock.currentTimeMillis
+    const send = (id: string) => Effect.flip(client(id).Do({ id }, { discard: true }))
+    const errors = yield* Effect.forEach(["a", "b"], send, { concurrency: 2 })
+    for (const error of errors) assert.nestedPropertyVal(error, "cause._tag", "Unknown")
+    assert.isBelow((yield* Clock.currentTimeMillis) - start, 18_000)
+  }).pipe(Effect.scoped, inCluster))

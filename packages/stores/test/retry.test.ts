@@ -37,3 +37,12 @@ it.effect("only retryable errors are retried, for ten seconds even if the clock 
     assert.deepStrictEqual(busy, [9000, 4])
     assert.deepStrictEqual(other, [0, 1])
   }).pipe(Effect.provide(RunningClock.layer)))
+
+it.effect("a request whose earlier attempt may have happened fails with Unknown", () =>
+  Effect.gen(function*() {
+    for (const last of [new RaftError.NotLeader({ leader: undefined }), new RaftError.Busy({ retryAfter: 100 })]) {
+      const errors = [new RaftError.Unknown({ position: undefined })]
+      const request = Effect.suspend(() => Effect.fail(errors.shift() ?? last))
+      assert.strictEqual((yield* Effect.flip(withRetries(request, 500)))._tag, "Unknown")
+    }
+  }).pipe(Effect.provide(RunningClock.layer)))

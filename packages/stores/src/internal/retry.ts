@@ -12,16 +12,19 @@ const defaultTimeout = 10_000
 
 const backoff: Backoff.Limits = { first: 20, longest: 200 }
 
+/** Whether a request failed because of the cluster's condition, and not because of its content. */
+export const isRetryable = (error: unknown): boolean =>
+  error instanceof Busy || error instanceof Unknown || error instanceof NotLeader
+
 /** The delay before the next attempt, in milliseconds; undefined if the error is not retryable. */
 const delayAfter = (error: unknown, failures: number): number | undefined => {
   if (error instanceof Busy) return error.retryAfter
-  const isRetryable = error instanceof Unknown || error instanceof NotLeader
-  return isRetryable ? Backoff.after(backoff, failures) : undefined
+  return isRetryable(error) ? Backoff.after(backoff, failures) : undefined
 }
 
 /**
  * Retries the request until the cluster responds, for at most `millis` milliseconds. If `millis` is a function, it is
- * evaluated after each failure.
+ * evaluated after each failure. If the retries end and any attempt may have happened, the error is `Unknown`.
  */
 export const withRetries = <A, E, R>(
   request: Effect.Effect<A, E, R>,
@@ -29,15 +32,17 @@ export const withRetries = <A, E, R>(
 ): Effect.Effect<A, E, R> =>
   Effect.flatMap(Monotonic.now, (start) => {
     let failures = 0
+    let unknown: E | undefined
     return Effect.retry(request, {
       while: Effect.fnUntraced(function*(error) {
+        if (error instanceof Unknown) unknown = error
         const delay = delayAfter(error, failures++)
         const timeout = typeof millis === "number" ? millis : millis()
         if (delay === undefined || (yield* Monotonic.now) - start + delay >= timeout) return false
         yield* Effect.sleep(delay)
         return true
       })
-    })
+    }).pipe(Effect.mapError((error) => isRetryable(error) ? unknown ?? error : error))
   })
 
 /** Whether a request was rejected because some member runs a version that does not support it. */

@@ -2,7 +2,7 @@
 import { PersistenceError } from "effect/cluster/ClusterError"
 import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
-import { withRetries } from "../retry.ts"
+import { isRetryable, withRetries } from "../retry.ts"
 
 /** The cluster can never store this value, for example because it is too large. */
 export class Unstorable extends Data.TaggedError("Unstorable")<{ readonly cause: unknown }> {
@@ -15,6 +15,10 @@ export class Unstorable extends Data.TaggedError("Unstorable")<{ readonly cause:
 class TooLate extends Data.TaggedError("TooLate") {
   override readonly message = "the cluster did not respond during runner shutdown"
 }
+
+/** Whether `call` failed because the cluster stayed unavailable. */
+export const isOutage = (error: unknown): boolean =>
+  error instanceof PersistenceError && (isRetryable(error.cause) || error.cause instanceof TooLate)
 
 /** A lease read, which the leader serves without writing. */
 export const leaseRead = { consistency: "lease" } as const

@@ -2,10 +2,12 @@
  * Batches concurrent writes into few commands. Items that arrive while a command is in flight join the next batch, so a
  * single caller never waits for a batch to fill.
  */
+import * as Cause from "effect/Cause"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Scope from "effect/Scope"
+import { isOutage } from "../mailboxRequests.ts"
 
 /** How long a command may delay the next, in milliseconds. During an outage, callers must not block each other. */
 const maxDelay = 50
@@ -28,7 +30,11 @@ interface Pending<A, B, E> {
   readonly result: Deferred.Deferred<B | undefined, E>
 }
 
-/** Stores a batch. If it fails, stores each item separately so that a rejected item fails only its own caller. */
+/**
+ * Stores a batch. If it is rejected, stores each item separately so that a bad item fails only its own caller. An
+ * outage fails all callers, because another attempt would double their wait and hide that the batch may have been
+ * stored.
+ */
 const storeAll = <A, B, E>(store: Options<A, B, E>["store"], batch: ReadonlyArray<Pending<A, B, E>>) => {
   const storeOne = ({ result, item }: Pending<A, B, E>) =>
     Deferred.complete(result, Effect.map(Effect.suspend(() => store([item])), (results) => results?.[0]))
@@ -37,7 +43,10 @@ const storeAll = <A, B, E>(store: Options<A, B, E>["store"], batch: ReadonlyArra
   return Effect.matchCauseEffect(Effect.suspend(() => store(batch.map(({ item }) => item))), {
     onSuccess: (results) =>
       Effect.forEach(batch, ({ result }, index) => Deferred.succeed(result, results?.[index]), { discard: true }),
-    onFailure: () => separately
+    onFailure: (cause) =>
+      isOutage(Cause.squash(cause))
+        ? Effect.forEach(batch, ({ result }) => Deferred.failCause(result, cause), { discard: true })
+        : separately
   })
 }
 
