@@ -75,7 +75,9 @@ describe("an option", () => {
       ["lockExpiration is 5000 ms, and must be at least 6000 ms", { lockExpiration: "5 seconds" }],
       ["lockExpiration is Infinity ms, and must be finite", { lockExpiration: Duration.infinity }],
       ["lease is Infinity ms, and must be finite", { lease: Duration.infinity }],
-      ["lease is 0 ms, and must be at least 1 ms", { lease: Number("90s") }],
+      ["lease is NaN ms, and must be at least 1 ms", { lease: Number("90s") }],
+      ["workflowRetention is NaN ms, and must be at least 0 ms", { workflowRetention: Number("30d") }],
+      ["workflowRetention is -1 ms, and must be at least 0 ms", { workflowRetention: -1 }],
       ["maxRequests is NaN, and must be 0 or more", { maxRequests: Number("many") }],
       ["maxRequests is -1, and must be 0 or more", { maxRequests: -1 }]
     ] as const

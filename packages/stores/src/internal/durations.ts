@@ -1,15 +1,26 @@
-/** Converts Effect durations to milliseconds. The cluster stores only finite numbers. */
+/** Converts durations to milliseconds. The cluster stores only finite numbers. */
+import * as Millis from "effect-raft/shared/Millis"
 import * as Duration from "effect/Duration"
 
 /** About 30,000 years, which represents an infinite duration. */
 const forever = 1e15
 
-/** Converts a duration that may be infinite. */
-export const millisOf = (duration: Duration.Input): number => Math.min(forever, Duration.toMillis(duration))
+/** Converts a duration from Effect, which may be infinite. It is not rounded, because refill rates have fractions. */
+export const millisOf = (duration: Duration.Duration): number => Math.min(forever, Duration.toMillis(duration))
+
+const atLeast = (name: string, duration: Duration.Input, min: number): number => {
+  const millis = Millis.ofUnsafe(duration)
+  if (millis >= min) return millis
+  throw new RangeError(`${name} is ${millis} ms, and must be at least ${min} ms`)
+}
+
+/** Validates a retention option, which may be infinite. */
+export const retentionOf = (name: string, duration: Duration.Input): number =>
+  Math.min(forever, atLeast(name, duration, 0))
 
 /** Validates a lock or lease expiration. It must be finite so that an unresponsive process loses what it holds. */
 export const expirationOf = (name: string, duration: Duration.Input, min: number): number => {
-  const millis = Duration.toMillis(duration)
-  if (millis >= min && millis <= forever) return millis
-  throw new RangeError(`${name} is ${millis} ms, and must be ${millis < min ? `at least ${min} ms` : "finite"}`)
+  const millis = atLeast(name, duration, min)
+  if (millis <= forever) return millis
+  throw new RangeError(`${name} is ${millis} ms, and must be finite`)
 }

@@ -3,7 +3,7 @@ import { MessageStorage } from "effect/cluster/MessageStorage"
 import { RunnerStorage } from "effect/cluster/RunnerStorage"
 import * as Snowflake from "effect/cluster/Snowflake"
 import * as Layer from "effect/Layer"
-import { expirationOf, millisOf } from "../durations.ts"
+import { expirationOf, retentionOf } from "../durations.ts"
 import type { Options } from "../options.ts"
 import * as Messages from "./messages/messageStorage.ts"
 import { LocalRunner } from "./runners/localRunner.ts"
@@ -20,7 +20,8 @@ export const layer = (
 ): Layer.Layer<MessageStorage | RunnerStorage, never, Mailboxes> => {
   const millis = expirationOf("lockExpiration", lockExpiration, minLockExpiration)
   if (!(maxRequests >= 0)) throw new RangeError(`maxRequests is ${maxRequests}, and must be 0 or more`)
-  const messages = Messages.make({ maxRequests, workflowRetention: millisOf(workflowRetention), isRemote })
+  const retention = retentionOf("workflowRetention", workflowRetention)
+  const messages = Messages.make({ maxRequests, workflowRetention: retention, isRemote })
   return Layer.merge(Layer.effect(MessageStorage, messages), Layer.effect(RunnerStorage, Runners.make)).pipe(
     Layer.provide([LocalRunner.layer(millis, !isRemote), Snowflake.layerGenerator])
   )
