@@ -45,6 +45,14 @@ for (const [name, layer] of Object.entries(layers)) {
         assert.isUndefined(yield* store.get(one))
       }).pipe(Effect.scoped, provide))
 
+    it.effect("deletes a value whose TTL has a fraction of a millisecond", () =>
+      Effect.gen(function*() {
+        const store = yield* (yield* Persistence.Persistence).make({ storeId: "a", timeToLive: () => 5000 / 3 })
+        yield* store.set(one, Exit.succeed("good"))
+        yield* Effect.sleep("3 seconds")
+        assert.strictEqual(yield* (yield* KeyValueStore.KeyValueStore).size, 0)
+      }).pipe(Effect.scoped, provide))
+
     it.effect("keeps entries without a TTL forever, and isolates stores from each other", () =>
       Effect.gen(function*() {
         const persistence = yield* Persistence.Persistence
@@ -135,4 +143,12 @@ it.effect("`BackingPersistence` keeps an entry with an infinite TTL", () =>
     yield* store.setMany([["b", { is: 2 }, Duration.infinity]])
     yield* Effect.sleep("1 minute")
     assert.deepStrictEqual(yield* store.getMany(["a", "b"]), [{ is: 1 }, { is: 2 }])
+  }).pipe(Effect.scoped, Effect.provide([TestStores.singleNode, RunningClock.layer])))
+
+it.effect("setMany stores entries whose keys together exceed the size limit of a command", () =>
+  Effect.gen(function*() {
+    const store = yield* (yield* Persistence.BackingPersistence).make("a")
+    const entry = (i: number) => [`${i}`.padEnd(10_000), {}, undefined] as const
+    yield* store.setMany([entry(-1), ...Array.from({ length: 449 }, (_, i) => entry(i))])
+    assert.strictEqual(yield* (yield* KeyValueStore.KeyValueStore).size, 450)
   }).pipe(Effect.scoped, Effect.provide([TestStores.singleNode, RunningClock.layer])))

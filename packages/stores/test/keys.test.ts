@@ -116,3 +116,20 @@ describe("one request", () => {
       }).pipe(Effect.scoped, Effect.provide(RunningClock.layer))
   )
 })
+
+it.effect("modify does not fail if its function throws only for a value that was already overwritten", () =>
+  Effect.gen(function*() {
+    const nodes = yield* TestStores.three
+    yield* Effect.sleep("3 seconds")
+    const statuses = yield* Effect.forEach(nodes, ({ raft }) => raft.status)
+    const [leader = 0, follower = 0] = ["leader", "follower"].map((each) =>
+      statuses.findIndex(({ role }) => role === each)
+    )
+    const storeAt = (i: number) => Context.get(nodes[i]?.services ?? assert.fail(), KeyValueStore.KeyValueStore)
+    const network = yield* MemoryNetwork.MemoryNetwork
+    yield* storeAt(follower).set("a", "not JSON")
+    yield* network.isolate(`n${follower + 1}`)
+    yield* storeAt(leader).set("a", "1")
+    yield* network.heal
+    assert.strictEqual(yield* storeAt(follower).modify("a", (value) => String(JSON.parse(value) + 1)), "2")
+  }).pipe(Effect.scoped, Effect.provide([MemoryNetwork.layer({ delay: [1, 1] }), RunningClock.layer])))

@@ -44,14 +44,17 @@ const read = (text: string | undefined, now: number): object | undefined => {
 }
 
 /** Splits entries into batches of one command each. */
-const batchesOf = <A extends { readonly text: string }>(entries: ReadonlyArray<A>): ReadonlyArray<ReadonlyArray<A>> => {
+const batchesOf = <A extends { readonly key: string; readonly text: string }>(
+  entries: ReadonlyArray<A>
+): ReadonlyArray<ReadonlyArray<A>> => {
   const batches: Array<Array<A>> = []
   let length = Number.POSITIVE_INFINITY
   for (const entry of entries) {
-    length += entry.text.length
+    const size = entry.key.length + entry.text.length
+    length += size
     if (length > maxCharacters) {
       batches.push([])
-      length = entry.text.length
+      length = size
     }
     batches.at(-1)?.push(entry)
   }

@@ -11,13 +11,13 @@ import type { Keys } from "./keysService.ts"
 import type { Value } from "./keysState.ts"
 
 const exitPrefix = /^\[\{"_tag":"(?:Success|Failure)"/
-const expirySuffix = /,(\d+)\]$/
+const expirySuffix = /,(\d+(?:\.\d+)?)\]$/
 
 /** The TTL of a value written now, in milliseconds; undefined if it does not expire. */
 const millisOf = ({ isBinary, text }: Value, now: number): number | undefined => {
   if (isBinary || !exitPrefix.test(text)) return undefined
   // Match only the tail, which is fast for long strings.
-  const [, time] = expirySuffix.exec(text.slice(-20)) ?? []
+  const [, time] = expirySuffix.exec(text.slice(-24)) ?? []
   return time === undefined || Number(time) < now ? undefined : Number(time) - now
 }
 

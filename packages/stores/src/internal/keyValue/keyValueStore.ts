@@ -2,6 +2,7 @@
 import * as Text from "effect-raft/shared/Text"
 import * as Effect from "effect/Effect"
 import * as Base64 from "effect/encoding/Base64"
+import * as Equal from "effect/Equal"
 import * as Layer from "effect/Layer"
 import * as KeyValueStore from "effect/persistence/KeyValueStore"
 import * as Result from "effect/Result"
@@ -41,10 +42,20 @@ const modifyWith = <A extends string | Uint8Array>(
   read: (value: Value) => A
 ) =>
   Effect.fnUntraced(function*(key: string, f: (value: A) => A) {
-    // A stale value is safe because the command compares it. Only absence needs a linearizable read.
-    let before = (yield* keys.Get({ key }, { consistency: "stale" })) ?? (yield* keys.Get({ key }))
+    // A stale value is safe because the command compares it. Only absence or an exception needs a linearizable read.
+    const stale = yield* keys.Get({ key }, { consistency: "stale" })
+    let before = stale ?? (yield* keys.Get({ key }))
+    let mayBeStale = stale !== undefined
     while (before !== undefined) {
-      const after = f(read(before))
+      const input = read(before)
+      const computed = Result.try(() => f(input))
+      const current: Value | undefined = Result.isFailure(computed) && mayBeStale ? yield* keys.Get({ key }) : before
+      mayBeStale = false
+      if (!Equal.equals(current, before)) {
+        before = current
+        continue
+      }
+      const after = Result.getOrThrow(computed)
       const { found, isReplaced } = yield* keys.Replace({ key, before, after: toValue(after) })
       if (isReplaced) return after
       before = found
