@@ -2,9 +2,10 @@
 import { RunningClock } from "@effect-raft/testing"
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Layer, Random, Schema } from "effect"
-import { MemoryNetwork } from "effect-raft"
+import { MemoryNetwork, RaftError } from "effect-raft"
 import { PersistedQueue } from "effect/persistence"
 import { Queues } from "../src/internal/queue/queuesService.ts"
+import { Workers } from "../src/internal/queue/workers.ts"
 import * as TestStores from "./TestStores.ts"
 
 const makeMails = PersistedQueue.make({ name: "mails", schema: Schema.String, maxAttempts: 1 })
@@ -136,3 +137,19 @@ it.effect(
     }).pipe(Effect.scoped, run),
   60_000
 )
+
+it.effect("an interrupted worker returns the element that it never received, although the cluster is briefly busy", () =>
+  Effect.gen(function*() {
+    const services = yield* TestStores.singleNodeWithServices
+    const [queues, mails] = [Context.get(services, Queues), yield* mailsOf(services)]
+    yield* mails.offer("a")
+    let attempts = 0
+    const busy = Effect.fail(new RaftError.Busy({ kind: "Overloaded", retryAfter: 50 }))
+    const { take } = new Workers({
+      ...queues,
+      Next: (request) => Effect.andThen(queues.Next(request), Effect.never),
+      Leave: (request) => Effect.suspend(() => attempts++ === 0 ? busy : queues.Leave(request))
+    }, 90_000)
+    yield* Effect.timeoutOption(take({ name: "mails", maxAttempts: 1, retryDelay: () => Effect.never }), 500)
+    assert.strictEqual(yield* Effect.timeout(mails.take(Effect.succeed), 1000), "a")
+  }).pipe(Effect.scoped, run))

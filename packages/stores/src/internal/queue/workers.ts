@@ -111,7 +111,8 @@ export class Workers {
   })
 
   private leave(queue: string, ticket: string) {
-    return Effect.ignore(Effect.timeout(Effect.interruptible(this.queues.Leave({ queue, ticket })), shutdownTimeout))
+    const request = withRetries(this.queues.Leave({ queue, ticket }), shutdownTimeout)
+    return Effect.ignore(Effect.timeout(Effect.interruptible(request), shutdownTimeout))
   }
 
   /**
