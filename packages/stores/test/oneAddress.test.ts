@@ -36,9 +36,9 @@ describe("two remote clients with the same address", () => {
       assert.deepStrictEqual(polls, polls.map(() => [2, 0]))
       assert.lengthOf(lines.filter((line) => String(line).includes("another process runs as localhost:34431")), 2)
 
-      // The first process stops responding. Its locks last 35 seconds, and it is presumed dead after half of that.
-      const later = yield* Effect.replicateEffect(Effect.delay(other.poll, "5 seconds"), 5)
-      assert.deepStrictEqual(later, [0, 0, 0, 2, 2])
+      // The first process stops responding. It may only be partitioned, so it keeps its locks for all 35 seconds.
+      const later = yield* Effect.replicateEffect(Effect.delay(other.poll, "8 seconds"), 6)
+      assert.deepStrictEqual(later, [0, 0, 0, 0, 2, 2])
     }).pipe(Effect.scoped, Effect.provide([MemoryNetwork.layer(), RunningClock.layer])))
 })
 
