@@ -6,8 +6,8 @@
  * the other callers wait. A function therefore usually runs once, and at most twice. It may run more often if
  * another caller uses `set`, if its process stalls for three seconds, or while a member runs an older version.
  *
- * After `NotLeader` or `Busy` the value was not changed. After `Unknown` or `Fatal` it may have been, and the function
- * is not rerun.
+ * After `NotLeader` or `Busy` the value was not changed. After `Unknown` or `Fatal` it may have changed, and the
+ * function is not rerun.
  *
  * Each update writes the whole value to every node's log. For a large state, or one whose parts change independently,
  * use `Replicated.Service`.
@@ -98,7 +98,7 @@ export const set: {
 
 /**
  * Atomically computes a result and a new value with an effectful function, and returns the result. If the effect fails,
- * the value is unchanged. If it returns the value that it received, unmodified, nothing is written.
+ * the value is unchanged. If the function returns its argument unmodified, nothing is written.
  *
  * @category mutations
  * @since 0.1.0

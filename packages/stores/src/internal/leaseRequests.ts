@@ -4,7 +4,7 @@
  *
  * - A grant that arrives late may have expired, so the request is repeated.
  * - A node that does not apply its log may still forward commands. Retries would then renew a lease that the caller
- *   never learns of. After a request without a response, the next one therefore waits until a query succeeds.
+ *   never learns of. After a request without a response, the next request therefore waits until a query succeeds.
  */
 import { Unknown } from "effect-raft/RaftError"
 import * as Cause from "effect/Cause"

@@ -15,7 +15,7 @@ export interface Options {
   readonly others: () => ReadonlyArray<OtherMember>
   /** The capabilities that the cluster has enabled. Returns a new array after each change. */
   readonly agreed?: () => ReadonlyArray<string>
-  /** Called with the reason whenever a command is rejected until the members change. */
+  /** Called with the reason whenever a command is rejected because a member does not support it. */
   readonly onBusy: (reason: string) => void
 }
 
@@ -38,7 +38,7 @@ export class Admission {
     this.options = options
   }
 
-  /** The check for the current members and capabilities. It is a new object after each change to them. */
+  /** The check for the current members and capabilities. Each change creates a new object. */
   get check(): CommandCheck | undefined {
     const others = this.options.others()
     const agreed = this.options.agreed?.()
@@ -52,7 +52,7 @@ export class Admission {
 
   /**
    * Returns why a command of this size is rejected; undefined if it is admitted. `isKnown` means that a node with an
-   * admission check has already encoded or validated it.
+   * admission check has already encoded or validated the command.
    */
   rejectionOf(command: Uint8Array | string, bytes: number, isKnown: boolean): Rejection | undefined {
     const { maxCommandBytes, onBusy } = this.options

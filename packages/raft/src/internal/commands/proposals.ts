@@ -32,7 +32,7 @@ import type { Sessions } from "./sessions/sessions.ts"
 
 /** The commands that arrived between two loop iterations. They share one buffer. */
 interface Arrivals {
-  /** The admission check in effect when the first of them arrived. */
+  /** The admission check in effect when the first command arrived. */
   check: Admission["check"]
   /** Empty until the batch is closed. */
   rows: Rows
@@ -137,7 +137,7 @@ export class Proposals {
     const answer = applied === undefined ? resume : withApplied(applied, resume)
     const { arrivals, buffer, callers, config: { maxCommandBytes } } = this
     if (buffer.count === 0) arrivals.check = this.admission.check
-    // Faster: such a string is encoded later with its batch. Until then each character counts as one byte.
+    // Faster: a validated string is encoded later with its batch. Until then each character counts as one byte.
     const isAdmitted = isKnown && typeof command === "string" && arrivals.check?.isUniform !== false
       && command.length * maxBytesPerChar <= maxCommandBytes
     const entry = isAdmitted || typeof command !== "string" ? command : Text.encode(command)
@@ -255,7 +255,7 @@ export class Proposals {
 
   /**
    * Requeues unapplied commands from earlier terms: once an entry of `term` is applied, they can never be committed.
-   * Newer commands have been waiting for this.
+   * Newer commands wait until then, to preserve the order.
    */
   private requeueOverwritten(term: Term): void {
     const overwritten = this.appended.filter((each) => each.term < term)

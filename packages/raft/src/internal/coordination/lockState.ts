@@ -110,7 +110,7 @@ export const takeOrLeave: typeof takeOrEnqueue = (state, request, now) => {
   return [token === 0 ? release(state, { ...request, token }, now) : taken, token]
 }
 
-/** The value that a waiter watches: undefined when it must retry. */
+/** The value that a waiter watches: undefined when the waiter must retry. */
 export const tokenFor = ({ token, turns = Turns.empty }: State, name: string, ticket: string): number | undefined =>
   Turns.mustAsk(turns, name, ticket) ? undefined : token
 

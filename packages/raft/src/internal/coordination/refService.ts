@@ -82,7 +82,7 @@ export const Service =
     return Object.assign(service, { layer })
   }
 
-/** The results come from the query's handler, whose type the compiler has checked. */
+/** Watches a query. The cast is safe because the results come from the query's typed handler. */
 const watch = <A, Tag extends "Get" | "MustAsk">(ref: Ref<A>, tag: Tag, payload: Parameters<Ref<A>[Tag]>[0]) =>
   ClientStreams.watch(ref, { tag, payload, options: undefined }) as Stream.Stream<
     Effect.Success<ReturnType<Ref<A>[Tag]>>,

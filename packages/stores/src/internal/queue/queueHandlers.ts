@@ -133,7 +133,7 @@ export const renew = (state: QueuesState, { lease, ticket }: Payload<"Renew">, n
   return element === undefined ? state : put(state, { ...element, time: now + lease })
 }
 
-/** Drops a finished element's payload. It is kept only for deduplication. */
+/** Drops a finished element's payload. The element is kept only for deduplication. */
 const finished = (taken: Element, now: number): Element => {
   const { failure: _failure, ...element } = taken
   return element.isSingle === true

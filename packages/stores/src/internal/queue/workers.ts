@@ -55,7 +55,7 @@ export class Workers {
   /** Waits for an element, which this worker holds until the scope closes. */
   readonly take: Take = Effect.fnUntraced({ self: this }, function*(options) {
     const { maxAttempts, name } = options
-    // As in Effect's stores, no element has an attempt left.
+    // No element has an attempt left, so wait forever, as Effect's stores do.
     if (maxAttempts <= 0) return yield* Effect.never
     const semaphore = this.semaphores.get(name) ?? Semaphore.makeUnsafe(1)
     this.semaphores.set(name, semaphore)
@@ -91,7 +91,7 @@ export class Workers {
     const taken = Effect.map(queues.Next(request), (element) => ({ element, isWaiting: true }))
     const fallback = Effect.map(queues.Take(request), (element) => ({ element, isWaiting: false }))
     let attempt = orFallback(taken, fallback)
-    // The first renewal follows a third of the lease after the grant, and needs time itself.
+    // A grant must leave time for the first renewal, which starts a third of the lease later.
     const send = LeaseRequests.make({ barrier: queues.IsReady({ queue: name }), maxAge: lease / 2 })
     while (true) {
       const granted = send(attempt, ({ element }) => element !== null)

@@ -19,7 +19,7 @@ export const offsetsIn = (commands: PackedCommands): ReadonlyArray<number> => {
 
 const none = PackedCommands.of([])
 
-/** Copies some commands to their own buffer, so that they do not retain the others. */
+/** Copies some commands to their own buffer, so that they do not retain the whole batch. */
 export const pick = (commands: PackedCommands, offsets: ReadonlyArray<number>): PackedCommands =>
   offsets.length === 0 ? none : PackedCommands.of(offsets.map((i) => commands.get(i)))
 

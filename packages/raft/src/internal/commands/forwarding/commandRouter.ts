@@ -18,8 +18,8 @@
  * `Sessions.submit`. `LeaderEntries` adds the leader's entries for cluster time and capabilities.
  *
  * The log may contain sessions and times only after a membership with `format: 1` (`LogFormatUpgrade`). Until then,
- * followers hold commands for up to an election timeout and then reject them. They reject them immediately if the
- * transport has no side channel.
+ * followers hold commands for up to an election timeout and then reject them. If the transport has no side channel, the
+ * rejection is immediate.
  */
 import type * as Clock from "effect/Clock"
 import type { Input } from "../../../engine/data/Input.ts"
@@ -157,7 +157,7 @@ export class CommandRouter implements CommandSource {
     const { leader, term } = state
     if (leader === undefined) return "engine"
     this.firstLeaderAt = Math.min(this.firstLeaderAt, now)
-    // The new leader's log decides the outcome of earlier commands. Those that it dropped must be resent first.
+    // The new leader's log decides the outcome of earlier commands. Dropped commands must be resent first.
     if (this.options.proposals.isUndecided(term)) return "wait"
     // A leader appends its own commands without sequence numbers, after those it had forwarded to earlier leaders.
     if (isLeader(state)) return this.clients.isAcknowledgedIn(term) ? "engine" : "leader"
@@ -166,7 +166,7 @@ export class CommandRouter implements CommandSource {
     return now < this.sessionsDeadline ? "wait" : "engine"
   }
 
-  /** Until when commands wait for the log format to support sessions. */
+  /** The deadline for commands that wait for the log format to support sessions. */
   private get sessionsDeadline(): number {
     return this.firstLeaderAt + this.options.limits.electionTimeout
   }
@@ -266,7 +266,7 @@ export class CommandRouter implements CommandSource {
     if (now >= proposals.callers.expiry) proposals.expire(now, state)
     // Commands that were waiting for a leader are submitted in the next iteration.
     const isDue = proposals.isWaiting && this.destination(now, state).route !== "wait"
-    // So are forwarded commands and the leader's metadata entries, once this node can accept commands.
+    // Forwarded commands and metadata entries also need an iteration once this node can accept commands.
     const hasMore = this.receiver.hasArrivals || this.leaderEntries.hasWork
     if (isDue || (hasMore && this.readyTerm(state) !== this.collectedIn)) this.options.wake()
   }

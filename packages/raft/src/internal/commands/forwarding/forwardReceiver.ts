@@ -30,7 +30,7 @@ interface Batch extends Rows {
 interface ReceivedCommands {
   readonly from: NodeId
   readonly commands: Commands
-  /** Whether they have the session's next sequence numbers, in which case the leader appends them. */
+  /** Whether the commands have the session's next sequence numbers, in which case the leader appends them. */
   readonly isInOrder: boolean
 }
 

@@ -55,7 +55,7 @@ export interface Options {
   readonly generateKey: () => Uint8Array
   /** Returns false if the message was certainly not sent. */
   readonly send: (to: NodeId, message: ForwardingMessage) => boolean
-  /** The initial retransmission timeout, in milliseconds. When it expires, everything is resent and it doubles. */
+  /** The initial retransmission timeout, in milliseconds. Each expiry resends all commands and doubles the timeout. */
   readonly retransmitTimeout: number
   /** The maximum bytes per message, unless a single command is larger. */
   readonly maxMessageBytes: number

@@ -15,7 +15,7 @@ import type { Index } from "../../../engine/data/LogPosition.ts"
 import type { EntryMetadata, SequenceId } from "../entryFormat.ts"
 import * as SessionKey from "./sessionKey.ts"
 
-/** For how many sessions cancellations are retained, and how many per session. */
+/** The limits on retained cancellations: the number of sessions, and ranges per session. */
 const cancellationLimits = { sessions: 1024, perSession: 256 }
 
 /** The sequence numbers `first` to `last`. A client may cancel any number of them in one entry. */
@@ -151,7 +151,7 @@ export class SessionTable {
     return { version: 1, now: this.time, agreed: this.agreements, sessions }
   }
 
-  /** Replaces the table with the one from a snapshot. A snapshot without one was taken while the table was empty. */
+  /** Restores the table from a snapshot. `saved` is undefined if the table was empty at that time. */
   restore(saved: Saved | undefined): void {
     const { agreed = [], now = 0, sessions = [] } = saved ?? {}
     this.time = now

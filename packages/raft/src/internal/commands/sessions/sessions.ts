@@ -2,9 +2,9 @@
  * The sessions that send commands through this node: its own, for local callers, and those of remote clients.
  *
  * A remote client assigns its own sequence numbers and may send commands to any member. The member forwards them to the
- * leader like local commands, and responds once its own state machine has applied them. If it does not respond, the
- * client retries at another member with the same sequence numbers. The session table applies each number only once, and
- * every member caches recent replies of all clients for such retries.
+ * leader like local commands, and responds once its own state machine has applied them. If the member does not respond,
+ * the client retries at another member with the same sequence numbers. The session table applies each number only once,
+ * and every member caches recent replies of all clients for such retries.
  *
  * The node's session has one `ForwardSender`. A client's session has one per pending request.
  */
@@ -59,7 +59,7 @@ export class Sessions {
   private readonly own: ForwardSender
   /** All senders that have commands in flight or are waiting for their session. */
   private readonly open = new Set<ForwardSender>()
-  /** Senders whose session is not in the session table yet, each with the callback for when it is. */
+  /** Senders whose session is not in the session table yet, each with its `opened` callback. */
   private readonly opening = new Map<ForwardSender, CommandRequest["opened"]>()
   /** The remaining senders, by session ID. */
   private readonly bySession = new Map<Index, Set<ForwardSender>>()
@@ -67,7 +67,7 @@ export class Sessions {
   private readonly fresh = new Set<ForwardSender>()
   /** Senders that may have commands to release, because commands of their session were just applied. */
   private readonly changed = new Set<ForwardSender>()
-  /** Senders waiting for a cancellation. That yields no reply, so they check the session table after each entry. */
+  /** Senders waiting for a cancellation. It yields no reply, so they check the session table after each entry. */
   private readonly inDoubt = new Set<ForwardSender>()
   private readonly replies = new ReplyCache()
   private target: Target | undefined
@@ -170,7 +170,7 @@ export class Sessions {
       this.replies.add(session, number, replies)
     }
     for (const sender of this.bySession.get(session) ?? []) {
-      // Add it first: the last reply ends the request, and `remove` then deletes the sender from all sets.
+      // Add the sender first: the last reply ends the request, and `remove` then deletes the sender from all sets.
       this.changed.add(sender)
       replies.forEach((reply, offset) => sender.applied(session, number + offset, ofReply(reply), index + offset))
     }
@@ -207,7 +207,7 @@ export class Sessions {
   private leave(session: Index | undefined, sender: ForwardSender): void {
     if (session === undefined) return
     this.unregister(session, sender)
-    // Its last reply may have ended its request.
+    // The sender's last reply may have ended its request.
     if (sender.sessionId === undefined && this.open.has(sender)) this.opening.set(sender, undefined)
   }
 

@@ -2,15 +2,15 @@
  * The cluster clock, which leases use. The leader attaches its time to commands, so all nodes agree on it.
  *
  * A new leader continues from the last time in the log. It excludes the period without a leader, because no client
- * could renew a lease then. The clock never runs faster than real time, so a lease never expires early. It may expire
- * late: by the time without a leader, plus milliseconds per change of leader.
+ * could renew a lease then. The clock never runs faster than real time, so a lease never expires early. A lease may
+ * expire late: by the time without a leader, plus milliseconds per change of leader.
  *
  * Only monotonic clocks are used, because setting a machine's wall clock must not expire a lease.
  */
 import type * as Clock from "effect/Clock"
 import { nowOf } from "../../../shared/Monotonic.ts"
 
-/** Whether this node is the leader, and how long the cluster was without one before. */
+/** Whether this node is the leader, and how long the cluster had no leader. */
 export interface Leadership {
   /** The current term, if this node is the leader and can accept commands; otherwise undefined. */
   readonly term: number | undefined

@@ -9,7 +9,7 @@ import type { EngineClock } from "../../driver/engineClock.ts"
 /** The cooldown lasts `factor` times as long as the preceding scan, up to `maxMillis`. */
 const cooldown = { factor: 10, maxMillis: 50 }
 
-/** If a change is still due after it was made, the leader logs the next tick after this many milliseconds. */
+/** If the state machine still reports a past due time, the leader logs the next tick after this many milliseconds. */
 const overdueDelay = 1000
 
 export class NextDue {
@@ -22,7 +22,7 @@ export class NextDue {
 
   /**
    * Returns the cluster time at which the leader must log a tick. `scan` queries the state machine. `hasJustRun` means
-   * that it has just made all changes that were due.
+   * that the state machine has just made all changes that were due.
    */
   after(now: number, hasJustRun: boolean, scan: () => number): number {
     const start = this.clock.now()

@@ -2,8 +2,8 @@
  * The leader history: the cluster's leaders, and the reason for each change of leader.
  *
  * No single node has all of this information. A leader that transfers leadership has the reason for the transfer, and
- * the new leader has the reason for its election, so both broadcast theirs. These messages may be lost, in which case
- * some members lack the reason.
+ * the new leader has the reason for its election, so each broadcasts its reason. These messages may be lost, in which
+ * case some members lack the reason.
  *
  * The history is persisted in the `OperatorStore`. After startup, a node requests the leaders that it missed from its
  * peers.

@@ -34,7 +34,7 @@ export interface Status extends ProcessInfo {
   /** The last index that the newest snapshot covers; 0 if there is no snapshot. */
   readonly snapshot: Index
   /**
-   * The oldest snapshot that the log continues, from which point-in-time recovery can start. Its index is 0 while the
+   * The oldest snapshot from which point-in-time recovery can replay the log. Its index is 0 while the
    * log has all entries. Absent if the storage does not list its snapshots, and on older versions.
    */
   readonly recoverableFrom?: RetainedSnapshot

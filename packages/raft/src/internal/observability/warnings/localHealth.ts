@@ -1,8 +1,7 @@
 /**
  * Reports local health problems: a stalled disk, an automatic leadership transfer, or the lack of a leader.
  *
- * The leader reports unreachable members, but a partitioned node cannot reach the leader, and a cluster without a
- * quorum has none.
+ * Each node reports these itself, because the leader may be unreachable, and a cluster without a quorum has no leader.
  */
 import * as Log from "../../../engine/data/Log.ts"
 import { isVoter } from "../../../engine/data/membership/Membership.ts"

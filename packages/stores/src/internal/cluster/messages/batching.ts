@@ -9,7 +9,7 @@ import * as Fiber from "effect/Fiber"
 import * as Scope from "effect/Scope"
 import { isOutage } from "../mailboxRequests.ts"
 
-/** How long a command may delay the next, in milliseconds. During an outage, callers must not block each other. */
+/** How long a batch waits for the previous batch, in milliseconds. In an outage, callers must not block each other. */
 const maxDelay = 50
 
 /** The approximate size limit of a batch, in characters. A single item may exceed it. */

@@ -2,9 +2,9 @@
  * Lets the local runner read new requests without a round trip to the leader. Tracks the requests that local callers
  * are waiting for and that the runner has not read yet.
  *
- * A runner normally reads through the leader so that it misses no message. When it is woken for a request that this
- * process stored, the local node already has that request, so the runner reads it there. It then reads through the
- * leader as well, because other processes may have stored messages just before.
+ * A runner normally reads through the leader so that it misses no message. A request that this process stored is
+ * already on the local node, so the runner reads it there first. The runner then reads through the leader as well,
+ * because other processes may have stored messages just before.
  */
 import * as EntityAddress from "effect/cluster/EntityAddress"
 import * as EntityId from "effect/cluster/EntityId"

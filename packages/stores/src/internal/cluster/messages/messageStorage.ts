@@ -35,8 +35,8 @@ const deleteBatchSize = 100
 /**
  * Chooses the read consistency for a query about an entity's messages.
  *
- * A workflow may read its own messages, such as interrupts, from stale state: if the local node lacks one, the runner
- * delivers it later and the workflow handles it then. The `run` request is excluded because any process may query it.
+ * A workflow may read its own messages, such as interrupts, from stale state: the runner later delivers any message
+ * that the local node lacks. The `run` request is excluded because any process may query it.
  */
 const consistencyFor = (self: LocalRunner["Service"], { entityType, shardId }: EntityAddress, tag: string) =>
   isOfWorkflow({ type: entityType }) && tag !== "run"
@@ -138,7 +138,7 @@ const makeEncoded = Effect.fnUntraced(function*(options: Options, localReads: Lo
   return encoded
 })
 
-/** A reply that cannot be stored is replaced by a defect. Otherwise its caller would wait forever. */
+/** Creates the storage. An unstorable reply is replaced by a defect, or its caller would wait forever. */
 export const make = Effect.fnUntraced(function*(options: Options) {
   const mailboxes = yield* Mailboxes
   const self = yield* LocalRunner

@@ -41,7 +41,7 @@ const readLocal = ({ localReads, pagination, self }: Options) =>
     if (!self.hasNode || !localReads.hasStoredHere) return undefined
     const found = readMessages((yield* pagination.unread(request, staleRead)).letters)
     const shards = found.map(({ envelope }) => shardOf(envelope.address.shardId))
-    // Other processes may have stored messages just before. `hasMore` keeps those from waiting for the next poll.
+    // Other processes may have stored messages just before. `hasMore` fetches them before the next poll.
     return localReads.areAllIn(found) && (yield* canReadLocally(self, shards)) ? { found, hasMore: true } : undefined
   })
 
@@ -64,7 +64,7 @@ const unprocessedMessages = (options: Options): Encoded["unprocessedMessages"] =
     }
     localReads.markRead(found)
     // If the entities are at capacity, Effect keeps the IDs and reads more only at its next poll. Poll now so that
-    // other messages are not delayed, unless the runner returned messages: it would only read those again.
+    // other messages are not delayed, unless the runner returned messages, which a poll would only read again.
     const isFull = limit !== null && found.length >= limit && !claims.hasReturnedMessages
     claims.hasReturnedMessages = false
     if (hasMore || isFull) yield* localReads.readAgain

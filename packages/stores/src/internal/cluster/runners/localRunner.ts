@@ -68,7 +68,7 @@ const generateProcessId = Effect.gen(function*() {
   return parts.map((part) => part.toString(36)).join("-")
 })
 
-/** The process ID of the first stores layer built on each node. It identifies that start of the node. */
+/** The process ID of the first stores layer built on each node. It changes when the node restarts. */
 const starts = new WeakMap<Raft["Service"], string>()
 
 const findMemberStart = Effect.fnUntraced(function*(processId: string): Effect.fn.Return<MemberStart | undefined> {

@@ -37,9 +37,8 @@ const renewalInterval = (lockExpiration: number) =>
   })
 
 /**
- * Confirms locks from local state while the cluster does not respond. Without a leader no other runner can acquire
- * them, and with a leader only after they expire. The runner therefore continues until it must stop its entities to
- * finish before the expiry.
+ * Confirms locks from local state while the cluster does not respond. No other runner can acquire a lock before it
+ * expires. Confirmation ends early enough for the runner to stop its entities before the expiry.
  *
  * Effect also checks a single shard's lock before each reply. That check needs no safety margin, because the command
  * that stores the reply rejects it if the lock is lost.

@@ -5,7 +5,7 @@
  * both would otherwise run the same entities.
  */
 
-/** One start of a cluster member. Only one start at a time can use the member's disk. */
+/** Identifies a member's process across restarts. Only one process at a time can use the member's disk. */
 export interface MemberStart {
   readonly member: string
   readonly start: string

@@ -40,7 +40,9 @@ export const deleteFinished = (state: MailboxesState, request: Payload<"DeleteFi
   return [next, count] as const
 }
 
-/** The IDs of all requests of the same workflow, with the run last. While the run exists, none of them runs again. */
+/**
+ * The IDs of all requests of the same workflow, with the run last. While the run exists, the workflow cannot restart.
+ */
 const workflowRequestsOf = (state: MailboxesState, expired: Request, id: string): ReadonlyArray<string> => {
   if (!isOfWorkflow(expired)) return [id]
   const [runs, others]: [Array<string>, Array<string>] = [[], []]
@@ -51,7 +53,7 @@ const workflowRequestsOf = (state: MailboxesState, expired: Request, id: string)
   return [...others, ...runs]
 }
 
-/** Deletes the workflow of an expired request, or defers that to a request of the workflow that expires later. */
+/** Deletes the workflow of an expired request, unless another request of the workflow expires later. */
 const expire = (
   state: MailboxesState,
   id: string,

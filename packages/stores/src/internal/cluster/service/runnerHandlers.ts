@@ -29,7 +29,7 @@ const freeMachine = (runners: MailboxesState["runners"]): number => {
 
 /**
  * Returns the first unused machine ID after `last`. A runner still generates IDs after it has unregistered or been
- * evicted, so its machine ID is reused as late as possible. If all are retained, it takes that of an expired runner.
+ * evicted, so its machine ID is reused as late as possible. If no ID is unused, returns an expired runner's ID.
  */
 const nextMachine = (runners: MailboxesState["runners"], last: number, now: number): number => {
   const expiries = new Map<number, number>()
@@ -89,7 +89,7 @@ export const liveRunners = ({ runners }: MailboxesState, now: number) =>
     .sort((left, right) => left.machine - right.machine)
     .map(({ isHealthy, text }) => ({ isHealthy, text }))
 
-/** The processes registered under an address. Several mean a misconfiguration, or that all but one have died. */
+/** The processes registered under an address. There are several after a crash or a misconfiguration. */
 export const processes = ({ runners }: MailboxesState, { address }: Payload<"Processes">, now: number) =>
   Array.from(runners).flatMap(([name, { until }]) =>
     addressOf(name) === address ? [{ name, until, left: until - now }] : []
