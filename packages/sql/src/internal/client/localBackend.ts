@@ -14,6 +14,7 @@ import { SpeculativeExecution } from "../transactions/speculativeExecution.ts"
 import { Pending } from "../workers/applyPipeline.ts"
 import type { Call } from "../workers/calls.ts"
 import { type Backend, type Failure, Transaction, type View } from "./backend.ts"
+import * as CommandChecks from "./commandChecks.ts"
 import { tooLarge } from "./errors.ts"
 
 /** Serves queries concurrently with commands. */
@@ -84,6 +85,11 @@ export const make = (
     })
     return command instanceof Transaction ? Effect.andThen(optimistic.groupCommit.wait, sent) : sent
   }
+  const checkAndSend = (command: Command): Effect.Effect<Reply, Failure> => {
+    const rejection = CommandChecks.rejectionOf(command)
+    if (rejection !== undefined) return Effect.succeed({ rejection })
+    return Effect.map(send(CommandChecks.withAssertions(command)), CommandChecks.explain)
+  }
   return {
     catchUp,
     read: (request, options) => Effect.andThen(catchUp(options), orBusy(readers.read(request))),
@@ -96,7 +102,7 @@ export const make = (
     check: (transaction, options) => Effect.andThen(catchUp(options), optimistic.check(transaction)),
     forget: (transaction) => optimistic.forget(transaction),
     commit: (command) =>
-      Effect.andThen(warn(command), send(command)).pipe(
+      Effect.andThen(warn(command), checkAndSend(command)).pipe(
         // `propose` dies with a `RangeError` if the command is too large.
         Effect.catchDefect((defect) =>
           defect instanceof RangeError ? Effect.succeed(tooLarge(defect.message)) : Effect.die(defect)

@@ -11,7 +11,7 @@ import { OpenTransaction } from "./openTransaction.ts"
 const maxProvenNanos = 100_000_000n
 
 const isExplainable = (sql: string): boolean =>
-  ["change", "read"].includes(kindOf(sql)) && !["pragma", "explain"].includes(tokenize(sql).next().value ?? "")
+  ["change", "read"].includes(kindOf(sql)) && !["pragma", "explain", ";"].includes(tokenize(sql).next().value ?? "")
 
 /** Returns the SQL strings that need no further trial: they were fast, and no parameter can make them endless. */
 export const runTrial = (

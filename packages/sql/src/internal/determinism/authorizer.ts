@@ -72,6 +72,8 @@ export const tableDenial = (name: string): string | undefined =>
 
 const temporaryDenial = "temporary tables are not supported, because a transaction may continue on another node"
 
+export const reservedDenial = `names that start with ${ownTable} are reserved for @effect-raft/sql`
+
 export const readOnlyDenial = "cannot write in a read-only query"
 
 /** Full-text search checks `data_version` for writes by other connections. Applications never see the result. */
@@ -107,7 +109,7 @@ export const denialInVersion1 = (
   // ANALYZE reads every table, including the internal one.
   if (action === constants.SQLITE_ANALYZE) return undefined
   const isReserved = [first, second].some((each) => each?.toLowerCase().startsWith(ownTable) === true)
-  return isReserved ? `names that start with ${ownTable} are reserved for @effect-raft/sql` : undefined
+  return isReserved ? reservedDenial : undefined
 }
 
 /** An action that SQLite is compiling, with the arguments of `setAuthorizer`. */

@@ -30,3 +30,6 @@ export const digest = (outcome: Outcome, version: FormatVersion = 1): string => 
   })
   return shortHash(bytes)
 }
+
+/** Whether the client saw the statement fail. */
+export const isDigestOfError = (resultDigest: string | undefined): boolean => resultDigest?.startsWith("!") === true

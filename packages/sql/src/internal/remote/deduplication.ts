@@ -3,6 +3,7 @@ import type { Raft } from "effect-raft/Raft"
 import { Busy, Unknown } from "effect-raft/RaftError"
 import * as Effect from "effect/Effect"
 import type { Backend, Failure, Transaction } from "../client/backend.ts"
+import { explain } from "../client/commandChecks.ts"
 import type { Database } from "../database/database.ts"
 import { commitCodes, commitIdOf } from "../protocol/commitId.ts"
 import type { Reply } from "../protocol/statement.ts"
@@ -31,7 +32,7 @@ export const memberOf = (
   format,
   hasLeader: Effect.map(raft.status, ({ leader }) => leader !== undefined),
   sequence: Effect.suspend(() => orBusy(call("commitSequence"))),
-  firstReply: (id) => orBusy(call("firstReply", id))
+  firstReply: (id) => Effect.map(orBusy(call("firstReply", id)), (reply) => reply && explain(reply))
 })
 
 const hasCode = (reply: Reply, code: number): boolean => "rejection" in reply && reply.rejection.errcode === code

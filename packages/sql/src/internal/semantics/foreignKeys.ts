@@ -4,6 +4,7 @@
  * Generated migrations rebuild a table between `OFF` and `ON`, and a migrator wraps them in a transaction. If the
  * pragma were ignored, `DROP TABLE` would delete the rows of child tables. So while it is off, violations are deferred
  * and then discarded, and the authorizer blanks the key that a cascading action compares, so that it matches no row.
+ * `client/commandChecks.ts` rejects the commands for which that would go wrong.
  */
 import { constants } from "node:sqlite"
 import { definitions } from "../database/catalog.ts"
@@ -15,7 +16,7 @@ import { isDropTable } from "./textRules.ts"
 const { SQLITE_DELETE, SQLITE_DROP_TABLE, SQLITE_INSERT, SQLITE_READ, SQLITE_UPDATE } = constants
 
 /** Selects each foreign key that has a cascading action. */
-const cascades = `SELECT lower(child.name) AS child, lower(key."table") AS parent
+export const cascades = `SELECT lower(child.name) AS child, lower(key."table") AS parent
   FROM sqlite_schema AS child, pragma_foreign_key_list(child.name) AS key
   WHERE child.type = 'table' AND (key.on_delete GLOB '[CS]*' OR key.on_update GLOB '[CS]*')`
 
