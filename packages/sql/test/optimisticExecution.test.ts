@@ -1,6 +1,6 @@
 /** The calls between a node's client and its database during optimistic transactions. */
 import { assert, it } from "@effect/vitest"
-import { Effect, Fiber, Latch } from "effect"
+import { Effect, Fiber, Latch, Scheduler } from "effect"
 import { Busy } from "effect-raft/RaftError"
 import { Transaction } from "../src/internal/client/backend.ts"
 import { Conflict } from "../src/internal/database/openTransaction.ts"
@@ -87,3 +87,18 @@ it.effect("an interrupted statement is not part of its transaction, even if the 
 it("sizeOf counts the bytes of a blob", () => {
   assert.strictEqual(sizeOf(request("SELECT ?, ?, ?", new Uint8Array(50), "text", 7)), 14 + 50 + 4 + 1)
 })
+
+it.effect("a transaction sees exactly its recorded statements, wherever one is interrupted", () =>
+  Effect.gen(function*() {
+    for (let operations = 3; operations < 30; operations++) {
+      const { optimistic } = make()
+      const transaction = new Transaction(false)
+      yield* optimistic.execute(transaction, request("INSERT INTO t VALUES (1)")).pipe(
+        Effect.provideService(Scheduler.MaxOpsBeforeYield, operations),
+        Effect.forkChild({ startImmediately: true }),
+        Effect.flatMap(Fiber.interrupt)
+      )
+      const rows = [{ "count(*)": transaction.steps.length }]
+      assert.deepEqual(yield* optimistic.execute(transaction, count), { rows })
+    }
+  }))

@@ -60,7 +60,7 @@ export class OptimisticExecution {
         this.#callFor(transaction, (id, state) => this.#call("execute", id, state, request, finished)),
         (rejection) => ({ rejection })
       )
-      return Effect.flatMap(orBusy(this.groupCommit.during(executed)), (executed) => {
+      const recorded = Effect.flatMap(orBusy(this.groupCommit.during(executed)), (executed) => {
         if ("conflict" in executed) return conflict(executed.conflict)
         if ("rejection" in executed) {
           transaction.end = "rolled back"
@@ -74,6 +74,8 @@ export class OptimisticExecution {
         if (executed.hasEnded) transaction.end = "rolled back"
         return Effect.succeed(executed.outcome)
       })
+      // The fiber can be interrupted after the database has run the statement, and before `steps` has it.
+      return Effect.onInterrupt(recorded, () => this.forget(transaction))
     })
   }
 
