@@ -4,8 +4,12 @@ import { Effect } from "effect"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { commitSchema, CommitTable } from "../src/internal/database/commitTable.ts"
+import { Database } from "../src/internal/database/database.ts"
 import { FileStore } from "../src/internal/database/fileStore.ts"
+import { MemoryStore } from "../src/internal/database/memoryStore.ts"
+import { encodeV2 } from "../src/internal/protocol/commandCodec.ts"
 import { commitCodes, commitIdOf } from "../src/internal/protocol/commitId.ts"
+import { pack } from "../src/internal/protocol/packedCommands.ts"
 import type { Command, Reply } from "../src/internal/protocol/statement.ts"
 import { command, OneDatabase, request, summarize } from "./OneDatabase.ts"
 import { temporaryDirectory } from "./temporaryDirectory.ts"
@@ -129,4 +133,23 @@ describe("retention", () => {
     assert.isTrue(isUnknown(behind))
     assert.isUndefined(table.find(olderId("new", 3000)))
   })
+})
+
+it("a repeated commit that an operator skips gets its first reply", () => {
+  const database = new Database(new MemoryStore(), { skipped: [2] })
+  const bytes = encodeV2(identified("CREATE TABLE t (n)"))
+  const { results } = database.apply({ terms: [1, 1], indexes: [1, 2], times: [0, 0], ...pack([bytes, bytes]) })
+  assert.deepStrictEqual(results.map(summarize), [[[]], [[]]])
+})
+
+it("speculation does not acknowledge a commit that an eviction in its group rejects", () => {
+  const one = new OneDatabase(undefined, 2)
+  one.run("CREATE TABLE t (n)")
+  const inserts = (length: number) => Array.from({ length }, () => identified("INSERT INTO t VALUES (1)"))
+  one.apply(...inserts(63))
+  const group = pack(inserts(2).map(encodeV2))
+  const speculation = one.database.speculate(group)
+  const { results } = one.database.apply({ terms: [1, 1], indexes: [65, 66], times: [4e6, 4e6], ...group })
+  assert.nestedPropertyVal(results[1], "rejection.errcode", commitCodes.unknown)
+  assert.deepStrictEqual(speculation?.replies ?? results, results)
 })

@@ -120,6 +120,8 @@ export class Executor {
     // The skip command has no effect at its own index. It also stands in for the entry that it skips.
     skip: ({ id, index: target }, index) => {
       if (target !== index) return { resultSets: [] }
+      const firstReply = id === undefined ? undefined : this.#commits.find(id)
+      if (firstReply !== undefined) return firstReply
       // A repeat of the skipped commit must not get stuck too.
       this.#record({ steps: [], base: 0, ignoresForeignKeys: false, id }, skipped)
       return skipped
@@ -286,6 +288,9 @@ export class Executor {
     // A client has seen entries that this node has not applied yet.
     if (commands.some(({ command }) => "base" in command && command.base > index)) return undefined
     this.rollBack()
+    // An eviction can change the replies after it, and depends on the cluster time, which is not known yet.
+    const recorded = commands.slice(0, -1).filter(({ command }) => command.id !== undefined)
+    if (this.appliedCommits()?.evictsWithin(recorded.length) === true) return undefined
     this.#connection.touched = new Set()
     const before = this.#changed
     try {
