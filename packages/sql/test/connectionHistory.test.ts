@@ -1,6 +1,8 @@
 /** A connection that also runs uncommitted work must agree with one that is reopened before each command. */
 import { assert, it } from "@effect/vitest"
+import { DatabaseSync } from "node:sqlite"
 import * as Seeds from "../../raft/test/Seeds.ts"
+import { ReadConnections } from "../src/internal/database/readConnections.ts"
 import type { Command } from "../src/internal/protocol/statement.ts"
 import { command, OneDatabase, request } from "./OneDatabase.ts"
 import { seededRandom } from "./statements.ts"
@@ -36,6 +38,7 @@ const virtualTables = [
 const searching = [
   "UPDATE posts SET edited = (SELECT x0 FROM geo) WHERE author > 0 RETURNING edited",
   "INSERT INTO geo VALUES (NULL, 1, 2)",
+  "SELECT random() % 1000, (SELECT sum(ncol) FROM pragma_table_list)",
   "INSERT INTO words VALUES ('d')",
   "INSERT INTO words (words, rank) VALUES ('rank', 'bm25(10)')",
   "SELECT rank FROM words('a')"
@@ -86,4 +89,40 @@ it.each([
   ["virtual tables", [...schema, ...virtualTables], [...statements, ...searching, ...searching]]
 ])("a used and a new connection give the same replies on %s", (_, setup, pool) => {
   for (const seed of Seeds.several(8, 100)) run(seed, setup, pool)
+})
+
+it("a stream that is the first to use an R*Tree table returns all its rows", () => {
+  const one = new OneDatabase(undefined, 2)
+  one.run(...virtualTables)
+  const copy = new DatabaseSync(":memory:")
+  copy.deserialize(one.database.serialize())
+  const readers = new ReadConnections(() => copy)
+  readers.openView(0)
+  const sql = "SELECT name, ncol FROM pragma_table_list"
+  assert.deepEqual(readers.chunk(0, request(sql)).outcome, one.read(sql))
+})
+
+it("an FTS4 option that was rolled back does not affect later writes", () => {
+  const text = Array.from({ length: 3000 }, (_, at) => `${at}${"x".repeat(100)}`).join(" ")
+  const segmentsAfter = (rolledBack: string) => {
+    const one = new OneDatabase(undefined, 2)
+    one.run("CREATE VIRTUAL TABLE words USING fts4(text)")
+    one.begin().execute(rolledBack)
+    for (let count = 0; count < 20; count++) one.apply(command(request("INSERT INTO words VALUES (?)", text)))
+    return one.read("SELECT level, idx FROM words_segdir")
+  }
+  assert.deepStrictEqual(segmentsAfter("INSERT INTO words (words) VALUES ('automerge=2')"), segmentsAfter("SELECT 1"))
+})
+
+it("a restart does not change the outcome of a transaction that has analyzed the commit table", () => {
+  const outcomeOf = (restarts: boolean) => {
+    const one = new OneDatabase(undefined, 2)
+    one.run("ANALYZE")
+    const transaction = one.begin()
+    for (const sql of ["ANALYZE", "SELECT * FROM sqlite_stat1"]) transaction.execute(sql)
+    one.apply({ ...command({ ...request("SELECT 1"), resultDigest: "outdated" }), id: "s0 conflicting" })
+    if (restarts) reopen(one)
+    return one.apply(transaction.command())
+  }
+  assert.deepStrictEqual(outcomeOf(false), outcomeOf(true))
 })

@@ -14,6 +14,7 @@ import { install } from "../determinism/sqlFunctions.ts"
 import { TimeAndSeed } from "../determinism/timeAndSeed.ts"
 import { kindAt, type StatementKind } from "../parsing/statementKind.ts"
 import type { FormatVersion, Outcome, Rejection, Request, Row, Value } from "../protocol/statement.ts"
+import { mentionsLimit } from "../semantics/autoincrement.ts"
 import { LoggedStatements } from "../semantics/loggedStatements.ts"
 import { SchemaCache } from "../semantics/schemaCache.ts"
 import { isExplain, rejectText } from "../semantics/textRules.ts"
@@ -44,6 +45,12 @@ const rowWrites = new Set([constants.SQLITE_INSERT, constants.SQLITE_UPDATE, con
 const storesOption = ({ action, first }: Action): boolean =>
   action === constants.SQLITE_INSERT && first?.endsWith("_config") === true
 
+/** Whether a write may set `automerge`, the only option of FTS3 and FTS4. The authorizer does not report that. */
+const setsAutomerge = ({ params, sql }: Request): boolean =>
+  /automerge=/i.test(sql) || params.some((value) => typeof value === "string" && /^automerge=/i.test(value))
+
+const never = (): boolean => false
+
 export const rolledBack: { readonly rejection: Rejection } = {
   rejection: { errcode: 1, message: "an earlier statement has rolled back the transaction" }
 }
@@ -60,11 +67,13 @@ export class SqliteConnection {
   #denial: string | undefined
   /** The running statement. Anything that SQLite compiles meanwhile usually comes from a virtual table module. */
   #running: PreparedStatement | undefined
+  /** Whether the running statement could exhaust an `AUTOINCREMENT` table. */
+  #isNearRowIdLimit = never
   #compiling: StatementAccess | undefined
   /** Whether the current statement is an `EXPLAIN`, which compiles a write without running it. */
   #isExplaining = false
   #hasChangedPlans = false
-  /** Whether an FTS5 option may have been set. The connection keeps a new option even if it is rolled back. */
+  /** Whether a full-text option may have been set. The connection keeps a new option even if it is rolled back. */
   #hasSetOption = false
   /** The tables that statements have changed. */
   touched = new Set<string>()
@@ -199,7 +208,7 @@ export class SqliteConnection {
     return statement
   }
 
-  /** Whether the schema, the statistics or an FTS5 option have changed since the last `restorePlans`. */
+  /** Whether the schema, the statistics or a full-text option have changed since the last `restorePlans`. */
   get hasChangedPlans(): boolean {
     return this.#hasChangedPlans || this.#hasSetOption
   }
@@ -252,25 +261,32 @@ export class SqliteConnection {
   run(request: Request, source: "log" | "query", isAlone = false): Outcome {
     const { sql } = request
     if (source === "query") {
-      return this.#query(new TimeAndSeed(request), () => this.#start(sql, source, true).execute(request, true))
+      return this.#query(
+        () => new TimeAndSeed(request),
+        () => this.#start(request, source, true).execute(request, true)
+      )
     }
     if (this.#version === 1) return this.#runInVersion1(request)
     // In autocommit mode, the statement would be stored on this node alone.
     if (!this.database.isTransaction) return rolledBack
     const kind = this.kindOf(sql)
-    return this.#during(new TimeAndSeed(request), kind === "read" ? "transactionRead" : "log", () =>
-      this.#logged.run({
-        request,
-        kind,
-        isAlone,
-        prepare: (isCached) => this.#start(sql, source, isAlone, isCached),
-        restart: () => this.#timeAndSeed = new TimeAndSeed(request)
-      }))
+    return this.#during(
+      () => new TimeAndSeed(request),
+      kind === "read" ? "transactionRead" : "log",
+      () =>
+        this.#logged.run({
+          request,
+          kind,
+          isAlone,
+          prepare: (isCached) => this.#start(request, source, isAlone, isCached),
+          restart: () => this.#timeAndSeed = new TimeAndSeed(request)
+        })
+    )
   }
 
   /** Prepares a statement and marks it as running. */
-  #start(sql: string, source: "log" | "query", isAlone: boolean, isCached = true): PreparedStatement {
-    const prepared = this.#prepare(sql, source, isCached)
+  #start(request: Request, source: "log" | "query", isAlone: boolean, isCached = true): PreparedStatement {
+    const prepared = this.#prepare(request.sql, source, isCached)
     const { altered, previousStatementFunction, tables } = prepared.access
     if (isAlone && previousStatementFunction !== undefined) {
       throw new Error(
@@ -281,14 +297,19 @@ export class SqliteConnection {
     for (const table of altered) this.touched.add(table)
     if (prepared.access.readsInternals) this.internalReads++
     if (prepared.changesPlans && source === "log") this.#hasChangedPlans = true
+    if (prepared.kind === "change") {
+      this.#hasSetOption ||= setsAutomerge(request)
+      const counters = this.schema.nearRowIdLimit(prepared.access.inserted)
+      this.#isNearRowIdLimit = () => counters.some((isNear) => isNear || mentionsLimit(request))
+    }
     this.#running = prepared
     return prepared
   }
 
   #runInVersion1(request: Request): Outcome {
     const source = this.kindOf(request.sql) === "read" ? "transactionRead" : "log"
-    const outcome = this.#during(new TimeAndSeed(request), source, () => {
-      const prepared = this.#start(request.sql, "log", false)
+    const outcome = this.#during(() => new TimeAndSeed(request), source, () => {
+      const prepared = this.#start(request, "log", false)
       const execute = () => prepared.execute(request, false)
       return prepared.kind === "change" && prepared.hasColumns ? this.#returning(execute) : execute()
     })
@@ -298,7 +319,7 @@ export class SqliteConnection {
   }
 
   /** Runs a query. Where Node supports limits, SQLite rejects a single value above the cap before allocating it. */
-  #query(timeAndSeed: TimeAndSeed, work: () => Outcome): Outcome {
+  #query(timeAndSeed: () => TimeAndSeed, work: () => Outcome): Outcome {
     const limits: DatabaseSync["limits"] | undefined = this.database.limits
     if (limits !== undefined) limits.length = maxResultBytes
     try {
@@ -313,10 +334,12 @@ export class SqliteConnection {
     const timeAndSeed = new TimeAndSeed(request)
     let rows: Iterator<Row> | undefined
     let isLast = false
+    // A chunk cannot be retried, because it has consumed rows.
+    this.#connectVirtualTables()
     return () => {
       // Other statements may run between chunks.
-      const outcome = this.#query(timeAndSeed, () => {
-        rows ??= this.#start(request.sql, "query", true, false).iterate(request)
+      const outcome = this.#query(() => timeAndSeed, () => {
+        rows ??= this.#start(request, "query", true, false).iterate(request)
         const chunk = take(rows)
         isLast = chunk.isLast
         return chunk.outcome
@@ -325,16 +348,21 @@ export class SqliteConnection {
     }
   }
 
-  #during(timeAndSeed: TimeAndSeed, source: Source, work: () => Outcome): Outcome {
-    this.#timeAndSeed = timeAndSeed
+  #during(timeAndSeed: () => TimeAndSeed, source: Source, work: () => Outcome): Outcome {
+    this.#timeAndSeed = timeAndSeed()
     const outcome = this.#attempt(source, work)
     if (this.#denial !== readOnlyDenial) return outcome
-    // On first use of an R*Tree table, SQLite compiles write statements, which the authorizer denies for a query.
-    // Initialize every virtual table internally, then retry.
+    this.#connectVirtualTables()
+    // Only some nodes retry, so the random numbers must start again.
+    this.#timeAndSeed = timeAndSeed()
+    return this.#attempt(source, work)
+  }
+
+  /** On first use of an R*Tree table, SQLite compiles write statements, which the authorizer denies for a query. */
+  #connectVirtualTables(): void {
     for (const name of virtualTables(this.database)) {
       this.#attempt("node", () => ({ rows: this.rowsOf(`SELECT 1 FROM ${quote(name)} LIMIT 0`) }))
     }
-    return this.#attempt(source, work)
   }
 
   #attempt(source: Source, work: () => Outcome): Outcome {
@@ -347,6 +375,7 @@ export class SqliteConnection {
     } finally {
       this.#source = "node"
       this.#running = undefined
+      this.#isNearRowIdLimit = never
       this.#isExplaining = false
     }
   }
@@ -356,7 +385,8 @@ export class SqliteConnection {
     const changed = this.#running?.access.tables ?? new Set<string>()
     const mayHaveIndexedClock = () =>
       this.#timeAndSeed.hasReadClock && [...changed].some((name) => this.schema.table(name).rowFunctions.length > 0)
-    return rejectionOf(error, this.database, { denial: this.#denial, changed, mayHaveIndexedClock })
+    const isNearRowIdLimit = this.#isNearRowIdLimit
+    return rejectionOf(error, this.database, { denial: this.#denial, changed, mayHaveIndexedClock, isNearRowIdLimit })
   }
 
   #prepare(sql: string, source: "log" | "query", isCached: boolean): PreparedStatement {

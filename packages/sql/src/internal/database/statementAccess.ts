@@ -34,6 +34,7 @@ export class StatementAccess {
         return
       case constants.SQLITE_ANALYZE:
         this.writesStatistics = true
+        this.readsInternals ||= internalTable.test(name)
         return
       case constants.SQLITE_CREATE_TABLE:
         return void this.created.add(name)

@@ -1,6 +1,7 @@
 /** Classifies SQLite errors as deterministic or node-local. A node must stop applying after a node-local error. */
 import type { DatabaseSync } from "node:sqlite"
 import { hasNoRowIdLeft, largestRowId } from "../database/catalog.ts"
+import { errcodeOf } from "../database/errcode.ts"
 import type { Rejection } from "../protocol/statement.ts"
 
 /** `SQLITE_AUTH` and `SQLITE_PERM`. Effect classifies the former as an authentication failure. */
@@ -32,6 +33,10 @@ const isLocalToNode = (error: Error): boolean =>
   "code" in error && (error.code === "ERR_INVALID_STATE" || error.code === "ERR_MEMORY_ALLOCATION_FAILED") ||
   error.message === "Array buffer allocation failed"
 
+/** Whether an error may be node-local. `rejectionOf` decides that. */
+export const mayBeLocal = (error: unknown): boolean =>
+  !(error instanceof Error) || isLocalToNode(error) || localCodes.has(errcodeOf(error) & 0xff)
+
 /** Context about the failed statement. */
 export interface StatementContext {
   /** Why the authorizer denied the statement. */
@@ -40,6 +45,8 @@ export interface StatementContext {
   readonly changed: ReadonlySet<string>
   /** Whether it has read the clock while changing a table that has an index on a date function. */
   readonly mayHaveIndexedClock: () => boolean
+  /** Whether it could exhaust an `AUTOINCREMENT` table. See `semantics/autoincrement.ts`. */
+  readonly isNearRowIdLimit: () => boolean
 }
 
 /** Converts a deterministic error to a `Rejection`. Rethrows node-local errors. */
@@ -52,7 +59,7 @@ export const rejectionOf = (error: unknown, database: DatabaseSync, context: Sta
   if (errcode === unauthorized) return { errcode: forbidden, message: context.denial ?? message }
   // SQLite reports a denied function as an ordinary error.
   if (message.startsWith("not authorized to use function")) return { errcode, message: context.denial ?? message }
-  if (errcode === full && hasNoRowIdLeft(database, context.changed)) {
+  if (errcode === full && (context.isNearRowIdLimit() || hasNoRowIdLeft(database, context.changed))) {
     return { errcode: 1, message: `an AUTOINCREMENT table has reached the maximum row id, ${largestRowId}` }
   }
   if (errcode === missingIndexEntry && context.mayHaveIndexedClock()) return indexedClock

@@ -36,7 +36,7 @@ export class TransactionCache {
   take({ ignoresForeignKeys, known }: TransactionRef, steps: ReadonlyArray<Step>): Transaction | undefined {
     if (known !== undefined) return this.#remove(known)
     const transaction = new Transaction(ignoresForeignKeys)
-    transaction.steps.push(...steps)
+    for (const step of steps) transaction.steps.push(step)
     transaction.size = steps.reduce((sum, step) => sum + sizeOf(step), 0)
     return transaction
   }

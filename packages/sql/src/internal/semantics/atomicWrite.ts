@@ -1,10 +1,11 @@
 /** Runs a write so that it is atomic and gives the same result on every node. This is part of format version 2. */
 import { errcodeOf } from "../database/errcode.ts"
 import { ownTable } from "../determinism/authorizer.ts"
+import { mayBeLocal } from "../determinism/errorClassification.ts"
 import type { TimeAndSeed } from "../determinism/timeAndSeed.ts"
 import { withClockGuard } from "./clockGuard.ts"
 import type { Internal, TableFacts } from "./schemaCache.ts"
-import { exhaustedRowIds, randomRowIdDenial } from "./sqliteRandomness.ts"
+import { checksumOfRowIds, hasLargestRowId, randomRowIdDenial } from "./sqliteRandomness.ts"
 
 const savepoint = `${ownTable}_statement`
 const [begin, undo, end] = [`SAVEPOINT ${savepoint}`, `ROLLBACK TO ${savepoint}`, `RELEASE ${savepoint}`]
@@ -18,6 +19,9 @@ const [constraint, wrongType] = [19, 3091] as const
  */
 const isResolved = (error: unknown): boolean =>
   (errcodeOf(error) & 0xff) === constraint && errcodeOf(error) !== wrongType
+
+/** Sets `last_insert_rowid()` to 0 and changes no data. */
+const resetLastRowId = `REPLACE INTO ${ownTable} SELECT * FROM ${ownTable}`
 
 export interface Connection extends Internal {
   readonly isTransaction: () => boolean
@@ -53,25 +57,30 @@ export interface RowWrite<A> {
  * twice, and is rejected unless both runs produce the same row IDs.
  */
 export const guarded = <A>(connection: Connection, write: RowWrite<A>): A => {
-  const attempt = () => {
-    let result: () => A
+  /** Returns a function that returns the write's result or throws its error. */
+  const attempt = (): () => A => {
     try {
       const value = withClockGuard(connection, write.tables, write.functions, write.restart(), write.execute)
-      result = () => value
+      return () => value
     } catch (error) {
-      if (!isResolved(error) || !connection.isTransaction()) throw error
-      result = () => {
+      if (mayBeLocal(error) || !connection.isTransaction()) throw error
+      return () => {
         throw error
       }
     }
-    return { result, rowIds: exhaustedRowIds(connection, write.rowIds) }
   }
+  const reject = (): never => {
+    connection.control(resetLastRowId)
+    throw new Error(randomRowIdDenial)
+  }
+  // A `REPLACE` or a trigger can delete the largest row ID after SQLite has picked a random one.
+  const hadLargest = hasLargestRowId(connection, write.rowIds)
   const first = attempt()
-  if (first.rowIds === "") return first.result()
+  if (!hadLargest && !hasLargestRowId(connection, write.rowIds)) return first()
   // A rollback does not restore what these functions return.
-  if (write.functions.has("last_insert_rowid") || write.functions.has("changes")) throw new Error(randomRowIdDenial)
+  if (write.functions.has("last_insert_rowid") || write.functions.has("changes")) return reject()
+  const checksum = checksumOfRowIds(connection, write.rowIds)
   connection.control(undo)
   const second = attempt()
-  if (second.rowIds !== first.rowIds) throw new Error(randomRowIdDenial)
-  return second.result()
+  return checksumOfRowIds(connection, write.rowIds) === checksum ? second() : reject()
 }

@@ -2,6 +2,7 @@
 import { foldCase, largestRowId, quote } from "../database/catalog.ts"
 import { textOf, tokensOf, unquoted } from "../parsing/scanner.ts"
 import type { Value } from "../protocol/statement.ts"
+import { limitQueries } from "./autoincrement.ts"
 import { dateCalls, rowExpressions } from "./dateExpressions.ts"
 
 /** Runs internal SQL, which the authorizer does not restrict. */
@@ -45,6 +46,7 @@ export class SchemaCache {
   readonly #tables = new Map<string, TableFacts>()
   /** Maps a lowercased name to the views whose definitions mention it. */
   #views: Map<string, Array<string>> | undefined
+  #limitQueries: ReadonlyMap<string, string> | undefined
 
   constructor(internal: Internal) {
     this.#internal = internal
@@ -52,7 +54,17 @@ export class SchemaCache {
 
   clear(): void {
     this.#tables.clear()
-    this.#views = undefined
+    this.#views = this.#limitQueries = undefined
+  }
+
+  /** For each `AUTOINCREMENT` table among `tables`, whether it is near the largest row ID. */
+  nearRowIdLimit(tables: Iterable<string>): ReadonlyArray<boolean> {
+    const found: Array<boolean> = []
+    for (const name of tables) {
+      const query = (this.#limitQueries ??= limitQueries(this.#internal)).get(name)
+      if (query !== undefined) found.push(this.#internal.rows(query, name).length > 0)
+    }
+    return found
   }
 
   table(name: string): TableFacts {

@@ -6,14 +6,13 @@ import type { Internal, RowIdQueries } from "./schemaCache.ts"
 export const randomRowIdDenial =
   `the table contains the maximum row id, ${largestRowId}, so each new row needs an explicit row id`
 
-/** Returns a checksum of the row IDs of the tables that contain the largest one. It is empty if no table does. */
-export const exhaustedRowIds = ({ rows }: Internal, tables: ReadonlyArray<RowIdQueries>): string => {
-  let found = ""
-  for (const { checksum, hasLargest } of tables) {
-    if (rows(hasLargest).length > 0) found += JSON.stringify(rows(checksum))
-  }
-  return found
-}
+/** Whether one of the tables contains the largest row ID. */
+export const hasLargestRowId = ({ rows }: Internal, tables: ReadonlyArray<RowIdQueries>): boolean =>
+  tables.some(({ hasLargest }) => rows(hasLargest).length > 0)
+
+/** A checksum of the tables' row IDs and of `last_insert_rowid()`, which also reports a row that was rolled back. */
+export const checksumOfRowIds = ({ rows }: Internal, tables: ReadonlyArray<RowIdQueries>): string =>
+  JSON.stringify([rows("SELECT quote(last_insert_rowid())"), tables.map(({ checksum }) => rows(checksum))])
 
 /** SQLite numbers the columns of a view or subquery that share a name: `id`, `id:1` to `id:4`, and then at random. */
 export const rejectRandomNames = ({ rows }: Internal, table: string): void => {

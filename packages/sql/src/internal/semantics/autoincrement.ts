@@ -1,0 +1,31 @@
+/**
+ * Distinguishes an exhausted `AUTOINCREMENT` table from a full disk. SQLite reports both as `SQLITE_FULL` and may roll
+ * back the whole transaction, so the table's counter must be read before the statement runs.
+ */
+import { quote } from "../database/catalog.ts"
+import { tokensOf } from "../parsing/scanner.ts"
+import type { Request } from "../protocol/statement.ts"
+import type { Internal } from "./schemaCache.ts"
+
+/** No statement inserts enough rows to get from below this row ID to the largest one. */
+const nearLimit = 9_223_372_000_000_000_000n
+const nearLimitInText = /92233720\d{11}|0x7f{7}[\da-f]{8}/i
+
+/** Whether the statement's SQL or parameters contain a number near the largest row ID. */
+export const mentionsLimit = ({ params, sql }: Request): boolean =>
+  [sql, ...params].some((value) => !(value instanceof Uint8Array) && nearLimitInText.test(String(value)))
+
+/**
+ * Maps each `AUTOINCREMENT` table to a query that returns a row if the table is near the largest row ID. The query's
+ * parameter is the table's name.
+ */
+export const limitQueries = ({ rows }: Internal): ReadonlyMap<string, string> =>
+  new Map(
+    rows("SELECT name, sql FROM sqlite_schema WHERE type = 'table' AND rootpage > 0 AND sql LIKE '%AUTOINCREMENT%'")
+      .filter(({ sql }) => tokensOf(String(sql)).some(({ word }) => word === "autoincrement"))
+      .map(({ name }) => [
+        String(name),
+        `SELECT 1 FROM main.sqlite_sequence WHERE name = ? AND CAST(seq AS INTEGER) >= ${nearLimit}
+          UNION ALL SELECT 1 FROM main.${quote(String(name))} WHERE _rowid_ >= ${nearLimit} LIMIT 1`
+      ])
+  )
