@@ -1,9 +1,11 @@
 /** SQL over HTTP between the current packages and those of 0f91b06, the first release with SQL. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Stream } from "effect"
+import { Busy } from "effect-raft/RaftError"
 import type { SqlClient } from "effect/sql"
 import { join } from "node:path"
 import { pathToFileURL } from "node:url"
+import * as Route from "../../packages/sql/src/internal/remote/route.ts"
 import { maxCommandBytes, plainSqlite } from "../../packages/sql/test/differential/plainSqlite.ts"
 import { firstDifference, generate, trace } from "../../packages/sql/test/differential/programs.ts"
 import { forward, proxy, repeatingProxy } from "../../packages/sql/test/proxy.ts"
@@ -39,7 +41,33 @@ const exercise = Effect.fnUntraced(function*(sql: SqlClient.SqlClient, concurren
   assert.deepStrictEqual(yield* Stream.runCollect(all.stream), expected)
 })
 
+/** Serves a member's route, and the route of a member that lags behind and rejects commits. */
+const healthyAndLagging = Effect.gen(function*() {
+  const sql = yield* current.startMember()
+  yield* sql`CREATE TABLE t (n)`
+  const [member, alias] = [Route.members.get(sql)!, sql.withoutTransforms()]
+  const busy = () => Effect.fail(new Busy({ retryAfter: 60_000 }))
+  Route.members.set(alias, { ...member, firstReply: busy, backend: { ...member.backend, commit: busy } })
+  return { healthy: yield* current.serve(sql), lagging: yield* current.serve(alias), rows: sql`SELECT n FROM t`.values }
+})
+
 describe("an older HTTP client", () => {
+  it.live("reports a commit as in doubt if a proxy repeats it on a member that rejects it", () =>
+    Effect.gen(function*() {
+      const { healthy, lagging, rows } = yield* healthyAndLagging
+      const url = yield* proxy((body) => forward(healthy, body).then(() => forward(lagging, body)))
+      const sql = yield* released.clientOf({ urls: [url], requestTimeout })
+      const { reason } = yield* Effect.flip(sql`INSERT INTO t VALUES (1)`)
+      assert.deepStrictEqual([reason._tag, yield* rows], ["ConnectionError", [[1]]])
+    }).pipe(Effect.scoped))
+
+  it.live("fails over from a member that rejects its commit", () =>
+    Effect.gen(function*() {
+      const { healthy, lagging, rows } = yield* healthyAndLagging
+      yield* (yield* released.clientOf({ urls: [lagging, healthy], requestTimeout }))`INSERT INTO t VALUES (1)`
+      assert.deepStrictEqual(yield* rows, [[1]])
+    }).pipe(Effect.scoped))
+
   it.live("works with a current member", () =>
     Effect.gen(function*() {
       yield* exercise(yield* released.clientOf({ urls: [yield* routeOf(current)], requestTimeout }), 6)

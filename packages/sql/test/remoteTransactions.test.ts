@@ -182,3 +182,17 @@ it.live("a transaction is validated on a member whose log has lost the entries t
     }))
     assert.deepStrictEqual(yield* after`SELECT balance FROM account`.values, [[8]])
   }).pipe(Effect.scoped))
+
+it.live("a commit is in doubt if a proxy's repeat misses the cache and the full request is too large to send", () =>
+  Effect.gen(function*() {
+    const member = yield* startMember({}, { maxCommandBytes: 20 * 2 ** 20, requestTimeout: 30_000 })
+    yield* member`CREATE TABLE t (n)`
+    const url = yield* serve(member)
+    const repeating = yield* proxy((body, tag) =>
+      forward(url, body).then((bytes) => tag === "CommitOnce" ? forward(url, body) : bytes)
+    )
+    const sql = yield* clientOf({ urls: [repeating], requestTimeout: 30_000 })
+    const insert = sql`INSERT INTO t VALUES (length(${new Uint8Array(8 * 2 ** 20)}))`
+    const { reason } = yield* Effect.flip(sql.withTransaction(Effect.andThen(insert, insert)))
+    assert.deepStrictEqual([reason._tag, (yield* member`SELECT n FROM t`).length], ["ConnectionError", 2])
+  }).pipe(Effect.scoped))

@@ -23,7 +23,7 @@ import {
   timeoutHeader
 } from "./messages.ts"
 
-/** A member's response. `member` is its URL. */
+/** A member's response. `member` is its URL or ID, and is empty if the client itself rejected the request. */
 export interface MemberResponse {
   readonly head: ResponseHead
   readonly items: ReadonlyArray<ResultSet>

@@ -44,7 +44,10 @@ const replyOf = (response: MemberResponse): Effect.Effect<Reply, Failure> => {
   const unknown = (detail: string) =>
     Effect.fail(new Unknown({ position: undefined, reason: `the commit may have happened: ${detail}` }))
   if (isInDoubt && head._tag === "Failed" && head.error._tag !== "Unknown") return unknown(head.error.message)
-  if (isInDoubt && head._tag === "Done" && head.refusal?.errcode === forbidden) return unknown(head.refusal.message)
+  const refusal = head._tag === "Done" ? head.refusal : undefined
+  // These rejections bypass the commit table: the request was not authorized, or was too large to send.
+  const isUnrecorded = refusal !== undefined && (refusal.errcode === forbidden || response.member === "")
+  if (isInDoubt && isUnrecorded) return unknown(refusal.message)
   return Effect.map(
     doneOf(response),
     ({ head: { refusal: rejection }, items }) => rejection === undefined ? { resultSets: items } : { rejection }

@@ -10,6 +10,7 @@ import { application, Source } from "../operator/runningStatements.ts"
 import type { Outcome, Rejection, Request, ResultSet, Step } from "../protocol/statement.ts"
 import { commitOnce, type Member } from "./deduplication.ts"
 import type { RequestHead, ResponseHead } from "./messages.ts"
+import * as OlderCommits from "./olderCommits.ts"
 import { TransactionCache } from "./transactionCache.ts"
 
 /** The idle timeout of a view, and the maximum number of open views. */
@@ -57,6 +58,7 @@ export interface Server {
 /** Handles the requests that belong to a transaction. */
 const transactionHandler = (member: Member, cache: TransactionCache, name: string) => {
   const { backend } = member
+  const commitForOlderClient = OlderCommits.make(member)
   let count = 0
   const execute = Effect.fnUntraced(function*(transaction: Transaction, request: Request) {
     const before = transaction.steps.length
@@ -75,7 +77,7 @@ const transactionHandler = (member: Member, cache: TransactionCache, name: strin
   const end = (head: Exclude<TransactionRequest, { readonly _tag: "Next" }>, transaction: Transaction): Replying => {
     if (head._tag === "Check") return Effect.as(backend.check(transaction, head.options), done)
     return Effect.map(
-      commitOnce(member, transaction, "sequence" in head ? head.sequence : undefined),
+      "sequence" in head ? commitOnce(member, transaction, head.sequence) : commitForOlderClient(transaction),
       (reply): Reply => {
         if ("conflict" in reply) return failed(new Conflict(reply.conflict))
         return "rejection" in reply ? rejected(reply.rejection) : { head: { _tag: "Done" }, items: reply.resultSets }
