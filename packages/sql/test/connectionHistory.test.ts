@@ -126,3 +126,15 @@ it("a restart does not change the outcome of a transaction that has analyzed the
   }
   assert.deepStrictEqual(outcomeOf(false), outcomeOf(true))
 })
+
+it("a query that flushes a full-text index works on a new connection, and is not skipped", () => {
+  const one = new OneDatabase(undefined, 2)
+  one.run(...virtualTables, "CREATE VIRTUAL TABLE terms USING fts5vocab(words, row)", "CREATE TABLE t (n)")
+  reopen(one)
+  const transaction = one.begin()
+  transaction.execute("INSERT INTO words VALUES ('d'), ('e')")
+  assert.deepEqual(transaction.execute("SELECT count(*) AS n FROM terms"), { rows: [{ n: 5 }] })
+  const inserted = transaction.execute("INSERT INTO t VALUES (changes()) RETURNING n")
+  one.apply(transaction.command())
+  assert.deepEqual(one.read("SELECT n FROM t"), inserted)
+})

@@ -120,7 +120,8 @@ it("a full disk is a node-local error, even if another table is out of row ids",
     rejectionOf(Object.assign(new Error("failed"), { errcode }), database, {
       denial: undefined,
       changed: new Set([table]),
-      mayHaveIndexedClock: () => false
+      mayHaveIndexedClock: () => false,
+      isNearRowIdLimit: () => false
     })
   assert.throws(reject(13, "plain"), "failed")
   assert.throws(reject(10, "counted"), "failed")

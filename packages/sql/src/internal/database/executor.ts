@@ -212,7 +212,7 @@ export class Executor {
     // The results may come from a node that is ahead of this one.
     const isUnchanged = transaction.base >= this.#changed && transaction.base <= this.appliedIndex.index
     for (const step of transaction.steps) {
-      if (isUnchanged && this.#connection.kindOf(step.sql) === "read") continue // Faster: the result is unchanged.
+      if (isUnchanged && this.#connection.isSkippable(step.sql)) continue // Faster: the result is unchanged.
       const outcome = this.#runOptimistically(transaction, step)
       if (!isUnchanged && this.#digest(outcome) !== step.resultDigest) throw new Conflict(describeStatement(step))
     }
@@ -489,7 +489,7 @@ export class Executor {
     const resultSets: Array<ResultSet> = []
     let bytes = 0
     for (const step of steps) {
-      if (isUnchanged && step.resultDigest !== undefined && this.#connection.kindOf(step.sql) === "read") continue
+      if (isUnchanged && step.resultDigest !== undefined && this.#connection.isSkippable(step.sql)) continue
       let reply = this.#step(step, isUnchanged)
       if ("rows" in reply && this.version === 2) bytes += memoryOfRows(reply.rows)
       if (bytes > maxResultBytes) reply = { rejection: this.#connection.rejectionOf(new ResultTooLarge()) }

@@ -111,7 +111,9 @@ export class SqliteConnection {
     // FTS5 may also compile it during an internal statement, such as a savepoint.
     this.#hasSetOption ||= this.#compiling === undefined && storesOption(compiled)
     if (source === "node" || this.#running !== undefined && isModuleProbe(action, first)) return constants.SQLITE_OK
-    if (this.#isExplaining && rowWrites.has(action)) return constants.SQLITE_OK
+    // A virtual table compiles its own writes once per connection, so denying them would fail a read on some nodes.
+    const isForModule = this.#version === 2 && source === "transactionRead" && this.#running !== undefined
+    if ((this.#isExplaining || isForModule) && rowWrites.has(action)) return constants.SQLITE_OK
     // A query is not in the log, so it gets the current rules at any version.
     const denial = this.#version === 1 && source !== "query"
       ? denialInVersion1(source, action, first, second)
@@ -142,6 +144,11 @@ export class SqliteConnection {
   /** The kind with which this database applies a statement. */
   kindOf(sql: string): StatementKind {
     return kindAt(this.#version, sql)
+  }
+
+  /** Whether later statements get the same results if this one is omitted. An `fts5vocab` query flushes an index. */
+  isSkippable(sql: string): boolean {
+    return this.kindOf(sql) === "read" && (this.#version === 1 || !this.schema.hasVocabularyTable)
   }
 
   /**
@@ -261,27 +268,20 @@ export class SqliteConnection {
   run(request: Request, source: "log" | "query", isAlone = false): Outcome {
     const { sql } = request
     if (source === "query") {
-      return this.#query(
-        () => new TimeAndSeed(request),
-        () => this.#start(request, source, true).execute(request, true)
-      )
+      return this.#query(new TimeAndSeed(request), () => this.#start(request, source, true).execute(request, true))
     }
     if (this.#version === 1) return this.#runInVersion1(request)
     // In autocommit mode, the statement would be stored on this node alone.
     if (!this.database.isTransaction) return rolledBack
     const kind = this.kindOf(sql)
-    return this.#during(
-      () => new TimeAndSeed(request),
-      kind === "read" ? "transactionRead" : "log",
-      () =>
-        this.#logged.run({
-          request,
-          kind,
-          isAlone,
-          prepare: (isCached) => this.#start(request, source, isAlone, isCached),
-          restart: () => this.#timeAndSeed = new TimeAndSeed(request)
-        })
-    )
+    return this.#during(new TimeAndSeed(request), kind === "read" ? "transactionRead" : "log", () =>
+      this.#logged.run({
+        request,
+        kind,
+        isAlone,
+        prepare: (isCached) => this.#start(request, source, isAlone, isCached),
+        restart: () => this.#timeAndSeed = new TimeAndSeed(request)
+      }))
   }
 
   /** Prepares a statement and marks it as running. */
@@ -308,7 +308,7 @@ export class SqliteConnection {
 
   #runInVersion1(request: Request): Outcome {
     const source = this.kindOf(request.sql) === "read" ? "transactionRead" : "log"
-    const outcome = this.#during(() => new TimeAndSeed(request), source, () => {
+    const outcome = this.#during(new TimeAndSeed(request), source, () => {
       const prepared = this.#start(request, "log", false)
       const execute = () => prepared.execute(request, false)
       return prepared.kind === "change" && prepared.hasColumns ? this.#returning(execute) : execute()
@@ -319,7 +319,7 @@ export class SqliteConnection {
   }
 
   /** Runs a query. Where Node supports limits, SQLite rejects a single value above the cap before allocating it. */
-  #query(timeAndSeed: () => TimeAndSeed, work: () => Outcome): Outcome {
+  #query(timeAndSeed: TimeAndSeed, work: () => Outcome): Outcome {
     const limits: DatabaseSync["limits"] | undefined = this.database.limits
     if (limits !== undefined) limits.length = maxResultBytes
     try {
@@ -338,7 +338,7 @@ export class SqliteConnection {
     this.#connectVirtualTables()
     return () => {
       // Other statements may run between chunks.
-      const outcome = this.#query(() => timeAndSeed, () => {
+      const outcome = this.#query(timeAndSeed, () => {
         rows ??= this.#start(request, "query", true, false).iterate(request)
         const chunk = take(rows)
         isLast = chunk.isLast
@@ -348,13 +348,11 @@ export class SqliteConnection {
     }
   }
 
-  #during(timeAndSeed: () => TimeAndSeed, source: Source, work: () => Outcome): Outcome {
-    this.#timeAndSeed = timeAndSeed()
+  #during(timeAndSeed: TimeAndSeed, source: Source, work: () => Outcome): Outcome {
+    this.#timeAndSeed = timeAndSeed
     const outcome = this.#attempt(source, work)
     if (this.#denial !== readOnlyDenial) return outcome
     this.#connectVirtualTables()
-    // Only some nodes retry, so the random numbers must start again.
-    this.#timeAndSeed = timeAndSeed()
     return this.#attempt(source, work)
   }
 

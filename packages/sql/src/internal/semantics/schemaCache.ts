@@ -47,6 +47,7 @@ export class SchemaCache {
   /** Maps a lowercased name to the views whose definitions mention it. */
   #views: Map<string, Array<string>> | undefined
   #limitQueries: ReadonlyMap<string, string> | undefined
+  #hasVocabularyTable: boolean | undefined
 
   constructor(internal: Internal) {
     this.#internal = internal
@@ -54,7 +55,13 @@ export class SchemaCache {
 
   clear(): void {
     this.#tables.clear()
-    this.#views = this.#limitQueries = undefined
+    this.#views = this.#limitQueries = this.#hasVocabularyTable = undefined
+  }
+
+  /** Whether the schema may have an `fts5vocab` table. */
+  get hasVocabularyTable(): boolean {
+    const query = "SELECT 1 FROM sqlite_schema WHERE rootpage = 0 AND sql LIKE '%fts5vocab%'"
+    return this.#hasVocabularyTable ??= this.#internal.rows(query).length > 0
   }
 
   /** For each `AUTOINCREMENT` table among `tables`, whether it is near the largest row ID. */
