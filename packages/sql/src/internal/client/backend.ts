@@ -16,7 +16,7 @@ export interface Contention {
   readonly name: string
   /** The number of attempts that ended in a conflict. */
   conflicts: number
-  /** Whether it requests a reservation before its first statement. */
+  /** Whether the transaction requests a reservation before its first statement. */
   startsReserved?: boolean
   /** The lease of its latest reservation, in milliseconds. Undefined if it never had one. */
   lease?: number | undefined

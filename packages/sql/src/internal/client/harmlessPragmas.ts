@@ -24,7 +24,7 @@ const echoes = new Map([
   ["wal_autocheckpoint", "wal_autocheckpoint"]
 ])
 
-/** Settings that do change results. They may be set only to the value that they always have. */
+/** Settings that do change results. They are always off, so only turning them off is accepted. */
 const alwaysOff = new Set(
   "case_sensitive_like ignore_check_constraints legacy_alter_table query_only recursive_triggers writable_schema".split(
     " "

@@ -32,7 +32,7 @@ export interface Retention {
   /** The size of one reply, and of all replies, in bytes. */
   readonly replyBytes: number
   readonly totalBytes: number
-  /** The number of older clients with their own horizon, which tolerates a skewed clock. */
+  /** How many older clients have a separate horizon, so that one skewed clock does not affect other clients. */
   readonly clients: number
 }
 
@@ -58,7 +58,7 @@ const rejection = (errcode: number, message: string): Reply => ({ rejection: { e
 const expired = rejection(commitCodes.unknown, "the commit is too old to deduplicate, and may have happened before")
 const replyLost = rejection(commitCodes.unknown, "the commit was applied before, but its result was too large to keep")
 
-/** The reply to a command that has an ID and no statements, and to the commit with that ID. */
+/** The reply to a cancellation (a command with an ID and no statements), and to any later commit with that ID. */
 export const cancelled: Reply = rejection(commitCodes.cancelled, "the commit was rejected before it reached the log")
 
 export class CommitTable {

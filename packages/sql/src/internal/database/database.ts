@@ -82,7 +82,7 @@ export interface Supervision {
   readonly onEntry?: (index: number) => void
   /** The log indexes whose commands are rejected without running them. */
   readonly skipped?: ReadonlyArray<number>
-  /** A monotonic clock in milliseconds, for measuring statements. Without it they take no time. */
+  /** A monotonic clock in milliseconds, for measuring statements. By default, all durations are 0. */
   readonly now?: () => number
 }
 
@@ -148,7 +148,7 @@ export class Database {
     return this.#opened?.executor.appliedIndex.index ?? 0
   }
 
-  /** Throws unless the database has applied `index`. The node sends a new process only the later commands. */
+  /** Throws unless the database has applied `index`. A restarted writer receives only the commands after `index`. */
   assertApplied(index: number): void {
     if (index === 0 || this.#executor.appliedIndex.index >= index) return
     throw new Error(
@@ -178,7 +178,7 @@ export class Database {
     return (this.#executor.appliedIndex.log ?? 0) < 0
   }
 
-  /** Returns the file that the last restore has set aside, once. */
+  /** Returns and clears the record of the file that the last restore set aside. */
   takeSetAside(): SetAside | undefined {
     const moved = this.#setAside
     this.#setAside = undefined
@@ -204,14 +204,14 @@ export class Database {
       entries.push({ term, index, now: times[at] ?? 0, command: effective, bytes })
       offsets.push(at)
     }
-    // Runs once per second, because it adds a sixth to the cost of a single write.
+    // The file check runs only once per second, because it adds a sixth to the cost of a single write.
     if (secondOf(times.at(-1) ?? 0) > this.#executor.appliedIndex.sampled.second) this.#store.assertInPlace()
     if (entries.length > 0) this.#hasApplied = true
     const { replies, tables } = this.#applyEntries(entries)
     replies.forEach((reply, at) => results[offsets[at] ?? 0] = reply)
     const { appliedIndex } = this.#executor
     const sampled = appliedIndex.index === indexes.at(-1) ? appliedIndex.sampled : undefined
-    // A process that has exited may have applied these entries without reporting what they changed.
+    // A previous writer process may have applied these entries without reporting what they changed.
     if (results.some((result) => "alreadyApplied" in result)) {
       return { results, tables: [...tables, ...allNames(this.#database)], sampled, hasChangedSchema: true }
     }
@@ -226,7 +226,7 @@ export class Database {
       const startedAt = now()
       this.#executor.onEntry = onEntry
       const applied = this.#executor.apply(some)
-      // A checkpoint has changed the stamp, and queries would have to wait for the writer to confirm it.
+      // A checkpoint changes the file's stamp. Refresh the stamp now, so that queries need not wait for the writer.
       if (now() - startedAt >= checkpointMillis) this.#store.assertInPlace()
       return applied
     }
@@ -242,8 +242,8 @@ export class Database {
   }
 
   /**
-   * Rewrites the file, or returns why it could not. A fatal error would stop every member with too little disk space,
-   * again at each restart. If the outcomes differ, the divergence check rebuilds the minority.
+   * Rewrites the file, or returns the error message. Throwing would stop every member that lacks disk space, also after
+   * each restart. If the outcomes differ, the divergence check rebuilds the minority.
    */
   #vacuum(): string | undefined {
     this.#store.assertInPlace()
@@ -374,7 +374,7 @@ export class Database {
     return this.#store.stamp
   }
 
-  /** Sets a damaged database aside, and continues with an empty one for the same log. */
+  /** Sets a corrupt or replaced database aside, and continues with an empty one for the same log. */
   discardDamaged(damage: Damage): ReadonlyArray<SetAside> {
     const log = Math.abs(this.#executor.appliedIndex.log ?? 0)
     const database = this.#database

@@ -91,7 +91,7 @@ const skipped: Reply = {
   rejection: { errcode: 1, message: "an operator skipped this command because it did not finish; it changed nothing" }
 }
 
-/** The duration from which a write may have stored a large row, in milliseconds. */
+/** A write that takes at least this many milliseconds may have stored a large row. */
 const slowWrite = 1
 
 export class Executor {
@@ -117,7 +117,7 @@ export class Executor {
 
   /** Applies each kind of control command, inside a SQLite transaction. `index` is the command's log index. */
   readonly #controls: { readonly [Kind in ControlKind]: (command: ControlCommand<Kind>, index: number) => Reply } = {
-    // The skip command has no effect at its own index. It also stands in for the entry that it skips.
+    // The skip command has no effect at its own index. `Database` also substitutes it for the skipped entry.
     skip: ({ id, index: target }, index) => {
       if (target !== index) return { resultSets: [] }
       const firstReply = id === undefined ? undefined : this.#commits.find(id)
@@ -139,7 +139,7 @@ export class Executor {
         ? { resultSets: [] }
         : { rejection: { errcode: 1, message: `VACUUM failed and changed nothing on this member: ${failure}` } }
     },
-    // `transactions/reservations.ts` applies these before they reach the database.
+    // `transactions/reservations.ts` applies reservation commands before they reach the database.
     reservation: () => ({ resultSets: [] })
   }
 
@@ -218,7 +218,7 @@ export class Executor {
     }
   }
 
-  /** Runs a statement that is not in the log, unless an earlier one has ended SQLite's transaction. */
+  /** Runs a statement that is not in the log, unless an earlier statement has ended SQLite's transaction. */
   #runOptimistically(transaction: OpenTransaction, request: Request): Outcome {
     const { internalReads } = this.#connection
     const outcome = this.#isTransaction ? this.#run(request) : rolledBack
@@ -422,7 +422,7 @@ export class Executor {
     return rejected ?? reply
   }
 
-  /** Stores what the rollback of a command has also undone: the applied index and the record of its reply. */
+  /** Stores the applied index and the command's reply again, because the command's rollback has undone both. */
   #persistRejection(command: LogCommand, rejected: Reply): void {
     this.#connection.control("BEGIN IMMEDIATE")
     this.outcomes.amend(rejected)

@@ -41,10 +41,13 @@ const maxJournalBytes = 16 * 1024 * 1024
 /** The temporary file for an incoming restore. */
 const temporaryPath = (file: string): string => `${file}-raft-part`
 
-/** What follows `temporaryPath(file)` in the name of a temporary file, or of SQLite's files for it. */
+/** Matches the suffix after `temporaryPath(file)` in the names of temporary databases and their journals. */
 const temporarySuffix = /^(-\d+)?(-wal|-shm|-journal)?$/
 
-/** Follows symbolic links as SQLite does, so that renames affect the database and not the link. It need not exist. */
+/**
+ * Follows symbolic links as SQLite does, so that renames affect the database and not the link. The target need not
+ * exist.
+ */
 export const targetOf = (path: string, maxLinks = 40): string => {
   const directory = realpathSync(dirname(path))
   const isLink = lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() === true
@@ -74,7 +77,7 @@ export class FileStore implements Store {
   #detector: WriteDetector | undefined
   #hasOpened = false
   readonly #pinned = new Map<number, DatabaseSync>()
-  /** The IDs that had pinned a file which `compact` has replaced. Nothing writes to that file again. */
+  /** The IDs of pins on a file that `compact` has replaced. Nothing writes to that file again. */
   readonly #superseded = new Set<number>()
 
   constructor(file: string) {
@@ -96,7 +99,7 @@ export class FileStore implements Store {
     this.#hasOpened = true
     this.#release()
     if (existsSync(this.#complete)) {
-      // The WAL goes first, because SQLite would apply it to the next database with this name.
+      // Delete the WAL first, because SQLite would apply it to the next database with this name.
       for (const part of ["-wal", "-shm"]) rmSync(this.#file + part, { force: true })
       renameSync(this.#complete, this.#file)
       syncDirectory(dirname(this.#file))
@@ -174,7 +177,7 @@ export class FileStore implements Store {
       renameSync(part, this.#complete)
       syncDirectory(dirname(part))
     } catch (error) {
-      // The database continues, so the next `open` must not replace it by this copy.
+      // The current database stays in use, so the next `open` must not replace it by this copy.
       rmSync(this.#complete, { force: true })
       throw error
     } finally {

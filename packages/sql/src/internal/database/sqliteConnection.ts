@@ -108,7 +108,7 @@ export class SqliteConnection {
   #authorize(compiled: Action): number {
     const { action, first, second } = compiled
     const source = this.#source
-    // FTS5 may also compile it during an internal statement, such as a savepoint.
+    // FTS5 may also store an option during an internal statement, such as a savepoint.
     this.#hasSetOption ||= this.#compiling === undefined && storesOption(compiled)
     if (source === "node" || this.#running !== undefined && isModuleProbe(action, first)) return constants.SQLITE_OK
     // A virtual table compiles its own writes once per connection, so denying them would fail a read on some nodes.
@@ -193,8 +193,9 @@ export class SqliteConnection {
   }
 
   /**
-   * Call it between SQLite transactions. SQLite would recompile cached statements with or without their cascading
-   * actions, but their `StatementAccess` would stay as it was, and so differ between nodes.
+   * Sets foreign key enforcement between SQLite transactions. Clears the statement cache, because SQLite would
+   * recompile the statements with other cascading actions, and their stale `StatementAccess` would differ between
+   * nodes.
    */
   setForeignKeys(enforcement: "ON" | "OFF"): void {
     this.#prepared.log.clear()
@@ -248,7 +249,7 @@ export class SqliteConnection {
     return statement.iterate(...values)
   }
 
-  /** Commits the SQLite transaction. Returns the error if that fails, as a deferred foreign key can. */
+  /** Commits the SQLite transaction. Returns any error, such as a deferred foreign key violation. */
   commit(): { readonly rejection: Rejection } | undefined {
     try {
       // A schema change makes other connections reload the statistics. It may allocate a page, and page numbers are
@@ -313,7 +314,7 @@ export class SqliteConnection {
       const execute = () => prepared.execute(request, false)
       return prepared.kind === "change" && prepared.hasColumns ? this.#returning(execute) : execute()
     })
-    // Older versions stop at this error. No savepoint can undo the statement here.
+    // Older versions treat this error as fatal. No savepoint can undo the statement here.
     if ("rejection" in outcome && outcome.rejection === indexedClock) this.control("ROLLBACK")
     return outcome
   }

@@ -9,14 +9,14 @@ const internalTable = new RegExp(`^(?:${ownTable}|sqlite_(?:master|schema)$)`, "
 export class StatementAccess {
   /** The tables that the statement may change, including through triggers and foreign keys. */
   readonly tables = new Set<string>()
-  /** The tables in which it may insert rows (`inserted`), and those in which it may insert or update rows. */
+  /** The tables in which the statement may insert rows (`inserted`), or insert or update rows (`filled`). */
   readonly inserted = new Set<string>()
   readonly filled = new Set<string>()
   readonly created = new Set<string>()
   readonly altered = new Set<string>()
   /** The functions that it calls, including those of its triggers and views. */
   readonly functions = new Set<string>()
-  /** A function in its own SQL that reports on the connection's previous statement. */
+  /** `last_insert_rowid` or `changes`, if the statement calls it outside a trigger or view. */
   previousStatementFunction: string | undefined
   writesStatistics = false
   /** Whether it reads the commit table, or the page numbers in the schema table, also through a view or a trigger. */

@@ -24,7 +24,7 @@ export interface Store {
   /** Examines the stored database, which must be closed, without changing it. */
   readonly inspect: () => Inspection
   readonly open: () => DatabaseSync
-  /** Moves the database out of the way, and returns the new paths. It must be closed, or be closed next. */
+  /** Renames the database, and returns the new paths. Close the database before or directly after the call. */
   readonly setAside: (category: Category) => ReadonlyArray<string>
   /** Throws `FileReplaced` if another process has changed the files of the open database. */
   readonly assertInPlace: () => void
@@ -35,7 +35,7 @@ export interface Store {
   readonly replacement: () => Replacement
   /** Writes a copy without free pages and with the same row IDs, for the next `open`. Rejects corrupt pages. */
   readonly compact: (database: DatabaseSync) => void
-  /** Opens a read transaction under this ID, at which checkpoints stop. The next `open` ends it. */
+  /** Opens a read transaction under this ID, which checkpoints cannot pass. The next `open` ends it. */
   readonly pin: (id: number) => void
   /** Ends a read transaction, and returns whether the pinned file is unchanged. */
   readonly unpin: (id: number) => boolean

@@ -34,7 +34,7 @@ export const runTrial = (
   } finally {
     executor.rollBack()
   }
-  // These plans may differ from those of later commands, so they prove nothing.
+  // With another schema or without foreign keys, the plans may differ from those of later commands.
   if (ignoresForeignKeys || steps.some(({ sql }) => kindOf(sql) === "schema")) return []
   return [...fast].filter((sql) => isExplainable(sql) && hasBoundedPlan(database, sql))
 }

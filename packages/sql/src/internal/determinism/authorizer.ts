@@ -15,7 +15,7 @@ export type Source = "node" | "log" | "query" | "transactionRead"
 /** The internal table that stores the applied index. */
 export const ownTable = "effect_raft"
 
-/** An internal SQL function that bars date functions from the clock. See `semantics/clockGuard.ts`. */
+/** An internal SQL function that stops date functions from reading the clock. See `semantics/clockGuard.ts`. */
 export const clockSwitch = `${ownTable}_clock`
 
 const words = (text: string): ReadonlySet<string> => new Set(text.split(/\s+/))
@@ -127,7 +127,7 @@ const transactionPragmas = words("defer_foreign_keys foreign_keys")
 
 const pragmaDenial = (source: Source, { action, first, schema, second }: Action): string | undefined => {
   const name = first?.toLowerCase() ?? ""
-  // This changes nothing on a read connection, and applications send it on every connection.
+  // `foreign_keys = ON` changes nothing on a read connection, and applications send it on every connection.
   if (source === "query" && name === "foreign_keys" && isOn(second ?? "")) return undefined
   const isSet = isAssignment({ name, argument: second ?? undefined })
   if (isSet && schema?.toLowerCase() === "temp") return temporaryDenial

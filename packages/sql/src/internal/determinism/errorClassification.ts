@@ -22,7 +22,7 @@ const virtualTableCodes = new Set([267, 518])
 /** `SQLITE_CORRUPT_INDEX`. */
 const missingIndexEntry = 779
 
-/** Format version 1 accepted such rows. */
+/** The error for a row whose index entry depends on the clock. Format version 1 accepted such rows. */
 export const indexedClock: Rejection = {
   errcode: 1,
   message: "an index on a date function contains a value such as 'now': drop the index, then change the row"

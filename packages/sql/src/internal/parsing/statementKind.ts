@@ -87,6 +87,6 @@ export const kindOf = memoize(find)
 
 const kindInVersion1 = memoize(findInVersion1)
 
-/** The kind with which a database of this version applies a statement. Version 1 overlooks some spellings. */
+/** The kind with which a database of this version applies a statement. Version 1 misclassifies some syntax. */
 export const kindAt = (version: FormatVersion, sql: string): StatementKind =>
   version === 1 ? kindInVersion1(sql) : kindOf(sql)

@@ -1,4 +1,4 @@
-/** Commands packed into one buffer, which is faster to copy to a worker thread than many small buffers. */
+/** Commands packed into one buffer, which is faster to copy to a worker process than many small buffers. */
 export interface PackedCommands {
   /** The end offset of each command in `bytes`. */
   readonly ends: ReadonlyArray<number>

@@ -5,7 +5,7 @@ import { written as bytesOf } from "./valueCodec.ts"
 
 const shortHash = (data: Uint8Array | string): string => hash("sha256", data, "base64url").slice(0, 22)
 
-/** SQLite numbers the columns of a view or subquery that share a name, and from the sixth on at random. */
+/** SQLite numbers the columns of a view or subquery that share a name, and uses random numbers after the fifth. */
 const withoutNumbers = (text: string): string => text.includes(":") ? text.replaceAll(/:\d+\b/g, ":") : text
 
 /**

@@ -73,7 +73,9 @@ export interface ControlFields {
   readonly upgrade: unknown
   /** Hashes all rows, for the divergence check. The reply is one row with the column `hash`. */
   readonly verify: unknown
-  /** Rewrites the file. See `replica/vacuum.ts`. `failure` is not in the log: a member sets it if it could not. */
+  /**
+   * Rewrites the file. See `replica/vacuum.ts`. `failure` is not in the log: a member sets it if its rewrite failed.
+   */
   readonly vacuum: { readonly failure?: string | undefined }
   /** Skips the earlier entry at this position, on members that are stuck at it. See `workers/stuckApply.ts`. */
   readonly skip: { readonly term: number; readonly index: number }

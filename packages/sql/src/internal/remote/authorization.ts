@@ -26,7 +26,7 @@ const withoutKeys = { sql: "PRAGMA foreign_keys = OFF" }
 export const mayReserve = (allowed: Allowed | undefined): boolean =>
   allowed === undefined || typeof allowed === "function" || allowed.some((kind) => kind !== "read")
 
-/** Whether a client may receive the names of changed tables. A predicate cannot forbid that either. */
+/** Whether a client may receive the names of changed tables. A predicate always allows that. */
 export const mayWatch = (allowed: Allowed): boolean => typeof allowed === "function" || allowed.includes("read")
 
 /** Returns the rejection for the first forbidden statement, or undefined if all are allowed. */

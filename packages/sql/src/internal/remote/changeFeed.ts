@@ -21,14 +21,14 @@ const maxWait = 10_000
 /** The maximum total length of the table names that a member remembers. */
 const maxNamesLength = 256 * 1024
 
-/** The client's delay after a poll, in milliseconds. The first one batches the changes of a busy database. */
+/** The client's delay after a poll, in milliseconds. `success` batches the changes of a busy database. */
 const delays = { success: 20, failure: 1000 }
 
-/** The member's side. */
+/** A member's record of changed tables. */
 export class ChangeFeed {
   /** Distinguishes this feed's cursors from those of other members and earlier starts. */
   readonly #id: string
-  /** Completed by the next change. It exists only if a poll has waited since the last one. */
+  /** Completed by the next change. It exists only if a poll has waited since the last change. */
   #next: Deferred.Deferred<void> | undefined
   /** The revision of each table's latest change, if it is after `#forgotten`. */
   readonly #tables = new Map<string, number>()
@@ -98,7 +98,7 @@ const follow = Effect.fnUntraced(function*(members: Failover, reactivity: Reacti
   }
 })
 
-/** The client's side: the application's `Reactivity`, whose queries also rerun when the database changes. */
+/** Returns the application's `Reactivity`, whose queries also rerun when the database changes. */
 export const subscribe = Effect.fnUntraced(function*(members: Failover) {
   const reactivity = yield* Reactivity.Reactivity
   const subscription = yield* RcRef.make({

@@ -34,7 +34,7 @@ const requestTooLarge = tooLarge(`the request exceeds the maximum of ${maxReques
 
 const cursorOf = (head: RequestHead): string | undefined => head._tag === "CatchUp" ? head.changesAfter : undefined
 
-/** An `allows` function that throws has not allowed the statement. As a defect, it would leave a write in doubt. */
+/** An exception in `allows` rejects the statement, because a defect would make a write's outcome unknown. */
 const authorize = (allowed: Allowed, head: RequestHead, items: ReadonlyArray<Step>): Rejection | undefined => {
   if (cursorOf(head) !== undefined && !mayWatch(allowed)) {
     return { errcode: forbidden, message: "the member does not allow reactive queries" }
@@ -76,7 +76,7 @@ export const serve = Effect.fnUntraced(function*(member: Member, allowed: Allowe
 
 const local = (head: MemberResponse["head"]): MemberResponse => ({ head, items: [], member: "" })
 
-/** A `RangeError` is a request that the transport did not accept. */
+/** A `RangeError` means that the request was too large for the transport. */
 const responseToDefect = (defect: unknown): MemberResponse => {
   if (defect instanceof RangeError) return local({ _tag: "Done", refusal: tooLarge(defect.message).rejection })
   const reason = `the request may have happened: ${messageOf(defect)}`

@@ -28,7 +28,7 @@ export interface MemberResponse {
   readonly head: ResponseHead
   readonly items: ReadonlyArray<ResultSet>
   readonly member: string
-  /** Whether an attempt of a `CommitOnce` request, other than one with a definite outcome, may have been applied. */
+  /** Whether any attempt of a `CommitOnce` request had an unknown outcome. */
   readonly isInDoubt?: boolean
 }
 

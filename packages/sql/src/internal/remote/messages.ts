@@ -43,7 +43,7 @@ const RequestHead = Union([
   TaggedStruct("Next", TransactionFields),
   TaggedStruct("Check", { ...TransactionFields, options: Options }),
   TaggedStruct("Commit", TransactionFields),
-  /** A commit that the client may repeat. Its own tag keeps it from older members, which would apply each repeat. */
+  /** A commit that the client may repeat. Older members would apply each repeat, so it has a tag that they reject. */
   TaggedStruct("CommitOnce", { ...TransactionFields, sequence: Schema.Natural }),
   TaggedStruct("Unreserve", { name: ReservationName }),
   /** Opens a named view, for the three requests below. */
@@ -137,7 +137,7 @@ export const encodeReply = (
   const isCommit = request._tag === "Commit" || request._tag === "CommitOnce"
   if (written.length <= maxResponseBytes || isCommit) return written
   const reason = `the result exceeds ${maxResponseBytes} bytes: use sql.stream or LIMIT`
-  // A statement of a transaction has run, and the client does not record it. It resends all earlier statements.
+  // In a transaction, the client gets no cache token, so it resends the earlier statements without this one.
   return responseCodec.encode({ _tag: "Done", refusal: tooLarge(reason).rejection }, [])
 }
 

@@ -43,7 +43,7 @@ export const atomically = <A>({ control, isTransaction }: Connection, work: () =
 
 /** A statement that changes rows. */
 export interface RowWrite<A> {
-  /** The tables in which it inserts or updates rows, and the row IDs of those in which it inserts. */
+  /** The tables that get inserts or updates. `rowIds` covers only the tables that get inserts. */
   readonly tables: ReadonlyArray<TableFacts>
   readonly rowIds: TableFacts["rowIds"]
   readonly functions: ReadonlySet<string>

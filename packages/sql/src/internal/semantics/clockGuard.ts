@@ -2,9 +2,9 @@
  * Keeps the clock out of indexes, generated columns and `CHECK` constraints when a row contains a value such as `now`.
  *
  * SQLite rejects such a row, because its index entry could not be found later. It can do so only for its built-in date
- * functions: a replacement cannot see whether an index is calling it. So a function is barred from the clock for a
- * whole statement if only such expressions call it. Otherwise temporary triggers evaluate the expressions once more for
- * each written row, with the clock barred.
+ * functions: a replacement cannot see whether an index is calling it. If only these schema expressions call a function,
+ * its clock access is therefore disabled for the whole statement. Otherwise temporary triggers evaluate the expressions
+ * again for each written row, with clock access disabled.
  */
 import { quote } from "../database/catalog.ts"
 import { clockSwitch, ownTable } from "../determinism/authorizer.ts"

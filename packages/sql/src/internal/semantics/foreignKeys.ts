@@ -3,7 +3,7 @@
  *
  * Generated migrations rebuild a table between `OFF` and `ON`, and a migrator wraps them in a transaction. If the
  * pragma were ignored, `DROP TABLE` would delete the rows of child tables. So while it is off, violations are deferred
- * and then discarded, and the authorizer blanks the key that a cascading action compares, so that it matches no row.
+ * and then discarded, and the authorizer makes each cascading action read its key as NULL, which matches no row.
  * `client/commandChecks.ts` rejects the commands for which that would go wrong.
  */
 import { constants } from "node:sqlite"
@@ -20,7 +20,7 @@ export const cascades = `SELECT lower(child.name) AS child, lower(key."table") A
   FROM sqlite_schema AS child, pragma_foreign_key_list(child.name) AS key
   WHERE child.type = 'table' AND (key.on_delete GLOB '[CS]*' OR key.on_update GLOB '[CS]*')`
 
-/** Observes the compilation of one statement. SQLite reports an action like a part of the statement itself. */
+/** Observes the compilation of one statement. SQLite reports a cascading action as part of that statement. */
 class Suppression {
   readonly #keys: ReadonlyArray<Readonly<Record<string, unknown>>>
   /** The table of the statement's own write, which SQLite reports first. */
@@ -38,7 +38,7 @@ class Suppression {
   ignores(action: number, table: string, isInTrigger: boolean): boolean {
     if (table.startsWith("sqlite_")) return false
     const isWrite = action === SQLITE_INSERT || action === SQLITE_UPDATE || action === SQLITE_DELETE
-    // SQLite reports an action outside any trigger, even if a trigger causes it.
+    // SQLite reports a cascading action without a trigger name, even if a trigger causes it.
     if (isInTrigger) {
       if (isWrite) this.#triggered.add(table)
       return false
@@ -83,9 +83,9 @@ export class ForeignKeys {
     this.#internal = internal
   }
 
-  /** Call it between SQLite transactions. */
+  /** Resets the pragmas between SQLite transactions. */
   reset(): void {
-    // `unenforced` may have restored it after a statement that rolled back the transaction.
+    // `unenforced` may have turned deferral on again after a statement that rolled back the transaction.
     if (this.#isDeferred) this.#internal.exec("PRAGMA defer_foreign_keys = OFF")
     this.#isOff = this.#wasOff = this.#isDeferred = false
   }
@@ -112,7 +112,7 @@ export class ForeignKeys {
     return this.#isOff || this.#wasOff && isDropTable(sql)
   }
 
-  /** Whether the authorizer must blank this column. Call it for each action. */
+  /** Whether SQLite must read this column as NULL. The authorizer calls this for each action. */
   ignores({ action, first, trigger }: Action): boolean {
     return this.#suppression?.ignores(action, first?.toLowerCase() ?? "", trigger !== null) ?? false
   }
@@ -140,7 +140,7 @@ export class ForeignKeys {
       throw error
     } finally {
       this.#suppression = undefined
-      // Turning it off discards the violations.
+      // Turning deferral off discards the violations.
       exec(`PRAGMA defer_foreign_keys = OFF; PRAGMA defer_foreign_keys = ${this.#isDeferred}`)
     }
   }

@@ -46,7 +46,7 @@ export class LoggedStatements {
     this.#foreignKeys = new ForeignKeys(connection)
   }
 
-  /** Call it after a SQLite transaction that contained a schema statement or a pragma. */
+  /** Resets the foreign key pragmas after a SQLite transaction that contained a schema statement or a pragma. */
   endTransaction(): void {
     this.#foreignKeys.reset()
   }

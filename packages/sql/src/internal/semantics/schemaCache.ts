@@ -22,7 +22,7 @@ export interface RowIdQueries {
 export interface TableFacts {
   readonly name: string
   readonly columns: ReadonlyArray<string>
-  /** For the table itself, or for the shadow tables of a virtual table. Empty if it has no row IDs. */
+  /** The queries for the table, or for a virtual table's shadow tables. Empty without row IDs. */
   readonly rowIds: ReadonlyArray<RowIdQueries>
   /** The expressions of its indexes, generated columns and `CHECK` constraints that call date functions. */
   readonly dateExpressions: ReadonlyArray<string>

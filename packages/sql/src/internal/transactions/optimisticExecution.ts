@@ -45,7 +45,7 @@ export class OptimisticExecution {
     this.#maxBytes = maxBytes
   }
 
-  /** Executes a statement. One that is interrupted did not happen. One that times out rolls back the transaction. */
+  /** Executes a statement. An interruption discards the statement, and a timeout rolls back the transaction. */
   execute(transaction: Transaction, request: Request): Effect.Effect<Outcome, Conflict | Busy> {
     return Effect.suspend(() => {
       const size = transaction.size + sizeOf(request)

@@ -55,7 +55,7 @@ export class ReservationQueue {
     }
   }
 
-  /** Waits for the reservations that are ahead of `own` now. Later reservations do not count, so no writer starves. */
+  /** Waits for the reservations that are ahead of `own` now. Later reservations are ignored, so no writer starves. */
   wait(own: string | undefined): Effect.Effect<void> {
     return Effect.suspend(() => {
       const all = [...this.#queue]

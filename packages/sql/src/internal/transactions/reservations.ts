@@ -39,7 +39,7 @@ const [renewalsPerLease, maxRenewals] = [3, 360] as const
 export const conflictsToReserve = 3
 
 /**
- * A transaction reserves after 3, 6, 12, 24… conflicts. One that is always idle for longer than its lease therefore
+ * A transaction reserves after 3, 6, 12, 24… conflicts. If it is always idle for longer than its lease, it therefore
  * stalls other writers only a few times.
  */
 const isStarving = ({ conflicts }: Contention): boolean =>
@@ -55,7 +55,7 @@ interface Attempt {
 /** The use of a reservation through this member. */
 interface Activity {
   inFlight: number
-  /** Whether it was used since the last renewal. */
+  /** Whether the reservation was used since the last renewal. */
   wasUsed: boolean
 }
 
@@ -102,7 +102,7 @@ class Reserver {
     })
   }
 
-  /** Releases a reservation in the background. It may still be in flight if the transaction has a lease. */
+  /** Releases a reservation in the background. If `lease` is set, the reservation may not be in the queue yet. */
   release(contention: Contention): Effect.Effect<void> {
     return Effect.suspend(() => {
       if (contention.lease === undefined && !this.#queue.has(contention.name)) return Effect.void

@@ -6,7 +6,7 @@
  * committed contiguously, directly after the last command that the database had applied. That is impossible while other
  * commands are in flight, so speculation is then skipped.
  *
- * `Pending` is a placeholder reply. The state machine usually returns from `apply` before the database thread has run
+ * `Pending` is a placeholder reply. The state machine usually returns from `apply` before the writer process has run
  * the command (see `ApplyPipeline`), so `propose` resolves to a `Pending`: the command's index, the index of the
  * command before it, and an effect that waits for the real reply. This module uses the two indexes to validate the
  * speculation and substitute its reply. Otherwise the `Pending` is passed on, and `localBackend.ts` waits for the real
