@@ -4,8 +4,7 @@
  */
 import { quote } from "../database/catalog.ts"
 import { tokensOf } from "../parsing/scanner.ts"
-import type { Request } from "../protocol/statement.ts"
-import type { Internal } from "./schemaCache.ts"
+import type { Request, Value } from "../protocol/statement.ts"
 
 /** No statement inserts enough rows to get from below this row ID to the largest one. */
 const nearLimit = 9_223_372_000_000_000_000n
@@ -19,7 +18,9 @@ export const mentionsLimit = ({ params, sql }: Request): boolean =>
  * Maps each `AUTOINCREMENT` table to a query that returns a row if the table is near the largest row ID. The query's
  * parameter is the table's name.
  */
-export const limitQueries = ({ rows }: Internal): ReadonlyMap<string, string> =>
+export const limitQueries = (
+  rows: (sql: string) => ReadonlyArray<Readonly<Record<string, Value>>>
+): ReadonlyMap<string, string> =>
   new Map(
     rows("SELECT name, sql FROM sqlite_schema WHERE type = 'table' AND rootpage > 0 AND sql LIKE '%AUTOINCREMENT%'")
       .filter(({ sql }) => tokensOf(String(sql)).some(({ word }) => word === "autoincrement"))

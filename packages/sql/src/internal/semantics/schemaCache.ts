@@ -68,7 +68,7 @@ export class SchemaCache {
   nearRowIdLimit(tables: Iterable<string>): ReadonlyArray<boolean> {
     const found: Array<boolean> = []
     for (const name of tables) {
-      const query = (this.#limitQueries ??= limitQueries(this.#internal)).get(name)
+      const query = (this.#limitQueries ??= limitQueries(this.#internal.rows)).get(name)
       if (query !== undefined) found.push(this.#internal.rows(query, name).length > 0)
     }
     return found
