@@ -162,3 +162,11 @@ it.effect("recording a backup completes even if the node does not support it, fa
       assert.isDefined(recording.pollUnsafe())
     }
   }))
+
+it.effect("a snapshot that lacks acknowledged entries, as after a restart of its node, is not backed up", () =>
+  Effect.gen(function*() {
+    const snapshot = { index: 5, term: 1, size: 1, checksum: 0, membership: FakeNode.membership }
+    const readSnapshot = Effect.succeed({ cluster: "raft", node: "n2", snapshot, bytes: Stream.empty })
+    const cluster = FakeNode.clusterOf((id) => FakeNode.make(id, { snapshot: Effect.succeed(5), readSnapshot }))
+    assert.match(JSON.stringify(yield* Effect.flip(RemoteBackup.read(cluster, "n2"))), /lacks acknowledged entry 7/)
+  }))

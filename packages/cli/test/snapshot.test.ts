@@ -43,6 +43,24 @@ describe("effect-raft snapshot", () => {
       assert.strictEqual(sentence, "No snapshot was taken: n2 has not yet applied acknowledged entry 7")
     }))
 
+  it.effect("ignores the commit index of a new leader until it has committed an entry", () =>
+    Effect.gen(function*() {
+      // The previous leader has acknowledged entry 7.
+      let commit = 5
+      const cluster = FakeNode.clusterOf((id) =>
+        FakeNode.make(id, { status: Effect.sync(() => FakeNode.statusOf(id, { commit, last: commit + 3 })) })
+      )
+      const start = Effect.forkChild(Snapshot.confirmedCommitIndex(cluster), { startImmediately: true })
+      const stalled = yield* start
+      yield* TestClock.adjust("1 minute")
+      assert.isUndefined(yield* Fiber.join(stalled))
+      const fiber = yield* start
+      yield* TestClock.adjust(1000)
+      commit = 8
+      yield* TestClock.adjust(1000)
+      assert.strictEqual(yield* Fiber.join(fiber), 8)
+    }))
+
   it.effect("ignores the commit index of a leader when a majority has a higher term", () =>
     Effect.gen(function*() {
       const clusterOf = (terms: Readonly<Record<string, number>>) =>

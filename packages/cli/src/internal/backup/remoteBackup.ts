@@ -41,7 +41,10 @@ const readFrom = Effect.fnUntraced(function*(cluster: Cluster, id: string, atLea
     "Unknown",
     ({ reason = "check its logs" }) => Effect.fail(backupFailed(1, `${id} did not finish its snapshot: ${reason}`))
   )
-  return yield* node.readSnapshot
+  const read = yield* node.readSnapshot
+  if (read.snapshot.index >= atLeast) return read
+  // The node has restarted since it applied the entry.
+  return yield* backupFailed(1, `the snapshot of ${id} lacks acknowledged entry ${atLeast}. Run the command again`)
 }, Effect.mapError((error) => NodeError.toFailure(error)))
 
 const noQuorum = "no quorum is reachable, so the commit index is unknown. Run `effect-raft status` for details"

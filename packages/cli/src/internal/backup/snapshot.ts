@@ -14,16 +14,31 @@ import { Failure } from "../terminal/failure.ts"
 import * as Output from "../terminal/output.ts"
 import * as Progress from "../terminal/progress.ts"
 
+/** How long one attempt waits for the leader to commit an entry. */
+const commitTimeout = "3 seconds"
+
+/**
+ * The leader's commit index, once it covers the entries that earlier leaders have acknowledged. A new leader's index
+ * may lag until it commits an entry of its own term (§6.4), which is the only way in which that index advances.
+ */
+const currentCommitIndex = ({ node, status: first }: FindLeader.FindLeader) =>
+  first.commit >= first.last ? Effect.succeed(first.commit) : node.status.pipe(
+    Effect.repeat({ schedule: Schedule.spaced("50 millis"), until: ({ commit }) => commit > first.commit }),
+    Effect.map(({ commit, role, term }) => role === "leader" && term === first.term ? commit : undefined),
+    Effect.timeoutOrElse({ duration: commitTimeout, orElse: () => Effect.undefined })
+  )
+
 /**
  * A commit index that covers every command acknowledged so far, or undefined if it cannot be determined. A deposed
  * leader may lack the latest entries, so a quorum must confirm that it has seen no higher term.
  */
 export const confirmedCommitIndex = Effect.fnUntraced(function*(cluster: Connect.Cluster) {
-  const { node, status } = yield* FindLeader.find(cluster)
+  const leader = yield* FindLeader.find(cluster)
+  const { node, status } = leader
   const { membership } = yield* node.summary
   const { responses } = yield* PollNodes.make(cluster)
   const current = [...responses.values()].filter(({ term }) => term <= status.term).map(({ id }) => id)
-  return Quorum.isMajority(membership, current) ? status.commit : undefined
+  return Quorum.isMajority(membership, current) ? yield* currentCommitIndex(leader) : undefined
 }, Effect.repeat({ schedule: Schedule.spaced("200 millis"), times: 3, while: (index) => index === undefined }))
 
 interface WaitOptions {
