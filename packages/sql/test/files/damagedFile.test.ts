@@ -60,13 +60,15 @@ it.live(
       let third = yield* start("n3")
       yield* first.sql.unsafe(createUnsampledDocs)
       for (const trigger of ["query", "snapshot", "command"]) {
-        yield* Effect.all([third.count, third.clearAlarms, third.stop])
+        // A node replaces a snapshot from before a rebuild at startup, which would find the page before the trigger.
+        yield* Effect.all([third.count, third.raft.snapshot, third.clearAlarms, third.stop])
         corruptLeaf(third.file)
         third = yield* start("n3")
         yield* third.sql`SELECT 1`
         if (trigger === "query") assert.isTrue(Exit.isFailure(yield* Effect.exit(third.count)))
         if (trigger === "snapshot") {
-          yield* Effect.andThen(first.sql`PRAGMA user_version = 1`, Effect.forkChild(third.raft.snapshot))
+          // A node takes a new snapshot only after it has applied a new entry.
+          yield* Effect.andThen(third.sql`PRAGMA user_version = 1`, Effect.forkChild(third.raft.snapshot))
         }
         if (trigger === "command") yield* first.sql`UPDATE docs SET id = id + 1`
         const alarms = yield* Effect.repeat(Effect.delay(third.alarms, 50), { until: (alarms) => alarms !== "" })

@@ -50,3 +50,18 @@ it.effect.each(["view", "query"] as const)(
 
 it.effect("no view waits for a view that has been open for long", () =>
   Effect.map(overlap("view", 1000, true), ({ maxWait }) => assert.strictEqual(maxWait, 0)))
+
+it.effect("a view is admitted although the writer is stuck and never truncates the WAL", () =>
+  Effect.gen(function*() {
+    const clock = yield* Clock.Clock
+    const limit = new WalLimit({
+      clock,
+      walBytes: () => 2 * maxWalBytes,
+      isPinned: () => false,
+      truncate: Effect.never
+    })
+    yield* Effect.forkScoped(limit.run)
+    const view = yield* Effect.forkChild(limit.admitView)
+    yield* TestClock.adjust(4000)
+    assert.isDefined(view.pollUnsafe())
+  }))

@@ -4,7 +4,8 @@ import { DatabaseSync } from "node:sqlite"
 import { pathToFileURL } from "node:url"
 import type { Position } from "../database/appliedIndex.ts"
 import { ownTable } from "../determinism/authorizer.ts"
-import { isCorruption } from "./integrity.ts"
+import { findCorruption, isCorruption } from "./integrity.ts"
+import { headerBytes } from "./scrub.ts"
 
 /** A database that this package has written. */
 export interface OwnDatabase {
@@ -30,12 +31,13 @@ const magic = "SQLite format 3\0"
 
 export const sizeOfFile = (path: string): number => statSync(path, { throwIfNoEntry: false })?.size ?? 0
 
-const hasMagic = (file: string): boolean => {
+/** Checks the magic string, and the write version and schema format, whose errors SQLite does not call corruption. */
+const hasValidHeader = (file: string): boolean => {
   const descriptor = openSync(file, "r")
   try {
-    const head = Buffer.alloc(magic.length)
+    const head = Buffer.alloc(headerBytes)
     readSync(descriptor, head)
-    return head.toString("latin1") === magic
+    return head.toString("latin1", 0, magic.length) === magic && head.readUInt8(18) <= 2 && head.readUInt8(47) <= 4
   } finally {
     closeSync(descriptor)
   }
@@ -49,13 +51,23 @@ export const urlOf = (file: string): URL => {
   return url
 }
 
+const unknownOwner: Found = {
+  kind: "foreign",
+  what: "a corrupt SQLite database whose owner is unknown",
+  isUnreadable: true
+}
+
+/** A corrupt page can hide the schema or the applied index. The node would then apply its log to the rows again. */
+const emptyUnlessCorrupt = (database: DatabaseSync): Found =>
+  findCorruption(database, "quick_check") === undefined ? { kind: "nothing" } : unknownOwner
+
 /** With `isCorrupt`, SQLite reads the pages that a truncated file still has. */
 const read = (file: string, isCorrupt: boolean): Found => {
   const database = new DatabaseSync(urlOf(file), { readOnly: true, defensive: false })
   try {
     if (isCorrupt) database.exec("PRAGMA writable_schema = ON")
     const first = database.prepare("SELECT name FROM sqlite_schema ORDER BY rowid LIMIT 1").get()
-    if (first === undefined && !isCorrupt) return { kind: "nothing" }
+    if (first === undefined && !isCorrupt) return emptyUnlessCorrupt(database)
     const columns = database.prepare(`PRAGMA table_info(${ownTable})`).all().map(({ name }) => name)
     if (!["term", "position", "log"].every((name) => columns.includes(name))) {
       return { kind: "foreign", what: "a SQLite database that effect-raft did not create" }
@@ -67,7 +79,7 @@ const read = (file: string, isCorrupt: boolean): Found => {
     // At index 0 no command has been applied, so any tables predate this package.
     const hadTables = first?.["name"] !== ownTable || position.index === 0 && hasTables && !columns.includes("format")
     return position.index === 0 && !hadTables && !isCorrupt
-      ? { kind: "nothing" }
+      ? emptyUnlessCorrupt(database)
       : { kind: "replica", log, position, isAdopted: hadTables, isCorrupt }
   } finally {
     database.close()
@@ -79,7 +91,7 @@ export const inspectFile = (file: string): Found => {
   const stats = statSync(file, { throwIfNoEntry: false })
   if (stats !== undefined && !stats.isFile()) return { kind: "foreign", what: "a directory or a device" }
   if (stats === undefined || stats.size === 0) return { kind: "nothing" }
-  if (!hasMagic(file)) {
+  if (!hasValidHeader(file)) {
     return {
       kind: "foreign",
       what: "a file that is not a SQLite database, or has a corrupt header",
@@ -93,5 +105,5 @@ export const inspectFile = (file: string): Found => {
       if (!isCorruption(error)) throw error
     }
   }
-  return { kind: "foreign", what: "a corrupt SQLite database whose owner is unknown", isUnreadable: true }
+  return unknownOwner
 }

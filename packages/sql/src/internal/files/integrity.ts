@@ -25,6 +25,8 @@ const isExpressionError = (error: unknown): error is Error => [1, 18].includes(e
 /** Whether SQLite reported that the file's content is invalid. */
 export const isCorruption = (error: unknown): error is Error => {
   const code = errcodeOf(error)
+  // An invalid schema format number in the header is reported as `SQLITE_ERROR`.
+  if (code === 1) return error instanceof Error && error.message === "unsupported file format"
   return code === shortRead || code !== corruptVirtualTable && corruptionCodes.includes(code & 0xff)
 }
 

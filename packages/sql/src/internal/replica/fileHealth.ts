@@ -21,7 +21,7 @@ import { logSetAside } from "./logSetAside.ts"
 export interface Options {
   /** The database's path, without symbolic links. */
   readonly file: string
-  readonly writer: Pick<Writer, "call" | "damage" | "onResponse" | "pipeline">
+  readonly writer: Pick<Writer, "call" | "damage" | "onResponse" | "pipeline" | "whyBlocked">
   /** Runs the integrity check, and returns its finding. */
   readonly check: Effect.Effect<string | undefined>
   /** Called when the node itself has replaced the file. */
@@ -37,7 +37,7 @@ const pollInterval = 1000
 const checkInterval = 60_000
 
 /** SQLite's messages for invalid content. Workers report no result codes for node-local errors. */
-const suspicious = /malformed|not a database|disk I\/O error/
+const suspicious = /malformed|not a database|unsupported file format|disk I\/O error/
 
 interface Found {
   readonly kind: Damage
@@ -77,8 +77,15 @@ export class FileHealth {
     return this.#options.file
   }
 
-  /** Receives a finding of the integrity check. */
-  readonly onCorrupt = (finding: string): void => this.#onDamage("corrupt", finding)
+  /**
+   * Returns the receiver of an integrity check's finding. It ignores the finding if the file was replaced meanwhile.
+   */
+  corruptionReporter(): (finding: string) => void {
+    const replacements = this.#replacements
+    return (finding) => {
+      if (replacements === this.#replacements) this.#onDamage("corrupt", finding)
+    }
+  }
 
   /** Starts an integrity check if the failure of a read suggests corruption. */
   readonly onFailure = (cause: Cause.Cause<unknown>): void => {
@@ -196,10 +203,16 @@ export class FileHealth {
     })
   }
 
-  /** Dies if the file is damaged. The writer decides, if the file has changed since its last check. */
+  /** Dies if the file is damaged. If its stamp has changed, the writer checks it; this dies if the writer is stuck. */
   readonly #verify: Effect.Effect<void> = Effect.suspend(() => {
     if (this.#found !== undefined) return this.#reject(this.#found)
-    return this.isConfirmed("all") ? Effect.void : this.#options.writer.call("checkFile")
+    if (this.isConfirmed("all")) return Effect.void
+    const { writer } = this.#options
+    const dieIfStuck = Effect.withFiber((fiber) => {
+      const reason = writer.whyBlocked(fiber)
+      return reason === undefined ? Effect.void : Effect.die(new Error(reason))
+    })
+    return Effect.raceFirst(writer.call("checkFile"), Effect.forever(Effect.delay(dieIfStuck, pollInterval)))
   })
 
   readonly #setAside: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
@@ -228,13 +241,13 @@ export class FileHealth {
     })
     const confirm = Effect.gen({ self: this }, function*() {
       yield* this.#isSuspect.await
-      const replacements = this.#replacements
-      const finding = this.#found === undefined ? yield* check : undefined
-      if (this.#found === undefined && replacements === this.#replacements) {
-        if (finding === undefined) yield* Effect.sleep(checkInterval)
-        else this.onCorrupt(finding)
-      }
+      if (this.#found !== undefined) return yield* Effect.asVoid(this.#isSuspect.close)
+      const onCorrupt = this.corruptionReporter()
+      const finding = yield* check
+      // Closed before the delay, so that an error during the delay causes another check.
       this.#isSuspect.closeUnsafe()
+      if (finding === undefined) yield* Effect.sleep(checkInterval)
+      else onCorrupt(finding)
     }).pipe(Effect.catchDefect(() => Effect.sleep(checkInterval)))
     const pollSpace = Effect.suspend(() => {
       onPoll()

@@ -22,7 +22,7 @@ export const make = Effect.fnUntraced(function*({ file, onReplaced, readers, wri
   const snapshots = new SnapshotProcesses({
     start: (events) => WorkerProcess.start({ file, writes: false, scans: true }, events),
     writer: writer.call,
-    onCorrupt: (finding) => health.onCorrupt(finding),
+    corruptionReporter: () => health.corruptionReporter(),
     onFailure: (cause) => health.onFailure(cause)
   })
   yield* Effect.addFinalizer(() => snapshots.end)

@@ -26,8 +26,8 @@ export interface Image extends Described {
 export interface Options {
   readonly start: (events: Events) => WorkerProcess
   readonly writer: Call<Database>
-  /** Receives a finding of the integrity check. */
-  readonly onCorrupt: (finding: string) => void
+  /** Returns the receiver of an integrity check's finding about the current file. */
+  readonly corruptionReporter: () => (finding: string) => void
   /** Receives any other failure of a snapshot. */
   readonly onFailure: (cause: Cause.Cause<unknown>) => void
 }
@@ -93,8 +93,9 @@ export class SnapshotProcesses {
   )
 
   readonly #capture = Effect.fnUntraced({ self: this }, function*(worker: WorkerClient) {
-    const [{ onCorrupt, writer }, reader, id] = [this.#options, callOf(worker), this.#running.get(worker) ?? 0]
+    const [{ writer }, reader, id] = [this.#options, callOf(worker), this.#running.get(worker) ?? 0]
     const described = yield* writer("describe")
+    const onCorrupt = this.#options.corruptionReporter()
     const isFrozen = this.#mayFreeze && (yield* writer("freeze", id))
     // Set again once a snapshot has succeeded.
     this.#mayFreeze = false

@@ -22,7 +22,7 @@ const [baseWait, maxWait] = [3000, 30_000] as const
 /** The interval at which the end of the running reads is checked, in milliseconds. */
 const pollInterval = 10
 
-/** The delay after a truncation that another process has prevented, in milliseconds. */
+/** The delay after a truncation that has timed out or that another process has prevented, in milliseconds. */
 const retryDelay = 10_000
 
 export interface Options {
@@ -88,12 +88,15 @@ export class WalLimit {
   }))
 
   readonly #truncate = Effect.gen({ self: this }, function*() {
-    const { truncate } = this.#options
+    // The writer may be applying a slow or stuck entry, and reads must not wait for that without a limit.
+    const truncate = Effect.tapError(Effect.timeout(this.#options.truncate, baseWait), () => this.#backOff)
     if (!(yield* this.#drain(this.#views, this.#viewWait)) || (yield* truncate)) return
     this.#queries.admission.closeUnsafe()
     if (!(yield* this.#drain(this.#queries, baseWait)) || (yield* truncate)) return
-    this.#retryAt = this.#now + retryDelay
+    yield* this.#backOff
   })
+
+  readonly #backOff = Effect.sync(() => void (this.#retryAt = this.#now + retryDelay))
 
   /** Waits until the running reads have ended. Returns false once one of them is `maxAge` old. */
   readonly #drain = Effect.fnUntraced({ self: this }, function*(reads: Reads, maxAge: number) {

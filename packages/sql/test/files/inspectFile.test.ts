@@ -1,0 +1,26 @@
+/** Bit flips in the bytes from which a node reads a file's owner and applied index. */
+import { assert, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { readFileSync, writeFileSync } from "node:fs"
+import { join } from "node:path"
+import { inspectFile } from "../../src/internal/files/inspectFile.ts"
+import { startMember } from "../singleMember.ts"
+import { temporaryDirectory } from "../temporaryDirectory.ts"
+
+it.live("no bit flip in a header makes a database appear empty, or fails the inspection", () =>
+  Effect.gen(function*() {
+    const file = join(yield* temporaryDirectory, "app.db")
+    yield* Effect.scoped(Effect.flatMap(startMember({ file }), (sql) => sql`CREATE TABLE t AS SELECT 1`))
+    const intact = readFileSync(file)
+    const afterFlip = (at: number, bit: number) => {
+      writeFileSync(file, intact.with(at, intact.readUInt8(at) ^ 1 << bit), { flag: "r+" })
+      return inspectFile(file)
+    }
+    const range = (from: number, length: number) => Array.from({ length }, (_, at) => from + at)
+    // The page header of the internal table, then the file header and the page header of the schema.
+    for (const at of [...range(4096, 10), ...range(0, 110)]) {
+      for (const bit of range(0, 8)) assert.notStrictEqual(afterFlip(at, bit).kind, "nothing", `byte ${at}, bit ${bit}`)
+    }
+    // SQLite would open this file read-only.
+    assert.propertyVal(afterFlip(18, 2), "isUnreadable", true)
+  }), 60_000)
