@@ -52,7 +52,7 @@ export const command = Command.make(
     const report = yield* Effect.fromResult(inspected)
     const paths = report.stateFiles ?? []
     const databases = yield* Effect.forEach(paths, (path) => examine(path, report.owner?.incarnation))
-    const isSound = isIntact(report) && databases.every(({ state }) => state !== "corrupt")
+    const isSound = isIntact(report) && databases.every(({ state }) => state === "intact" || state === "missing")
     const advice = CorruptionAdvice.of(report)
     const value = { ...report, isSound, advice, ...databases.length > 0 && { databases } }
     yield* Output.print(json, format(report, databases), value)
@@ -76,13 +76,15 @@ const isIntact = ({ damage, isRestorationInterrupted }: Inspection.Report): bool
 const examine = (path: string, disk: number | undefined) =>
   Progress.during(Examine.examine(path, disk), Effect.succeed(`checking the database ${path}`))
 
+const isFile = (path: string): boolean => existsSync(path) && statSync(path).isFile()
+
 /**
  * Detects a path that names a SQL database or its directory, which would otherwise be reported as a corrupt
  * `SqliteStorage`.
  */
 const databaseInsteadOfLog = (path: string, report: Inspection.Report | undefined) => {
   const file = report?.damage[0]?.path ?? path
-  return statSync(file, { throwIfNoEntry: false })?.isFile() === true && existsSync(`${realpathSync(file)}-lock`)
+  return isFile(path) || isFile(file) && existsSync(`${realpathSync(file)}-lock`)
     ? Effect.map(examine(file, undefined), (examined) => examined.isReplica ? examined : undefined)
     : Effect.undefined
 }

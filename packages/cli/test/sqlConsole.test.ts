@@ -88,6 +88,7 @@ it.live("the console reads exact values from a mixed node, and writes only with 
     const inTransaction = "BEGIN; UPDATE t SET a = 2; SELECT a, 3 AS a FROM t; ROLLBACK; SELECT a FROM t"
     assert.strictEqual(yield* succeed("sql", inTransaction, "--write", "--csv"), `"a","a:1"\n2,3\n"a"\n1\n`)
     yield* fail(2, /Pass a script with --file/, "sql", "fix.sql")
+    yield* fail(2, /more than 0/, "sql", "SELECT 1", "--timeout", "0s")
     yield* fail(2, /has no statement/, "sql")
   }))
 
@@ -182,4 +183,20 @@ it.live("compare names the member that has one different row, and one that is do
     yield* node(0).stop
     yield* fail(1, /Not compared: n1/, "compare")
     assert.strictEqual(yield* succeed("sql", "--write", "--csv", "DELETE FROM t WHERE i = 1 RETURNING i"), `"i"\n1\n`)
+  }))
+
+it.live("after an error, the shell reports whether the transaction is still open", () =>
+  Effect.gen(function*() {
+    const { node, runWith } = yield* start(["n1"], [])
+    yield* node(0).sql`CREATE TABLE t (id INTEGER PRIMARY KEY, parent REFERENCES t DEFERRABLE INITIALLY DEFERRED)`
+    const errorsOf = (line: string) =>
+      Effect.map(
+        runWith(Object.assign(new PassThrough(), { isTTY: true }).end(line), "sql", "--write"),
+        ({ err }) => err
+      )
+    assert.match(
+      yield* errorsOf("BEGIN; INSERT INTO t VALUES (1, 2); COMMIT;\r"),
+      /FOREIGN KEY.*transaction has ended/s
+    )
+    assert.match(yield* errorsOf("BEGIN; DELETE FROM missing;\r"), /no such table.*still open/s)
   }))

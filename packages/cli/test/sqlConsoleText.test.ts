@@ -4,6 +4,7 @@ import { assert, it } from "@effect/vitest"
 import { judge } from "../src/internal/console/compare.ts"
 import * as Formats from "../src/internal/console/formats.ts"
 import { decode } from "../src/internal/console/scriptText.ts"
+import { matcher } from "../src/internal/sql/writeText.ts"
 
 const print = (name: Formats.Name, columns: Rows["columns"], rows: Rows["rows"], isTerminal = false) =>
   Formats.make(name, isTerminal)({ columns, rows, isFirst: true, isLast: true })
@@ -69,3 +70,11 @@ it("a comparison blames a member only against a majority of all members", () => 
   assert.deepStrictEqual(of("a", "a", undefined), [false, "", "2"])
   assert.deepStrictEqual(of("a", "a", "b", undefined), [false, "0,1,2", "3"])
 })
+
+it.each(["accounts", "\"accounts\"", "`accounts`", "[accounts]"])(
+  "a log search finds the table written as %s",
+  (name) => {
+    assert.isTrue(matcher("DELETE FROM accounts")({ sql: `delete from ${name}`, params: [] }))
+    assert.isTrue(matcher(`delete from ${name}`)({ sql: "DELETE FROM accounts", params: [] }))
+  }
+)

@@ -3,7 +3,7 @@ import * as Backup from "@effect-raft/storage/Backup"
 import { assert, it } from "@effect/vitest"
 import { Effect, Stream } from "effect"
 import { Membership } from "effect-raft/engine"
-import { existsSync, readdirSync, renameSync } from "node:fs"
+import { existsSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs"
 import { crc32 } from "node:zlib"
 import { corruptLeaf, createDocs, leafIn } from "../../sql/test/files/corruption.ts"
 import * as SqlNodes from "./SqlNodes.ts"
@@ -26,6 +26,12 @@ it.live.each(["file", "sqlite"] as const)(
       }
       assert.deepStrictEqual(readdirSync(root), before)
       renameSync(file, path("moved"))
+      assert.include((yield* run("doctor", path("moved"))).out, "CORRUPT database")
+      writeFileSync(file, "")
+      assert.include((yield* run("doctor", directory)).out, "CORRUPT database")
+      writeFileSync(file, Buffer.alloc(8192))
+      assert.include((yield* run("doctor", file)).out, "1. If this file is the database of @effect-raft/sql")
+      rmSync(file)
       assert.include(yield* succeed("doctor", directory), "is missing")
       const restarted = yield* start("app", { storage })
       assert.deepStrictEqual(yield* restarted.sql`SELECT count(body) AS n FROM docs`, [{ n: 1200 }])
@@ -62,6 +68,8 @@ it.live(
         assert.deepStrictEqual([code, /corrupt.*another backup/is.test(out + err)], [1, true])
       }
       assert.isFalse(existsSync(path("new")))
+      const first = [...restore.with(2, path("only")).with(6, "n1=n1:1,n2=n2:1"), "--only", "n1"]
+      assert.match(yield* succeed(...first, "--skip-database-check"), /--skip-database-check --only n2/)
       yield* succeed(...restore.with(4, "other"), "--skip-database-check")
       const { code, err } = yield* run("backup", path("new", "n1"), path("{time}.backup"), "--keep", "1")
       assert.deepStrictEqual([code, err.includes("Nothing was backed up")], [1, true])

@@ -112,7 +112,7 @@ export const cancel = (operator: Operator.Connected, node: string, id: string): 
 
 /**
  * Makes every member hash all its rows at one log position, through one of `nodes`. Returns the index of that
- * position, for `hashAt`. Writes wait for one scan of the database.
+ * position, for `hashAt`. Writes wait for one scan of the database, and so does this call, so give it a timeout.
  *
  * @category comparison
  * @since 0.1.0

@@ -36,7 +36,15 @@ export interface Report {
 
 const reportOf = (file: string, { finding, found }: Examined): Report => {
   const bytes = sizeOfFile(file) + sizeOfFile(`${file}-wal`)
-  if (found.kind === "nothing") return { bytes, index: 0, disk: undefined, problem: undefined }
+  if (found.kind === "nothing") {
+    // A node writes the first page when it creates the file.
+    return {
+      bytes,
+      index: 0,
+      disk: undefined,
+      problem: sizeOfFile(file) === 0 ? "it is truncated to 0 bytes" : undefined
+    }
+  }
   if (found.kind === "foreign") return { bytes, index: undefined, disk: undefined, problem: `it is ${found.what}` }
   const disk = found.log === null ? undefined : Math.abs(found.log)
   return { bytes, index: found.position.index, disk, problem: finding }

@@ -111,6 +111,13 @@ describe("an import and an export", () => {
       assert.match(detailOf(imported()), /^Corrupt: .*missing from index/s)
     }))
 
+  it.effect("warn about a stale full-text index, which an application can cause", () =>
+    Effect.map(files, ({ exported, imported, source }) => {
+      exec(source, "CREATE TABLE t (a); CREATE VIRTUAL TABLE f USING fts4(a, content=t); INSERT INTO t VALUES ('word')")
+      const expected = { warnings: ["malformed inverted index for FTS4 table main.f"] }
+      assert.deepStrictEqual([imported(), exported()], [expected, expected])
+    }))
+
   it.effect("accept a member's own file", () =>
     Effect.map(files, ({ exported, imported, plain, replica, source }) => {
       exec(source, application)
@@ -218,3 +225,14 @@ it.effect("an export fails for a corrupt page, and omits an index that SQLite ca
     fs.writeFileSync(replica, intact.fill(0xff, 4096, 4100))
     assert.match(detailOf(exported()), /^Corrupt: /)
   }))
+
+it.effect.each([["a NOT NULL)", "NULL"], ["a TEXT)", "1"], ["a INT)", "'1'"], ["a TEXT) STRICT", "x'00'"]])(
+  "an export warns about a value that the members' check accepts: (%s with %s",
+  ([definition, value]) =>
+    Effect.map(files, ({ exported, replica }) => {
+      const sql = `CREATE TABLE t (a); INSERT INTO t VALUES (${value});
+        PRAGMA writable_schema = ON; UPDATE sqlite_schema SET sql = 'CREATE TABLE t (${definition}'`
+      exec(replica, sql, (database) => database.enableDefensive(false))
+      assert.match(JSON.stringify(exported()), /"warnings".* value in t\.a/)
+    })
+)

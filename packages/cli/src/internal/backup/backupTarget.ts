@@ -65,7 +65,7 @@ const assertIntact = Effect.fnUntraced(function*(file: string, node: string, pru
   if (verdict.database === "corrupt") {
     yield* Effect.ignore(Effect.flatMap(FileSystem.FileSystem, (files) => files.remove(file)))
     const message = `Nothing was backed up: the database in the snapshot of ${node} is corrupt (${verdict.reason}). `
-      + `Back up another node with --from, and run \`effect-raft doctor\` on ${node}`
+      + `Back up another node (over the network, with --from), and run \`effect-raft doctor\` on ${node}`
     return yield* new Failure({ code: 1, sentence: message })
   }
   if (verdict.database !== "unchecked") return

@@ -98,7 +98,7 @@ export const run = Effect.fnUntraced(function*({ directory, dryRun, file, ...res
   yield* Output.say(dryRun ? "Nothing was changed." : printNext(cluster, rest.storage))
   const isFirst = only !== undefined && Option.isNone(rest.restoration)
   if (isFirst && !dryRun) {
-    yield* Output.say(printRemainingCommands({ file, directory, storage: rest.storage }, cluster, only))
+    yield* Output.say(printRemainingCommands({ ...rest, file, directory }, cluster, only))
   }
 }, Effect.scoped)
 
@@ -162,11 +162,12 @@ const printNext = ({ name }: Restoration.Cluster, storage: Restoration.Kind): st
 
 /** The restore commands for the remaining members. The shared restore ID puts them all in the same cluster. */
 const printRemainingCommands = (
-  { directory, file, storage }: Record<"directory" | "file", string> & { readonly storage: Restoration.Kind },
+  { directory, file, skipDatabaseCheck, storage }: Omit<Options, "dryRun">,
   { members, name, restoration }: Restoration.Cluster,
   restoredId: string
 ) => {
   const shared = ["--cluster", name, "--members", MemberList.format(members), "--storage", storage]
+  if (skipDatabaseCheck === true) shared.push("--skip-database-check")
   const commands = members.filter(({ id }) => id !== restoredId).map(({ id }) =>
     commandLine("effect-raft", "restore", file, directory, ...shared, "--only", id, "--restoration", `${restoration}`)
   )

@@ -58,7 +58,7 @@ export const command = Command.make(
   parameters,
   Effect.fnUntraced(function*({ csv, file, from, json, sql, stale, timeout, write, ...connection }) {
     if (json && csv) return yield* nothingChanged("pass either --json or --csv")
-    const limit = yield* Timeout.read(timeout)
+    const limit = yield* Timeout.readPositive(timeout)
     const SqlOperator = yield* DataMembers.loadSqlOperator
     const script = yield* scriptOf(sql, file)
     const steps = script === undefined ? undefined : yield* Script.plan(SqlOperator.split(script))

@@ -42,6 +42,9 @@ export const judge = (index: number, members: ReadonlyArray<MemberHash>, unhashe
 
 const passed = "it has passed the entry by a snapshot or a restart. Run the command again"
 
+const unfinished = "Not compared: the scan has not finished within --timeout. The members continue it. "
+  + "Afterwards, run the command again with a longer --timeout"
+
 const rTreeQuery = "SELECT name FROM sqlite_schema WHERE sql LIKE 'CREATE VIRTUAL TABLE%USING%rtree%' ORDER BY name"
 
 /** The R*Tree tables, which members do not hash. */
@@ -59,13 +62,13 @@ const findUnhashed = Effect.fnUntraced(function*(cluster: Connect.Cluster, nodes
 }, Effect.scoped)
 
 const collect = Effect.fnUntraced(function*(cluster: Connect.Cluster, limit: number) {
-  const { hashAt, hashRows } = yield* DataMembers.loadSqlOperator
+  const { hashAt, hashRows, StatementTimeout } = yield* DataMembers.loadSqlOperator
   const nodes = yield* DataMembers.find(cluster)
-  const unhashed = yield* findUnhashed(cluster, nodes)
+  const unhashed = yield* Effect.provideService(findUnhashed(cluster, nodes), StatementTimeout, limit)
   const index = yield* Effect.mapError(
     hashRows(cluster.operator, nodes),
     (error) => nothingChanged(`the comparison failed: ${DataMembers.describe(error)}`)
-  )
+  ).pipe(Effect.timeoutOrElse({ duration: limit, orElse: () => new Failure({ code: 1, sentence: unfinished }) }))
   // The first member's membership may have been out of date.
   const ids = new Set([...yield* DataMembers.find(cluster)].sort())
   const hashOf = (id: string): Effect.Effect<MemberHash> =>
@@ -84,9 +87,13 @@ const collect = Effect.fnUntraced(function*(cluster: Connect.Cluster, limit: num
 
 export const command = Command.make(
   "compare",
-  { json: Output.flag, timeout: Timeout.flag("How long to wait for members that are behind"), ...Connect.flags },
+  {
+    json: Output.flag,
+    timeout: Timeout.flag("How long to wait for the scan, and then for members that are behind"),
+    ...Connect.flags
+  },
   Effect.fnUntraced(function*({ json, timeout, ...connection }) {
-    const limit = yield* Timeout.read(timeout)
+    const limit = yield* Timeout.readPositive(timeout)
     const { index, members, unhashed } = yield* Connect.using(
       connection,
       (cluster) => Progress.during(collect(cluster, limit), Effect.succeed("the members are hashing their rows"))

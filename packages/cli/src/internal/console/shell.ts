@@ -78,7 +78,12 @@ class Input {
 
 /** Runs items until one fails or is cancelled. Later input is then dropped, because it may depend on that item. */
 const runItems = Effect.fnUntraced(function*(runner: Runner, input: Input, items: ReadonlyArray<SqlOperator.Item>) {
-  const all = Effect.forEach(items, (item) => runItem(runner, item), { discard: true })
+  const isInTransaction = () => runner.session.uncommitted !== undefined
+  let wasInTransaction = false
+  const all = Effect.forEach(items, (item) => {
+    wasInTransaction = isInTransaction()
+    return runItem(runner, item)
+  }, { discard: true })
   const fiber = yield* Effect.forkChild(Effect.tapError(all, (error) => Output.complain(`Error: ${describe(error)}`)))
   input.running = fiber
   const exit = yield* Fiber.await(fiber)
@@ -86,6 +91,9 @@ const runItems = Effect.fnUntraced(function*(runner: Runner, input: Input, items
   if (Exit.isSuccess(exit)) return true
   if (Exit.hasDies(exit)) return yield* Effect.orDie(Effect.failCause(exit.cause))
   if (Exit.hasInterrupts(exit)) yield* Output.complain(runner.session.isInDoubt ? interrupted : "Cancelled")
+  // Unlike in SQLite, a failed COMMIT ends the transaction.
+  if (isInTransaction()) yield* Output.complain("The transaction is still open. To start again, run ROLLBACK first")
+  else if (wasInTransaction) yield* Output.complain("The transaction has ended, so later statements commit one by one")
   if (yield* input.dropLines) yield* Output.complain("The lines after it were not run")
   return false
 })

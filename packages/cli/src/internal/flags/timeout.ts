@@ -24,3 +24,11 @@ export const read = (text: string): Effect.Effect<number, Failure> => {
     ? Effect.fail(new Failure({ code: 2, sentence: `--timeout must be ${expected}, got ${text}` }))
     : Effect.succeed(limit)
 }
+
+/** Like `read`, for a statement timeout, which cannot be zero. */
+export const readPositive = (text: string): Effect.Effect<number, Failure> =>
+  Effect.filterOrFail(
+    read(text),
+    (limit) => limit > 0,
+    () => new Failure({ code: 2, sentence: "--timeout must be more than 0" })
+  )

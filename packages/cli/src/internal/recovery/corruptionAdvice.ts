@@ -4,6 +4,7 @@
  * @since 0.1.0
  */
 import type { Damage, Report } from "@effect-raft/storage/Inspection"
+import { existsSync } from "node:fs"
 import * as FormatUnits from "../terminal/formatUnits.ts"
 import { commandLine } from "../terminal/shellQuote.ts"
 
@@ -78,11 +79,17 @@ type Unrepairable = Exclude<Damage, { _tag: "Lost" }>
 const replace = (name: string | undefined): string =>
   `\`${name === undefined ? "effect-raft replace OLD" : commandLine("effect-raft", "replace", name)} NEW HOST:PORT\``
 
+/** Without a readable owner, a SQL database cannot be distinguished from the file of a `SqliteStorage`. */
+const ifDatabase =
+  "If this file is the database of @effect-raft/sql (the option `file`), the log can rebuild it: stop the "
+  + "node, move the file and its -wal file away, start the node, and skip the other steps."
+
 const unrepairable = (damage: Unrepairable, { owner }: Report, others: string): Advice => {
   const name = owner?.node ?? "this node"
   return {
     meaning: `The node ${consequences[damage._tag]}. ${safetyNote}`,
     steps: [
+      ...owner === undefined && existsSync(`${damage.path}-lock`) ? [ifDatabase] : [],
       `Keep ${others} running. The cluster works without ${name}.`,
       "Keep a copy of this directory until the cluster is fully recovered.",
       "Start a new node with a new ID and an empty directory.",

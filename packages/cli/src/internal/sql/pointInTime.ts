@@ -50,7 +50,9 @@ const logParameters = {
   directory,
   search: Flag.String("search").pipe(
     Flag.withMetavar("TEXT"),
-    Flag.withDescription("List only entries with this text in a statement or a parameter, in any letter case"),
+    Flag.withDescription(
+      "List only entries with this text in a statement or a parameter, ignoring case and the quotes of names"
+    ),
     Flag.withDefault("")
   ),
   since: Points.flag("since").pipe(Flag.withDescription("List nothing before this entry or time"), Flag.optional),

@@ -22,11 +22,14 @@ const printStatement = ({ params, sql }: Statement): string => {
   return escaped(shortened(oneLine(sql).trim(), limits.sql) + (params.length === 0 ? "" : `  -- ${values.join(", ")}`))
 }
 
+/** ORMs and Effect's `sql` quote every name, so a search ignores those quotes. */
+const normalized = (text: string): string => oneLine(text.replaceAll(/["`[\]]/g, "")).toLowerCase()
+
 /** Returns whether a statement or one of its parameters contains `search`, in any letter case and with any spacing. */
 export const matcher = (search: string): (statement: Statement) => boolean => {
-  const wanted = oneLine(search).toLowerCase()
+  const wanted = normalized(search)
   const contains = (value: Value) =>
-    value !== null && !(value instanceof Uint8Array) && oneLine(String(value)).toLowerCase().includes(wanted)
+    value !== null && !(value instanceof Uint8Array) && normalized(String(value)).includes(wanted)
   return ({ params, sql }) => contains(sql) || params.some(contains)
 }
 

@@ -11,6 +11,7 @@ import type { Backend, Failure } from "../client/backend.ts"
 import * as ClientConnection from "../remote/clientConnection.ts"
 import type { Member } from "../remote/deduplication.ts"
 import { maxRequestBytes } from "../remote/messages.ts"
+import { StatementTimeout } from "../workers/statementTimeout.ts"
 import * as Operations from "./operations.ts"
 import type { RecentHashes } from "./recentHashes.ts"
 import { type RunningStatements, Source } from "./runningStatements.ts"
@@ -93,7 +94,11 @@ export const make = Effect.fnUntraced(function*({ hashes, member, raft, statemen
         statements: statements.list(maxListed).map((each) => ({ ...each, sql: each.sql.slice(0, maxSqlLength) }))
       })),
     handle(Operations.cancel, (id, by) => Effect.sync(() => statements.cancel(id, by))),
-    handle(Operations.verify, (key) => hashes.verify(raft, member.format, key)),
+    // After a timeout, the operator's retry would make every member scan its database again.
+    handle(
+      Operations.verify,
+      (key) => Effect.provideService(hashes.verify(raft, member.format, key), StatementTimeout, Infinity)
+    ),
     handle(Operations.hashAt, (index) => hashes.hashAt(raft, index))
   ])
   const onRequest: Part.Connected<unknown>["onRequest"] = (request, by) => {

@@ -6,7 +6,7 @@ import { DatabaseSync } from "node:sqlite"
 import type { Position } from "../database/appliedIndex.ts"
 import { quote } from "../database/catalog.ts"
 import { errcodeOf } from "../database/errcode.ts"
-import { type Check, findingsOf, uncheckedTable } from "../files/integrity.ts"
+import { type Check, findCorruption, findingsOf, isCorruption, uncheckedTable } from "../files/integrity.ts"
 import { addInternalTables, markAsReplicated, removeInternalTables } from "./internalTables.ts"
 import { isCausedByContent, listOf, maxListed, messageOf, type Reason, Rejection } from "./rejection.ts"
 import { checkSchema } from "./schemaCheck.ts"
@@ -22,8 +22,8 @@ const attempt = (task: () => ReadonlyArray<string>): TaskResult => {
   } catch (error) {
     const detail = messageOf(error)
     if (error instanceof Rejection) return { reason: error.reason, detail }
-    // `SQLITE_CORRUPT` and `SQLITE_NOTADB`.
-    if ([11, 26].includes(errcodeOf(error) & 0xff)) {
+    // 11 is `SQLITE_CORRUPT`, which includes a corrupt virtual table.
+    if (isCorruption(error) || (errcodeOf(error) & 0xff) === 11) {
       return { reason: "Corrupt", detail: `the database is corrupt: ${detail}` }
     }
     return { reason: isCausedByContent(error) ? "Schema" : "Failed", detail }
@@ -78,20 +78,29 @@ const problemsIn = (database: DatabaseSync, check: Check): ReadonlyArray<string>
   return messages.flatMap((each) => each.split("\n")).filter((line) => line !== "ok" && !line.startsWith("***"))
 }
 
-/** An application can cause a full-text index that does not match its rows, or a table that cannot be opened. */
+/**
+ * The findings that the members' own check accepts, and that must not keep an operator from the rows: a stale full-text
+ * index, a value that violates its column's type or `NOT NULL`, and a table that cannot be opened.
+ */
 const isWarning = (problem: string): boolean =>
-  /inverted index|^fts5: /.test(problem) || problem.startsWith(uncheckedTable)
+  /inverted index|^fts5: |^\S+ value in /.test(problem) || problem.startsWith(uncheckedTable)
 
-const assertIntact = (problems: ReadonlyArray<string>): void => {
+/** Throws a `Rejection` if the check finds corruption. Returns the other findings. */
+const assertIntact = (database: DatabaseSync, check: Check): ReadonlyArray<string> => {
+  const findings = problemsIn(database, check)
+  const problems = findings.filter((finding) => !isWarning(finding))
+  // SQLite stops at the limit, so warnings may hide corruption.
+  const hidden = problems.length === 0 && findings.length > 0 ? findCorruption(database, check) : undefined
+  if (hidden !== undefined) problems.push(hidden)
   if (problems.length > 0) throw new Rejection("Corrupt", `the database is corrupt:${listOf(problems)}`)
+  return findings
 }
 
 /**
  * Checks the pages of the original, because a copy can silently omit the rows of a corrupt page and still pass the
  * check.
  */
-const assertPagesIntact = (database: DatabaseSync): void =>
-  assertIntact(problemsIn(database, "quick_check").filter((problem) => !isWarning(problem)))
+const assertPagesIntact = (database: DatabaseSync): void => void assertIntact(database, "quick_check")
 
 const foreignKeyWarnings = (database: DatabaseSync): ReadonlyArray<string> =>
   database.prepare(`SELECT "table" AS child, parent, count(*) AS n FROM pragma_foreign_key_check GROUP BY 1, 2`).all()
@@ -120,8 +129,7 @@ export class TransferTasks {
         // The application's SQLite may have computed other index entries than this one does.
         const [broken] = reindex(database)
         if (broken !== undefined) throw cannotRebuild(broken)
-        assertIntact(problemsIn(database, "integrity_check"))
-        return [...warnings, ...foreignKeyWarnings(database)]
+        return [...warnings, ...assertIntact(database, "integrity_check"), ...foreignKeyWarnings(database)]
       })
     )
   }
@@ -163,10 +171,6 @@ export class TransferTasks {
   }
 
   checkPlain(file: string): TaskResult {
-    return attempt(() => {
-      const problems = using(file, (database) => problemsIn(database, "integrity_check"))
-      assertIntact(problems.filter((problem) => !isWarning(problem)))
-      return problems
-    })
+    return attempt(() => using(file, (database) => assertIntact(database, "integrity_check")))
   }
 }
