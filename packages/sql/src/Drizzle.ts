@@ -22,7 +22,7 @@ const extras: Extras = {
 
 /**
  * A layer that provides the `SqliteClient` of `@effect/sql-sqlite-node`, backed by the `SqlClient` of a member or of a
- * remote client. Both share their transactions. Its `backup` and `loadExtension` fail.
+ * remote client. The two clients share transactions. `backup` and `loadExtension` fail.
  *
  * @category layers
  * @since 0.1.0

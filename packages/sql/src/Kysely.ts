@@ -32,8 +32,8 @@ const services: Effect.Effect<Driver.Services, never, SqlClient.SqlClient> = Eff
 /**
  * A Kysely dialect for the current `SqlClient`, for libraries that create their own `Kysely`. Prefer `make`.
  *
- * A dialect cannot retry a transaction. Each one takes a reservation instead, so other writers wait for it, and can
- * still fail with `SerializationError` if a write was already in flight. Closing the scope rolls back open
+ * A dialect cannot retry a transaction. Each transaction takes a reservation instead, which makes other writers wait.
+ * It can still fail with `SerializationError` if a write was already in flight. Closing the scope rolls back open
  * transactions.
  *
  * @category constructors
@@ -43,7 +43,7 @@ export const dialect: Effect.Effect<Dialect, never, SqlClient.SqlClient | Scope>
   return Dialects.make(Driver.make(yield* services, yield* Effect.scope))
 })
 
-/** Runs a Kysely callback in the current transaction. What it throws is a defect, which `runPromise` throws again. */
+/** Runs a Kysely callback in the current transaction. An exception becomes a defect, which `runPromise` rethrows. */
 const inTransaction = <DB, A>(callback: (transaction: Transaction<DB>) => Promise<A>, options: Options) =>
   Effect.flatMap(Effect.context<SqlClient.SqlClient>(), (context) => {
     const database = new Kysely<DB>({ ...options, dialect: Dialects.make(Driver.make(context, "joined")) })

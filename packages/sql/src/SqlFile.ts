@@ -55,7 +55,8 @@ export const importFile = (source: string, { file, onProgress }: Target): Effect
 
 /**
  * Writes the database in a snapshot as a plain SQLite file, without internal tables. `snapshot` is the `bytes` of
- * `Backup.open` or of an operator's `readSnapshot`, from any version. It is read only if the target can be created.
+ * `Backup.open` or of an operator's `readSnapshot`, from any version. The stream is not consumed unless the target can
+ * be created.
  *
  * @category constructors
  * @since 0.1.0

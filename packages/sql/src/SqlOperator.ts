@@ -1,8 +1,8 @@
 /**
- * The database over an operator's connection: a console session, the running statements of a member, and the
+ * SQL over an operator's connection: a console session, the running statements of a member, and the
  * comparison of all rows. `effect-raft sql` and `effect-raft compare` are built on it.
  *
- * It needs no `allows` on the members. A node with `allowsRemoteChanges: false` rejects all of it.
+ * The members' `allows` option does not apply. A node with `allowsRemoteChanges: false` rejects every request.
  *
  * @stability experimental
  * @since 0.1.0

@@ -1,4 +1,4 @@
-/** `effect-raft verify`, and the check of a backup's SQL database that `backup` and `restore` share with it. */
+/** `effect-raft verify`, and its check of a backup's SQL database, which `backup` and `restore` also run. */
 import * as Backup from "@effect-raft/storage/Backup"
 import * as LogReplay from "effect-raft/shared/LogReplay"
 import * as SnapshotSections from "effect-raft/shared/SnapshotSections"

@@ -1,4 +1,4 @@
-/** The disk space that a database uses, and needs. */
+/** Measures a database's disk usage, and checks its free space. */
 import { readdirSync, statfsSync } from "node:fs"
 import { basename, dirname, join } from "node:path"
 import { sizeOfFile } from "./inspectFile.ts"
@@ -13,7 +13,7 @@ export const diskUsage = (file: string): number => {
     const others = readdirSync(directory).filter((name) => name.startsWith(prefix)).map((name) => join(directory, name))
     return [file, `${file}-wal`, `${file}-shm`, ...others].reduce((sum, path) => sum + sizeOfFile(path), 0)
   } catch {
-    // The directory is gone or unreadable, which the check of the file reports.
+    // The directory is gone or unreadable, which `FileGuard` reports.
     return 0
   }
 }

@@ -1,9 +1,10 @@
 /**
- * Detects that another process has deleted, replaced, overwritten or truncated an open database. SQLite does not: the
- * writer continues with the old file or its cache, while new connections read the other content.
+ * Detects that another process has deleted, replaced, overwritten or truncated an open database. SQLite does not
+ * notice: the writer continues with the old file or its cache, while new connections read the new content.
  *
- * A copy over the file keeps its inode. It is detected by the applied index in the main file, which checkpoints never
- * decrease. That index is read without SQLite, because between checkpoints the main file alone may be inconsistent.
+ * Overwriting the file keeps its inode, so the guard also compares the applied index in the main file, which a
+ * checkpoint never decreases. That index is read without SQLite, because between checkpoints the main file alone may be
+ * inconsistent.
  */
 import { Buffer } from "node:buffer"
 import { closeSync, openSync, readSync, statSync } from "node:fs"
@@ -17,7 +18,7 @@ export class FileReplaced extends Error {}
 /** Why a database must be rebuilt: its content is invalid, or `FileReplaced`. */
 export type Damage = "corrupt" | "replaced"
 
-/** The metadata of a database's files. While it is the same, no process has changed the main file. */
+/** The metadata of a database's files. An unchanged stamp means that the main file is unchanged. */
 export interface Stamp {
   /** The inodes of the main file, the WAL and the WAL index. */
   readonly identity: string
@@ -82,7 +83,7 @@ export class FileGuard {
   #rootPage: number | undefined
   #binding: Binding | undefined
   /**
-   * The disk ID including the WAL, when the database was opened. An older version installs a snapshot with the
+   * The disk ID that SQLite read at open, possibly from the WAL. An older version installs a snapshot with the
    * sender's disk ID, which stays in the main file until the next checkpoint.
    */
   readonly #ownLog: unknown

@@ -14,8 +14,8 @@ const corruptionCodes = [11, 26]
 const [corruptVirtualTable, shortRead] = [267, 522] as const
 
 /**
- * A check stops after this many findings, harmless ones included. Findings about pages come first, in one string, so
- * the second limit is used only if the pages are intact.
+ * The maximum findings of the first and the second pass. The second pass runs only if harmless findings fill the first.
+ * Its limit is safe because the pages, whose findings SQLite joins into one string, are then known to be intact.
  */
 const findingLimits = [10_000, 2 ** 31 - 1]
 
@@ -31,7 +31,7 @@ export const isCorruption = (error: unknown): error is Error => {
 }
 
 /**
- * The indexes that contain only stored values, of every row. Other indexes depend on SQL functions. Without `temp.`, an
+ * The non-partial indexes on stored columns. Other indexes depend on SQL functions. Without `temp.`, an
  * application table could hide a pragma function.
  */
 const plainIndexes = `SELECT i.name FROM sqlite_schema AS t, temp.pragma_index_list(t.name) AS i
@@ -65,7 +65,7 @@ const compile = (database: DatabaseSync, check: Check, argument: string): Statem
   }
 }
 
-/** Yields the findings of one check. Returns false if an expression has ended it, after it has examined the pages. */
+/** Yields the findings of one check. Returns false if a failing expression aborted the check after its page scan. */
 function* run(statement: StatementSync, check: Check): Generator<string, boolean> {
   try {
     for (const row of statement.iterate()) yield String(row[check])
@@ -113,7 +113,9 @@ const firstFinding = (database: DatabaseSync, check: Check): string | undefined 
   return undefined
 }
 
-/** Reads the whole database, and describes the first corruption. It cannot find a changed value that no index has. */
+/**
+ * Reads the whole database, and describes the first corruption. It cannot find a changed value in an unindexed column.
+ */
 export const findCorruption = (database: DatabaseSync, check: Check = "integrity_check"): string | undefined => {
   try {
     return firstFinding(database, check)
@@ -126,8 +128,8 @@ export const findCorruption = (database: DatabaseSync, check: Check = "integrity
 }
 
 /**
- * Throws an error that `isCorruption` recognizes if a page is invalid. A copy can silently lose the rows of such a
- * page, and then be intact. It keeps an index that does not match its table, so a later check still finds that.
+ * Throws an error that `isCorruption` recognizes if a page is invalid. `VACUUM INTO` can silently drop the rows of such
+ * a page, and produce a valid file. It copies a mismatched index as is, so indexes can be checked later.
  */
 export const assertPagesIntact = (database: DatabaseSync): void => {
   const finding = findCorruption(database, "quick_check")

@@ -63,9 +63,9 @@ export const decide = (found: Found, own: OwnLog): Decision => {
       LogPosition.epochOf(position.term) === LogPosition.epochOf(own.log.boundary.term)
   if (isCorrupt || log < 0) {
     const reason = isCorrupt ? "it is corrupt" : "it had diverged"
-    // No other member may have the rows of an adopted database.
+    // An adopted database may hold the only copy of the rows that predate its log.
     return { action: "setAside", category: isInLog && !isAdopted ? "replaced" : "orphaned", reason }
   }
-  // If the log lacks the last command, the node waits until the committed log shows whether it was dropped.
+  // If the log lacks the file's last command, the node waits until the committed log shows whether that entry was lost.
   return { action: "open" }
 }

@@ -1,9 +1,10 @@
 /**
  * Reads one state of a live database page by page, so that a snapshot needs no intermediate copy.
  *
- * A read transaction keeps that state's pages in place: checkpoints stop at it, and the WAL is not reset. Each page is
- * in the last WAL frame that has it, or else in the main file. The reader has its own process, because a descriptor
- * cannot be closed without releasing SQLite's locks, and because the integrity check must not delay commands.
+ * A read transaction keeps that state's pages in place: checkpoints copy no later frame, and the WAL is not reset. Each
+ * page is read from its latest WAL frame, or else from the main file. The reader has its own process, because a
+ * descriptor cannot be closed without releasing SQLite's locks, and because the integrity check must not delay
+ * commands.
  */
 import { Buffer } from "node:buffer"
 import { openSync, readSync } from "node:fs"
@@ -36,7 +37,7 @@ export class SnapshotReader {
   readonly #file: string
   readonly #connect: () => DatabaseSync
   #opened: Opened | undefined
-  /** The offset in the WAL of each page that is there. */
+  /** The WAL offsets of uncheckpointed pages, by page number. */
   readonly #inWal = new Map<number, number>()
   #scrubber: Scrubber | undefined
   #nextPage = 1
@@ -94,7 +95,7 @@ export class SnapshotReader {
     return findCorruption(this.#state.database)
   }
 
-  /** Like `check`, without `open`, which fails on some corruption. */
+  /** Checks the current state on a new connection, because `open` fails on some corrupt files. */
   checkCurrent(): string | undefined {
     return findCorruption(this.#connect())
   }

@@ -3,7 +3,7 @@
  *
  * `PRAGMA data_version` alone also changes when another process truncates the WAL. The WAL index has a counter of
  * commits that a checkpoint leaves alone: see https://sqlite.org/walformat.html. That counter includes this
- * connection's commits, so a checkpoint is mistaken for a write if one of them happened since the last poll.
+ * connection's commits, so a checkpoint is mistaken for a write if this connection has committed since the last poll.
  */
 import { Buffer } from "node:buffer"
 import { closeSync, openSync, readSync } from "node:fs"

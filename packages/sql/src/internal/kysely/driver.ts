@@ -11,7 +11,7 @@ import { begin, type InteractiveTransaction } from "./interactiveTransaction.ts"
 /** The services with which statements run. */
 export type Services = Context.Context<SqlClient.SqlClient>
 
-/** Where a driver's transactions come from: it begins them in a scope, or `services` already belong to one. */
+/** The scope in which a driver begins transactions, or `joined` if its services already carry a transaction. */
 export type Transactions = Scope | "joined"
 
 const isWritten = (raw: unknown): raw is Written => typeof raw === "object" && raw !== null && "changes" in raw

@@ -72,7 +72,7 @@ const sizesOf = (file: string, clock: Clock.Clock) => {
     try {
       sizes = { fileBytes: sizeOfFile(file), walBytes: sizeOfFile(`${file}-wal`) }
     } catch {
-      // The metrics must stay available. The check of the file reports an unreadable one.
+      // The metrics must stay available. `FileHealth` reports an unreadable file.
     }
     return sizes
   }

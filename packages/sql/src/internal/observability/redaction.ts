@@ -30,7 +30,7 @@ export const printable = (text: string, max: number = maxLength): string =>
 /** SQLite stops reading at a NUL. */
 const startOf = (sql: string): string => sql.slice(0, maxScanned).split("\0", 1)[0] ?? ""
 
-/** The statements in which SQLite has resolved every name, once it has accepted them. */
+/** The statement types that SQLite accepts only if every name resolves, so no name can be a value. */
 const resolved = new Set(["select", "values", "with", "insert", "replace", "update", "delete"])
 
 const beforeName = new Set(["from", "into", "update", "table", "index", "view", "trigger", "pragma"])

@@ -16,7 +16,7 @@ import type { Rejection, Request, ResultSet, Row, Value } from "../protocol/stat
 
 /** Consecutive rows of a result. Integers are `bigint`, so a `number` is a real. */
 export interface Rows {
-  /** Empty for an empty result of a write or in a transaction. */
+  /** The column names. Empty if a write, or a query in a transaction, returns no rows. */
   readonly columns: ReadonlyArray<string>
   readonly rows: ReadonlyArray<ReadonlyArray<Value>>
   readonly isFirst: boolean
@@ -217,7 +217,10 @@ export class Session {
     })
   }
 
-  /** A reply does not name the conflict clause, so this checks the statement and the schema. True if that fails. */
+  /**
+   * A reply does not name the conflict clause, so this checks the statement and the schema. Also true if the schema is
+   * unreadable.
+   */
   #mayUseFailClause({ sql }: Request): Effect.Effect<boolean> {
     if (hasFailClause(sql)) return Effect.succeed(true)
     return this.#makeRequests("SELECT sql FROM sqlite_schema WHERE sql LIKE '%fail%'", [], "values").pipe(

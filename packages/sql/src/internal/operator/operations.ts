@@ -30,7 +30,7 @@ export const Response = Schema.fromJsonString(
 
 const Key = Text.check(Schema.isMaxLength(100))
 
-/** Appends to the start of a message that exceeds the size of one request. */
+/** Uploads one chunk of a message that is too large for one request. `message` carries the last chunk. */
 export const upload = operation("upload", Struct({ key: Key, text: Text }), Null)
 
 /** Handles a message, whose first `uploaded` characters were sent under `key`. Without `mayWrite` it may only read. */

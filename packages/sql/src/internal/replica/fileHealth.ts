@@ -2,8 +2,9 @@
  * Responds to a damaged database file: one that is corrupt, or that another process has changed.
  *
  * The node serves nothing from the file, raises an alarm, sets the file aside and rebuilds it from another member. A
- * node without other members stops instead, because only a start replays its own snapshot and log. A statement's error
- * is only a suspicion until the integrity check confirms it, so that no statement can take members out of service.
+ * node without other members stops instead, because a node replays its own snapshot and log only at startup. A
+ * statement's error is only a suspicion until the integrity check confirms it, so that no statement can take members
+ * out of service.
  */
 import { CommandUnsupported, type FileControl, type RepairControl, type StateMachine } from "effect-raft/StateMachine"
 import * as Cause from "effect/Cause"
@@ -101,7 +102,7 @@ export class FileHealth {
     return this.#found === undefined && stamp !== undefined && hasStamp(this.#options.file, stamp, files)
   }
 
-  /** Withholds a read's result unless the file was the node's own. Repeats a read that overlapped a replacement. */
+  /** Returns a read's result only if the file is undamaged afterwards. Repeats a read that overlapped a replacement. */
   guard<A, E, R>(read: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
     return Effect.suspend(() => {
       if (this.#found !== undefined) return this.#reject(this.#found)
@@ -136,7 +137,7 @@ export class FileHealth {
       this.#found === undefined
         ? otherwise()
         : Effect.succeed([new CommandUnsupported({ detail: this.#found.message })])
-    /** The damage that the next restore repairs. Damage that is found during a restore needs another. */
+    /** The damage that the next restore repairs. Damage that is found during a restore needs another restore. */
     let discarded: Found | undefined
     const discardDamaged = Effect.suspend(() => {
       discarded = this.#found
@@ -154,7 +155,7 @@ export class FileHealth {
       restore: (snapshot) => Effect.map(Effect.andThen(discardDamaged, machine.restore(snapshot)), onRestored),
       repair: {
         discard: Effect.suspend(() => this.#found === undefined ? discard : discardDamaged),
-        // A snapshot has no section for a database that has had no command.
+        // `restore` is not called for a database without commands, because it has no snapshot section.
         onRebuilt: () => {
           onRestored()
           onRebuilt?.()

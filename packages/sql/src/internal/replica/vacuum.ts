@@ -22,7 +22,7 @@ export const attributes = { [attribute]: "1" }
 
 type Node = Pick<Raft["Service"], "peers" | "propose" | "status">
 
-/** The words after `VACUUM`, if that statement is the whole command. In a transaction, SQLite rejects it. */
+/** The arguments of a command that is a single `VACUUM`. SQLite itself rejects `VACUUM` in a transaction. */
 const argumentsOf = ({ steps }: Command): ReadonlyArray<string> | undefined => {
   const [step] = steps
   // Faster: other statements are not scanned.
@@ -47,7 +47,10 @@ const lacking = ({ peers, status }: Node): Effect.Effect<ReadonlyArray<string>> 
       ).map((member) => member.id)
   )
 
-/** Adds `VACUUM` to a member's backend. A repeat of the command only rewrites the files again, so it has no ID. */
+/**
+ * Adds `VACUUM` to a member's backend. A repeat of the command only rewrites the files again, so it is not
+ * deduplicated.
+ */
 export const extend = (backend: Backend, raft: Node, format: FormatUpgrade): Backend => {
   const vacuum = Effect.fnUntraced(function*(words: ReadonlyArray<string>): Effect.fn.Return<Reply, Failure> {
     if (words.includes("into")) return rejected("VACUUM INTO is not supported: run `effect-raft sql export`")

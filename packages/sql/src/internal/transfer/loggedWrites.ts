@@ -67,7 +67,9 @@ export const commandsBetween = (
     (entries) => Effect.try({ try: () => replay.commands(entries), catch: failed })
   )
 
-/** Streams all writes in the log. Those before the oldest snapshot have no session table, and may have duplicates. */
+/**
+ * Streams all writes in the log. Writes before the oldest snapshot are not deduplicated: that needs its session table.
+ */
 export const writesIn = (retained: RetainedLog): Stream.Stream<Write, StorageError | SqlFileError> =>
   Stream.unwrap(Effect.gen(function*() {
     const { log: { boundary, last }, snapshots: [oldest] } = retained

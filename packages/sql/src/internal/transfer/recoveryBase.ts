@@ -79,7 +79,10 @@ export const indexOf = Effect.fnUntraced(function*(
   return index <= last + 1 ? index : yield* outOfRange(`the log ends at entry ${last}`)
 })
 
-/** Whether a database had tables before its log began, which older versions allowed. They may have been dropped. */
+/**
+ * Whether a database had tables before its log began, which older versions allowed. Also true if they were dropped
+ * since.
+ */
 const predatesLog = (file: string): boolean => {
   const database = new DatabaseSync(urlOf(file), { readOnly: true })
   try {
@@ -89,7 +92,7 @@ const predatesLog = (file: string): boolean => {
   }
 }
 
-/** Fails if a snapshot shows that the log alone would give only some of the rows. An unreadable one shows nothing. */
+/** Fails if the snapshot shows that some rows predate the log. An unreadable snapshot is ignored. */
 const assertLogHasAllRows = Effect.fnUntraced(function*(workspace: Workspace, { bytes, index }: Snapshot) {
   const file = workspace.path("later")
   const lacksRows = yield* extract(workspace, LogReplay.make(), bytes, file).pipe(

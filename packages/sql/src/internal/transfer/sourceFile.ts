@@ -46,7 +46,7 @@ const fingerprintOf = (file: string): string =>
 
 /**
  * The URL parameter that keeps a read-only connection from creating or rewriting the WAL index, and whether the
- * connection still takes locks. Without a WAL index no other connection shares the database, so none is needed.
+ * connection still takes locks. Without a WAL index no other connection shares the database, so no lock is needed.
  */
 const accessTo = (file: string, isWal: boolean): { readonly parameter: string; readonly isLocked: boolean } => {
   if (!isWal) return { parameter: "", isLocked: true }

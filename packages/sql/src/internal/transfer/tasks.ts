@@ -54,7 +54,7 @@ const computedIndexes = `
 
 /**
  * Rebuilds the computed indexes with the connection's functions, because members replace SQLite's date and math
- * functions. Returns the indexes that the rows do not allow. `sql` is undefined for the index of a constraint.
+ * functions. Returns the indexes whose rebuild fails for some row. `sql` is undefined for the index of a constraint.
  */
 const reindex = (database: DatabaseSync) =>
   database.prepare(computedIndexes).all().flatMap(({ name, sql }) => {

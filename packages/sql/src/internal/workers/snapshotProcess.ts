@@ -1,8 +1,9 @@
 /**
  * Streams and checks a file database in a dedicated process. See `files/snapshotReader.ts`.
  *
- * Usually the writer freezes the main file, and commands continue while the process starts. If an older reader prevents
- * that, or the writer was replaced during the last snapshot, commands wait until the process has opened the state.
+ * Usually the writer freezes the main file (it checkpoints, then blocks further checkpoints), and commands continue
+ * while the process starts. If an older reader prevents the checkpoint, or the last snapshot failed, commands wait
+ * until the process has opened the state.
  */
 import type * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
@@ -70,7 +71,7 @@ export class SnapshotProcesses {
     return this.#running.size > 0
   }
 
-  /** Waits until the last snapshot has opened the file or failed to. It then survives a replacement of the file. */
+  /** Waits until the last snapshot has opened the file or failed to. The file may then be replaced. */
   readonly untilOpen: Effect.Effect<void> = Effect.suspend(() => Effect.asVoid(this.#opening))
 
   /** Captures the current state. No command may be applied until it returns. The stream dies if the file is corrupt. */

@@ -1,9 +1,10 @@
 /**
  * Bounds the size of the WAL under overlapping reads.
  *
- * SQLite resets its WAL only at a moment without readers, so reports that overlap make it grow without bound.
- * Above `maxWalBytes`, new views wait until the open views have ended, and the writer then truncates the WAL. Queries
- * wait only if that was not enough. A read that has already run for too long is not waited for.
+ * SQLite resets its WAL only at a moment without readers, so overlapping reads make it grow without bound. Above
+ * `maxWalBytes`, new views (read-only transactions and streams) wait until the open views have ended, and the writer
+ * then truncates the WAL. Queries wait only if that truncation fails. A read that has already run for too long is not
+ * waited for.
  */
 import * as Monotonic from "effect-raft/shared/Monotonic"
 import type * as Clock from "effect/Clock"
