@@ -3,6 +3,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, HashMap, Schema } from "effect"
 import * as Replicated from "effect-raft/Replicated"
 import { CommandFailed } from "effect-raft/StateMachine"
+import * as LosslessCodec from "../src/internal/service/codec/losslessCodec.ts"
 import { retryUnchecked } from "../src/internal/service/codec/uncheckedCodec.ts"
 import { isExhaustion } from "../src/internal/service/resourceErrors.ts"
 
@@ -62,6 +63,12 @@ describe("a deeply nested value", () => {
 
       assert.match(reply instanceof CommandFailed ? String(reply.defect) : "", /1000 levels deep, or contains itself/)
     }))
+
+  it("fails to encode as a result if it is cyclic", () => {
+    const below: Array<Tree> = []
+    below.push({ below })
+    assert.throws(() => LosslessCodec.make(Tree).encode({ below }))
+  })
 
   it("causes an error that is recognized as stack exhaustion, even inside a schema", () => {
     const decode = Schema.decodeUnknownSync(Tree)

@@ -13,6 +13,7 @@ import { collect } from "../snapshot/collectionBuilder.ts"
 import { isCollection } from "./isCollection.ts"
 import { hasOverlap, idOf, isEncodedLiteral, partsOf, some, structOf } from "./schemaAst.ts"
 import { isObject, kindOf } from "./shape.ts"
+import { type Options, stackSafe } from "./stackSafe.ts"
 
 type AST = SchemaAST.AST
 
@@ -75,15 +76,20 @@ export const isAmbiguous = (ast: AST): boolean => {
   return result
 }
 
-const validators = new WeakMap<AST, (value: unknown, options: SchemaAST.ParseOptions) => unknown>()
+const parserOf = (ast: AST) =>
+  SchemaParser.decodeUnknownSync(Schema.make<Schema.Codec<unknown, unknown>>(stackSafe(ast)))
+
+const validators = new WeakMap<AST, (value: unknown, options: Options) => unknown>()
+
+type Memo = NonNullable<Options["memo"]>
 
 /** Whether a value matches a type. Ignores checks: to TypeScript, a field is declared even if its value fails one. */
-const matches = (ast: AST, value: unknown): boolean => {
+const matches = (ast: AST, value: unknown, memo: Memo): boolean => {
   const validate = validators.get(ast)
-    ?? SchemaParser.decodeUnknownSync(Schema.toType(Schema.make<Schema.Codec<unknown, unknown>>(ast)))
+    ?? parserOf(SchemaAST.toType(ast))
   validators.set(ast, validate)
   try {
-    validate(value, { disableChecks: true })
+    validate(value, { disableChecks: true, memo })
     return true
   } catch (error) {
     if (isExhaustion(error)) throw error
@@ -112,8 +118,8 @@ const elementOf = (ast: AST): ReadonlyArray<AST> => {
 const objectMembersOf = (types: ReadonlyArray<AST>): ReadonlyArray<AST> =>
   [...new Set(types.flatMap((type) => membersOf(type)))].filter((type) => isOpen(type) || partsOf(type).length > 0)
 
-const matchingOf = (members: ReadonlyArray<AST>, value: object): ReadonlyArray<AST> =>
-  members.length > 1 ? members.filter((type) => matches(type, value)) : members
+const matchingOf = (members: ReadonlyArray<AST>, value: object, memo: Memo): ReadonlyArray<AST> =>
+  members.length > 1 ? members.filter((type) => matches(type, value, memo)) : members
 
 /** Whether the fields of a value are at risk, given its types, their members, and the members that it matches. */
 type IsAtRisk = (types: ReadonlyArray<AST>, members: ReadonlyArray<AST>, matching: ReadonlyArray<AST>) => boolean
@@ -133,6 +139,7 @@ interface Counting {
  */
 const countFields = (ast: AST, root: unknown, { countsTags, expected, isAtRisk }: Counting): Map<string, number> => {
   const counts = new Map<string, number>()
+  const memo: Memo = new Map()
   const count = (path: string) => counts.set(path, (counts.get(path) ?? 0) + 1)
   const visit = (types: ReadonlyArray<AST>, value: unknown, path: string, isCounted: boolean): void => {
     if (types.length === 0 || value === undefined) return
@@ -143,7 +150,7 @@ const countFields = (ast: AST, root: unknown, { countsTags, expected, isAtRisk }
       return
     }
     const members = objectMembersOf(types)
-    const matching = matchingOf(members, value)
+    const matching = matchingOf(members, value, memo)
     if (matching.length === 0) return
     const areCounted = isCounted || isAtRisk(types, members, matching)
     const whole = areCounted && expected !== undefined ? expected(matching, value) : value
@@ -184,7 +191,7 @@ const asConverted: Expected = ([only, ...others], value) => {
   if (only === undefined || others.length > 0 || isAmbiguous(only)) return value
   const codec = Schema.toCodecJson(Schema.make<Schema.Codec<unknown, unknown>>(only))
   try {
-    return SchemaParser.decodeUnknownSync(codec)(SchemaParser.encodeUnknownSync(codec)(value))
+    return parserOf(codec.ast)(parserOf(Schema.flip(codec).ast)(value))
   } catch (error) {
     if (isExhaustion(error)) throw error
     return value
@@ -214,14 +221,14 @@ export const choiceTest = (ast: AST, jsonAst: AST): (json: unknown) => boolean =
   return (json) => countFields(jsonAst, json, { isAtRisk: matchesSeveral, countsTags: false }).size > 0
 }
 
-const strip = (types: ReadonlyArray<AST>, value: unknown): unknown => {
+const strip = (types: ReadonlyArray<AST>, value: unknown, memo: Memo): unknown => {
   if (!isObject(value)) return value
-  const matching = matchingOf(objectMembersOf(types), value)
+  const matching = matchingOf(objectMembersOf(types), value, memo)
   const [first] = matching
   if (first === undefined || matching.some(isOpen)) return value
   const typesOf = (name: string) => matching.flatMap((type) => typesAt(type, name))
-  if (Array.isArray(value)) return value.map((element, index) => strip(typesOf(String(index)), element))
-  const stripElement = (element: unknown) => strip(matching.flatMap(elementOf), element)
+  if (Array.isArray(value)) return value.map((element, index) => strip(typesOf(String(index)), element, memo))
+  const stripElement = (element: unknown) => strip(matching.flatMap(elementOf), element, memo)
   if (Chunk.isChunk(value)) return Chunk.map(value, stripElement)
   const kind = kindOf(first)
   if (kind !== undefined && isCollection(value)) {
@@ -231,9 +238,9 @@ const strip = (types: ReadonlyArray<AST>, value: unknown): unknown => {
   }
   if ((structOf(first) ?? first)._tag !== "Objects" && !Option.isOption(value) && !Result.isResult(value)) return value
   const fields = Object.getOwnPropertyNames(value).filter((name) => typesOf(name).length > 0)
-    .map((name) => [name, { value: strip(typesOf(name), Reflect.get(value, name)), enumerable: true }])
+    .map((name) => [name, { value: strip(typesOf(name), Reflect.get(value, name), memo), enumerable: true }])
   return Object.create(Object.getPrototypeOf(value), Object.fromEntries(fields))
 }
 
 /** Copies a value without the fields that no matching union member declares. */
-export const withoutUndeclared = (ast: AST, value: unknown): unknown => strip([ast], value)
+export const withoutUndeclared = (ast: AST, value: unknown): unknown => strip([ast], value, new Map())

@@ -193,7 +193,10 @@ const acceptPayload = (command: Command | undefined, tag: string, json: unknown)
   const { isUnbounded, name } = command
   if (isUnbounded && isTooDeep(json)) throw new TypeError(`the payload of ${name} is rejected: ${tooDeep}`)
   try {
-    return decodeStrictly(command, command.decodeNew, json)
+    const payload = decodeStrictly(command, command.decodeNew, json)
+    // A transformation can decode shallow JSON, such as a string, to a deep value.
+    if (isUnbounded && isTooDeep(payload)) throw new RangeError(tooDeep)
+    return payload
   } catch (cause) {
     if (cause instanceof LosslessCodec.LostField) throw losesFields(command, cause)
     if (cause instanceof StrictDecoder.UnknownField) throw new Unsupported(unknownField(name, cause))

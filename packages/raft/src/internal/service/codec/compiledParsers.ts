@@ -5,10 +5,12 @@
  * unstable, so this module loads it at run time. Until it has loaded, or if it is missing or code generation is
  * forbidden, Effect interprets the schemas. Results and errors are the same, only slower.
  */
+import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
 import * as SchemaIssue from "effect/SchemaIssue"
 import * as SchemaParser from "effect/SchemaParser"
+import { stackSafe } from "./stackSafe.ts"
 
 type Codec = Schema.Codec<unknown, unknown>
 /** A decode or encode function. */
@@ -20,7 +22,8 @@ const compile = async ({ ast }: Codec): Promise<void> => {
 }
 
 /** Creates a decoder. It throws a `SchemaError` with the path of the first issue. */
-export const decoder = (schema: Codec): Parse => {
+export const decoder = ({ ast }: Codec): Parse => {
+  const schema = Schema.make<Codec>(stackSafe(ast))
   let parse: Parse = SchemaParser.decodeUnknownSync(schema)
   const parseCompiled = () => {
     parse = SchemaParser.decodeUnknownSync(schema)
@@ -38,6 +41,12 @@ export const decoder = (schema: Codec): Parse => {
 /** Creates a guard that tests whether a value has the schema's type and passes its checks. */
 export const guard = (schema: Codec): (input: unknown) => boolean => {
   const typed = Schema.toType(schema)
+  const safe = stackSafe(typed.ast)
+  if (safe !== typed.ast) {
+    // `SchemaParser.is` would derive another schema, which is not stack-safe.
+    const parse = SchemaParser.decodeUnknownOption(Schema.make<Codec>(safe))
+    return (input) => Option.isSome(parse(input))
+  }
   let is: (input: unknown) => boolean = SchemaParser.is(typed)
   const useCompiled = () => {
     is = SchemaParser.is(typed)

@@ -1,8 +1,9 @@
 /**
  * Limits the nesting depth of values.
  *
- * Validating, encoding and decoding use stack space for each level. Stack size differs between nodes, so they would
- * overflow on different commands. This limit is far below any stack size and the same on every node.
+ * Comparing, hashing and serializing use stack space for each level. Stack size differs between nodes, so they would
+ * overflow on different commands. This limit fits Node's default stack, and is the same on every node. Parsers would
+ * need more; see `stackSafe.ts`.
  */
 import { isCollection } from "./isCollection.ts"
 

@@ -1,5 +1,6 @@
 /** Fast test that a value has no fields unknown to its schema. */
 import * as SchemaAST from "effect/SchemaAST"
+import { isExhaustion } from "../resourceErrors.ts"
 import { idOf } from "./schemaAst.ts"
 
 /** Conservative: also returns `false` if the result cannot be determined. */
@@ -49,7 +50,13 @@ const ofSuspend = ({ thunk }: SchemaAST.Suspend): Test => (json) => {
   const ast = thunk()
   const test = recursive.get(ast) ?? make(ast)
   recursive.set(ast, test)
-  return test(json)
+  try {
+    return test(json)
+  } catch (error) {
+    // The caller's slower test is stack-safe.
+    if (isExhaustion(error)) return false
+    throw error
+  }
 }
 
 const ofStruct = ({ propertySignatures }: SchemaAST.Objects): Test => {

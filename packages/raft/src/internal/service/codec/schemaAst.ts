@@ -29,6 +29,18 @@ export const some = (
   seen = new Set<SchemaAST.AST>()
 ): boolean => !seen.has(ast) && (test(ast) || partsOf(ast).some((part) => some(part, test, seen.add(ast))))
 
+/** Like `some`, but also searches the schemas that transformations encode to. */
+export const someLinked = (
+  ast: SchemaAST.AST,
+  test: (ast: SchemaAST.AST) => boolean,
+  seen = new Set<SchemaAST.AST>()
+): boolean =>
+  some(
+    ast,
+    (each) => test(each) || each.encoding?.some(({ to }) => someLinked(to, test, seen.add(each))) === true,
+    seen
+  )
+
 /** The representation ID of a collection schema; undefined for other schemas. */
 export const idOf = (ast: SchemaAST.AST): unknown => {
   const representation = ast._tag === "Declaration" ? ast.annotations?.["representation"] : undefined

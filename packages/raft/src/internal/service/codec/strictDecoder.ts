@@ -19,8 +19,7 @@ export class UnknownField extends Error {}
 /**
  * Creates a decoder that returns the result of `parse` or throws `UnknownField`.
  *
- * Most JSON passes a fast field test and skips the strict decode. That matters for deeply nested values, because strict
- * decoding uses more stack.
+ * Most JSON passes a fast field test and skips the slower strict decode.
  */
 export const decoder = (
   schema: Schema.Codec<unknown, unknown>,
@@ -48,7 +47,8 @@ export const decoder = (
 const roundTrips = (json: unknown, encode: () => unknown): boolean => {
   try {
     return Equal.equals(Json.parse(JSON.stringify(encode())), json)
-  } catch {
+  } catch (error) {
+    if (isExhaustion(error)) throw error
     return false
   }
 }

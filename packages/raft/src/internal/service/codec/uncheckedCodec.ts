@@ -34,8 +34,8 @@ export const retryUnchecked = (parse: CompiledParsers.Parse, byParts?: Convert):
     }
     try {
       return parse(input, { disableChecks: true })
-    } catch {
-      throw error
+    } catch (last) {
+      throw isExhaustion(last) ? last : error
     }
   }
 }

@@ -1,0 +1,98 @@
+/**
+ * Trampolines the parsers of recursive schemas, so that their stack use does not grow with the depth of a value.
+ *
+ * Effect's parsers recurse on the call stack, by a dozen frames per level in an untagged union, and would overflow it
+ * within the depth limit. This module copies a schema and wraps the parser of each `Schema.suspend`. That parser is not
+ * part of Effect's public API. If another Effect version changes it, `test/states/depth.test.ts` fails.
+ */
+import * as Effect from "effect/Effect"
+import type * as Exit from "effect/Exit"
+import * as SchemaAST from "effect/SchemaAST"
+import { tooDeep } from "./depthLimit.ts"
+import { someLinked } from "./schemaAst.ts"
+
+type AST = SchemaAST.AST
+
+export interface Options extends SchemaAST.ParseOptions {
+  /** The number of enclosing recursions. */
+  readonly level?: number
+  /** The results so far, by schema and input, for a caller that parses a value and then each of its parts. */
+  readonly memo?: Map<AST, Map<unknown, Exit.Exit<unknown, unknown>>>
+}
+
+type Parser = (input: unknown, options: Options) => Effect.Effect<unknown, unknown>
+
+/** The number of recursions after which a parser unwinds the stack. */
+const levelsPerStep = 32
+
+/** Ends the parsing of a cyclic value. One level of a value can take several recursions. */
+const maxLevel = 16_000
+
+/** Marks the result of a parser that did not change its input. Effect recognizes it only if it is returned directly. */
+const unchanged = Symbol.for("effect/schema/parser/missing")
+
+const resolved = (result: ReturnType<Parser>, input: unknown): ReturnType<Parser> =>
+  unchanged in result ? Effect.succeed(input) : result
+
+const trampolined = (parse: Parser): Parser => (input, outer) => {
+  const options = { ...outer, level: (outer.level ?? 0) + 1 }
+  if (options.level > maxLevel) return Effect.die(new RangeError(tooDeep))
+  return options.level % levelsPerStep === 0 ? Effect.suspend(() => parse(input, options)) : parse(input, options)
+}
+
+const memoized = (ast: AST, parse: Parser): Parser => (input, options) => {
+  const { memo } = options
+  if (memo === undefined) return parse(input, options)
+  const results = memo.get(ast) ?? new Map<unknown, Exit.Exit<unknown, unknown>>()
+  memo.set(ast, results)
+  return results.get(input) ??
+    Effect.onExit(parse(input, options), (exit) => Effect.succeed(void results.set(input, exit)))
+}
+
+const copy = <A extends object>(original: A, changes: object): A =>
+  Object.assign(Object.create(Object.getPrototypeOf(original)), original, changes)
+
+const withSafeType = <A extends { readonly type: AST }>(field: A): A => copy(field, { type: stackSafe(field.type) })
+
+/** Returns the properties of a schema that its copy replaces. */
+const changesOf = (ast: AST): object => {
+  switch (ast._tag) {
+    case "Objects":
+      return {
+        propertySignatures: ast.propertySignatures.map(withSafeType),
+        indexSignatures: ast.indexSignatures.map(withSafeType)
+      }
+    case "Arrays":
+      return { elements: ast.elements.map(stackSafe), rest: ast.rest.map(stackSafe) }
+    case "Union":
+      return { types: ast.types.map(stackSafe) }
+    case "Declaration":
+      return { typeParameters: ast.typeParameters.map(stackSafe) }
+    case "Suspend": {
+      const thunk = () => stackSafe(ast.thunk())
+      const getParser = (compile: (ast: AST) => Parser): Parser => {
+        let parse: Parser | undefined
+        return memoized(
+          ast,
+          trampolined((input, options) => resolved((parse ??= compile(thunk()))(input, options), input))
+        )
+      }
+      return { thunk, getParser }
+    }
+    default:
+      return {}
+  }
+}
+
+const copies = new WeakMap<AST, AST>()
+
+/** Returns a schema that decodes like `ast`. Schemas that are derived from the result are not stack-safe. */
+export const stackSafe = (ast: AST): AST => {
+  const known = copies.get(ast)
+  if (known !== undefined) return known
+  const safe = someLinked(ast, SchemaAST.isSuspend)
+    ? copy(ast, { ...changesOf(ast), encoding: ast.encoding?.map((link) => copy(link, { to: stackSafe(link.to) })) })
+    : ast
+  copies.set(ast, safe)
+  return safe
+}
