@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import type { Context } from "effect"
-import { Effect, Exit, Fiber, HashMap, Layer, Option, Queue, Random, Schema, Scope, Stream } from "effect"
+import { Effect, Equal, Exit, Fiber, Hash, HashMap, Layer, Option, Queue, Random, Schema, Scope, Stream } from "effect"
 import * as MemoryNetwork from "effect-raft/MemoryNetwork"
 import * as MemoryStorage from "effect-raft/MemoryStorage"
 import type * as Raft from "effect-raft/Raft"
@@ -38,7 +38,7 @@ class Board extends Replicated.Service<Board>()("app/Board", {
 }
 
 /** Simulates a state machine whose state has a new revision for each query. */
-const reader = (runQuery: () => number) => {
+const reader = (runQuery: () => unknown) => {
   let revision = 0
   const rerun = () => ({ revision: ++revision, value: runQuery() })
   return (query: unknown) => Effect.sync(() => query instanceof RerunBatch ? query.run(rerun) : assert.fail())
@@ -211,6 +211,33 @@ describe("a watched query", () => {
         assert.isUndefined(emitted.pollUnsafe())
         yield* TestClock.adjust(1)
         assert.deepStrictEqual(yield* Fiber.join(emitted), [1, 3])
+      }
+    }))
+
+  it.effect("emits a result that differs only in its order, or in a field that its custom equality ignores", () =>
+    Effect.gen(function*() {
+      class User extends Schema.Class<User>("User")({ name: Schema.String }) {
+        [Equal.symbol](): boolean {
+          return true
+        }
+        [Hash.symbol](): number {
+          return 0
+        }
+      }
+      const results = [(names: string) => new Set(names), (name: string) => HashMap.make([1, new User({ name })])]
+      for (const resultOf of results) {
+        for (const options of [undefined, { maxAge: 100 }]) {
+          let names = "ab"
+          const [feed, read] = [new ChangeNotifier(), reader(() => resultOf(names))]
+          const emitted: Array<string> = []
+          const watch = WatchStream.results({ feed, read }, { tag: "Sum", payload: {}, options })
+          yield* Effect.forkChild(Stream.runForEach(watch, () => Effect.sync(() => emitted.push(names))))
+          for (names of ["ab", "ab", "ba"]) {
+            feed.restored({ term: 1, index: 1 }, [])
+            yield* settle(Effect.sleep(300))
+          }
+          assert.deepStrictEqual(emitted, ["ab", "ba"])
+        }
       }
     }))
 

@@ -10,7 +10,6 @@
 import * as Clock from "effect/Clock"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
-import * as Equal from "effect/Equal"
 import * as Exit from "effect/Exit"
 import * as MutableHashMap from "effect/MutableHashMap"
 import * as Option from "effect/Option"
@@ -20,6 +19,7 @@ import type { RequestError } from "../../driver/requests/requestErrors.ts"
 import * as Attachment from "../../primitives/attachment.ts"
 import { weightOf } from "../../primitives/sizeEstimate.ts"
 import { noResult, type QueryRequest, type QueryResult, type Rerun, RerunBatch } from "../localQueries.ts"
+import { isSameResult } from "./sameResult.ts"
 
 export interface Options {
   readonly consistency?: ReadOptions["consistency"] | undefined
@@ -154,7 +154,7 @@ export class WatchScheduler {
       if (known !== undefined && last.revision > known.last.revision) this.record(known, last)
       // A query without watchers has been removed, because all of them received an update.
       const query = known !== undefined && known.watchers.size > 0 ? known : this.add(request, last)
-      if (!Equal.equals(query.last.value, last.value)) return Effect.succeed(query.last)
+      if (!isSameResult(query.last.value, last.value)) return Effect.succeed(query.last)
       const watcher: Watcher = { update: undefined, wake: undefined }
       query.watchers.add(watcher)
       return Effect.ensuring(this.wait(watcher), Effect.sync(() => this.leave(query, watcher)))
@@ -180,7 +180,7 @@ export class WatchScheduler {
   private catchUp(request: QueryRequest, last: VersionedResult): Effect.Effect<VersionedResult, RequestError> {
     return Effect.flatMap(
       rerunWithRetry(this.node, request, last),
-      (now) => Equal.equals(now.value, last.value) ? this.next(request, now) : Effect.succeed(now)
+      (now) => isSameResult(now.value, last.value) ? this.next(request, now) : Effect.succeed(now)
     )
   }
 
@@ -272,7 +272,7 @@ export class WatchScheduler {
   /** Records a result, and notifies the query's watchers if it changed. */
   private record(query: Query, now: VersionedResult): void {
     const { value } = query.last
-    if (Equal.equals(now.value, value)) {
+    if (isSameResult(now.value, value)) {
       // Faster: keeping the same object makes the next equality check cheap.
       query.last = { ...now, value }
       return

@@ -5,11 +5,11 @@
  * skipped.
  */
 import * as Effect from "effect/Effect"
-import * as Equal from "effect/Equal"
 import * as Stream from "effect/Stream"
 import * as Millis from "../../../shared/Millis.ts"
 import type { RequestError } from "../../driver/requests/requestErrors.ts"
 import type { QueryRequest } from "../localQueries.ts"
+import { isSameResult } from "./sameResult.ts"
 import * as WatchScheduler from "./watchScheduler.ts"
 
 /** A watched query. */
@@ -64,7 +64,7 @@ const poll = (
   return Effect.flatMap(
     rerun,
     (now) =>
-      Equal.equals(now.value, last.value)
+      isSameResult(now.value, last.value)
         ? poll(node, request, { ...now, value: last.value }, maxAge)
         : Effect.succeed(now)
   )

@@ -1,0 +1,29 @@
+/** Reads the containers of Effect whose own fields hide their content, or include caches and cycles. */
+import * as Cause from "effect/Cause"
+import * as Chunk from "effect/Chunk"
+import * as Exit from "effect/Exit"
+import * as Redacted from "effect/Redacted"
+
+const ofReason = (reason: Cause.Reason<unknown>): ReadonlyArray<unknown> => [
+  reason._tag,
+  reason._tag === "Fail" ? reason.error : reason._tag === "Die" ? reason.defect : reason.fiberId
+]
+
+/** `Graph` is not a stable module of Effect, so a graph is recognized by its fields. */
+const ofGraph = (value: object): ReadonlyArray<unknown> | undefined => {
+  const { edges, nodes }: Readonly<Record<string, unknown>> = Object(value)
+  if (!(edges instanceof Map && nodes instanceof Map)) return undefined
+  return [...nodes, ...Array.from(edges, ([index, { data, source, target }]) => [index, source, target, data])].flat()
+}
+
+/** Returns the values in such a container, with the tags and indexes that locate them. Undefined for other objects. */
+export const wrappedIn = (value: object): Iterable<unknown> | undefined => {
+  // Effect recognizes its types by string keys, which plain data may have too.
+  if (Object.getPrototypeOf(value) === Object.prototype) return undefined
+  if (Chunk.isChunk(value)) return value
+  if (Redacted.isRedacted(value)) return [Redacted.value(value)]
+  if (Exit.isExit(value)) return Exit.isSuccess(value) ? [value.value] : wrappedIn(value.cause)
+  if (Cause.isCause(value)) return value.reasons.flatMap(ofReason)
+  if (Cause.isReason(value)) return ofReason(value)
+  return "~effect/Graph" in value ? ofGraph(value) : undefined
+}

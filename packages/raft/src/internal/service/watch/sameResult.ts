@@ -1,0 +1,41 @@
+/**
+ * Decides whether a watch can skip a result. `Equal.equals` alone would skip a `Map`, `Set` or record whose order
+ * changed, and a changed instance of a `Schema.Class` whose custom equality compares only an ID.
+ */
+import * as Equal from "effect/Equal"
+import * as HashMap from "effect/HashMap"
+import * as HashSet from "effect/HashSet"
+import * as Option from "effect/Option"
+import * as Result from "effect/Result"
+import * as Schema from "effect/Schema"
+import { isCollection } from "../codec/isCollection.ts"
+import { isObject } from "../codec/shape.ts"
+import { wrappedIn } from "../codec/wrappedValues.ts"
+
+/** Returns the parts of a value in order. The values of a `HashMap` are in the order of the keys of `first`. */
+const partsOf = (value: object, first: object): ReadonlyArray<unknown> => {
+  if (Object.getPrototypeOf(value) === Object.prototype) return Object.entries(value).flat()
+  if (HashMap.isHashMap(value) && HashMap.isHashMap(first)) {
+    return Array.from(first, ([key]) => Option.getOrUndefined(HashMap.get(value, key)))
+  }
+  if (isCollection(value)) return HashSet.isHashSet(value) ? [] : [...value]
+  if (Option.isOption(value) || Result.isResult(value)) return Object.values(value)
+  const type = value.constructor
+  if (!Schema.isSchema(type) || !("fields" in type)) return [...wrappedIn(value) ?? []]
+  return Object.keys(Object(type.fields)).map((name) => Reflect.get(value, name))
+}
+
+/** Skips shared objects. Iterative, because a result may be deep or cyclic. */
+export const isSameResult = (before: unknown, after: unknown): boolean => {
+  if (!isObject(before) || before === after) return Equal.equals(before, after)
+  const pairs = new Map<object, unknown>([[before, after]])
+  for (const [one, other] of pairs) {
+    if (!isObject(other) || !Equal.equals(one, other)) return false
+    const others = partsOf(other, one)
+    for (const [index, part] of partsOf(one, one).entries()) {
+      if (isObject(part) && part !== others[index]) pairs.set(part, others[index])
+      else if (!Equal.equals(part, others[index])) return false
+    }
+  }
+  return true
+}
