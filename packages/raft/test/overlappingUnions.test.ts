@@ -69,9 +69,9 @@ describe("a union of wrapped structs that overlap", () => {
   const Lists = Schema.Union([Schema.Array(Narrow), Schema.Array(Wide)])
 
   it("does not lose the fields of a remote client's payload", () => {
-    const json = PayloadEncoder.make(Schema.Struct({ value: Lists }))({ value: [{ a: 1, b: 2 }] })
+    const json = PayloadEncoder.make(Schema.Struct({ value: Lists })).encode({ value: [{ a: 1, b: 2 }] })
     assert.throws(() => codecsOf(Lists).acceptPayload("Put", json), /would lose fields/)
-    assert.deepStrictEqual(PayloadEncoder.make(Lists)([{ a: 1, b: 2, other: 3 }]), [{ a: 1, b: 2 }])
+    assert.deepStrictEqual(PayloadEncoder.make(Lists).encode([{ a: 1, b: 2, other: 3 }]), [{ a: 1, b: 2 }])
   })
 
   it("replays older entries as before", () => {

@@ -6,7 +6,7 @@
  */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
-import { type Findings, Rejection, ruleFor, type Rules } from "./determinism/stateRule.ts"
+import { findingsFor, Rejection, ruleFor, type Rules } from "./determinism/stateRule.ts"
 import { isExhaustion } from "./resourceErrors.ts"
 
 export interface Options {
@@ -59,7 +59,7 @@ export class DueHandlers {
     const { onDue, rules } = this.options
     if (onDue === undefined) return state
     try {
-      const findings: Findings = { invalid: undefined }
+      const findings = findingsFor(agreed)
       const accepted = rules[ruleFor(agreed)](state, onDue(state, now), findings)
       if (findings.invalid !== undefined) {
         this.logOnce("onDue", `returned a state that fails a check: ${findings.invalid}. The state is kept anyway`)

@@ -305,6 +305,7 @@ const codecsOf = (parts: HostedServices, replace: Replace): Codecs.Codecs => {
       tagged: acceptBy("tagged"),
       legacy: acceptBy("legacy")
     },
+    needsExactTypes: all.some(({ described }) => described.codecs.needsExactTypes),
     hasEncodedTag: all.some(({ described }) => described.codecs.hasEncodedTag),
     hasAmbiguousUnion: all.some(({ described }) => described.codecs.hasAmbiguousUnion)
   }

@@ -20,12 +20,13 @@ import { MutationCheck } from "./determinism/mutationCheck.ts"
 import type { StableRule } from "./determinism/stabilize.ts"
 import {
   capability,
-  type Findings,
+  findingsFor,
   Rejection,
   ruleFor,
   type Rules,
   stableCapability,
   tagCapability,
+  typeCapability,
   unionCapability
 } from "./determinism/stateRule.ts"
 import * as HandlerResult from "./handlerResult.ts"
@@ -117,7 +118,7 @@ class Machine {
   private isStable = false
   /** The revision of the state that was last restored from a snapshot. */
   private restoredRevision: number | undefined
-  private readonly findings: Findings = { invalid: undefined }
+  private findings = findingsFor([])
   /** Commands that have returned a state that fails a check. Each is logged only once. */
   private readonly logged = new Set<string>()
   private warnings: Array<Effect.Effect<void>> = []
@@ -263,6 +264,7 @@ class Machine {
         if (rule === "tagged" && (isRestored || before !== rule)) this.setState(stabilize(this.state, rule))
       }
       this.rule = rule
+      this.findings = findingsFor(agreed)
       this.isStable = isStable
     })
     if (before !== "legacy" || rule === "legacy" || isRestored) return select
@@ -397,7 +399,8 @@ export const make = (options: Options, normalizes = true): StateMachine.StateMac
       normalizes ? capability : `-${capability}`,
       normalizes && options.hasLossyInitial === true ? stableCapability : `-${stableCapability}`,
       normalizes && options.codecs.hasAmbiguousUnion ? unionCapability : `-${unionCapability}`,
-      normalizes && options.codecs.hasEncodedTag ? tagCapability : `-${tagCapability}`
+      normalizes && options.codecs.hasEncodedTag ? tagCapability : `-${tagCapability}`,
+      normalizes && options.codecs.needsExactTypes ? typeCapability : `-${typeCapability}`
     ],
     agree: (agreed) => Effect.suspend(() => machine.agree(agreed)),
     ...(options.due !== undefined && {

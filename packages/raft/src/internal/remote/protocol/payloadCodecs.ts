@@ -39,7 +39,7 @@ export const of = ({ commands, prefix = "", queries }: Described) => {
     new Map(
       Object.entries(operations).map(([tag, { error, payload, success }]) => [tag, {
         name: prefix + tag,
-        payload: { ...LosslessCodec.make(payload), encode: PayloadEncoder.make(payload) },
+        payload: PayloadEncoder.make(payload),
         prune: PayloadEncoder.prunerOf(payload),
         success: resultCodecOf(success),
         error: error === undefined ? undefined : LosslessCodec.make(error)

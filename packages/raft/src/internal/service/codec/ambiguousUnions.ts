@@ -11,9 +11,10 @@ import * as SchemaParser from "effect/SchemaParser"
 import { isExhaustion } from "../resourceErrors.ts"
 import { collect } from "../snapshot/collectionBuilder.ts"
 import { isCollection } from "./isCollection.ts"
-import { hasOverlap, idOf, isEncodedLiteral, partsOf, some, structOf } from "./schemaAst.ts"
+import { hasOverlap, idOf, isEncodedLiteral, partsOf, some, someLinked, structOf } from "./schemaAst.ts"
 import { isObject, kindOf } from "./shape.ts"
 import { type Options, stackSafe } from "./stackSafe.ts"
+import { wrappedIn } from "./wrappedValues.ts"
 
 type AST = SchemaAST.AST
 
@@ -63,18 +64,48 @@ const linksOf = (ast: AST): ReadonlyArray<AST> =>
 const hasAmbiguousLink = (ast: AST, seen = new Set<AST>()): boolean =>
   some(ast, (each) => linksOf(each).some((to) => hasAmbiguousUnion(to) || hasAmbiguousLink(to, seen.add(each))), seen)
 
-const ambiguity = new WeakMap<AST, boolean>()
+const cached = (test: (ast: AST) => boolean): (ast: AST) => boolean => {
+  const results = new WeakMap<AST, boolean>()
+  return (ast) => {
+    const result = results.get(ast) ?? test(ast)
+    results.set(ast, result)
+    return result
+  }
+}
 
 /** Whether encoding or decoding may select a union member that drops fields. */
-export const isAmbiguous = (ast: AST): boolean => {
-  const known = ambiguity.get(ast)
-  if (known !== undefined) return known
+export const isAmbiguous = cached((ast) => {
   const schema = Schema.make<Schema.Codec<unknown, unknown>>(ast)
-  const result = hasAmbiguousUnion(ast) || hasAmbiguousLink(ast) || hasOverlap(schema)
+  return hasAmbiguousUnion(ast) || hasAmbiguousLink(ast) || hasOverlap(schema)
     || hasAmbiguousUnion(SchemaAST.toEncoded(Schema.toCodecJson(schema).ast))
-  ambiguity.set(ast, result)
-  return result
+})
+
+/** Whether a type's values are instances, such as dates, maps or those of a class. */
+const isInstanceType = (ast: AST): boolean => ast._tag === "Declaration" && !isOpen(ast)
+
+/** Conservative: whether an instance of one member, or its JSON, may match another member, or vice versa. */
+const mayConfuseTypes = (first: AST, later: AST): boolean => {
+  const [one, other] = [structOf(first) ?? first, structOf(later) ?? later]
+  return (isInstanceType(first) || isInstanceType(later))
+    && !(one._tag === "Objects" && other._tag === "Objects" && haveDiscriminant(one, other))
 }
+
+/**
+ * Whether a union has a `Schema.Void`, which converts the values of later members, and invalid values, to undefined.
+ */
+export const hasVoidMember = cached((ast) => {
+  const tags = membersOf(ast).map(({ _tag }) => _tag)
+  return tags.includes("Void") && tags.some((tag) => tag !== "Void" && tag !== "Undefined" && tag !== "Null")
+})
+
+/** Whether `findLostContent` can report anything for a schema. */
+export const mayLoseContent = cached((ast) =>
+  isAmbiguous(ast) || someLinked(ast, hasVoidMember) || someLinked(ast, (each) =>
+    each._tag === "Union" &&
+    objectMembersOf([each], true).some((first, index, all) =>
+      all.slice(index + 1).some((later) => mayConfuseTypes(first, later))
+    ))
+)
 
 const parserOf = (ast: AST) =>
   SchemaParser.decodeUnknownSync(Schema.make<Schema.Codec<unknown, unknown>>(stackSafe(ast)))
@@ -114,9 +145,11 @@ const elementOf = (ast: AST): ReadonlyArray<AST> => {
   return types.length > 1 ? [new SchemaAST.Arrays(false, types, [])] : types
 }
 
-/** Flattens types into the union members that can have fields. */
-const objectMembersOf = (types: ReadonlyArray<AST>): ReadonlyArray<AST> =>
-  [...new Set(types.flatMap((type) => membersOf(type)))].filter((type) => isOpen(type) || partsOf(type).length > 0)
+/** Flattens types into the union members that can have fields. `withInstances` adds types such as `Date`. */
+const objectMembersOf = (types: ReadonlyArray<AST>, withInstances = false): ReadonlyArray<AST> =>
+  [...new Set(types.flatMap((type) => membersOf(type)))].filter((type) =>
+    isOpen(type) || partsOf(type).length > 0 || (withInstances && isInstanceType(type))
+  )
 
 const matchingOf = (members: ReadonlyArray<AST>, value: object, memo: Memo): ReadonlyArray<AST> =>
   members.length > 1 ? members.filter((type) => matches(type, value, memo)) : members
@@ -131,31 +164,45 @@ interface Counting {
   readonly isAtRisk: IsAtRisk
   readonly expected?: Expected
   readonly countsTags: boolean
+  /** Whether to count the type of each instance too, and to look inside the containers of `wrappedValues.ts`. */
+  readonly countsTypes?: boolean
 }
+
+/** Separates a path from the number of an instance type. */
+const typeMark = "\0"
 
 /**
  * Counts by path the fields of `root` that a matching union member declares, in the values that are at risk. The
- * elements of a map or set share one path, because their order may change.
+ * elements of a map or set share one path, because their order may change. `ids` numbers the instance types.
  */
-const countFields = (ast: AST, root: unknown, { countsTags, expected, isAtRisk }: Counting): Map<string, number> => {
+const countFields = (ast: AST, root: unknown, counting: Counting, ids: Array<AST> = []): Map<string, number> => {
+  const { countsTags, countsTypes = false, expected, isAtRisk } = counting
   const counts = new Map<string, number>()
   const memo: Memo = new Map()
   const count = (path: string) => counts.set(path, (counts.get(path) ?? 0) + 1)
   const visit = (types: ReadonlyArray<AST>, value: unknown, path: string, isCounted: boolean): void => {
     if (types.length === 0 || value === undefined) return
     if (isCounted) count(path)
+    if (countsTypes && types.some(hasVoidMember)) count(path + typeMark)
     if (!isObject(value)) {
       // A tag that is not in the JSON may be decoded as another tag, so its value counts too.
       if (isCounted && countsTags && types.some(isEncodedLiteral)) count(`${path}=${String(value)}`)
       return
     }
-    const members = objectMembersOf(types)
+    const members = objectMembersOf(types, countsTypes)
     const matching = matchingOf(members, value, memo)
     if (matching.length === 0) return
     const areCounted = isCounted || isAtRisk(types, members, matching)
     const whole = areCounted && expected !== undefined ? expected(matching, value) : value
     if (!isObject(whole)) return
-    if ((isCollection(whole) && !Array.isArray(whole)) || Chunk.isChunk(whole)) {
+    for (const type of countsTypes && areCounted ? matching.filter(isInstanceType) : []) {
+      if (!ids.includes(type)) ids.push(type)
+      count(`${path}${typeMark}${ids.indexOf(type)}`)
+    }
+    const wrapped = countsTypes ? wrappedIn(whole) : undefined
+    if (wrapped !== undefined) {
+      for (const part of wrapped) visit(matching.flatMap(partsOf), part, `${path}.*`, areCounted)
+    } else if ((isCollection(whole) && !Array.isArray(whole)) || Chunk.isChunk(whole)) {
       const elements = matching.flatMap(elementOf)
       for (const element of whole) visit(elements, element, `${path}.*`, areCounted)
     } else {
@@ -171,24 +218,28 @@ const countFields = (ast: AST, root: unknown, { countsTags, expected, isAtRisk }
 type Finder = (ast: AST, value: unknown, result: unknown) => string | undefined
 
 const finderOf = (counting: Counting): Finder => (ast, value, result) => {
-  const declared = countFields(ast, value, counting)
-  const retained = declared.size === 0 ? declared : countFields(ast, result, { isAtRisk: () => true, countsTags: true })
-  const [path] = [...declared].find(([path, count]) => (retained.get(path) ?? 0) < count) ?? []
-  return path === undefined
-    ? undefined
-    : `would lose the field ${path.slice(1)}, because several members of a union match. Use tagged members`
+  const ids: Array<AST> = []
+  const declared = countFields(ast, value, counting, ids)
+  const all = { isAtRisk: () => true, countsTags: true, countsTypes: counting.countsTypes === true }
+  const retained = declared.size === 0 ? declared : countFields(ast, result, all, ids)
+  const lost = [...declared].filter(([path, count]) => (retained.get(path) ?? 0) < count)
+  const [path] = lost.find(([path]) => !path.includes(typeMark)) ?? lost[0] ?? []
+  if (path === undefined) return undefined
+  const [field = "", type] = path.split(typeMark)
+  const what = type === undefined ? `the field ${field.slice(1)}` : `the type of ${field.slice(1) || "its value"}`
+  return `would lose ${what}, because several members of a union match. Use tagged members`
 }
 
 const matchesSeveral: IsAtRisk = (_types, _members, matching) => matching.length > 1
 
 /** A value that matches one member is also at risk if its encoded form may match several, as with classes. */
-const mayChangeMember: IsAtRisk = (types, members, matching) =>
-  matching.length > 1 || (members.length > 1 && types.some(isAmbiguous))
-  || members.some((member) => linksOf(member).some(isAmbiguous))
+const mayChangeMember = (isSuspect: (ast: AST) => boolean): IsAtRisk => (types, members, matching) =>
+  matching.length > 1 || (members.length > 1 && types.some(isSuspect))
+  || members.some((member) => linksOf(member).some(isSuspect))
 
 /** A value that matches one unambiguous member is expected as that member alone converts it. */
-const asConverted: Expected = ([only, ...others], value) => {
-  if (only === undefined || others.length > 0 || isAmbiguous(only)) return value
+const asConverted = (isSuspect: (ast: AST) => boolean): Expected => ([only, ...others], value) => {
+  if (only === undefined || others.length > 0 || isSuspect(only)) return value
   const codec = Schema.toCodecJson(Schema.make<Schema.Codec<unknown, unknown>>(only))
   try {
     return parserOf(codec.ast)(parserOf(Schema.flip(codec).ast)(value))
@@ -198,15 +249,24 @@ const asConverted: Expected = ([only, ...others], value) => {
   }
 }
 
-const findMissingField = finderOf({ isAtRisk: mayChangeMember, countsTags: true })
-const findDroppedField = finderOf({ isAtRisk: mayChangeMember, countsTags: true, expected: asConverted })
+/** Runs the cheaper test, without `asConverted`, first. */
+const lossFinderOf = (countsTypes: boolean): Finder => {
+  const isSuspect = countsTypes ? mayLoseContent : isAmbiguous
+  const counting = { isAtRisk: mayChangeMember(isSuspect), countsTags: true, countsTypes }
+  const [findMissing, findDropped] = [finderOf(counting), finderOf({ ...counting, expected: asConverted(isSuspect) })]
+  return (...args) => findMissing(...args) === undefined ? undefined : findDropped(...args)
+}
 
 /**
  * Describes a field of `value` that a matching union member declares and that its converted form `result` lacks. It
- * ignores what that member itself omits, as `Schema.Defect` does with an error's `code`. The cheaper test runs first.
+ * ignores what that member itself omits, as `Schema.Defect` does with an error's `code`.
  */
-export const findLostField: Finder = (ast, value, result) =>
-  findMissingField(ast, value, result) === undefined ? undefined : findDroppedField(ast, value, result)
+export const findLostField = lossFinderOf(false)
+
+/**
+ * Like `findLostField`, but also describes an instance that lost its type. Entries after `typeCapability` depend on it.
+ */
+export const findLostContent = lossFinderOf(true)
 
 /**
  * Like `findLostField`, but only in values that match several members. Normalization finds other losses by comparison.

@@ -22,9 +22,9 @@ import * as LegacyCheck from "../legacy/stateCheck.ts"
 import { isExhaustion } from "../resourceErrors.ts"
 import * as ChunkPlan from "../snapshot/chunkPlan.ts"
 import type { Conversion } from "../snapshot/partCodec.ts"
-import { hasAmbiguousUnion, isAmbiguous } from "./ambiguousUnions.ts"
+import { hasAmbiguousUnion, isAmbiguous, mayLoseContent } from "./ambiguousUnions.ts"
 import type * as CompiledParsers from "./compiledParsers.ts"
-import { isTooDeep, tooDeep } from "./depthLimit.ts"
+import { isMisjudged, isTooDeep, tooDeep } from "./depthLimit.ts"
 import * as FastCommandCodec from "./fastCommandCodec.ts"
 import * as LosslessCodec from "./losslessCodec.ts"
 import * as PayloadEncoder from "./payloadEncoder.ts"
@@ -106,6 +106,8 @@ export interface Codecs {
   readonly hasAmbiguousUnion: boolean
   /** Whether a union in the state has a tag that may be absent from its JSON. */
   readonly hasEncodedTag: boolean
+  /** See `typeCapability`. */
+  readonly needsExactTypes: boolean
   /** Hashes a normalized state in steps. */
   readonly hashState: (state: unknown) => Iterable<Uint8Array>
   /** The chunk plan for writing the state to a snapshot. */
@@ -241,7 +243,7 @@ const encodeCommand = (command: Command | undefined, tag: string, payload: unkno
 }
 
 const commandOf = (tag: string, name: string, payload: Schema.Codec<unknown, unknown>): Command => {
-  const [encode, decode] = [PayloadEncoder.make(payload), StrictDecoder.decoder(payload)]
+  const [encode, decode] = [PayloadEncoder.make(payload).encode, StrictDecoder.decoder(payload)]
   return {
     tag,
     fast: FastCommandCodec.make(headOf(tag), payload),
@@ -311,6 +313,7 @@ export const make = ({ commands, nameOf = (tag) => tag, state }: Definition): Co
     },
     hasEncodedTag: hasEncodedTag(state.ast),
     hasAmbiguousUnion: hasAmbiguousUnion(state.ast),
+    needsExactTypes: mayLoseContent(state.ast) || isMisjudged(state.ast),
     hashState: StateHash.make(state.ast),
     planFor: ChunkPlan.cached(state.ast),
     stateFingerprint: fingerprint(state)

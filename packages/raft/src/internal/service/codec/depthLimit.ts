@@ -5,23 +5,39 @@
  * overflow on different commands. This limit fits Node's default stack, and is the same on every node. Parsers would
  * need more; see `stackSafe.ts`.
  */
+import type * as SchemaAST from "effect/SchemaAST"
 import { isCollection } from "./isCollection.ts"
+import { idOf, isUnbounded, some } from "./schemaAst.ts"
+import { wrappedIn } from "./wrappedValues.ts"
 
 const maxLevels = 1000
 
 export const tooDeep = `it is nested more than ${maxLevels} levels deep, or contains itself`
 
-/** Returns whether a value exceeds the depth limit. Iterative, so it cannot overflow the stack. */
-export const isTooDeep = (value: unknown): boolean => {
+/** Whether `isFrozen` makes `isTooDeep` misjudge some values of a schema. */
+export const isMisjudged = (ast: SchemaAST.AST): boolean =>
+  some(
+    ast,
+    (each) =>
+      idOf(each) === "effect/schema/Chunk"
+        ? isUnbounded(ast)
+        : idOf(each) === "effect/schema/Redacted" && isUnbounded(each)
+  )
+
+/**
+ * Returns whether a value exceeds the depth limit. Iterative, so it cannot overflow the stack. `isFrozen` selects the
+ * test for entries before `typeCapability`, which finds every `Chunk` cyclic and ignores the content of a `Redacted`.
+ */
+export const isTooDeep = (value: unknown, isFrozen = false): boolean => {
   const path: Array<Iterator<unknown>> = []
-  let current = childrenOf(value)
+  let current = childrenOf(value, isFrozen)
   while (current !== undefined) {
     const { done, value: child } = current.next()
     if (done === true) {
       current = path.pop()
       continue
     }
-    const grandchildren = childrenOf(child)
+    const grandchildren = childrenOf(child, isFrozen)
     if (grandchildren === undefined) continue
     if (path.push(current) >= maxLevels) return true
     current = grandchildren
@@ -29,8 +45,10 @@ export const isTooDeep = (value: unknown): boolean => {
   return false
 }
 
-const childrenOf = (value: unknown): Iterator<unknown> | undefined => {
+const childrenOf = (value: unknown, isFrozen: boolean): Iterator<unknown> | undefined => {
   if (typeof value !== "object" || value === null || ArrayBuffer.isView(value)) return undefined
-  const members: Iterable<unknown> = isCollection(value) ? value : Object.values(value)
+  const members: Iterable<unknown> = isCollection(value)
+    ? value
+    : (isFrozen ? undefined : wrappedIn(value)) ?? Object.values(value)
   return members[Symbol.iterator]()
 }

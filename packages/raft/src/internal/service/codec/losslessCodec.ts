@@ -12,8 +12,16 @@ import * as SchemaIssue from "effect/SchemaIssue"
 import * as SchemaTransformation from "effect/SchemaTransformation"
 import { messageOf } from "../../primitives/defects.ts"
 import { isExhaustion } from "../resourceErrors.ts"
-import { choiceTest, findLostField, isAmbiguous, withoutUndeclared } from "./ambiguousUnions.ts"
+import {
+  choiceTest,
+  findLostContent,
+  findLostField,
+  isAmbiguous,
+  mayLoseContent,
+  withoutUndeclared
+} from "./ambiguousUnions.ts"
 import * as CompiledParsers from "./compiledParsers.ts"
+import { hasCheckedKeys } from "./schemaAst.ts"
 import { closestIn, type Codec } from "./uncheckedCodec.ts"
 
 type AnySchema = Schema.Codec<unknown, unknown>
@@ -38,18 +46,21 @@ const attempt = (convert: Convert, input: unknown): unknown => {
 /** Makes a parser fail instead of dropping a field, so that a union selects a member that declares all fields. */
 const exactly = (parse: CompiledParsers.Parse): Convert => (input) => parse(input, { onExcessProperty: "error" })
 
-/** A value that cannot be converted back is not reported here, because its receiver rejects it. */
-const lostIn = (ast: SchemaAST.AST, sent: unknown, received: unknown): string | undefined =>
-  received === failed ? undefined : findLostField(ast, sent, received)
-
-/** Applies the rule to a codec. `fallback` is tried if the codec loses a field. */
+/**
+ * Applies the rule to a codec. `fallback` is tried if the codec loses a field. Snapshots omit `checksTypes`, so that a
+ * cluster can still take snapshots of a state that it accepted earlier.
+ */
 export const checked = (
   schema: AnySchema,
   codec: Codec,
   fallback?: Codec,
-  derive: Derive = Schema.toCodecJson
+  derive: Derive = Schema.toCodecJson,
+  checksTypes = false
 ): Codec => {
-  if (!isAmbiguous(schema.ast)) return codec
+  if (!(checksTypes ? mayLoseContent : isAmbiguous)(schema.ast)) return codec
+  const find = checksTypes ? findLostContent : findLostField
+  // A value that cannot be converted back is not reported here, because its receiver rejects it.
+  const lostIn: typeof find = (ast, sent, received) => received === failed ? undefined : find(ast, sent, received)
   const encodedAst = SchemaAST.toEncoded(derive(schema).ast)
   const decodeExactly = exactly(CompiledParsers.decoder(derive(schema)))
   const findLost = {
@@ -78,7 +89,7 @@ export const checked = (
  */
 export const checkedDecoder = (schema: AnySchema, codec: Codec): Convert => {
   if (!isAmbiguous(schema.ast)) return codec.decode
-  const [{ decode }, json] = [checked(schema, codec), Schema.toCodecJson(schema)]
+  const [{ decode }, json] = [checked(schema, codec, undefined, Schema.toCodecJson, true), Schema.toCodecJson(schema)]
   const decodeExactly = exactly(CompiledParsers.decoder(json))
   const encode = closestIn(schema, CompiledParsers.encoder(json), true)
   const textOf: Convert = (value) => JSON.stringify(encode(value))
@@ -104,16 +115,29 @@ const selectingBest = (input: SchemaAST.AST, parse: CompiledParsers.Parse): Conv
   }
 }
 
+/** Makes an encoder reject a record key that fails its check. Effect's codecs would drop that entry. */
+const rejectingInvalidKeys = (schema: AnySchema, encoder: CompiledParsers.Parse, encode: Convert): Convert => {
+  if (!hasCheckedKeys(schema.ast)) return encode
+  const parse = closestIn(schema, encoder, isAmbiguous(schema.ast))
+  return (value) => {
+    if (JSON.stringify([parse(value)]).length < JSON.stringify([parse(value, { disableChecks: true })]).length) {
+      parse(value, { onExcessProperty: "error" })
+    }
+    return encode(value)
+  }
+}
+
 /** Creates the codec for values that are sent to another process. It throws a `SchemaError` or `LostField`. */
 export const make = (schema: AnySchema, derive: Derive = Schema.toCodecJson): Codec => {
   const derived = derive(schema)
   const [encode, decode] = [CompiledParsers.encoder(derived), CompiledParsers.decoder(derived)]
-  if (!isAmbiguous(schema.ast)) return { encode, decode }
+  if (!mayLoseContent(schema.ast)) return { encode: rejectingInvalidKeys(schema, encode, encode), decode }
   const best = {
     encode: selectingBest(schema.ast, encode),
     decode: selectingBest(SchemaAST.toEncoded(derived.ast), decode)
   }
-  return checked(schema, best, undefined, derive)
+  const codec = checked(schema, best, undefined, derive, true)
+  return { ...codec, encode: rejectingInvalidKeys(schema, encode, codec.encode) }
 }
 
 /** Like `make`, as a schema. Use it in place of `Schema.toCodecJson`. */
@@ -121,7 +145,7 @@ export const toSchema = <A>(
   schema: Schema.Codec<A, unknown>,
   derive: Derive = Schema.toCodecJson
 ): Schema.Codec<A, unknown> => {
-  if (!isAmbiguous(schema.ast)) return Schema.make(derive(schema).ast)
+  if (!mayLoseContent(schema.ast)) return Schema.make(derive(schema).ast)
   const { decode, encode } = make(schema, derive)
   const orIssue = (convert: Convert) => (input: unknown) =>
     Effect.try({

@@ -1,19 +1,15 @@
 /**
- * Encodes payloads, and handles two cases in which Effect's codecs would add or drop data.
+ * Encodes payloads, and removes the fields of an empty payload.
  *
- * - `Schema.Struct({})` passes all fields through, and is the payload of a command that declares none. A node could
- *   then not tell the first field that a newer version adds from a field that a caller passed by accident. Inside a
- *   payload, an empty struct stands for any object, and keeps its fields.
- * - A record drops the keys that fail their check, so the handler would receive less than was sent.
+ * `Schema.Struct({})` passes all fields through, and is the payload of a command that declares none. A node could then
+ * not distinguish a field that a newer version adds from a field that a caller passed by accident. Inside a payload, an
+ * empty struct stands for any object, and keeps its fields.
  */
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
-import { isAmbiguous } from "./ambiguousUnions.ts"
-import * as CompiledParsers from "./compiledParsers.ts"
 import * as LosslessCodec from "./losslessCodec.ts"
-import { hasCheckedKeys, some } from "./schemaAst.ts"
+import { some } from "./schemaAst.ts"
 import { isObject } from "./shape.ts"
-import { closestIn } from "./uncheckedCodec.ts"
 
 type Codec = Schema.Codec<unknown, unknown>
 
@@ -64,16 +60,8 @@ export const nestedFieldsTest = (payload: Codec): ((json: unknown) => boolean) |
   return (json) => fillsEmptyStruct([ast], json)
 }
 
-/** Creates the encoder for a payload. It throws if the payload does not match the schema, or would lose a field. */
-export const make = (payload: Codec): (value: unknown) => unknown => {
-  const { encode } = LosslessCodec.make(payload)
-  const pruned = prunerOf(payload) ?? ((json) => json)
-  if (!hasCheckedKeys(payload.ast)) return (value) => pruned(encode(value))
-  const parse = closestIn(payload, CompiledParsers.encoder(Schema.toCodecJson(payload)), isAmbiguous(payload.ast))
-  return (value) => {
-    if (JSON.stringify(parse(value)).length < JSON.stringify(parse(value, { disableChecks: true })).length) {
-      parse(value, { onExcessProperty: "error" })
-    }
-    return pruned(encode(value))
-  }
+/** Creates the codec for a payload. It throws if the payload does not match the schema, or would lose a field. */
+export const make = (payload: Codec): ReturnType<typeof LosslessCodec.make> => {
+  const [codec, prune] = [LosslessCodec.make(payload), prunerOf(payload)]
+  return prune === undefined ? codec : { ...codec, encode: (value) => prune(codec.encode(value)) }
 }

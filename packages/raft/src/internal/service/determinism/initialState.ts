@@ -1,5 +1,5 @@
 /** Applies the rule of `losslessCodec.ts` to an initial state. */
-import { findLostField, isAmbiguous } from "../codec/ambiguousUnions.ts"
+import { findLostContent, mayLoseContent } from "../codec/ambiguousUnions.ts"
 import type { HostedService } from "../multiService.ts"
 import { isExhaustion } from "../resourceErrors.ts"
 import { restored, stabilize } from "./stabilize.ts"
@@ -7,10 +7,10 @@ import { restored, stabilize } from "./stabilize.ts"
 /** Describes a field of a service's initial state that a union drops when normalization starts. */
 export const findInitialLoss = ({ described, initial, snapshots }: HostedService): string | undefined => {
   const { codecs, id, state: { ast } } = described
-  if (!isAmbiguous(ast)) return undefined
+  if (!mayLoseContent(ast)) return undefined
   try {
-    const lost = findLostField(ast, initial, stabilize(codecs, snapshots, initial))
-      ?? findLostField(ast, initial, restored(snapshots, initial))
+    const lost = findLostContent(ast, initial, stabilize(codecs, snapshots, initial))
+      ?? findLostContent(ast, initial, restored(snapshots, initial))
     return lost === undefined ? undefined : `the initial state of ${id} ${lost}`
   } catch (error) {
     if (isExhaustion(error)) throw error

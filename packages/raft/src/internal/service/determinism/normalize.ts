@@ -8,7 +8,13 @@
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
-import { findShadowedField, hasAmbiguousUnion } from "../codec/ambiguousUnions.ts"
+import {
+  findLostContent,
+  findShadowedField,
+  hasAmbiguousUnion,
+  hasVoidMember,
+  mayLoseContent
+} from "../codec/ambiguousUnions.ts"
 import { classCodecOf } from "../codec/classCodec.ts"
 import * as CompiledParsers from "../codec/compiledParsers.ts"
 import { isCollection } from "../codec/isCollection.ts"
@@ -49,7 +55,7 @@ const ofShape = (ast: SchemaAST.AST, shape: Shape): Accept => {
     case "Class":
       return ofClass(ast, make(shape.struct))
     case "Union":
-      return ofUnion(shape, ofOpaque(ast))
+      return ofUnion(shape, ofOpaque(ast), hasVoidMember(ast))
     case "Opaque":
       return ofOpaque(ast)
   }
@@ -167,13 +173,15 @@ const ofClass = (ast: SchemaAST.AST, accept: Accept): Accept => {
   }
 }
 
-const ofUnion = ({ hasEncodedTag, indexOf, members }: Of<"Union">, acceptWhole: Accept): Accept => {
+const ofUnion = ({ hasEncodedTag, indexOf, members }: Of<"Union">, acceptWhole: Accept, hasVoid: boolean): Accept => {
   const all = members.map(make)
   return (before, after, findings) => {
     const index = indexOf(after)
     // Parts of another member were normalized by another schema.
     const kept = (all[index] ?? acceptWhole)(indexOf(before) === index ? before : undefined, after, findings)
-    if (hasEncodedTag && findings.checksTags === true) acceptWhole(undefined, kept, { invalid: undefined })
+    const mayChangeMember = (hasEncodedTag && findings.checksTags === true) ||
+      (hasVoid && findings.checksTypes === true)
+    if (mayChangeMember) acceptWhole(undefined, kept, { ...findings })
     return kept
   }
 }
@@ -181,11 +189,14 @@ const ofUnion = ({ hasEncodedTag, indexOf, members }: Of<"Union">, acceptWhole: 
 /** Encodes and decodes the whole value, and reports a field that a union drops. */
 const ofOpaque = (ast: SchemaAST.AST): Accept => {
   const accept = byRoundTrip(ast)
-  if (!hasAmbiguousUnion(ast)) return accept
+  if (!mayLoseContent(ast)) return accept
+  const mayShadow = hasAmbiguousUnion(ast)
   return (before, after, findings) => {
     const kept = accept(before, after, findings)
-    const lost = findShadowedField(ast, after, kept)
-    if (lost !== undefined) findings.lostField = lost
+    const shadowed = mayShadow ? findShadowedField(ast, after, kept) : undefined
+    if (shadowed !== undefined) findings.lostField = shadowed
+    const lost = findings.checksTypes === true ? findLostContent(ast, after, kept) : undefined
+    if (lost !== undefined) throw new Rejection(lost)
     return kept
   }
 }
@@ -198,8 +209,8 @@ const byRoundTrip = (ast: SchemaAST.AST): Accept => {
   const isExact = RoundTripCheck.matchesExactly(schema)
   const members = ast._tag === "Union" && ast.encoding === undefined ? ast.types.map(make) : []
   return (_, after, findings) => {
-    if (isExact(after)) return restore(after, findings)
-    const [closest] = members.flatMap((accept) => attempt(accept, after))
+    if (isExact(after, findings)) return restore(after, findings)
+    const [closest] = members.flatMap((accept) => attempt(accept, after, findings))
       .sort((one, other) => lengthOf(other, Infinity) - lengthOf(one, Infinity))
     if (closest === undefined) {
       throw new Rejection("has an undeclared or invalid field in a union without a discriminant")
@@ -209,9 +220,9 @@ const byRoundTrip = (ast: SchemaAST.AST): Accept => {
 }
 
 /** Returns the normalized value, or nothing if it is rejected. */
-const attempt = (accept: Accept, value: unknown): ReadonlyArray<unknown> => {
+const attempt = (accept: Accept, value: unknown, { checksTypes }: Findings): ReadonlyArray<unknown> => {
   try {
-    return [accept(undefined, value, { invalid: undefined })]
+    return [accept(undefined, value, { invalid: undefined, checksTypes })]
   } catch (error) {
     if (error instanceof Rejection) return []
     throw error

@@ -40,6 +40,7 @@ const copyFields = (value: object, depth: number, seen: Seen): object => {
 const copyObject = (value: object, depth: number, seen: Seen): unknown => {
   const prototype: unknown = Object.getPrototypeOf(value)
   if (prototype === Object.prototype) return copyFields(value, depth, seen)
+  if (prototype === null) return Object.setPrototypeOf(copyFields(value, depth, seen), null)
   const copy = (part: unknown) => copyAt(part, depth, seen)
   if (Array.isArray(value)) return value.map(copy)
   if (value instanceof Date) return new Date(value)

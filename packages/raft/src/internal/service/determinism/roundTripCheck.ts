@@ -38,7 +38,7 @@ export const make = (ast: SchemaAST.AST, hasOnlyKnownFields = KnownFields.make(a
   const withoutExcess = UncheckedCodec.retryUnchecked(UncheckedCodec.closestIn(schema, typed))
   const needsDepthCheck = isUnbounded(ast)
   return (value, onInvalid) => {
-    if (needsDepthCheck && isTooDeep(value)) return tooDeep
+    if (needsDepthCheck && isTooDeep(value, true)) return tooDeep
     const passes = isValid(value)
     if (skipsRoundTrip && passes) {
       if (!hasOnlyKnownFields(value)) onInvalid(hasUnknownField)
@@ -74,7 +74,7 @@ export const restorer = (ast: SchemaAST.AST): (value: unknown, findings: Finding
   const withoutExcess = UncheckedCodec.retainingKeys(schema, typed)
   const [needsDepthCheck, needsKeyCheck] = [isUnbounded(ast), hasCheckedKeys(ast)]
   const roundTrip = (value: unknown, findings: Findings): unknown => {
-    if (needsDepthCheck && isTooDeep(value)) throw new Rejection(tooDeep)
+    if (needsDepthCheck && isTooDeep(value, findings.checksTypes === false)) throw new Rejection(tooDeep)
     const declared = withoutExcess(value)
     const restored = codec.decode(Json.parse(StrictJson.write(codec.encode(value))))
     const change = findChange(declared, restored, "")
@@ -104,11 +104,13 @@ const succeeds = (parse: CompiledParsers.Parse, value: unknown, options?: Schema
 }
 
 /** Creates a test that a value has the schema's type and no undeclared fields. It ignores checks. */
-export const matchesExactly = (schema: Schema.Codec<unknown, unknown>): (value: unknown) => boolean => {
+export const matchesExactly = (
+  schema: Schema.Codec<unknown, unknown>
+): (value: unknown, findings: Findings) => boolean => {
   const typed = CompiledParsers.decoder(Schema.toType(schema))
   const needsDepthCheck = isUnbounded(schema.ast)
-  return (value) => {
-    if (needsDepthCheck && isTooDeep(value)) throw new Rejection(tooDeep)
+  return (value, findings) => {
+    if (needsDepthCheck && isTooDeep(value, findings.checksTypes === false)) throw new Rejection(tooDeep)
     return succeeds(typed, value, { onExcessProperty: "error", disableChecks: true })
   }
 }

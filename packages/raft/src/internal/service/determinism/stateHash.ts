@@ -5,23 +5,22 @@
  * `Map` and `Set`, which snapshots preserve. It excludes the order of `HashMap` and `HashSet`, which depends on the
  * process and on the version of Effect. Change `version` whenever the hash of any state changes.
  */
-import * as Chunk from "effect/Chunk"
 import * as HashMap from "effect/HashMap"
 import * as HashSet from "effect/HashSet"
 import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
-import * as Redacted from "effect/Redacted"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
 import { isCollection } from "../codec/isCollection.ts"
-import { some } from "../codec/schemaAst.ts"
+import { someLinked } from "../codec/schemaAst.ts"
 import { isObject, kindOf, type Of, shapeOf } from "../codec/shape.ts"
 import * as UncheckedCodec from "../codec/uncheckedCodec.ts"
+import { wrappedIn } from "../codec/wrappedValues.ts"
 import { isExhaustion } from "../resourceErrors.ts"
 
 /** Part of `KeptState.form`. */
-export const version = "content1"
+export const version = "content2"
 
 /** The number of words hashed between two yields. */
 const wordsPerStep = 16 * 1024
@@ -109,13 +108,33 @@ function* fields(value: object, names: ReadonlyArray<string>, visitOf: (name: st
   yield* ordered(names.map((name) => Reflect.get(value, name)), (index) => visitOf(names[index] ?? ""), digest)
 }
 
+/**
+ * Returns the declared fields that an instance has. Its constructor derives any other fields. An error's `message` and
+ * `cause` are not enumerable.
+ */
+const declaredIn = (instance: object, names: ReadonlyArray<string>): ReadonlyArray<string> =>
+  names.filter((name) => Object.hasOwn(instance, name))
+
+/** Returns the content of a built-in object that has neither enumerable fields nor `toJSON`. */
+const contentOfBuiltIn = (value: object): ReadonlyArray<unknown> | undefined => {
+  if (value instanceof Error) return [value.name, value.message, value.cause, { ...value }]
+  return value instanceof RegExp || Reflect.get(value, Symbol.toStringTag) === "URLSearchParams"
+    ? [String(value)]
+    : undefined
+}
+
 /** Adds a value without a schema. */
 const any: Visit = (value, digest) => {
   if (isUnordered(value)) return unordered(value, any, digest)
-  if (isCollection(value) || Chunk.isChunk(value) || value instanceof Uint8Array) return ordered(value, anyAt, digest)
-  if (Redacted.isRedacted(value)) return ordered([Redacted.value(value)], anyAt, digest)
+  if (isCollection(value) || value instanceof Uint8Array) return ordered(value, anyAt, digest)
+  const type = value.constructor
+  if (typeof type === "function" && Schema.isSchema(type) && "fields" in type) {
+    return fields(value, declaredIn(value, Object.keys(Object(type.fields))), anyAt, digest)
+  }
+  const content = wrappedIn(value) ?? contentOfBuiltIn(value)
+  if (content !== undefined) return ordered(content, anyAt, digest)
   // Other instances may have caches in their fields, or keep their content in private fields.
-  const isTransparent = Option.isOption(value) || Result.isResult(value) || Schema.isSchema(value.constructor)
+  const isTransparent = Option.isOption(value) || Result.isResult(value)
   return !isTransparent && Predicate.hasProperty(value, "toJSON") && typeof value.toJSON === "function"
     ? ordered(["toJSON", value.toJSON()], anyAt, digest)
     : fields(value, Object.keys(value), anyAt, digest)
@@ -129,12 +148,8 @@ const visitorOf = (ast: SchemaAST.AST): Visit => {
     case "Struct":
       return ofStruct(shape.fields, Object.keys)
     case "Class": {
-      // The constructor derives any other fields.
       const names = shape.struct.propertySignatures.map(({ name }) => String(name))
-      return ofStruct(
-        shape.struct.propertySignatures,
-        (value) => Object.keys(value).filter((key) => names.includes(key))
-      )
+      return ofStruct(shape.struct.propertySignatures, (value) => declaredIn(value, names))
     }
     case "Record": {
       const visit = visitorOf(shape.value)
@@ -184,8 +199,11 @@ const ofCollection = (shape: Of<"Collection">): Visit => {
  * their encoding depends on the iteration order.
  */
 const ofOpaque = (ast: SchemaAST.AST): Visit => {
-  if (some(ast, (each) => kindOf(each) === "HashMap" || kindOf(each) === "HashSet")) return any
-  const { encode } = UncheckedCodec.lossless(Schema.make<Schema.Codec<unknown, unknown>>(ast))
+  const schema = Schema.make<Schema.Codec<unknown, unknown>>(ast)
+  if (someLinked(Schema.toCodecJson(schema).ast, (each) => kindOf(each) === "HashMap" || kindOf(each) === "HashSet")) {
+    return any
+  }
+  const { encode } = UncheckedCodec.lossless(schema)
   return (value, digest) => {
     try {
       return ordered([encode(value)], anyAt, digest)

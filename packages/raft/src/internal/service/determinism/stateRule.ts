@@ -27,6 +27,13 @@ export const unionCapability = "effect-raft/union-fields"
  */
 export const tagCapability = "effect-raft/encoded-tags"
 
+/**
+ * The capability of failing a command whose state has a value that a union would convert to another type, such as a
+ * date to an empty struct, or anything to `Schema.Void`. It also corrects the depth test (`depthLimit.ts`). Only a node
+ * whose state schema is affected requests it.
+ */
+export const typeCapability = "effect-raft/exact-types"
+
 /** A state that a snapshot cannot restore. The message starts with the path of the offending value. */
 export class Rejection extends Error {
   readonly #isRejection = true
@@ -44,6 +51,8 @@ export interface Findings {
   lostField?: string
   /** Set by the rule `tagged`. */
   readonly checksTags?: boolean
+  /** Whether `typeCapability` is enabled. Undefined for an initial state, which gets only the corrected depth test. */
+  readonly checksTypes?: boolean | undefined
 }
 
 /**
@@ -64,12 +73,18 @@ export interface Rules {
 
 /** Derives the rule `lossless` or `tagged` from `normalize`. */
 export const rejectingLostFields = (normalize: Accept, checksTags = false): Accept => (before, after, findings) => {
-  const own: Findings = { invalid: findings.invalid, checksTags }
+  const own: Findings = { invalid: findings.invalid, checksTags, checksTypes: findings.checksTypes }
   const kept = normalize(before, after, own)
   if (own.lostField !== undefined) throw new Rejection(own.lostField)
   findings.invalid = own.invalid
   return kept
 }
+
+/** Creates empty findings for the capabilities that the cluster has enabled. */
+export const findingsFor = (agreed: ReadonlyArray<string>): Findings => ({
+  invalid: undefined,
+  checksTypes: agreed.includes(typeCapability)
+})
 
 const strictestOf = (agreed: ReadonlyArray<string>): keyof Rules =>
   agreed.includes(tagCapability) ? "tagged" : agreed.includes(unionCapability) ? "lossless" : "normalize"

@@ -141,6 +141,10 @@ function* readFields({ large, names, required, small }: Fields, source: JsonScan
     for (let next = ","; next === ","; next = yield* source.expect(",", "}")) {
       const name = yield* readName(source)
       const plan = large.get(name)
+      // If all fields are large, `small` is an empty struct, which accepts any field.
+      if (plan === undefined && large.size === names.length) {
+        throw new UnknownField(`unexpected key ${JSON.stringify(name)}`)
+      }
       if (plan === undefined) smallFields.push([name, Json.parse(yield* source.value())])
       else largeFields.set(name, yield* withFieldName(name, read(plan, source)))
     }

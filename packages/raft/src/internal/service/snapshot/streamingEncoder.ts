@@ -5,6 +5,7 @@
  * Small collection elements are encoded in batches, and large ones individually. The concatenated chunks equal the JSON
  * that the state's schema would produce.
  */
+import * as Chunk from "effect/Chunk"
 import * as Predicate from "effect/Predicate"
 import * as Text from "../../../shared/Text.ts"
 import { isCollection } from "../codec/isCollection.ts"
@@ -155,7 +156,7 @@ export const lengthOf = (value: unknown, max: number, depth = maxDepth): number 
   if (typeof value !== "object" || value === null || depth === 0) return 8
   if (ArrayBuffer.isView(value)) return value.byteLength * 2
   let length = 8
-  for (const element of isCollection(value) ? value : Object.values(value)) {
+  for (const element of isCollection(value) || Chunk.isChunk(value) ? value : Object.values(value)) {
     length += 8 + lengthOf(element, max - length, depth - 1)
     if (length >= max) return length
   }

@@ -2,9 +2,11 @@
  * Lists the fields of a payload schema at any depth, and tests whether a payload uses a given field.
  *
  * Only the JSON is common to all versions of a service; in code, a field may be renamed or belong to a class. So nodes
- * compare JSON fields before a new field is used.
+ * compare JSON fields before a new field is used. Older versions advertise exactly these paths, which are less precise
+ * than those of `requiredFields.ts`.
  */
 import type * as SchemaAST from "effect/SchemaAST"
+import { contains } from "./requiredFields.ts"
 
 /** The path to a field. `wildcard` stands for the elements of an array or record. */
 export type Path = ReadonlyArray<string>
@@ -40,10 +42,5 @@ export const fieldsOf = (ast: SchemaAST.AST, ancestors?: ReadonlyArray<SchemaAST
 export const nameOf = (path: Path): string => path.join(".")
 
 /** Returns whether the JSON of a payload has a value at the path. */
-export const uses = (json: unknown, [name, ...rest]: Path): boolean => {
-  if (name === undefined) return true
-  if (typeof json !== "object" || json === null) return false
-  return name === wildcard
-    ? Object.values(json).some((member) => uses(member, rest))
-    : Object.hasOwn(json, name) && uses(Reflect.get(json, name), rest)
-}
+export const uses = (json: unknown, path: Path): boolean =>
+  contains(json, path.map((name) => name === wildcard ? null : name))

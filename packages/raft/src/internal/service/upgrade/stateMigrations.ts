@@ -70,7 +70,7 @@ export const make = (
   const migrate = (earlier: Migration, version: number, state: unknown): unknown => {
     const what = `the migration for state version ${version} in \`earlier\``
     try {
-      return codecs.rules.tagged(undefined, earlier.migrate(state), { invalid: undefined })
+      return codecs.rules.tagged(undefined, earlier.migrate(state), { invalid: undefined, checksTypes: true })
     } catch (cause) {
       if (Rejection.is(cause)) {
         throw new Unsupported(`${what} returned an invalid state: ${cause.message}. Fix it in a new version`)

@@ -1,0 +1,154 @@
+/** Tests values other than plain data: they keep their type and content, and their hash covers exactly that content. */
+import { assert, describe, it } from "@effect/vitest"
+import { Chunk, Effect, Exit, Graph, HashMap, HashSet, Redacted, Schema, SchemaTransformation, Stream } from "effect"
+import * as Replicated from "effect-raft/Replicated"
+import { CommandFailed } from "effect-raft/StateMachine"
+import * as LosslessCodec from "../src/internal/service/codec/losslessCodec.ts"
+import { copyOf } from "../src/internal/service/determinism/resultCopy.ts"
+import * as StateHash from "../src/internal/service/determinism/stateHash.ts"
+import { lengthOf } from "../src/internal/service/snapshot/streamingEncoder.ts"
+
+type Codec = Schema.Codec<unknown, unknown>
+
+class Deposit extends Schema.Class<Deposit>("Deposit")({ a: Schema.Int }) {}
+class Withdrawal extends Schema.Class<Withdrawal>("Withdrawal")({ a: Schema.Int }) {}
+class Refused extends Schema.TaggedError<Refused>()("Refused", { message: Schema.String }) {}
+const [Narrow, Wide] = [Schema.Struct({ a: Schema.Int }), Schema.Struct({ a: Schema.Int, b: Schema.Int })]
+const Optional = Schema.Struct({ a: Schema.optionalKey(Schema.Int) })
+
+const serviceOf = (schema: Codec) =>
+  Replicated.Service()("test/Cell", {
+    state: Schema.Struct({ all: Schema.Array(schema) }),
+    commands: { Store: Replicated.command({}), Send: Replicated.command({ payload: { value: schema } }) },
+    queries: {}
+  })
+
+const machineOf = (schema: Codec, value?: unknown) =>
+  serviceOf(schema).toLayer(
+    { all: [] },
+    { Store: () => [{ all: [value] }, undefined], Send: (state) => [state, undefined] }
+  ).machine
+
+/** Whether a command can store the value, before and after the cluster enables `exact-types`. */
+const isStored = (schema: Codec, value: unknown) =>
+  Effect.forEach(
+    [false, true],
+    Effect.fnUntraced(function*(isEnabled) {
+      const { abilities = [], agree, apply } = yield* machineOf(schema, value)
+      yield* agree?.(abilities.filter((name) => isEnabled || name !== "effect-raft/exact-types")) ?? Effect.void
+      const payload = serviceOf(schema).encodeCommand("Store", {})
+      const [reply] = yield* apply([{ position: { term: 1, index: 1 }, payload }])
+      return !(reply instanceof CommandFailed)
+    })
+  )
+
+describe("a value that a union would convert to another member", () => {
+  const cases: ReadonlyArray<readonly [string, Codec, Codec, unknown, boolean]> = [
+    ["a class with the same fields", Deposit, Withdrawal, new Withdrawal({ a: 1 }), false],
+    ["a nested class", Schema.Array(Deposit), Schema.Array(Withdrawal), [new Withdrawal({ a: 1 })], false],
+    ["an array after a set", Schema.HashSet(Schema.Int), Schema.Array(Schema.Int), [1, 1], false],
+    ["a struct after Void", Schema.Void, Narrow, { a: 1 }, true],
+    ["a class after a struct", Narrow, Deposit, new Deposit({ a: 1 }), true],
+    ["a date after optional fields", Optional, Schema.Date, new Date(1), true],
+    [
+      "a Map after a record",
+      Schema.Record(Schema.String, Schema.Int),
+      Schema.ReadonlyMap(Schema.Int, Schema.Int),
+      new Map([[1, 2]]),
+      true
+    ],
+    ["a redacted class", Schema.Redacted(Narrow), Schema.Redacted(Deposit), Redacted.make(new Deposit({ a: 1 })), true]
+  ]
+
+  it.effect.each(cases)("is rejected: %s", ([, first, own, value, wasStored]) =>
+    Effect.gen(function*() {
+      const [schema, reversed] = [Schema.Union([first, own]), Schema.Union([own, first])]
+      assert.throws(() => serviceOf(schema).encodeCommand("Send", { value }), /would lose/)
+      assert.throws(() => LosslessCodec.make(schema).encode(value), /would lose/)
+      assert.deepStrictEqual(yield* isStored(schema, value), [wasStored, false])
+      assert.doesNotThrow(() => serviceOf(reversed).encodeCommand("Send", { value }))
+      assert.deepStrictEqual(yield* isStored(reversed, value), [true, true])
+    }))
+
+  it.effect("is rejected if it would lose a field inside a failure", () =>
+    Effect.gen(function*() {
+      const schema = Schema.Exit(Schema.Int, Schema.Union([Schema.Array(Narrow), Schema.Array(Wide)]), Schema.Null)
+      const value = Exit.fail([{ a: 1, b: 2 }])
+      assert.throws(() => serviceOf(schema).encodeCommand("Send", { value }), /would lose/)
+      assert.deepStrictEqual(yield* isStored(schema, value), [true, false])
+    }))
+})
+
+describe("a Chunk, whose internal nodes are cyclic,", () => {
+  it.effect("is within the depth limit", () =>
+    Effect.gen(function*() {
+      const [schema, value] = [Schema.Chunk(Schema.Date), Chunk.of(new Date(1))]
+      assert.doesNotThrow(() => serviceOf(schema).encodeCommand("Send", { value }))
+      assert.deepStrictEqual(yield* isStored(schema, value), [false, true])
+    }))
+
+  it("has the length of its elements", () => assert.strictEqual(lengthOf(Chunk.of(1), 1e6), lengthOf([1], 1e6)))
+})
+
+describe("the state hash", () => {
+  const hashOf = ({ ast }: Codec, value: unknown) => [...StateHash.make(ast)(value)].join()
+  const graphOf = (weight: number) =>
+    Graph.directed<number, number>((graph) => void Graph.addEdge(graph, Graph.addNode(graph, 0), 0, weight))
+
+  it.each<readonly [string, Codec, unknown, unknown]>([
+    ["a declared message", Refused, new Refused({ message: "a" }), new Refused({ message: "b" })],
+    ["an error", Schema.ErrorInstance(), new Error("a"), new Error("b")],
+    ["a pattern", Schema.RegExp, /a/, /b/],
+    ["URL parameters", Schema.URLSearchParams, new URLSearchParams("a=1"), new URLSearchParams("a=2")],
+    ["a graph", Schema.Graph("directed", Schema.Int, Schema.Int), graphOf(1), graphOf(2)]
+  ])("covers %s", (_, schema, one, other) => {
+    assert.notStrictEqual(hashOf(schema, one), hashOf(schema, other))
+    const opaque = Schema.suspend(() => Schema.HashMap(Schema.Int, schema))
+    assert.notStrictEqual(hashOf(opaque, HashMap.make([1, one])), hashOf(opaque, HashMap.make([1, other])))
+  })
+
+  const Keys = Schema.HashSet(Schema.String)
+  class Box {
+    readonly keys: typeof Keys.Type
+    constructor(keys: typeof Keys.Type) {
+      this.keys = keys
+    }
+  }
+  const box = (keys: typeof Keys.Type) => new Box(keys)
+  const Boxed = Keys.pipe(
+    Schema.decodeTo(Schema.instanceOf(Box), SchemaTransformation.transform({ decode: box, encode: ({ keys }) => keys }))
+  )
+
+  it.each<readonly [string, Codec, (keys: typeof Keys.Type) => unknown]>([
+    ["a custom type", Boxed, box],
+    ["a failure", Schema.Exit(Schema.Int, Keys, Schema.Null), Exit.fail]
+  ])("ignores the order of a HashSet in %s", (_, schema, wrap) => {
+    // Their hashes collide, so a `HashSet` keeps their insertion order.
+    const [a, b] = ["fj", "8t"]
+    assert.strictEqual(hashOf(schema, wrap(HashSet.make(a, b))), hashOf(schema, wrap(HashSet.make(b, a))))
+  })
+
+  it("ignores an instance's cache in a recursive schema", () => {
+    const schema = Schema.suspend(() => Schema.HashMap(Schema.Int, Deposit))
+    const [cold, warm] = [new Deposit({ a: 1 }), Object.assign(new Deposit({ a: 1 }), { cached: 2 })]
+    assert.strictEqual(hashOf(schema, HashMap.make([1, cold])), hashOf(schema, HashMap.make([1, warm])))
+  })
+})
+
+it.effect("a snapshot with an unknown field is rejected if the state has only collections", () =>
+  Effect.gen(function*() {
+    const { restore } = yield* machineOf(Schema.Int)
+    const exit = yield* Effect.exit(restore(Stream.make(new TextEncoder().encode(`{"all":[],"newer":[1]}`))))
+    assert.match(JSON.stringify(exit), /field unknown to this version.*newer/)
+  }))
+
+it("a remote result with an invalid record key is rejected, not truncated", () => {
+  const { encode } = LosslessCodec.make(Schema.Record(Schema.NonEmptyString, Schema.Int))
+  assert.throws(() => encode({ "": 1, a: 2 }))
+})
+
+it("a result without a prototype, as from Object.groupBy, is copied", () => {
+  const result = Object.assign(Object.create(null), { item: { a: 1 } })
+  assert.notStrictEqual(Object(copyOf(result)).item, result.item)
+  assert.isNull(Object.getPrototypeOf(copyOf(result)))
+})
