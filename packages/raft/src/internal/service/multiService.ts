@@ -176,7 +176,7 @@ const nameIn = (parts: HostedServices): (name: string) => string => {
  * Throws unless every name in the log identifies one operation of one service.
  *
  * The commands of a retired service are no longer declared, so all names that start with its prefix are ignored. Logs
- * of released versions must replay that way, so no running service may have a command there.
+ * of released versions must replay that way, so no running service may have a command with that prefix.
  */
 export const checkNames = (parts: HostedServices): void => {
   const { first, others, retired } = parts

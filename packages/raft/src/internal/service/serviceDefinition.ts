@@ -21,8 +21,8 @@ type Codec = Schema.Codec<unknown, unknown>
 type Fields = Readonly<Record<string, Codec>>
 
 /**
- * The schemas of a command or query. Payloads are validated because they are read from the log. Replies are not,
- * because they pass from the handler to the caller within one process.
+ * The schemas of a command or query. Payloads are validated because they are read from the log. Replies are validated
+ * only when they are sent to a remote client.
  */
 interface Operation<Payload extends Codec, Success extends Codec> {
   readonly payload: Payload

@@ -2,7 +2,7 @@
  * The state machine of a typed service: holds the state as an immutable value and runs the user's handlers on it.
  *
  * A handler that throws changes nothing, because the state is only replaced by a handler's return value. Handlers are
- * deterministic, so it throws on every node, and all nodes continue with the same state.
+ * deterministic, so such a handler throws on every node, and all nodes continue with the same state.
  */
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
@@ -269,11 +269,11 @@ class Machine {
     })
     if (before !== "legacy" || rule === "legacy" || isRestored) return select
     const { codecs, snapshots } = this.options
-    // Without the capability, an earlier version agreed on this entry.
+    // Without `unionCapability`, an older version wrote this entry, so replay must use that version's codec.
     const conversion = codecs.hasAmbiguousUnion && !agreed.includes(unionCapability) ? "original" : "frozen"
     return this.restore(Stream.fromIterable(snapshots.encode(this.state, conversion), { chunkSize: 1 }), conversion)
       .pipe(
-        // Only an initial state or the legacy rule can cause this, on every member alike.
+        // Only an initial state, or a state that the legacy rule accepted, fails here. It fails on every member.
         Effect.catchDefect((defect) =>
           isExhaustion(defect)
             ? Effect.die(defect)

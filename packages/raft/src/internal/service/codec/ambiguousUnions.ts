@@ -154,7 +154,7 @@ const objectMembersOf = (types: ReadonlyArray<AST>, withInstances = false): Read
 const matchingOf = (members: ReadonlyArray<AST>, value: object, memo: Memo): ReadonlyArray<AST> =>
   members.length > 1 ? members.filter((type) => matches(type, value, memo)) : members
 
-/** Whether the fields of a value are at risk, given its types, their members, and the members that it matches. */
+/** Whether a union may drop fields of a value, given its types, their members, and the members that it matches. */
 type IsAtRisk = (types: ReadonlyArray<AST>, members: ReadonlyArray<AST>, matching: ReadonlyArray<AST>) => boolean
 
 /** Returns the value to count in place of `value`, given the members that it matches. */
@@ -237,7 +237,7 @@ const mayChangeMember = (isSuspect: (ast: AST) => boolean): IsAtRisk => (types, 
   matching.length > 1 || (members.length > 1 && types.some(isSuspect))
   || members.some((member) => linksOf(member).some(isSuspect))
 
-/** A value that matches one unambiguous member is expected as that member alone converts it. */
+/** If a value matches only one member, and that member is unambiguous, expects that member's own round trip of it. */
 const asConverted = (isSuspect: (ast: AST) => boolean): Expected => ([only, ...others], value) => {
   if (only === undefined || others.length > 0 || isSuspect(only)) return value
   const codec = Schema.toCodecJson(Schema.make<Schema.Codec<unknown, unknown>>(only))
@@ -258,8 +258,8 @@ const lossFinderOf = (countsTypes: boolean): Finder => {
 }
 
 /**
- * Describes a field of `value` that a matching union member declares and that its converted form `result` lacks. It
- * ignores what that member itself omits, as `Schema.Defect` does with an error's `code`.
+ * Describes a declared field that `value` has and its converted form `result` lacks. Ignores fields that the matching
+ * union member itself omits, as `Schema.Defect` does with an error's `code`.
  */
 export const findLostField = lossFinderOf(false)
 

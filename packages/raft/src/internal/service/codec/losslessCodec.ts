@@ -1,7 +1,7 @@
 /**
  * The rule for unions: a conversion by a user's schema keeps every field that a matching member declares, or throws.
  *
- * Each conversion is reversed and compared with its input. Only selecting the best member would not suffice: logged
+ * Each conversion is reversed and compared with its input. Selecting the best member instead is not enough: logged
  * commands and states must convert as they always did, and a value may fit no member. A schema without an ambiguous
  * union is not checked.
  */
@@ -47,8 +47,8 @@ const attempt = (convert: Convert, input: unknown): unknown => {
 const exactly = (parse: CompiledParsers.Parse): Convert => (input) => parse(input, { onExcessProperty: "error" })
 
 /**
- * Applies the rule to a codec. `fallback` is tried if the codec loses a field. Snapshots omit `checksTypes`, so that a
- * cluster can still take snapshots of a state that it accepted earlier.
+ * Makes a codec throw `LostField` instead of losing a field. `fallback` is tried if the codec loses a field. Snapshots
+ * omit `checksTypes`, so that a cluster can still take snapshots of a state that it accepted earlier.
  */
 export const checked = (
   schema: AnySchema,
@@ -84,8 +84,9 @@ export const checked = (
 }
 
 /**
- * Applies the rule to the log's decoder, which takes the first matching member. That member's transformation can hide a
- * lost field in a default, a scalar or a class instance, so the result must also encode like that of the exact member.
+ * Like `checked`, for the log's decoder, which takes the first matching member. That member's transformation can hide a
+ * lost field in a default, a scalar or a class instance, so the result must also have the same JSON as the result of a
+ * strict decode.
  */
 export const checkedDecoder = (schema: AnySchema, codec: Codec): Convert => {
   if (!isAmbiguous(schema.ast)) return codec.decode

@@ -1,7 +1,7 @@
 /**
  * Normalizes the new elements of arrays, sets and maps. The result is always a new object, so that no collection occurs
- * twice in a state. Arrays, `Map` and `Set` are copied, as the handler had to do; the other collections share their
- * unchanged tree nodes.
+ * twice in a state. Arrays, `Map` and `Set` are copied, which costs as much as the handler's own update; the other
+ * collections share their unchanged tree nodes.
  */
 import { constVoid } from "effect/Function"
 import * as HashMap from "effect/HashMap"

@@ -1,4 +1,4 @@
-/** Applies the rule of `losslessCodec.ts` to an initial state. */
+/** Detects content of an initial state that a union drops; see `losslessCodec.ts`. */
 import { findLostContent, mayLoseContent } from "../codec/ambiguousUnions.ts"
 import type { HostedService } from "../multiService.ts"
 import { isExhaustion } from "../resourceErrors.ts"

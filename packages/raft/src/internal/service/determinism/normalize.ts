@@ -177,7 +177,7 @@ const ofUnion = ({ hasEncodedTag, indexOf, members }: Of<"Union">, acceptWhole: 
   const all = members.map(make)
   return (before, after, findings) => {
     const index = indexOf(after)
-    // Parts of another member were normalized by another schema.
+    // If `before` is another member, a different schema normalized its parts, so they cannot be reused.
     const kept = (all[index] ?? acceptWhole)(indexOf(before) === index ? before : undefined, after, findings)
     const mayChangeMember = (hasEncodedTag && findings.checksTags === true) ||
       (hasVoid && findings.checksTypes === true)
@@ -205,7 +205,7 @@ const byRoundTrip = (ast: SchemaAST.AST): Accept => {
   const restore = RoundTripCheck.restorer(ast)
   const schema = Schema.make<Schema.Codec<unknown, unknown>>(ast)
   if (!hasOverlap(schema)) return (_, after, findings) => restore(after, findings)
-  // With an undeclared field, a value matches no member exactly. The first member that matches may lack its fields.
+  // With an undeclared field, a value matches no member exactly. The first match may drop declared fields.
   const isExact = RoundTripCheck.matchesExactly(schema)
   const members = ast._tag === "Union" && ast.encoding === undefined ? ast.types.map(make) : []
   return (_, after, findings) => {

@@ -1,8 +1,8 @@
 /**
- * Replaces a lossy state, which an initial state can be, with a state that a snapshot restores unchanged.
+ * Encodes and decodes a lossy state, such as an initial state, until a snapshot restores it unchanged.
  *
  * One round trip may not suffice: a price of 0.58 that is stored as `Math.floor(100 * price)` is restored as 0.57, and
- * then as 0.56. A member that restored a snapshot would be one round trip ahead of the others.
+ * then as 0.56. A member that restored a snapshot would be one round trip ahead of the other members.
  */
 import type { Codecs } from "../codec/codecs.ts"
 import { isExhaustion } from "../resourceErrors.ts"

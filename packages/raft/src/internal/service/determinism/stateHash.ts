@@ -214,7 +214,7 @@ const ofOpaque = (ast: SchemaAST.AST): Visit => {
   }
 }
 
-/** Creates the hash function for a schema. Its last chunk is the hash, and the others are empty. */
+/** Creates the hash function for a schema. The function yields empty chunks, and finally the hash. */
 export const make = (ast: SchemaAST.AST): (state: unknown) => Steps => {
   let visit: Visit | undefined
   return function*(state) {

@@ -10,27 +10,27 @@
 export const capability = "effect-raft/normalized-states"
 
 /**
- * The capability of replacing lossy states; see `stabilize.ts`. Only a node with a lossy initial state requests it, so
- * that other clusters can still roll back to a version without it.
+ * Once this capability is enabled, members replace lossy states; see `stabilize.ts`. Only a node with a lossy initial
+ * state requests it, so that other clusters can still roll back to a version without it.
  */
 export const stableCapability = "effect-raft/stable-states"
 
 /**
- * The capability of failing a command whose state would lose a field to a union; see `ambiguousUnions.ts`. Only a node
- * whose state schema has such a union requests it.
+ * Once this capability is enabled, a command fails if its state would lose a field to a union; see
+ * `ambiguousUnions.ts`. Only a node whose state schema has such a union requests it.
  */
 export const unionCapability = "effect-raft/union-fields"
 
 /**
- * The capability of failing a command whose state would be restored as another union member, because the tag is not in
- * the JSON. Only a node whose state schema has such a tag requests it.
+ * Once this capability is enabled, a command fails if its state would be restored as another union member, because the
+ * tag is not in the JSON. Only a node whose state schema has such a tag requests it.
  */
 export const tagCapability = "effect-raft/encoded-tags"
 
 /**
- * The capability of failing a command whose state has a value that a union would convert to another type, such as a
- * date to an empty struct, or anything to `Schema.Void`. It also corrects the depth test (`depthLimit.ts`). Only a node
- * whose state schema is affected requests it.
+ * Once this capability is enabled, a command fails if its state has a value that a union would convert to another type,
+ * such as a date to an empty struct, or anything to `Schema.Void`. The capability also corrects the depth test
+ * (`depthLimit.ts`). Only a node whose state schema is affected requests it.
  */
 export const typeCapability = "effect-raft/exact-types"
 

@@ -28,7 +28,7 @@ export const notHosted = (what: string): SnapshotUnsupported =>
     detail: `it contains the state of ${what}, which this node does not run. Start the node with a version that does`
   })
 
-/** The snapshot of typed services is JSON. That of a part which ran alone, such as SQL, has no ID. */
+/** The snapshot of typed services is JSON. A part that ran alone, such as SQL, writes other bytes, without an ID. */
 const mayBeJson = (head: Uint8Array): boolean => /^\s*([-\d"[{tfn]|$)/.test(String.fromCharCode(...head))
 
 /** Returns the bytes of a snapshot. Dies with `SnapshotUnsupported` if it contains the state of a part. */

@@ -7,10 +7,10 @@
  * not.
  *
  * Fields are identified by their JSON names. Older library versions know only the names used in code. So nodes
- * advertise both, plus a marker, and compare a field with two names only against members that sent the marker.
+ * advertise both, plus a marker, and check a renamed field only against members that sent the marker.
  *
  * Nodes also advertise their required fields if there is space, so that a command that omits one is rejected too.
- * Where names do not suffice, they add digests (`commandDigests.ts`).
+ * If the names do not fit or are ambiguous, nodes add digests (`commandDigests.ts`).
  */
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"

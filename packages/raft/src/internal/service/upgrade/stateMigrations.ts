@@ -37,7 +37,7 @@ export interface StateCodec {
 
 const opening = `{"effect-raft/state":`
 
-/** The start of an envelope after its bracket: this module's, or that of `multiService.ts`. */
+/** The bytes after the opening bracket in the envelopes of this module and of `multiService.ts`. */
 const reserved = Text.encode(`"effect-raft/`)
 
 /** Inserts a space into plain JSON that starts like an envelope, so that all versions read it as plain JSON. */

@@ -22,7 +22,7 @@ interface Watch {
   last: unknown
   /** Whether the watch has emitted a result since `mark`. */
   hasEmitted: boolean
-  /** Whether the consumer has received `last` unchanged, so that it is no longer in flight between the two. */
+  /** Whether the consumer has received `last` unchanged, so that no stream operator still holds it. */
   isConsumed: boolean
 }
 
@@ -41,7 +41,7 @@ export class WatchObserver {
 
   /**
    * Makes the watches that have been silent since `mark` emit their current result, unless their last result is null.
-   * `All` includes those whose last result the consumer has not received unchanged. That result may have been
+   * `All` includes the watches whose last result the consumer has not received unchanged. That result may have been
    * transformed, or still be in flight, in which case the consumer receives it twice.
    */
   restartSilent(which: "Consumed" | "All"): void {

@@ -1,8 +1,8 @@
 /**
  * Schedules the re-evaluation of all watched queries on a node.
  *
- * One waiting watcher acts as the worker for all. After a change it re-runs the queries and wakes only the watchers
- * whose result changed. When the worker leaves, another watcher takes over.
+ * One waiting watcher acts as the worker for all watchers. After a change it re-runs the queries and wakes only the
+ * watchers whose result changed. When the worker leaves, another watcher takes over.
  *
  * Queries are re-run in rounds. A round starts after a change, runs each query that has not run since, and ends when
  * `remaining` is empty. Long rounds are split into time slices, so watchers can join and leave mid-round.
@@ -110,7 +110,7 @@ export class WatchScheduler {
   private busyNanos = 0n
   /** Watchers that have an update and may still be asleep. */
   private readonly notified = new Set<Watcher>()
-  /** The watcher that runs the queries for all. */
+  /** The watcher that runs all queries. */
   private worker: Watcher | undefined
   /** A cache of recent results, shared by identical queries. */
   private readonly recent = MutableHashMap.empty<QueryRequest, VersionedResult>()
@@ -152,7 +152,7 @@ export class WatchScheduler {
       const known = Option.getOrUndefined(MutableHashMap.get(this.queries, request))
       if (known === undefined && this.hasMissed(last)) return this.catchUp(request, last)
       if (known !== undefined && last.revision > known.last.revision) this.record(known, last)
-      // A query without watchers has been removed, because all of them received an update.
+      // If `record` notified all watchers of the query, it also removed the query.
       const query = known !== undefined && known.watchers.size > 0 ? known : this.add(request, last)
       if (!isSameResult(query.last.value, last.value)) return Effect.succeed(query.last)
       const watcher: Watcher = { update: undefined, wake: undefined }
