@@ -20,6 +20,10 @@ const Untagged = recursive((next) => Schema.Union([Leaf, Schema.Struct({ next })
 const Wrapped = recursive((self) =>
   Schema.Union([Leaf, Schema.Struct({ next: Schema.optional(Schema.Union([Schema.Boolean, Schema.Union([self])])) })])
 )
+/** Each level parses `next` for the first member, fails, and parses it again for the second. */
+const Backtracking = recursive((next) =>
+  Schema.Union([Schema.Struct({ next, a: Schema.Int }), Schema.Struct({ next }), Leaf])
+)
 const next: Codec = Schema.suspend((): Codec => Schema.Union([Leaf, Link]))
 class Link extends Schema.Class<Link>("Link")({ next }) {}
 
@@ -28,6 +32,8 @@ const cases: Record<string, readonly [schema: Codec, value: unknown]> = {
   untagged: [Untagged, nest(995, leaf)],
   invalid: [Untagged, nest(995, { value: 0.5 })],
   wrapped: [Wrapped, nest(995, leaf)],
+  backtracking: [Backtracking, nest(100, leaf)],
+  invalidBacktracking: [Backtracking, nest(100, { value: 0.5 })],
   string: [Schema.fromJsonString(Untagged), nest(995, leaf)],
   instance: [Link, nest(995, leaf, (next) => new Link({ next }))],
   // Effect validates these again at each level, which takes too long at the limit.
@@ -47,7 +53,7 @@ const run = Effect.fnUntraced(function*([name, [schema, value]]: readonly [strin
   })
   const layer = Deep.toLayer([], { Store: () => [[value], undefined], Send: (state) => [state, undefined] })
   const [live, restored] = [yield* layer.machine, yield* layer.machine]
-  const sent = name === "invalid" ? [] : [Deep.encodeCommand("Send", { value })]
+  const sent = name.startsWith("invalid") ? [] : [Deep.encodeCommand("Send", { value })]
   const commands = [Deep.encodeCommand("Store", {}), ...sent]
   for (const agreed of [[], live.abilities ?? []]) {
     yield* live.agree?.(agreed) ?? Effect.void
@@ -55,7 +61,7 @@ const run = Effect.fnUntraced(function*([name, [schema, value]]: readonly [strin
     assert.ok(replies.every((reply) => reply === undefined), name)
   }
   yield* restored.restore(yield* live.snapshot)
-  const [one, other] = [live, restored].map(({ keep }) => Buffer.concat([...keep?.().bytes() ?? []]))
+  const [one, other] = [live, restored].map(({ keep }) => Buffer.concat([...keep?.()?.bytes() ?? []]))
   assert.deepStrictEqual(one, other, name)
   console.log(name)
 })

@@ -11,18 +11,12 @@ import * as SchemaParser from "effect/SchemaParser"
 import { isExhaustion } from "../resourceErrors.ts"
 import { collect } from "../snapshot/collectionBuilder.ts"
 import { isCollection } from "./isCollection.ts"
-import { hasOverlap, idOf, isEncodedLiteral, partsOf, some, someLinked, structOf } from "./schemaAst.ts"
+import { hasOverlap, idOf, isEncodedLiteral, membersOf, partsOf, some, someLinked, structOf } from "./schemaAst.ts"
 import { isObject, kindOf } from "./shape.ts"
 import { type Options, stackSafe } from "./stackSafe.ts"
 import { wrappedIn } from "./wrappedValues.ts"
 
 type AST = SchemaAST.AST
-
-/** Flattens unions and recursive schemas. */
-const membersOf = (ast: AST, seen = new Set<AST>()): ReadonlyArray<AST> => {
-  if (ast._tag !== "Union" && ast._tag !== "Suspend") return [ast]
-  return seen.has(ast) ? [] : partsOf(ast).flatMap((part) => membersOf(part, seen.add(ast)))
-}
 
 /** Whether a type retains every field of an object. */
 const isOpen = (ast: AST): boolean =>

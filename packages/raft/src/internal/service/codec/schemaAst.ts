@@ -22,6 +22,12 @@ export const partsOf = (ast: SchemaAST.AST): ReadonlyArray<SchemaAST.AST> => {
   }
 }
 
+/** Flattens unions and recursive schemas. */
+export const membersOf = (ast: SchemaAST.AST, seen = new Set<SchemaAST.AST>()): ReadonlyArray<SchemaAST.AST> => {
+  if (ast._tag !== "Union" && ast._tag !== "Suspend") return [ast]
+  return seen.has(ast) ? [] : partsOf(ast).flatMap((part) => membersOf(part, seen.add(ast)))
+}
+
 /** Whether a predicate holds for a schema or any descendant. Handles recursive schemas. */
 export const some = (
   ast: SchemaAST.AST,

@@ -6,17 +6,19 @@
  * part of Effect's public API. If another Effect version changes it, `test/states/depth.test.ts` fails.
  */
 import * as Effect from "effect/Effect"
-import type * as Exit from "effect/Exit"
+import * as Exit from "effect/Exit"
 import * as SchemaAST from "effect/SchemaAST"
+import * as SchemaIssue from "effect/SchemaIssue"
 import { tooDeep } from "./depthLimit.ts"
-import { someLinked } from "./schemaAst.ts"
+import { membersOf, someLinked, structOf, tagOf } from "./schemaAst.ts"
+import { isObject } from "./shape.ts"
 
 type AST = SchemaAST.AST
 
 export interface Options extends SchemaAST.ParseOptions {
   /** The number of enclosing recursions. */
   readonly level?: number
-  /** The results so far, by schema and input, for a caller that parses a value and then each of its parts. */
+  /** The results so far, by schema and input. A caller that parses a value and then its parts can share them. */
   readonly memo?: Map<AST, Map<unknown, Exit.Exit<unknown, unknown>>>
 }
 
@@ -40,13 +42,28 @@ const trampolined = (parse: Parser): Parser => (input, outer) => {
   return options.level % levelsPerStep === 0 ? Effect.suspend(() => parse(input, options)) : parse(input, options)
 }
 
-const memoized = (ast: AST, parse: Parser): Parser => (input, options) => {
-  const { memo } = options
-  if (memo === undefined) return parse(input, options)
-  const results = memo.get(ast) ?? new Map<unknown, Exit.Exit<unknown, unknown>>()
-  memo.set(ast, results)
-  return results.get(input) ??
-    Effect.onExit(parse(input, options), (exit) => Effect.succeed(void results.set(input, exit)))
+/** Whether a union has several recursive members without a discriminant. Trying them all takes exponential time. */
+const backtracks = (ast: AST): boolean => {
+  if (ast._tag !== "Union") return false
+  const structs = membersOf(ast).filter((type) => someLinked(type, SchemaAST.isSuspend))
+    .map((type) => type._tag === "Objects" ? type : structOf(type))
+  return structs.length > 1 && tagOf(structs, false) === undefined
+}
+
+/** Replaces a repeated failure, because the error message would grow exponentially too. */
+const repeatedFailure = Effect.fail(new SchemaIssue.InvalidValue({ message: "Invalid value" }))
+
+const memoized = (ast: AST, parse: Parser): Parser => {
+  const needsMemo = someLinked(ast, backtracks)
+  return (input, options) => {
+    const memo: Options["memo"] = options.memo ?? (needsMemo ? new Map() : undefined)
+    if (memo === undefined || !isObject(input)) return parse(input, options)
+    const results = memo.get(ast) ?? new Map<unknown, Exit.Exit<unknown, unknown>>()
+    memo.set(ast, results)
+    const known = results.get(input)
+    if (known !== undefined) return Exit.hasFails(known) ? repeatedFailure : known
+    return Effect.onExit(parse(input, { ...options, memo }), (exit) => Effect.succeed(void results.set(input, exit)))
+  }
 }
 
 const copy = <A extends object>(original: A, changes: object): A =>
