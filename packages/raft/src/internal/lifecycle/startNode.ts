@@ -29,7 +29,6 @@ import * as DiskAlarms from "../driver/health/diskAlarms.ts"
 import { OperatorStore } from "../driver/health/operatorStore.ts"
 import * as StateFiles from "../driver/health/stateFiles.ts"
 import * as StuckEntry from "../driver/health/stuckEntry.ts"
-import * as StuckPart from "../driver/health/stuckPart.ts"
 import { Inbox } from "../driver/inbox.ts"
 import { LogCache } from "../driver/logCache.ts"
 import * as Loop from "../driver/loop.ts"
@@ -160,10 +159,12 @@ const exportChunk = (
 const watchStuck = (
   { alarms, current, tail }: NodeContext,
   storage: Storage["Service"],
-  stuck: StuckEntries | undefined
+  stuck: StuckEntries | undefined,
+  parts: StuckEntry.Options["parts"]
 ) =>
   StuckEntry.run({
     stuck,
+    parts,
     alarms,
     storage,
     tail,
@@ -177,8 +178,7 @@ const monitorsOf = Effect.fnUntraced(function*(context: NodeContext, { parts }: 
   const { stuck } = yield* StateMachine
   return [
     yield* StateFiles.make(context),
-    watchStuck(context, yield* Storage, stuck),
-    StuckPart.run(parts, context.alarms)
+    watchStuck(context, yield* Storage, stuck, parts)
   ]
 })
 

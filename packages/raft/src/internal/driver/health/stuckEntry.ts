@@ -1,5 +1,6 @@
 /**
- * Monitors an entry that the state machine cannot finish: raises an alarm, and lets an operator skip the entry.
+ * Monitors an entry that the state machine cannot finish: raises an alarm, and lets an operator skip the entry. For a
+ * part without `StuckEntries`, it only raises an alarm while a call does not return.
  *
  * The skip command follows the stuck entry in the log, where the applier never reaches it. The monitor therefore reads
  * the committed commands after a slow entry, and passes them to the state machine ahead of time.
@@ -10,11 +11,12 @@ import * as Entries from "../../../Entries.ts"
 import type { SlowEntry, StuckEntries } from "../../../StateMachine.ts"
 import type { Storage } from "../../../Storage.ts"
 import type { LogCache } from "../logCache.ts"
+import type { PartSet, RunningCall } from "../partSet.ts"
 import type { Alarms } from "./alarms.ts"
-import * as StuckPart from "./stuckPart.ts"
 
 export interface Options {
   readonly stuck: StuckEntries | undefined
+  readonly parts?: PartSet | undefined
   readonly alarms: Pick<Alarms, "all" | "has" | "raise" | "resolve">
   readonly storage: Pick<Storage["Service"], "read">
   readonly tail: Pick<LogCache, "read" | "start">
@@ -34,38 +36,66 @@ const maxReadBytes = 1024 * 1024
 /** The maximum length of an entry's description, in characters. It leaves space in the alarm for the advice. */
 const maxLength = 320
 
-const subjectOf = ({ position }: SlowEntry): string => `entry ${position.index}`
+/** The number of characters of a part's ID that fit into an alarm. */
+const maxIdLength = 190
+
+/** A call to a part is stuck after this many seconds. They are counted in polls, which excludes a process pause. */
+const stuckSeconds = 30
 
 /** A snapshot from the leader replaces the log, and any skip command in it. Its restore waits for the stuck entry. */
 const restartAdvice = "restart this node, which then restores a later snapshot"
 
-/** The alarm lasts only while the entry is stuck, because a slow entry may still finish. */
-const updateAlarm = (alarms: Options["alarms"], entry: SlowEntry | undefined, snapshot: Index): Effect.Effect<void> => {
-  const subject = entry?.isStuck === true ? subjectOf(entry) : undefined
-  const isReplaced = entry !== undefined && entry.position.index <= snapshot
+interface StuckAlarm {
+  readonly about: string
+  readonly problem: string
+  readonly advice: string
+}
+
+const alarmOfEntry = ({ description, position: { index } }: SlowEntry, snapshot: Index): StuckAlarm => ({
+  about: `entry ${index}`,
+  problem: `entry ${index} is stuck, and no later entry can be applied: ${description.slice(0, maxLength)}`,
+  advice: index <= snapshot ? restartAdvice : `run \`effect-raft skip ${index}\``
+})
+
+const alarmOfCall = ({ part, work }: RunningCall): StuckAlarm => ({
+  about: `part ${part.slice(0, maxIdLength)}`,
+  problem: `${part.slice(0, maxIdLength)} has not finished ${work} within ${stuckSeconds} seconds, and its later `
+    + "commands and queries are waiting",
+  advice: "fix the cause and restart this node"
+})
+
+/** Replaces the node's `stuck` alarms. An alarm lasts only as long as its cause, because slow work may still finish. */
+const setAlarms = (alarms: Options["alarms"], current: ReadonlyArray<StuckAlarm>): Effect.Effect<void> => {
   for (const { about, kind, message } of alarms.all) {
-    const isOutdated = about !== subject || isReplaced && !message.endsWith(restartAdvice)
-    if (kind === "stuck" && isOutdated && !StuckPart.isSubject(about)) alarms.resolve("stuck", about)
+    const isCurrent = current.some((each) => each.about === about && message.endsWith(each.advice))
+    if (kind === "stuck" && !isCurrent) alarms.resolve("stuck", about)
   }
-  if (entry === undefined || subject === undefined || alarms.has("stuck", subject)) return Effect.void
-  const message = `${subject} is stuck, and no later entry can be applied: ${entry.description.slice(0, maxLength)}. `
-    + `If it will not finish, ${isReplaced ? restartAdvice : `run \`effect-raft skip ${entry.position.index}\``}`
-  alarms.raise("stuck", subject, message)
-  return Effect.logError(message)
+  return Effect.forEach(current.filter(({ about }) => !alarms.has("stuck", about)), ({ about, advice, problem }) => {
+    const message = `${problem}. If it will not finish, ${advice}`
+    alarms.raise("stuck", about, message)
+    return Effect.logError(message)
+  }, { discard: true })
 }
 
 export const run = Effect.fnUntraced(function*(options: Options) {
-  const { alarms, commandsIn, commit, snapshot, storage, stuck, tail } = options
-  if (stuck === undefined) return yield* Effect.never
+  const { alarms, commandsIn, commit, parts, snapshot, storage, stuck, tail } = options
+  if (stuck === undefined && parts === undefined) return yield* Effect.never
   /** The slow entry, and the next index to scan. */
   let [slow, next] = [0, 0]
+  /** How long each call to a part has been running, in milliseconds. */
+  let ages = new Map<RunningCall, number>()
   while (true) {
     yield* Effect.sleep(pollInterval)
-    const found = stuck.current()
-    if (found?.isStuck === true && found.position.index <= snapshot()) stuck.abandon?.(found.position)
-    const entry = stuck.current()
-    yield* updateAlarm(alarms, entry, snapshot())
-    if (entry === undefined) continue
+    const found = stuck?.current()
+    if (found?.isStuck === true && found.position.index <= snapshot()) stuck?.abandon?.(found.position)
+    const entry = stuck?.current()
+    const before = ages
+    ages = new Map(parts?.running().map((call) => [call, (before.get(call) ?? -pollInterval) + pollInterval]))
+    yield* setAlarms(alarms, [
+      ...entry?.isStuck === true ? [alarmOfEntry(entry, snapshot())] : [],
+      ...[...ages].flatMap(([call, age]) => age >= 1000 * stuckSeconds ? [alarmOfCall(call)] : [])
+    ])
+    if (stuck === undefined || entry === undefined) continue
     if (entry.position.index !== slow) [slow, next] = [entry.position.index, entry.position.index + 1]
     while (next <= commit() && stuck.current()?.position.index === slow) {
       // A failed read is retried at the next poll. The applier reports storage errors.
