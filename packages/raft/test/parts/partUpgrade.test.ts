@@ -161,3 +161,34 @@ it.effect("a typed command that waits for the upgrade fails when its node stops"
       assert.deepInclude(yield* errorOf(call), { _tag: "Fatal", reason: "Stopped" })
     }
   })))
+
+const alone = (isUnprefixed: boolean): MixedCluster.NodeOf => (disk, options) =>
+  Part.make({ ...FakePart.make(FakePart.Words, disk, { isUnprefixed }).definition, id: `part/${isUnprefixed}` })(
+    options
+  )
+
+const kinds = { typed: typedOnly, unprefixed: alone(true), prefixed: alone(false) }
+const names = ["typed", "unprefixed", "prefixed"] as const
+const replacements = names.flatMap((from) =>
+  names.flatMap((to) => to === from ? [] : [false, true].map((hasSnapshot) => ({ from, to, hasSnapshot })))
+)
+
+it.effect.each(replacements)(
+  "replacing the only service with another kind skips nothing, and can be undone (%j)",
+  ({ from, hasSnapshot, to }) =>
+    seeded(Effect.gen(function*() {
+      const { alarms, get, restart, start, stop } = yield* MixedCluster.make({ ids: ["n1"], node: kinds[from] })
+      const write = (kind: string) =>
+        Effect.suspend((): Effect.Effect<unknown, unknown> =>
+          kind === "typed" ? get("n1").counter.Add({ amount: 1 }) : get("n1").words.propose("a")
+        )
+      yield* run(write(from))
+      if (hasSnapshot) yield* run(get("n1").raft.snapshot)
+      const started = yield* result(restart("n1", kinds[to]))
+      if (started._tag === "Success") yield* Effect.andThen(result(write(to)), stop("n1"))
+      if (!hasSnapshot) assert.include(String(started._tag === "Failure" && started), "another kind of service")
+      yield* start("n1")
+      assert.strictEqual(yield* run(write(from)), 2)
+      assert.deepStrictEqual(yield* alarms, [])
+    }))
+)

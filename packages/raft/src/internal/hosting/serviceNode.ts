@@ -39,6 +39,7 @@ import * as ChangeStream from "../service/watch/changeStream.ts"
 import * as ClientStreams from "../service/watch/clientStreams.ts"
 import * as WatchScheduler from "../service/watch/watchScheduler.ts"
 import * as WatchStream from "../service/watch/watchStream.ts"
+import * as ForeignLog from "./foreignLog.ts"
 import * as NodeAccess from "./nodeAccess.ts"
 
 /** Serves remote clients until the scope closes. */
@@ -227,7 +228,7 @@ const run = <Self>(parts: HostedServices, options: Raft.Options): ReturnType<Nod
   )
   // Use effects rather than values, so that nodes built together each get their own state machine.
   const own = Layer.mergeAll(
-    Layer.effect(Storage, Effect.map(Storage, guardOf(parts, options))),
+    Layer.effect(Storage, Effect.map(Effect.map(Storage, ForeignLog.guardTyped), guardOf(parts, options))),
     Layer.effect(StateMachine, machineOf(parts)),
     Layer.effect(ChangeNotifier.Current, Effect.sync(() => new ChangeNotifier.ChangeNotifier()))
   )

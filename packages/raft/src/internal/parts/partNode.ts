@@ -13,12 +13,14 @@ import * as Text from "../../shared/Text.ts"
 import { StateMachine } from "../../StateMachine.ts"
 import { Storage } from "../../Storage.ts"
 import * as ChangeNotifier from "../commands/changes/changeNotifier.ts"
+import * as TypedCommands from "../commands/changes/typedCommands.ts"
+import * as ForeignLog from "../hosting/foreignLog.ts"
 import * as ServiceNode from "../hosting/serviceNode.ts"
 import * as Attachment from "../primitives/attachment.ts"
 import type { ServedPart } from "../remote/server/partCalls.ts"
 import type { NodeLayer } from "../service/serviceDefinition.ts"
 import { ApplyQueue } from "./applyQueue.ts"
-import { maxIdBytes } from "./commandFormat.ts"
+import { idIn, maxIdBytes } from "./commandFormat.ts"
 import type { Definition } from "./contract.ts"
 import { HostedPart } from "./hostedPart.ts"
 import * as LonePart from "./lonePart.ts"
@@ -73,6 +75,12 @@ const binding = (storage: Storage["Service"], parts: ReadonlyArray<HostedPart>):
     )
 })
 
+/** Whether a command is for this node. A part with `recognizes` may have logged invalid commands while it ran alone. */
+const isOwn = (parts: ReadonlyArray<HostedPart>, hasTyped: boolean) => (command: Uint8Array): boolean =>
+  TypedCommands.isTyped(command)
+    ? hasTyped
+    : parts.some((part) => part.owns(command) || part.recognizes !== undefined && idIn(command) === undefined)
+
 /** Starts a node. Returns its services by their keys. */
 const start = Effect.fnUntraced(function*(
   all: ReadonlyArray<AnyDefinition>,
@@ -91,7 +99,7 @@ const start = Effect.fnUntraced(function*(
   const feed = new ChangeNotifier.ChangeNotifier()
   const withFeed = Effect.provideService(ChangeNotifier.Current, feed)
   const own = all.reduce((sum, { attributes }) => ({ ...sum, ...attributes }), { ...options.attributes })
-  const storage = yield* Storage
+  const storage = ForeignLog.guard(yield* Storage, isOwn(parts, typed !== undefined))
   const node = yield* Raft.make({ forwards: true, ...options, attributes: typed?.advertise(own) ?? own }).pipe(
     Effect.provideService(StateMachine, machine),
     Effect.provideService(Storage, binding(typed?.guard(storage) ?? storage, parts)),
