@@ -93,6 +93,14 @@ export const parts: ReadonlyArray<Row> = [
     test: testOf("partRebuild")
   },
   {
+    name: "copy-outvotes-a-correct-state",
+    file: "raft/stateHashes.ts",
+    find: "!copies.has(id)",
+    replace: "copies.has(id) || id !== \"\"",
+    removes: "does not count an unconfirmed copy toward the majority that outvotes a state",
+    test: testOf("rebuildSafety")
+  },
+  {
     name: "rebuild-trusts-an-old-hash",
     file: "raft/divergenceCheck.ts",
     find: "      this.hashes.forget(id, index)\n",

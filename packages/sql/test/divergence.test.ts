@@ -2,7 +2,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import { MemoryNetwork, type Raft } from "effect-raft"
-import { existsSync } from "node:fs"
+import { existsSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { members, start } from "./nodes.ts"
@@ -108,3 +108,24 @@ it.live.each(["files", "SQLite"] as const)(
       assert.deepStrictEqual(yield* restarted.sql`SELECT n FROM t WHERE id = 2`, [{ n: 2 }])
     }).pipe(Effect.scoped)
 )
+
+it.live("a rebuild detects wrong rows in its source that no sample covers", () =>
+  Effect.gen(function*() {
+    const directory = yield* temporaryDirectory
+    const network = Layer.succeedContext(yield* Layer.build(MemoryNetwork.layer()))
+    const nodes = yield* Effect.forEach(members, ({ id }) => start(directory, network, id), { concurrency: 3 })
+    const fileOf = (id: string) => join(directory, `${id}.db`)
+    // Samples cover only the ends of such a table.
+    yield* nodes[0]!.sql`CREATE TABLE t (id INTEGER PRIMARY KEY, n) WITHOUT ROWID;
+      WITH RECURSIVE s(i) AS (SELECT -50 UNION ALL SELECT i + 1 FROM s WHERE i < 50) INSERT INTO t SELECT i, i FROM s`
+    for (const { sql } of nodes) yield* sql`SELECT * FROM t`
+    yield* nodes[0]!.stop
+    modify(fileOf("n1"))
+    const wrong = yield* start(directory, network, "n1")
+    yield* Effect.eventually(wrong.sql`SELECT * FROM t`)
+    rmSync(fileOf("n2"))
+    yield* eventually(
+      Effect.map(nodes[2]!.raft.status, ({ alarms = [] }) => alarms.some(({ kind }) => kind === "state"))
+    )
+    assert.strictEqual(valueIn(fileOf("n3")), 2)
+  }).pipe(Effect.scoped), 60_000)

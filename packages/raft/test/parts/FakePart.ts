@@ -23,6 +23,8 @@ export class Names extends Context.Service<Names, Part.Access>()("test/Names") {
 interface Content {
   position: LogPosition.LogPosition
   items: Array<string>
+  /** The first item at the last `verify`. */
+  verified?: string | undefined
 }
 
 export class FakeDisk {
@@ -40,6 +42,8 @@ export class FakeDisk {
   /** The capabilities, with the number of items at the time. */
   readonly agreements: Array<readonly [ReadonlyArray<string>, number]> = []
   control: RepairControl | undefined
+  access: Part.Access | undefined
+  onDiscard: (() => void) | undefined
   reads = 0
   restores = 0
   resets = 0
@@ -62,6 +66,8 @@ export interface Options extends Partial<Pick<Part.Machine, "abilities" | "check
   readonly cannotSkip?: boolean
   /** Omits `keep`. */
   readonly cannotCompare?: boolean
+  /** Like a sampled hash, `keep` covers the first item only after a `verify`. */
+  readonly isSampled?: boolean
   readonly served?: Part.Served
   readonly onRequest?: Part.Connected<unknown>["onRequest"]
 }
@@ -82,7 +88,8 @@ const applierOf = (disk: FakeDisk): Pick<Part.Machine, "apply" | "stuck"> => {
     }
     disk.content.position = position
     if (word === "throw") return new CommandFailed({ command: "throw", defect: new Error("it threw") })
-    return word === "hang" || word === "skip" ? 0 : disk.content.items.push(text)
+    if (word === "verify") disk.content.verified = disk.content.items[0]
+    return word === "verify" || word === "hang" || word === "skip" ? 0 : disk.content.items.push(text)
   })
   return {
     apply: Effect.fnUntraced(function*(commands) {
@@ -123,7 +130,7 @@ const after = <A, E>(millis: () => number, effect: Effect.Effect<A, E>) =>
 
 export const machineOf = (
   disk: FakeDisk,
-  { abilities, cannotCompare, cannotSkip, checkFor, files, isVolatile }: Options = {}
+  { abilities, cannotCompare, cannotSkip, checkFor, files, isSampled, isVolatile }: Options = {}
 ): Part.Machine => ({
   ...applierOf(disk),
   ...cannotSkip === true && { stuck: undefined },
@@ -147,12 +154,17 @@ export const machineOf = (
       disk.isDiscarded = false
     }),
   keep: cannotCompare === true ? undefined : () => {
-    const bytes = Text.encode(disk.content.items.join())
+    const { items, verified } = disk.content
+    const bytes = Text.encode((isSampled === true ? [verified, ...items.slice(1)] : items).join())
     return { form: "list", bytes: () => [bytes] }
   },
   repair: {
+    verify: isSampled === true
+      ? Effect.suspend(() => Effect.isSuccess(disk.access!.propose(`${mark}verify`)))
+      : undefined,
     attach: (control) => void (disk.control = control),
     discard: Effect.map(after(() => disk.discardDelay, Effect.void), () => {
+      disk.onDiscard?.()
       disk.discards++
       disk.isDiscarded = true
     })
@@ -173,6 +185,7 @@ export const make = <Self>(provides: Context.Key<Self, Part.Access>, disk: FakeD
           details: { items: disk.content.items.length }
         }),
         connect: (access: Part.Access) => {
+          disk.access = access
           const propose: Part.Access["propose"] = (text) => access.propose(`${mark}${String(text)}`)
           return Effect.succeed({
             client: { ...access, propose },

@@ -225,6 +225,11 @@ export class Applier {
 
   /** Requests a restore from a snapshot. Pending entries that the snapshot covers are dropped. */
   restore(output: RestoreSnapshot): void {
+    // Only the restore at startup, of the node's own snapshot, waits for no write.
+    if (output.after > 0) {
+      if (this.rebuild === undefined) this.divergenceCheck.markAsCopy(output.snapshot.index)
+      else this.rebuild.onInstall(output.snapshot)
+    }
     this.restoring = output
     this.snapshotsDue = []
     this.hasWork = true

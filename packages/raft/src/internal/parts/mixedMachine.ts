@@ -106,6 +106,15 @@ const restoreOf = ({ queues, replayLimit, router, typed }: Options): Machine["re
     }))
 }
 
+/** Skips the parts that have had no command: a snapshot has no section for them, and some members may not run them. */
+const verifyOf = (queues: Options["queues"]): Repair["verify"] => {
+  const all = queues.flatMap(({ part }) => {
+    const verify = part.machine.repair?.verify
+    return verify === undefined ? [] : [Effect.suspend(() => part.last > 0 ? verify : Effect.succeed(true))]
+  })
+  return all.length === 0 ? undefined : Effect.map(Effect.all(all), (results) => !results.includes(false))
+}
+
 /** Creates the repair hooks. Only diverged parts are discarded; the other parts keep their disks. */
 const repairOf = ({ queues }: Options): Repair | undefined =>
   queues.every(({ part }) => part.machine.repair === undefined) ? undefined : {
@@ -115,6 +124,7 @@ const repairOf = ({ queues }: Options): Repair | undefined =>
           ? Effect.void
           : Effect.scoped(Effect.andThen(queue.acquire, queue.part.call(() => queue.part.discardIfDiverged)))
       ), { discard: true }),
+    verify: verifyOf(queues),
     onRebuilt: () => {
       for (const { part } of queues) part.machine.repair?.onRebuilt?.()
     }

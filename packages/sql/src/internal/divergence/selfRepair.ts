@@ -5,11 +5,13 @@
 import type { Raft } from "effect-raft/Raft"
 import * as Text from "effect-raft/shared/Text"
 import type { KeptState, RepairControl, StateMachine } from "effect-raft/StateMachine"
+import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Latch from "effect/Latch"
 import { logSetAside } from "../replica/logSetAside.ts"
 import type { Replica } from "../replica/replica.ts"
+import { verify } from "./mixedVersions.ts"
 import * as StartupSample from "./startupSample.ts"
 
 /** The hash is empty at format version 1, so members of older versions compute the same bytes. */
@@ -23,6 +25,7 @@ const withOutcomes = ({ bytes, form }: KeptState, call: Replica["call"]): KeptSt
 export class SelfRepair {
   readonly #call: Replica["call"]
   readonly #needsSample = Latch.makeUnsafe()
+  readonly #raft = Deferred.makeUnsafe<Pick<Raft["Service"], "propose">>()
   #control: RepairControl | undefined
 
   constructor(call: Replica["call"]) {
@@ -33,6 +36,12 @@ export class SelfRepair {
   readonly awaitAgreement: Effect.Effect<boolean> = Effect.suspend(() =>
     this.#control?.awaitAgreement ?? Effect.succeed(false)
   )
+
+  /** See `Repair.verify`. Samples can miss wrong rows. Format version 1 has no command that compares all rows. */
+  readonly verify: Effect.Effect<boolean> = Effect.gen({ self: this }, function*() {
+    const raft = yield* Deferred.await(this.#raft)
+    if ((yield* this.#call("format")).version === 2) yield* verify(raft)
+  }).pipe(Effect.isSuccess)
 
   extend(machine: StateMachine["Service"]): StateMachine["Service"] {
     const call = this.#call
@@ -57,6 +66,7 @@ export class SelfRepair {
 
   /** Triggers a comparison after each rebuild, and at startup if the file `hadContent`. */
   run(raft: Pick<Raft["Service"], "propose">, hadContent: boolean): Effect.Effect<never> {
+    Deferred.doneUnsafe(this.#raft, Effect.succeed(raft))
     if (hadContent) this.#needsSample.openUnsafe()
     const next = Effect.andThen(this.#needsSample.await, this.#needsSample.close)
     return Effect.forever(Effect.andThen(next, StartupSample.request(raft)))

@@ -72,14 +72,19 @@ const open = Effect.fnUntraced(function*(options: Options) {
   const disk = new LogBinding(options.file, replica)
   const repair = new SelfRepair(call)
   const repaired = repair.extend(reservations.intercept(slowApply.observe(vacuums.observe(hashes.observe(database)))))
-  const machine: Part.Machine = { ...health?.extend(repaired) ?? repaired, disk }
+  const guarded = health?.extend(repaired) ?? repaired
+  // Only a file can change without a command.
+  const verify = health && repair.verify
+  const machine: Part.Machine = { ...guarded, disk, repair: guarded.repair && { ...guarded.repair, verify } }
 
   const connect = Effect.fnUntraced(function*(access: Part.Access) {
     const raft = { ...yield* Raft, ...access }
-    yield* Effect.forkScoped(repair.run(raft, disk.hadContent))
     const format = yield* FormatUpgrade.make(raft, call)
     const config = yield* RaftConfig
     const propose = statements.trackProposals(slowApply.extend(raft.propose, config.requestTimeout, replica.isOverdue))
+    // A scan of all rows may outlast the statement timeout, and a retry would repeat it.
+    const untimed = { propose: slowApply.extend(raft.propose, config.requestTimeout) }
+    yield* Effect.forkScoped(repair.run(untimed, disk.hadContent))
     const { awaitAgreement } = repair
     const isSuspect = health?.externalWrites.isSuspect
     const mixed = { raft, format, awaitAgreement, isSuspect, timeout: config.requestTimeout }

@@ -19,13 +19,13 @@ import type { Index, NodeId } from "../../../engine/data/LogPosition.ts"
 import type { Membership } from "../../../engine/data/membership/Membership.ts"
 import * as Quorum from "../../../engine/data/Quorum.ts"
 import { Backoff } from "../../../shared/Backoff.ts"
-import * as Checksum from "../../../shared/Checksum.ts"
 import type { KeptState } from "../../../StateMachine.ts"
 import type { Notes } from "../../../Transport.ts"
 import type { EngineClock } from "../engineClock.ts"
 import type { ComparedMachines } from "../partSet.ts"
 import * as JsonChannel from "../peers/jsonChannel.ts"
 import type { Alarms } from "./alarms.ts"
+import { hashState, maxStepMillis, sleepFactor } from "./hashState.ts"
 import { type Hashes, type MachineDivergence as Divergence, MachineHashes, sole } from "./machineHashes.ts"
 import type { OperatorStore } from "./operatorStore.ts"
 import { membersOf } from "./stateHashes.ts"
@@ -34,7 +34,7 @@ export interface Options {
   readonly id: NodeId
   readonly clock: EngineClock
   readonly alarms: Pick<Alarms, "all" | "has" | "raise" | "resolve">
-  /** Persists a dispute; see `isDisputed`. */
+  /** Persists `isUnconfirmed` and `copiedAt`. */
   readonly record?: Pick<OperatorStore, "read" | "write">
   readonly membership: () => Membership
   readonly notes: Notes
@@ -76,20 +76,8 @@ const startupBackoffLimits = { first: 100, longest: responseTimeout }
 const budgetFraction = 0.01
 const burstMillis = 500
 
-/** Hashing sleeps after this many milliseconds of work, so that a large state does not starve other fibers. */
-const maxWorkMillis = 2
-
-/** The length of that sleep, as a multiple of the work before it. */
-const sleepFactor = 4
-
 /** An urgent check is repeated after this many milliseconds if no quorum has responded. */
 const urgentTimeout = 250
-
-/**
- * The maximum time charged for one uninterrupted hashing step, in milliseconds. A longer step is treated as a process
- * pause, which would otherwise suspend checks for a hundred times its length.
- */
-const maxStepMillis = burstMillis / 2
 
 /**
  * How long a snapshot waits for a comparison, in milliseconds, plus twice the duration of the last one. It exceeds the
@@ -97,11 +85,14 @@ const maxStepMillis = burstMillis / 2
  */
 const snapshotTimeout = 3000
 
+/** The index for `markAsCopy` until `Repair.verify` has run. */
+export const unverified = Number.MAX_SAFE_INTEGER
+
 const never = Number.POSITIVE_INFINITY
 
 /**
  * Without `state`, requests the hash at index `after`. With it, reports the hash and its cost in milliseconds. With
- * `isUrgent`, requests that the leader starts a check immediately.
+ * `isUrgent`, requests that the leader starts a check immediately. `isCopy` marks the hash of an unconfirmed copy.
  *
  * A node with several state machines reports their hashes in `parts`. Its `state` is then only for members that still
  * run one of them alone.
@@ -111,6 +102,7 @@ const Message = Schema.Struct({
   state: Schema.optionalKey(Schema.String),
   parts: Schema.optionalKey(Schema.Array(Schema.Tuple([Schema.String, Schema.String]))),
   took: Schema.optionalKey(Schema.Natural),
+  isCopy: Schema.optionalKey(Schema.Boolean),
   isUrgent: Schema.optionalKey(Schema.Boolean)
 })
 const messages = JsonChannel.make<typeof Message.Type>(Message)
@@ -119,6 +111,7 @@ interface HashReport {
   readonly after: Index
   readonly hashes: Hashes
   readonly took?: number
+  readonly isCopy?: boolean
 }
 
 interface Captured {
@@ -174,7 +167,7 @@ export class DivergenceCheck {
   /** When this node next requests the hashes at `lastAtStart`; undefined until it has applied that entry. */
   private nextRequestAt: number | undefined
   private readonly startupBackoff = new Backoff(startupBackoffLimits)
-  /** Counts the calls of `forgetOwnHashes`, which invalidate a hash in progress. */
+  /** Counts the calls of `dropHashes`, which invalidate a hash in progress. */
   private generation = 0
   private readonly waiters = new Set<Waiter>()
   /** When this node next requests an urgent check for its waiters. */
@@ -193,6 +186,10 @@ export class DivergenceCheck {
   private ownDivergedAt: Index = 0
   /** Whether this node's state has differed from another member's, and has not matched a majority since. */
   private isUnconfirmed: boolean
+  /** The index passed to `markAsCopy`; 0 if this node's state is not an unconfirmed copy. */
+  private copiedAt: Index
+  /** The last index at which this node has started to hash its state. */
+  private lastHashed: Index = 0
   /** The last snapshot whose state has not been compared yet, and the deadline for that comparison. */
   private uncompared: { readonly index: Index; readonly until: number } | undefined
   /** The last snapshot for which this node has dropped its hash, and whether the new capture is still due. */
@@ -201,8 +198,13 @@ export class DivergenceCheck {
   constructor(options: Options) {
     this.options = options
     this.machines = options.machines ?? (options.keep && soleMachine(options.keep, options.repairs))
-    this.hashes = new MachineHashes(this.machines?.ids ?? [sole])
+    this.hashes = new MachineHashes(
+      this.machines?.ids ?? [sole],
+      () => [this.captureAt, this.captured?.after ?? 0, this.lastHashed]
+    )
     this.isUnconfirmed = options.record?.read("isUnconfirmed") === true
+    const copiedAt = options.record?.read("copiedAt")
+    this.copiedAt = typeof copiedAt === "number" ? copiedAt : 0
     options.notes.listen(this.receive)
   }
 
@@ -222,12 +224,38 @@ export class DivergenceCheck {
   /** Like `isDisputed`, but ignores the state of `member`, which has discarded it. */
   isDisputedWithout(member: NodeId): boolean {
     if (!this.isDisputed) return false
+    const parties = this.parties.filter((each) => each !== member)
+    return parties.length > 1 && !this.hashes.areEqual(this.inUse, this.ownDivergedAt, parties)
+  }
+
+  /** This node, and the members that an alarm names together with it. */
+  private get parties(): ReadonlyArray<NodeId> {
     const { alarms, id } = this.options
     const disputes = alarms.all.flatMap(({ about, kind }) => kind === "state" ? [about.split(", ")] : [])
-    const parties = this.members.filter((each) =>
-      each !== member && disputes.some((ids) => ids.includes(id) && ids.includes(each))
-    )
-    return parties.length > 1 && !this.hashes.areEqual(this.inUse, this.ownDivergedAt, parties)
+    return this.members.filter((each) => each === id || disputes.some((ids) => ids.includes(id) && ids.includes(each)))
+  }
+
+  /** Whether this node's state is a copy that no comparison can confirm before a `Repair.verify`. */
+  get needsVerify(): boolean {
+    return this.copiedAt === unverified
+  }
+
+  /**
+   * Must be called before this node restores another member's snapshot; see `stateHashes.ts` for the rule. Comparisons
+   * from `index` on can confirm the copy.
+   */
+  markAsCopy(index: Index): void {
+    if (this.machines === undefined) return
+    this.dropHashes()
+    this.setCopiedAt(index)
+    // An idle cluster starts no further comparison that could confirm the copy.
+    if (this.hashes.hasQuorum(index, this.options.membership())) this.captureAt = index
+  }
+
+  /** Must be called once `Repair.verify` has covered this node's copy, with the last applied index. */
+  onVerified(index: Index): void {
+    this.setCopiedAt(index)
+    this.wakeup.openUnsafe()
   }
 
   /**
@@ -263,6 +291,7 @@ export class DivergenceCheck {
   reached(lastApplied: Index): void {
     const { lastApplied: before, isIdle, options: { clock, lastAtStart, leaderLastIndex }, captureAt } = this
     this.lastApplied = lastApplied
+    if (before < this.copiedAt && lastApplied >= this.copiedAt) this.wakeup.openUnsafe()
     if (lastApplied > before && (lastApplied === lastAtStart || isIdle && leaderLastIndex() !== undefined)) {
       this.wakeup.openUnsafe()
     }
@@ -288,9 +317,13 @@ export class DivergenceCheck {
 
   /** Must be called when a correct state has replaced this node's diverged state. */
   forgetOwnHashes(): void {
+    this.dropHashes()
+    this.ownDivergence = undefined
+  }
+
+  private dropHashes(): void {
     this.hashes.forget(this.options.id)
     this.generation++
-    this.ownDivergence = undefined
     this.captured = undefined
   }
 
@@ -308,6 +341,7 @@ export class DivergenceCheck {
     if (captured !== undefined) return this.hashStates(captured)
     if (this.rehash.isPending && this.stop === never) this.handleRequest(this.rehash.index)
     this.rehash.isPending = false
+    this.confirmCopy()
     const forWaiters = this.serveWaiters()
     const asLeader = this.requestAsLeader()
     this.isIdle = asLeader === never || this.options.leaderLastIndex() === this.lastRequest.after
@@ -403,7 +437,7 @@ export class DivergenceCheck {
   /** Handles a request for this node's hashes at index `after`. If one is missing, the capture is repeated. */
   private handleRequest(after: Index): void {
     const hashes = this.hashes.get(after, this.options.id)
-    if (hashes.length > 0) this.recordHash(this.options.id, { after, hashes })
+    if (hashes.length > 0) this.reportHash({ after, hashes })
     const hasAll = hashes.length > 0 && this.inUse.every((id) => hashes.some(([machine]) => machine === id))
     if (!hasAll && after >= this.lastApplied && (this.stop === never || after < this.captureAt)) {
       this.captureAt = after
@@ -412,44 +446,26 @@ export class DivergenceCheck {
   }
 
   private hashStates({ after, states, worked }: Captured): Effect.Effect<void> {
-    const { generation, options: { id } } = this
-    return Effect.map(Effect.forEach(states, ([machine, state]) => this.hashState(machine, state)), (results) => {
+    const { generation, options: { clock } } = this
+    this.lastHashed = after
+    return Effect.map(Effect.forEach(states, ([machine, state]) => hashState(clock, machine, state)), (results) => {
       const found = results.flatMap((each) => each ?? [])
       if (generation !== this.generation || found.length === 0) return
       const took = Math.ceil(found.reduce((sum, each) => sum + each.took, worked))
-      this.recordHash(id, { after, hashes: found.map(({ hash }) => hash), took })
+      this.reportHash({ after, hashes: found.map(({ hash }) => hash), took })
     })
   }
 
-  /** Hashes a state incrementally. A state that cannot be encoded is skipped; its snapshots report the error. */
-  private hashState(machine: string, state: KeptState) {
-    const { clock } = this.options
-    const hash = Effect.gen(function*() {
-      const { ready } = state
-      if (ready !== undefined && Option.isNone(yield* Effect.timeoutOption(ready, responseTimeout))) return undefined
-      let [sum, size, total, workMillis, startedAt] = [0, 0, 0, 0, clock.now()]
-      for (const chunk of state.bytes()) {
-        sum = Checksum.crc32(chunk, sum)
-        size += chunk.length
-        workMillis += Math.min(maxStepMillis, clock.now() - startedAt)
-        if (workMillis > maxWorkMillis) {
-          total += workMillis
-          yield* Effect.sleep(sleepFactor * workMillis)
-          workMillis = 0
-        } else yield* Effect.yieldNow
-        startedAt = clock.now()
-      }
-      return { hash: [machine, `${state.form} ${size} ${sum}`] as const, took: total + workMillis }
-    })
-    return Effect.catchDefect(hash, () => Effect.undefined)
-  }
-
-  /** Records a member's hash, and broadcasts it if it is this node's own. */
-  private recordHash(id: NodeId, { hashes, ...report }: HashReport): void {
+  private recordHash(id: NodeId, { after, hashes, isCopy = false, took = 0 }: HashReport): void {
     const now = this.options.clock.now()
-    this.hashes.add(report.after, id, hashes, now)
-    this.chargeBudget(report.after, report.took ?? 0, now)
-    if (id !== this.options.id) return
+    this.hashes.add(after, id, hashes, now, isCopy)
+    this.chargeBudget(after, took, now)
+  }
+
+  /** Records and broadcasts this node's hash. */
+  private reportHash({ hashes, ...rest }: HashReport): void {
+    const report = { ...rest, ...(this.copiedAt > 0 && { isCopy: true }) }
+    this.recordHash(this.options.id, { ...report, hashes })
     const state = hashes.find(([machine]) => machine === this.machines?.original())?.[1]
     this.send({ ...report, ...(state !== undefined && { state }), ...(this.options.machines && { parts: hashes }) })
   }
@@ -480,11 +496,11 @@ export class DivergenceCheck {
     const read = isClient ? Option.none() : messages.read(bytes)
     // Ignore non-members, which could use an unbounded number of IDs.
     if (Option.isNone(read) || !this.members.includes(from)) return
-    const { after, isUrgent = false, parts, state, took = 0 } = read.value
+    const { after, isCopy = false, isUrgent = false, parts, state, took = 0 } = read.value
     const original = state === undefined ? [] : [[this.machines?.original() ?? sole, state] as const]
     if (isUrgent) this.isUrgent = this.options.leaderLastIndex() !== undefined
     else if (state === undefined && parts === undefined) this.handleRequest(after)
-    else this.recordHash(from, { after, hashes: (this.options.machines && parts) ?? original, took })
+    else this.recordHash(from, { after, hashes: (this.options.machines && parts) ?? original, isCopy, took })
     this.wakeup.openUnsafe()
   }
 
@@ -499,9 +515,33 @@ export class DivergenceCheck {
    * later comparisons may lack a majority.
    */
   private settleDispute(): void {
-    if (this.isUnconfirmed && this.lastAgreement([this.options.id]) >= Math.max(1, this.ownDivergedAt)) {
+    const { id, membership } = this.options
+    const since = Math.max(1, this.ownDivergedAt)
+    if (!this.isUnconfirmed || this.lastAgreement([id]) < since) return
+    // A majority that depends on copies ends the dispute only if it includes all parties.
+    if (this.hashes.isDecided(this.inUse, since, membership(), id) || this.lastAgreement(this.parties) >= since) {
       this.setUnconfirmed(false)
     }
+  }
+
+  /**
+   * Confirms this node's copy once a comparison has been decided, because that would have outvoted a wrong source. At
+   * the snapshot's own index, the source's hash may be older than the snapshot, so this node's hash must match too.
+   */
+  private confirmCopy(): void {
+    const { copiedAt, hashes, options: { id, membership } } = this
+    if (copiedAt === 0 || this.lastApplied < copiedAt) return
+    const { inUse } = this
+    if (!hashes.isDecided(inUse, copiedAt + 1, membership()) && !hashes.isDecided(inUse, copiedAt, membership(), id)) {
+      return
+    }
+    this.setCopiedAt(0)
+    if (this.lastHashed >= copiedAt) this.handleRequest(this.lastHashed)
+  }
+
+  private setCopiedAt(copiedAt: Index): void {
+    this.copiedAt = copiedAt
+    this.options.record?.write({ copiedAt })
   }
 
   private lastAgreement(ids: ReadonlyArray<NodeId>): Index {

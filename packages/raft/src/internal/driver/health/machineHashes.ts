@@ -20,8 +20,8 @@ export interface MachineDivergence extends Divergence {
 export class MachineHashes {
   private readonly byMachine: ReadonlyMap<string, StateHashes>
 
-  constructor(machines: ReadonlyArray<string>) {
-    this.byMachine = new Map(machines.map((machine) => [machine, new StateHashes()]))
+  constructor(machines: ReadonlyArray<string>, pinned: () => ReadonlyArray<Index>) {
+    this.byMachine = new Map(machines.map((machine) => [machine, new StateHashes(pinned)]))
   }
 
   private get all(): ReadonlyArray<StateHashes> {
@@ -29,8 +29,8 @@ export class MachineHashes {
   }
 
   /** Ignores the hashes of state machines that this node does not run. */
-  add(after: Index, id: NodeId, hashes: Hashes, now: number): void {
-    for (const [machine, state] of hashes) this.byMachine.get(machine)?.add(after, id, state, now)
+  add(after: Index, id: NodeId, hashes: Hashes, now: number, isCopy: boolean): void {
+    for (const [machine, state] of hashes) this.byMachine.get(machine)?.add(after, id, state, now, isCopy)
   }
 
   /** Returns the hashes that a member has reported. A part may have been too slow for the capture. */
@@ -49,6 +49,11 @@ export class MachineHashes {
   lastAgreement(machines: ReadonlyArray<string>, ids: ReadonlyArray<NodeId>, membership: Membership): Index {
     const indexes = machines.map((machine) => this.byMachine.get(machine)?.lastAgreement(ids, membership) ?? 0)
     return indexes.length === 0 ? 0 : Math.min(...indexes)
+  }
+
+  /** See `StateHashes.isDecided`. It must hold for each of these state machines. */
+  isDecided(machines: ReadonlyArray<string>, ...comparison: Parameters<StateHashes["isDecided"]>): boolean {
+    return machines.every((machine) => this.byMachine.get(machine)?.isDecided(...comparison) === true)
   }
 
   /** See `StateHashes.isConfirmed`. It must hold for each of these state machines. */

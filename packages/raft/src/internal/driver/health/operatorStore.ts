@@ -73,11 +73,11 @@ export class OperatorStore {
     this.isFlushed = false
   }
 
-  /** Serializes all sections. If they exceed `maxBytes`, drops the history and keeps the alarms. */
+  /** Serializes all sections. If they exceed `maxBytes`, drops the histories. */
   private serialize(): string {
     const json = JSON.stringify(this.sections)
-    const { alarms, cleared } = this.sections
-    return Text.encode(json).length < maxBytes ? json : JSON.stringify({ alarms, cleared })
+    const { events: _events, leaders: _leaders, ...essential } = this.sections
+    return Text.encode(json).length < maxBytes ? json : JSON.stringify(essential)
   }
 
   private readonly store: Effect.Effect<void, StorageError> = Effect.suspend(() => {

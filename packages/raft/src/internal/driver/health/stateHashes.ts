@@ -1,6 +1,12 @@
-/** Collects the state hashes that members report, and finds the members that have diverged. */
+/**
+ * Collects the state hashes that members report, and finds the members that have diverged.
+ *
+ * The safety rule of the divergence check and of rebuilds: only a majority of independent states can outvote a state.
+ * A state that was restored from another member's snapshot repeats that member's errors, so it is a copy and does not
+ * count until a later comparison confirms it. `isDecisive` enforces the rule.
+ */
 import type { Index, NodeId } from "../../../engine/data/LogPosition.ts"
-import { type Membership, reachable } from "../../../engine/data/membership/Membership.ts"
+import { isVoter, type Membership, reachable } from "../../../engine/data/membership/Membership.ts"
 import * as Quorum from "../../../engine/data/Quorum.ts"
 
 /** A mismatch between the members' states at one index. */
@@ -17,6 +23,8 @@ export interface Divergence {
 /** The hashes at one index. */
 interface Comparison {
   readonly states: Map<NodeId, string>
+  /** The members whose state was an unconfirmed copy. */
+  readonly copies: Set<NodeId>
   /** When the first hash arrived. */
   readonly since: number
   /** Whether the hashes still need to be compared. */
@@ -33,16 +41,40 @@ const reportTimeout = 1000
 export const membersOf = (membership: Membership): ReadonlyArray<NodeId> =>
   reachable(membership).flatMap(({ id, isWitness }) => isWitness === true ? [] : [id])
 
+/** Whether a group with equal states includes a majority without its copies, or every voter that holds state. */
+const isDecisive = (group: ReadonlyArray<NodeId>, { copies }: Comparison, membership: Membership): boolean =>
+  Quorum.isMajority(membership, group.filter((id) => !copies.has(id))) ||
+  membersOf(membership).every((id) => group.includes(id) || !isVoter(membership, id)) &&
+    Quorum.isMajority(membership, group)
+
+/** The members that have reported each state. */
+const groupsOf = ({ states }: Comparison): ReadonlyMap<string, ReadonlyArray<NodeId>> => {
+  const groups = new Map<string, ReadonlyArray<NodeId>>()
+  for (const [id, state] of states) groups.set(state, [...groups.get(state) ?? [], id])
+  return groups
+}
+
 export class StateHashes {
   private readonly all = new Map<Index, Comparison>()
+  private readonly pinned: () => ReadonlyArray<Index>
+
+  /** `pinned` returns the indexes that this node is about to report. A lagging node must retain their comparisons. */
+  constructor(pinned: () => ReadonlyArray<Index>) {
+    this.pinned = pinned
+  }
 
   /** Records a member's hash at an index. The first word of `state` is its form; see `KeptState`. */
-  add(after: Index, id: NodeId, state: string, now: number): void {
-    const comparison = this.all.get(after) ?? { states: new Map<NodeId, string>(), since: now, isPending: true }
+  add(after: Index, id: NodeId, state: string, now: number, isCopy: boolean): void {
+    const comparison: Comparison = this.all.get(after) ??
+      { states: new Map(), copies: new Set(), since: now, isPending: true }
+    if (isCopy) comparison.copies.add(id)
+    else comparison.copies.delete(id)
     comparison.states.set(id, state)
     comparison.isPending = true
     this.all.set(after, comparison)
-    if (this.all.size > maxComparisons) this.all.delete(Math.min(...this.all.keys()))
+    if (this.all.size <= maxComparisons) return
+    const pinned = this.pinned()
+    this.all.delete(Math.min(...[...this.all.keys()].filter((index) => !pinned.includes(index))))
   }
 
   get(after: Index, id: NodeId): string | undefined {
@@ -54,7 +86,7 @@ export class StateHashes {
     for (const [after, { states }] of this.all) if (at === undefined || after === at) states.delete(id)
   }
 
-  /** The last index at which all of `ids` matched the majority; 0 if there is none. */
+  /** The last index at which all of `ids` matched a majority, which may include copies; 0 if there is none. */
   lastAgreement(ids: ReadonlyArray<NodeId>, membership: Membership): Index {
     const agreed = [...this.all].filter(([, { states }]) => {
       const state = states.get(ids[0] ?? "")
@@ -64,12 +96,23 @@ export class StateHashes {
     return Math.max(0, ...agreed.map(([after]) => after))
   }
 
-  /** Whether, at or after `index`, the state of `id` matched a majority, or matched the reports of all `peers`. */
+  /** Whether a decisive group has agreed at or after `index`. With `id`, the group must include that member. */
+  isDecided(index: Index, membership: Membership, id?: NodeId): boolean {
+    return [...this.all].some(([after, comparison]) =>
+      after >= index &&
+      [...groupsOf(comparison).values()].some((group) =>
+        (id === undefined || group.includes(id)) && isDecisive(group, comparison, membership)
+      )
+    )
+  }
+
+  /** Whether, at or after `index`, the state of `id` was in a decisive group, or matched the reports of all `peers`. */
   isConfirmed(index: Index, id: NodeId, peers: ReadonlyArray<NodeId>, membership: Membership): boolean {
-    return this.lastAgreement([id], membership) >= index || [...this.all].some(([after, { states }]) => {
+    return this.isDecided(index, membership, id) || [...this.all].some(([after, comparison]) => {
+      const { states } = comparison
       const own = states.get(id)
       return after >= index && own !== undefined && peers.every((peer) => states.has(peer)) &&
-        divergenceOf(after, states, own, membership) === undefined
+        divergenceOf(after, comparison, own, membership) === undefined
     })
   }
 
@@ -106,7 +149,7 @@ export class StateHashes {
     return [...this.all].flatMap(([after, comparison]) => {
       const own = comparison.states.get(id)
       if (!comparison.isPending || own === undefined) return []
-      const found = divergenceOf(after, comparison.states, own, membership)
+      const found = divergenceOf(after, comparison, own, membership)
       const isFinal = this.isComplete(after, membership) || now - comparison.since >= reportTimeout
       if (isFinal) comparison.isPending = false
       return found !== undefined && (isFinal || found.majority !== undefined) ? [found] : []
@@ -119,19 +162,20 @@ const formOf = (state: string): string | undefined => state.split(" ")[0]
 /** Compares all hashes that have the same form as `own`. */
 const divergenceOf = (
   after: Index,
-  states: ReadonlyMap<NodeId, string>,
+  comparison: Comparison,
   own: string,
   membership: Membership
 ): Divergence | undefined => {
-  const groups = new Map<string, Array<NodeId>>()
-  for (const [id, state] of states) {
-    if (formOf(state) === formOf(own)) groups.set(state, [...groups.get(state) ?? [], id])
-  }
-  if (groups.size < 2) return undefined
-  const majority = [...groups.values()].find((group) => Quorum.isMajority(membership, group))
-  const members = [...groups.values()].flatMap((group) => group === majority ? [] : group).sort()
+  const groups = [...groupsOf(comparison)].flatMap(([state, ids]) =>
+    formOf(state) === formOf(own) ? [ids.toSorted()] : []
+  )
+  if (groups.length < 2) return undefined
+  const majority = groups.find((group) => isDecisive(group, comparison, membership))
+  const members = groups.flatMap((group) => group === majority ? [] : group).sort()
+  const copies = members.filter((id) => comparison.copies.has(id)).join(", ")
+  const uncounted = copies === "" ? "" : ` (${copies} copied another member's state, which counts only once)`
   const message = majority !== undefined
-    ? `the state of ${members.join(", ")} has diverged from ${majority.sort().join(", ")} after entry ${after}`
-    : `the states of ${members.join(", ")} have diverged after entry ${after}, and no majority agrees`
+    ? `the state of ${members.join(", ")} has diverged from ${majority.join(", ")} after entry ${after}`
+    : `the states of ${members.join(", ")} have diverged after entry ${after}, and no majority agrees${uncounted}`
   return { after, members, majority, message }
 }

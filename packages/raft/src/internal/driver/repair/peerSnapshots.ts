@@ -2,7 +2,8 @@
  * Fetches another member's snapshot over the side channel, and serves this node's snapshot to other members.
  *
  * The engine sends a snapshot only to a member that lacks entries. A diverged member has them all, so it pulls a
- * snapshot itself, one chunk at a time. A member whose snapshot is too old takes a new one first.
+ * snapshot itself, one chunk at a time. A member whose snapshot is too old takes a new one first. If the state hash
+ * does not cover the whole state, that snapshot must also follow a `Repair.verify`.
  */
 import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
@@ -25,6 +26,7 @@ const Chunk = Schema.Struct({
   size: Schema.Natural,
   checksum: Schema.Finite,
   offset: Schema.Natural,
+  isVerified: Schema.optionalKey(Schema.Boolean),
   bytes: Schema.Uint8ArrayFromBase64
 })
 type Chunk = typeof Chunk.Type
@@ -48,6 +50,8 @@ export class FetchFailed extends Data.TaggedError("FetchFailed")<{ readonly mess
 
 export interface Fetched {
   readonly position: LogPosition
+  /** Whether the snapshot was taken after a `Repair.verify`. */
+  readonly isVerified: boolean
   /** Fails before its end unless the bytes match the snapshot's checksum. */
   readonly bytes: Stream.Stream<Uint8Array, FetchFailed>
 }
@@ -62,6 +66,8 @@ export interface Options {
   readonly trustedIndex: (to: NodeId) => Index | undefined
   /** Whether the current snapshot must wait for a comparison with the members other than `to`. */
   readonly awaitsComparison: (to: NodeId) => boolean
+  /** Returns `Repair.verify`, if it must run before a snapshot is served. */
+  readonly verify: () => Effect.Effect<boolean> | undefined
   readonly takeSnapshot: Effect.Effect<unknown>
 }
 
@@ -70,6 +76,8 @@ export class PeerSnapshots {
   /** The latest request of each member. */
   private readonly requests = new Map<NodeId, typeof Request.Type>()
   private readonly hasRequests = Latch.makeUnsafe()
+  /** The last `verify`: the applied index after it, and the highest `atLeast` for which it is recent enough. */
+  private verified = { index: 0, covers: -1, isApplied: false }
   private lastId = 0
   private awaited: { readonly from: NodeId; readonly id: number; readonly resume: (result: Result) => void } | undefined
 
@@ -80,14 +88,15 @@ export class PeerSnapshots {
 
   /** Serves the other members' requests. */
   readonly run: Effect.Effect<never> = Effect.scoped(Effect.gen({ self: this }, function*() {
-    const snapshotting = yield* FiberHandle.make()
-    const startSnapshot = FiberHandle.run(snapshotting, this.options.takeSnapshot, { onlyIfMissing: true })
+    const preparing = yield* FiberHandle.make()
+    const prepare = (step: Effect.Effect<unknown>) =>
+      Effect.as(FiberHandle.run(preparing, step, { onlyIfMissing: true }), "pending" as const)
     while (true) {
       yield* this.hasRequests.await
       this.hasRequests.closeUnsafe()
       for (const [from, request] of this.requests) {
         this.requests.delete(from)
-        const result = yield* this.serve(from, request, startSnapshot)
+        const result = yield* this.serve(from, request, prepare)
         this.options.notes.send(from, messages.write({ id: request.id, result }))
       }
     }
@@ -108,7 +117,11 @@ export class PeerSnapshots {
               : Effect.fail(new FetchFailed({ message: `the snapshot of ${from} was replaced or is corrupt` }))
           })
       )
-      return { position: { term: first.term, index: first.index }, bytes: chunks }
+      return {
+        position: { term: first.term, index: first.index },
+        isVerified: first.isVerified === true,
+        bytes: chunks
+      }
     })
   }
 
@@ -137,13 +150,21 @@ export class PeerSnapshots {
   private serve(
     to: NodeId,
     { atLeast, offset }: typeof Request.Type,
-    startSnapshot: Effect.Effect<unknown>
+    prepare: (step: Effect.Effect<unknown>) => Effect.Effect<"pending">
   ): Effect.Effect<Result> {
-    const { awaitsComparison, exporter, snapshotIndex, trustedIndex } = this.options
+    const { awaitsComparison, exporter, snapshotIndex, takeSnapshot, trustedIndex } = this.options
     const applied = trustedIndex(to)
     if (applied === undefined) return Effect.succeed("rejected")
     if (applied < atLeast) return Effect.succeed("pending")
-    if (snapshotIndex() < atLeast) return Effect.as(startSnapshot, "pending")
+    const verify = offset === 0 && atLeast > this.verified.covers ? this.options.verify() : undefined
+    if (verify !== undefined) {
+      return prepare(Effect.map(verify, (isApplied) => {
+        // `verify` fails while the requester is the leader. The requester then verifies its copy itself.
+        const index = trustedIndex(to)
+        if (index !== undefined) this.verified = { index, covers: applied, isApplied }
+      }))
+    }
+    if (offset === 0 && snapshotIndex() < Math.max(atLeast, this.verified.index)) return prepare(takeSnapshot)
     if (offset === 0 && awaitsComparison(to)) return Effect.succeed("pending")
     return Effect.match(exporter.read({ offset, length: Number.MAX_SAFE_INTEGER }), {
       onFailure: () => "rejected",
@@ -153,6 +174,7 @@ export class PeerSnapshots {
         size,
         checksum,
         offset,
+        isVerified: this.verified.isApplied && atLeast <= this.verified.covers,
         bytes
       })
     })

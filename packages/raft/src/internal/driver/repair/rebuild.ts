@@ -7,6 +7,7 @@
  */
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
+import type { Snapshot } from "../../../engine/data/Log.ts"
 import type { Index, LogPosition, NodeId } from "../../../engine/data/LogPosition.ts"
 import type { State } from "../../../engine/data/State.ts"
 import { Backoff } from "../../../shared/Backoff.ts"
@@ -14,7 +15,7 @@ import { type Repair, SnapshotUnsupported } from "../../../StateMachine.ts"
 import type { Notes } from "../../../Transport.ts"
 import type { ApplyTarget } from "../applyTarget.ts"
 import type { EngineClock } from "../engineClock.ts"
-import type { DivergenceCheck } from "../health/divergenceCheck.ts"
+import { type DivergenceCheck, unverified } from "../health/divergenceCheck.ts"
 import type { OperatorStore } from "../health/operatorStore.ts"
 import type { SnapshotExport } from "../snapshots/snapshotExport.ts"
 import { FetchFailed, PeerSnapshots } from "./peerSnapshots.ts"
@@ -26,7 +27,7 @@ export interface Parts {
   readonly exporter: Pick<SnapshotExport, "read">
   readonly current: { readonly state: Pick<State, "commit" | "id" | "snapshot"> }
   /** Persists `suspectUpTo` for a restart, and for point-in-time recovery, which may use older snapshots. */
-  readonly record: Pick<OperatorStore, "read" | "write">
+  readonly record: Pick<OperatorStore, "flush" | "read" | "write">
   /** Requests a snapshot, and waits until it is durable or has failed. */
   readonly takeSnapshot: Effect.Effect<unknown>
   /** Requests an entry without a command, if this node is the leader and has applied its whole log. */
@@ -38,7 +39,10 @@ export interface Options extends Parts {
   readonly machine: Pick<ApplyTarget, "restore">
   /** The members that hold state, including this node. */
   readonly members: () => ReadonlyArray<NodeId>
-  readonly check: Pick<DivergenceCheck, "awaitsComparison" | "isDisputedWithout">
+  readonly check: Pick<
+    DivergenceCheck,
+    "awaitsComparison" | "isDisputedWithout" | "markAsCopy" | "needsVerify" | "onVerified"
+  >
   readonly applier: {
     readonly lastApplied: () => Index
     readonly isDiverged: () => boolean
@@ -59,10 +63,21 @@ const pollInterval = 50
 /** How long an attempt waits for this node's log to reach the fetched snapshot, in milliseconds. */
 const catchUpTimeout = 10_000
 
+/**
+ * The maximum size of a leader's snapshot that its receiver verifies, in bytes. Unlike rebuilds, such transfers are
+ * routine, and `Repair.verify` delays all writes by one scan of the state.
+ */
+const maxVerifiedBytes = 16 * 1024 * 1024
+
+/** The delay before each attempt to verify a copied state, in milliseconds. */
+const verifyDelay = 1000
+
 export class Rebuild {
   private readonly options: Options
   private readonly peers: PeerSnapshots
   private readonly isWanted = Latch.makeUnsafe()
+  /** Opened for each snapshot that this node copies, and at startup. */
+  private readonly hasCopied = Latch.makeUnsafe(true)
   private readonly backoff = new Backoff(backoffLimits)
   private nextAttemptAt = Number.NEGATIVE_INFINITY
   /** The members that are known to agree with the majority. Undefined if no comparison found the divergence. */
@@ -82,7 +97,7 @@ export class Rebuild {
       ...options,
       isMember: (id) => members().includes(id),
       snapshotIndex: () => current.state.snapshot.index,
-      // A member that copied a wrong state would help it to outvote the correct one.
+      verify: () => this.verify,
       trustedIndex: (to) =>
         applier.isDiverged() || this.hasSuspectSnapshot || check.isDisputedWithout(to)
           ? undefined
@@ -100,10 +115,46 @@ export class Rebuild {
     this.isWanted.openUnsafe()
   }
 
-  /** A defect comes from the state machine. */
-  get run(): Effect.Effect<never> {
-    return Effect.raceFirst(this.peers.run, Effect.forever(Effect.andThen(this.replaceSnapshot, this.rebuild)))
+  /** Must be called when a snapshot from the leader arrives. */
+  onInstall({ index, size }: Snapshot): void {
+    this.markAsCopy(index, size <= maxVerifiedBytes)
   }
+
+  private markAsCopy(index: Index, verifies: boolean): void {
+    const { check, repair } = this.options
+    check.markAsCopy(verifies && repair.verify !== undefined ? unverified : index)
+    this.hasCopied.openUnsafe()
+  }
+
+  /** Runs the rebuilds, and serves those of other members. It dies only if the state machine does. */
+  get run(): Effect.Effect<never> {
+    return Effect.raceAllFirst([
+      this.peers.run,
+      Effect.forever(this.verifyCopy),
+      Effect.forever(Effect.andThen(this.replaceSnapshot, this.rebuild))
+    ])
+  }
+
+  /** `Repair.verify`, unless there is no third member that could contradict the source of a snapshot. */
+  private get verify(): Effect.Effect<boolean> | undefined {
+    const { members, repair: { verify } } = this.options
+    return verify && members().length > 2 ? Effect.catchDefect(verify, () => Effect.succeed(false)) : undefined
+  }
+
+  /** Verifies a copied state if that is required, so that later comparisons can confirm it. */
+  private readonly verifyCopy = Effect.gen({ self: this }, function*() {
+    const { applier, check, current, members } = this.options
+    yield* this.hasCopied.await
+    const commit = current.state.commit
+    yield* Effect.sleep(verifyDelay)
+    // A node that lags would time out, and add another scan with each retry.
+    const isReady = applier.lastApplied() >= commit && !applier.isDiverged() && !applier.isRestorePending()
+    if (check.needsVerify && !(isReady && members().includes(current.state.id))) return
+    this.hasCopied.closeUnsafe()
+    if (!check.needsVerify) return
+    if (!(yield* this.verify ?? Effect.succeed(true))) this.hasCopied.openUnsafe()
+    if (check.needsVerify && !this.hasCopied.isOpen()) check.onVerified(applier.lastApplied())
+  })
 
   /** Whether this node's snapshot may still contain the state from before the rebuild. */
   get hasSuspectSnapshot(): boolean {
@@ -145,7 +196,9 @@ export class Rebuild {
   /** Tries each source until the state is rebuilt. */
   private readonly attempt = Effect.gen({ self: this }, function*() {
     const { applier, current, members } = this.options
-    const sources = (this.sources ?? members()).filter((id) => id !== current.state.id)
+    const others = members().filter((id) => id !== current.state.id)
+    const agreeing = others.filter((id) => this.sources?.includes(id) === true)
+    const sources = agreeing.length > 0 ? agreeing : others
     const failures: Array<string> = []
     for (const source of sources) {
       const failure = yield* applier.exclusively(this.restoreFrom(source)).pipe(
@@ -162,7 +215,7 @@ export class Rebuild {
   })
 
   private readonly restoreFrom = Effect.fnUntraced({ self: this }, function*(source: NodeId) {
-    const { applier, current, machine } = this.options
+    const { applier, current, machine, record } = this.options
     if (!applier.isDiverged() || this.isWanted.isOpen()) return
     const atLeast = Math.max(1, applier.lastApplied(), this.fetchedUpTo)
     // A source can take minutes, and a part that diverges meanwhile must be discarded without delay.
@@ -171,7 +224,7 @@ export class Rebuild {
       Effect.as(this.isWanted.await, undefined)
     )
     if (fetched === undefined) return
-    const { bytes, position } = fetched
+    const { bytes, isVerified, position } = fetched
     // Any snapshot that the leader sends afterwards is then newer than this one.
     for (let waited = 0; current.state.commit < position.index; waited += pollInterval) {
       if (waited >= catchUpTimeout) return yield* new FetchFailed({ message: `its log is behind that of ${source}` })
@@ -180,6 +233,8 @@ export class Rebuild {
     // One that it has sent already repairs the state too, and may be older, which would move the state backward.
     if (applier.isRestorePending()) return
     this.fetchedUpTo = position.index
+    this.markAsCopy(position.index, !isVerified)
+    yield* record.flush
     yield* Effect.catchDefect(
       machine.restore(bytes),
       (defect) => defect instanceof SnapshotUnsupported ? Effect.fail(defect) : Effect.die(defect)
