@@ -107,7 +107,8 @@ describe("a remote client", () => {
       const add = Effect.provide(Counter.use((counter) => counter.Add()), node(0))
       yield* yield* TestNodes.result(add)
 
-      const services = yield* Layer.build(node(9000))
+      // The node reads its first commands while it starts.
+      const services = yield* yield* TestNodes.result(Layer.build(node(9000)))
       const send = Effect.fnUntraced(function*(request: object) {
         const response = Effect.provide(Replicated.answer(JSON.stringify({ ...request, wait: 100 })), services)
         return JSON.parse(yield* yield* TestNodes.result(response))

@@ -134,11 +134,12 @@ it.effect.each(seeds)(
         // Independent faults rarely coincide like this.
         const together = Effect.all([
           yield* Random.choice([first!.slow, first!.isolate]),
-          Effect.andThen(write(yield* Random.choice(ids), `before ${step}`), TestClock.adjust(50)),
+          Effect.andThen(write(yield* Random.choice(ids), `before ${step}`), TestClock.adjust(5)),
           second!.corrupt,
-          third!.damage
+          third!.damage,
+          TestClock.adjust(4000)
         ], { discard: true })
-        yield* step === seed % 7 ? together : yield* Random.choice(Object.values(first!))
+        yield* step === seed % 2 ? together : yield* Random.choice(Object.values(first!))
         yield* write(yield* Random.choice(ids), `word ${step}`)
         yield* TestClock.adjust(yield* Random.choice([10, 300, 1500, 4000]))
       }
