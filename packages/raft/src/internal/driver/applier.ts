@@ -73,7 +73,7 @@ const divergedError = new Busy({
     "this node's state has diverged from the majority, so it rejects queries; run `effect-raft alarms` for details"
 })
 
-/** For a state that its state machine has declared wrong, without a comparison. */
+/** The query error if the state machine itself, rather than a comparison, has declared the state wrong. */
 const damagedError = new Busy({
   kind: "Blocked",
   retryAfter: 1000,
@@ -428,7 +428,7 @@ export class Applier {
     const wasMarked = parts?.isDiverged(id)
     parts?.markDiverged(id, majority === undefined)
     this.divergences.set(id, { reason, majority })
-    // Each further part starts the rebuild again, which discards it. Otherwise a restart would trust its disk.
+    // Restart the rebuild for each newly diverged part, to discard it. Otherwise a restart would trust its disk.
     if (this.isDiverged && parts?.isDiverged(id) === wasMarked) return
     if (!this.isDiverged) this.stopAsDiverged(reason, majority === undefined ? damagedError : divergedError)
     if (parts?.queues?.canRepair(id) !== false) this.rebuild?.start(majority)

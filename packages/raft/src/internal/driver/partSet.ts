@@ -33,11 +33,11 @@ export interface QueueEvents {
 export interface ComparedMachines {
   /** The IDs of all state machines. */
   readonly ids: ReadonlyArray<string>
-  /** The IDs of those that have a state to compare. An alarm ends only when all of them agree. */
+  /** The IDs of the state machines that have a state to compare. An alarm ends only when all of them agree. */
   readonly inUse: () => ReadonlyArray<string>
   /** The state machine that members of the previous version run alone, while there may be such members. */
   readonly original: () => string | undefined
-  /** Captures their states after the last command that the applier has dispatched. */
+  /** Captures all states after the last command that the applier has dispatched. */
   readonly keep: () => ReadonlyArray<readonly [id: string, state: KeptState]>
   /** Whether a state machine is rebuilt automatically after it has diverged. */
   readonly canRepair: (id: string) => boolean
@@ -63,11 +63,11 @@ export interface PartSet {
   /** Whether a part's disk may contain commands after `applied`. Snapshots and state hashes must wait for the log. */
   readonly isAhead: (applied: Index) => boolean
   /**
-   * Marks a state machine as diverged, so that the next restore replaces its state. `isDeclared` means that it has
-   * reported this itself, about its current state. A comparison may concern a state that has been replaced since.
+   * Marks a state machine as diverged, so that the next restore replaces its state. `isDeclared` means that the state
+   * machine has reported its current state as wrong. A comparison may concern a state that has been replaced since.
    */
   readonly markDiverged: (id: string, isDeclared: boolean) => void
-  /** Whether a part is marked, and no restore has replaced its state. The last one may have passed its section. */
+  /** Whether a part is still marked as diverged. A restore keeps a mark that is set after it has passed that part. */
   readonly isDiverged: (id: string) => boolean
   /** Called once a snapshot has replaced the state. */
   readonly restored: () => void

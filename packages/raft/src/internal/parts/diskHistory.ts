@@ -2,7 +2,8 @@
  * Checks that the state on a part's disk has the same history as the node's log.
  *
  * A part can be ahead of its log: a leader applies entries that only its followers have fsynced, and a disk can lose
- * the end of its log. Usually the same entries arrive again, but after a disaster recovery others take their indexes.
+ * the end of its log. Usually the same entries arrive again, but after a disaster recovery new entries take their
+ * indexes.
  */
 import * as Effect from "effect/Effect"
 import * as Log from "../../engine/data/Log.ts"

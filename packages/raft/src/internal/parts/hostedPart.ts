@@ -1,5 +1,5 @@
 /**
- * One part on a node. It addresses the part's commands, and keeps the part's disk consistent with the log: it skips
+ * One part on a node. It prefixes the part's commands, and keeps the part's disk consistent with the log: it skips
  * what the disk already contains, and replaces a state that has diverged. Callers must make one call at a time.
  */
 import * as Effect from "effect/Effect"
@@ -52,7 +52,7 @@ export class HostedPart {
   /** Closed until `#unconfirmed` is either committed or can no longer commit. */
   readonly #isConfirmed = Latch.makeUnsafe(true)
   #unconfirmed: LogPosition | undefined
-  /** The disk's last command, if only a snapshot can confirm it. Any other call resets the state. */
+  /** The disk's last command, if only a snapshot can confirm it. Any call other than that restore resets the state. */
   #compacted: LogPosition | undefined
   /** `Replaced`: the part has restored its section, but the node has not finished the snapshot. */
   #trust: "Trusted" | "Diverged" | "Discarded" | "Replaced" = "Trusted"

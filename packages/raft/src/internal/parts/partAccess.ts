@@ -42,7 +42,7 @@ export const gateOf = ({ feed, raft, requestTimeout, router }: Options, id: stri
   return { isOpen, wait }
 }
 
-/** Proposes a command in its log format. `queue` is that of its part, if it has one. */
+/** Proposes a command in its log format. `queue` is the apply queue of the command's part, if any. */
 const propose = ({ raft, requestTimeout }: Options, command: Uint8Array | string, queue: ApplyQueue | undefined) => {
   if (queue?.isFull !== true) {
     return Effect.flatMap(raft.propose(command), (reply) => awaitReply(reply, requestTimeout))

@@ -1,9 +1,9 @@
 /**
  * Bounds the commands that a node applies again after a restart.
  *
- * The engine takes the next snapshot when the log is as large as the previous one. Alongside a database of 1 GB, that
- * is 20 million typed commands, which a restart replays while the database skips its own. So the node also requests a
- * snapshot after a fixed number of commands whose state is only in memory.
+ * The engine takes the next snapshot when the log is as large as the previous snapshot. Alongside a database of 1 GB,
+ * that is 20 million typed commands, which a restart replays while the database skips the commands that it contains. So
+ * the node also requests a snapshot after a fixed number of commands whose state is only in memory.
  */
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"

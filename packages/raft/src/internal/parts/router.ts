@@ -1,6 +1,6 @@
 /**
- * The router dispatches committed commands to the state machines of a node: that of the typed services, which applies
- * them synchronously, and the apply queue of each part.
+ * The router dispatches committed commands to the state machines of a node: to the typed services, which apply
+ * them synchronously, and to the apply queue of each part.
  *
  * It also tracks which state machines all members run. A member of the previous version skips the commands of a state
  * machine that it lacks, and would diverge. So these commands wait until the cluster has enabled the capability
@@ -89,7 +89,7 @@ export class Router {
   apply(commands: PackedCommands, applyTyped: ApplyPacked | undefined): Effect.Effect<ReadonlyArray<unknown>> {
     let typed = 0
     while (typed < commands.length && TypedCommands.isTypedAt(commands, typed)) typed++
-    // Faster: such a batch needs no object per command.
+    // Faster: a batch of only typed commands needs no object per command.
     if (typed === commands.length && applyTyped !== undefined) return this.#applyTyped(commands, applyTyped)
     const owners = this.#ownersOf(commands)
     const offsets = owners.flatMap((owner, i) => owner === "typed" ? [i] : [])

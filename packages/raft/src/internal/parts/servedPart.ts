@@ -24,7 +24,7 @@ export const make = Effect.fnUntraced(function*(options: Options, part: HostedPa
     isReady: () => gate.isOpen() && queue?.isFull !== true,
     admit: (command) => {
       checkCommand(command)
-      // Without a prefix, such bytes would reach another service.
+      // Without a prefix, an unrecognized command would reach another service.
       if (part.recognizes?.(command) === false) throw new TypeError(`this is not a command of ${part.id}`)
       return part.encode(command)
     },

@@ -1,8 +1,8 @@
 /**
  * Responds to a transaction that another SQLite connection has committed to this member's file.
  *
- * The member acknowledges a write only once a quorum has the same outcome, until a quorum has the same hash of all
- * rows. If the rows differ, the divergence check rebuilds the member. The file is not treated as damaged, because the
+ * Until a quorum has reported the same hash of all rows, the member acknowledges only writes whose outcome a quorum
+ * shares. If the rows differ, the divergence check rebuilds the member. The file is not treated as damaged, because the
  * transaction may be harmless, or may have run on every member.
  */
 import type { Raft } from "effect-raft/Raft"
@@ -29,7 +29,8 @@ export class ExternalWrites {
   }
 
   /**
-   * Compares all rows after each external write. Format version 1 cannot, so the file stays suspect until the upgrade.
+   * Compares all rows after each external write. Format version 1 has no such command, so the file stays suspect until
+   * the upgrade.
    */
   run(raft: Pick<Raft["Service"], "propose">, { awaitAgreement, format }: Options): Effect.Effect<never> {
     const compare = Effect.orElseSucceed(

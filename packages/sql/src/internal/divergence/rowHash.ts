@@ -50,7 +50,7 @@ export class RowHash {
   /** Runs a command inside a SQLite transaction. Returns its result and the hash of the rows that it wrote. */
   ofCommand<A>(command: Command, run: () => A): readonly [A, string] {
     const { database } = this.#connection
-    // A trigger would make some schema changes fail. They are rare, so their tables are hashed in full.
+    // A trigger would make some schema changes fail. Schema changes are rare, so their tables are hashed in full.
     if (command.steps.some(({ sql }) => this.#connection.kindOf(sql) === "schema")) {
       return [run(), this.#ofTables(this.#namedIn(command))]
     }

@@ -26,7 +26,10 @@ const [pollInterval, rejectedDelay] = [1000, 60_000] as const
 export interface FormatUpgrade {
   /** The version in which to encode commands. It can lag behind the database, and it never decreases. */
   readonly version: FormatVersion
-  /** Upgrades the database if all members support that. Run it before a statement. A failure is not the statement's. */
+  /**
+   * Upgrades the database if all members support that. Run it before a statement. If it fails, the statement has not
+   * run.
+   */
   readonly ensure: Effect.Effect<void, NotLeader | Busy | Fatal>
 }
 
@@ -68,7 +71,7 @@ class Upgrader implements FormatUpgrade {
       : Effect.catchTag(this.#beforeStatement, "Unknown", unknownAsBusy)
   )
 
-  /** Checks until the database is upgraded. An empty database is left to its first statement. */
+  /** Checks until the database is upgraded. An empty database is upgraded by its first statement instead. */
   readonly run: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     while (this.version === 1) {
       this.#isRejected = false

@@ -39,8 +39,8 @@ interface Waiter extends Proposal {
 }
 
 const complete = ({ after, bytes, reply }: Waiter, { commands, number, replies = [] }: Batch): void => {
-  // Statements have unique seeds, but control commands such as `VACUUM` repeat. An equal one may supply the reply only
-  // if it runs after the proposal, because it then has the same effect.
+  // Statements have unique seeds, but control commands such as `VACUUM` repeat. An equal command may supply the reply
+  // only if it runs after the proposal, because it then has the same effect.
   if (number <= after) return
   const offset = commands.findIndex(({ payload }) =>
     payload.length === bytes.length && Buffer.compare(payload, bytes) === 0

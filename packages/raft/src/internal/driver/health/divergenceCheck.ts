@@ -80,8 +80,8 @@ const burstMillis = 500
 const urgentTimeout = 250
 
 /**
- * How long a snapshot waits for a comparison, in milliseconds, plus twice the duration of the last one. It exceeds the
- * time in which a mismatch becomes a dispute.
+ * How long a snapshot waits for a comparison, in milliseconds, plus twice the duration of the last comparison. It
+ * exceeds the time in which a mismatch becomes a dispute.
  */
 const snapshotTimeout = 3000
 
@@ -95,7 +95,7 @@ const never = Number.POSITIVE_INFINITY
  * `isUrgent`, requests that the leader starts a check immediately. `isCopy` marks the hash of an unconfirmed copy.
  *
  * A node with several state machines reports their hashes in `parts`. Its `state` is then only for members that still
- * run one of them alone.
+ * run a single state machine.
  */
 const Message = Schema.Struct({
   after: Schema.Natural,
@@ -371,7 +371,7 @@ export class DivergenceCheck {
     return Effect.sync(() => this.send({ after: this.lastApplied }))
   }
 
-  /** Resumes the waiters whose state is agreed. Returns the milliseconds until the next request for the others. */
+  /** Resumes the waiters whose state is agreed. Returns the milliseconds until the next urgent request. */
   private serveWaiters(): number {
     if (this.waiters.size === 0) return never
     const { clock, id, membership } = this.options
@@ -434,7 +434,7 @@ export class DivergenceCheck {
     return this.hashes.isComplete(this.inUse, after, this.options.membership())
   }
 
-  /** Handles a request for this node's hashes at index `after`. If one is missing, the capture is repeated. */
+  /** Handles a request for this node's hashes at index `after`. If a hash is missing, the capture is repeated. */
   private handleRequest(after: Index): void {
     const hashes = this.hashes.get(after, this.options.id)
     if (hashes.length > 0) this.reportHash({ after, hashes })

@@ -186,7 +186,7 @@ export class Rebuild {
   private readonly replaceSnapshot = Effect.gen({ self: this }, function*() {
     const { applier, requestEntry, takeSnapshot } = this.options
     while (this.hasSuspectSnapshot && !this.isWanted.isOpen()) {
-      // The engine takes no second snapshot at the same index, and a member may be waiting for that of an idle leader.
+      // A new snapshot needs a new index. An idle leader appends an entry, because a member may need its snapshot.
       if (applier.lastApplied() > this.suspectUpTo) yield* Effect.raceFirst(takeSnapshot, this.isWanted.await)
       else requestEntry()
       yield* Effect.sleep(pollInterval)
@@ -225,12 +225,12 @@ export class Rebuild {
     )
     if (fetched === undefined) return
     const { bytes, isVerified, position } = fetched
-    // Any snapshot that the leader sends afterwards is then newer than this one.
+    // Wait for the commit index, so that any later snapshot from the leader is newer than the fetched snapshot.
     for (let waited = 0; current.state.commit < position.index; waited += pollInterval) {
       if (waited >= catchUpTimeout) return yield* new FetchFailed({ message: `its log is behind that of ${source}` })
       yield* Effect.sleep(pollInterval)
     }
-    // One that it has sent already repairs the state too, and may be older, which would move the state backward.
+    // A pending snapshot from the leader repairs the state too. If it is older, restoring both would undo entries.
     if (applier.isRestorePending()) return
     this.fetchedUpTo = position.index
     this.markAsCopy(position.index, !isVerified)
