@@ -117,7 +117,7 @@ it.effect.each(seeds)(
       let corruptions = 0
       const faultsOf = ({ disk, id, raft }: ReturnType<typeof get>) => ({
         corrupt: Effect.sync(() => {
-          if (seed % 5 > 0 && disk.content.items.length > 0) disk.content.items[0] = `wrong ${corruptions++}`
+          if (corruptions < seed % 5 && disk.content.items.length > 0) disk.content.items[0] = `wrong ${corruptions++}`
         }),
         damage: Effect.sync(() => {
           damaged.add(id)
@@ -129,6 +129,11 @@ it.effect.each(seeds)(
         heal: network.heal,
         snapshot: background(raft.snapshot)
       })
+      // Without calm periods, a member would suffer its next fault before a comparison could outvote it.
+      const recover = Effect.andThen(network.heal, () => {
+        for (const { disk } of all()) disk.delay = 0
+        return TestClock.adjust(12_000)
+      })
       for (let step = 0; step < 24; step++) {
         const [first, second, third] = (yield* Random.shuffle(all())).map(faultsOf)
         // Independent faults rarely coincide like this.
@@ -139,12 +144,15 @@ it.effect.each(seeds)(
           third!.damage,
           TestClock.adjust(4000)
         ], { discard: true })
-        yield* step === seed % 2 ? together : yield* Random.choice(Object.values(first!))
+        yield* step % 12 === seed % 2
+          ? together
+          : step % 4 === 2
+          ? recover
+          : yield* Random.choice(Object.values(first!))
         yield* write(yield* Random.choice(ids), `word ${step}`)
         yield* TestClock.adjust(yield* Random.choice([10, 300, 1500, 4000]))
       }
-      yield* network.heal
-      for (const { disk } of all()) disk.delay = 0
+      yield* recover
       // A restart is the documented way forward for a member that finds no source.
       for (const id of ids) {
         yield* Effect.andThen(write(id, `last ${id}`), TestClock.adjust(12_000))
