@@ -35,6 +35,12 @@ export class Transaction implements TransactionState {
   isFinal = false
   /** The time that a replay of its statements takes, in milliseconds. Only a member measures it. */
   replayCost = 0
+  /** The total time of its replays so far, in milliseconds. */
+  replayed = 0
+  /** Whether this attempt has had a reservation. */
+  hasReserved = false
+  /** The statements that ran on this member. They need no trial: see `workers/writeTrial.ts`. */
+  readonly executed: Array<Step> = []
   contention: Contention | undefined
   /**
    * On a member, the name that a remote client assigned to all attempts of the transaction. It is set even without

@@ -90,7 +90,7 @@ const validateOnFailure = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effe
 export const make = Effect.fnUntraced(function*(backend: Backend, options: Options) {
   const { transformQueryNames, transformResultNames } = options
   const makeRequests = yield* EncodeRequest.make
-  const transactions = new WeakMap<Connection, ConflictRetry.Attempt & { readonly transaction: ClientTransaction }>()
+  const transactions = new WeakMap<Connection, Required<Pick<ConflictRetry.Attempt, "restore" | "transaction">>>()
   const connectTo = (target: Connections.Target) => Connections.make(backend, makeRequests, target)
 
   const plain = connectTo(undefined)
@@ -113,9 +113,13 @@ export const make = Effect.fnUntraced(function*(backend: Backend, options: Optio
       new Transaction(purpose === "withoutForeignKeys", attempt.contention)
     )
     attempt.transaction = transaction
-    yield* Effect.addFinalizer(() => transaction.close())
     const connection = connectTo(transaction)
-    transactions.set(connection, { ...attempt, transaction })
+    transactions.set(connection, { restore: attempt.restore, transaction })
+    yield* Effect.addFinalizer(() => {
+      // Faster: a minor garbage collection keeps the values of a `WeakMap` alive.
+      transactions.delete(connection)
+      return transaction.close()
+    })
     return connection
   })
 

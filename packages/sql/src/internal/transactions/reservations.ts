@@ -45,13 +45,6 @@ export const conflictsToReserve = 3
 const isStarving = ({ conflicts }: Contention): boolean =>
   conflicts >= conflictsToReserve && Number.isInteger(Math.log2(conflicts / conflictsToReserve))
 
-/** What a member tracks for one attempt of a transaction. */
-interface Attempt {
-  /** The milliseconds spent on replays. */
-  replayed: number
-  hasReserved: boolean
-}
-
 /** The use of a reservation through this member. */
 interface Activity {
   inFlight: number
@@ -131,7 +124,6 @@ class Reserver {
 export class Reservations {
   readonly #queue: ReservationQueue
   readonly #lease: number
-  readonly #attempts = new WeakMap<Transaction, Attempt>()
   /**
    * The transaction whose changes the write connection still holds, unless other work has used the connection since.
    */
@@ -200,13 +192,11 @@ export class Reservations {
 
   /** Determines whether a transaction reserves before its next statement. An attempt reserves at most once. */
   #reserves(transaction: Transaction, contention: Contention): boolean {
-    const attempt = this.#attempts.get(transaction) ?? { replayed: 0, hasReserved: false }
-    this.#attempts.set(transaction, attempt)
-    if (this.#loaded !== transaction) attempt.replayed += transaction.replayCost
-    attempt.hasReserved ||= this.#queue.has(contention.name)
-    const isDue = contention.startsReserved === true || attempt.replayed > maxReplay || isStarving(contention)
-    if (attempt.hasReserved || !isDue) return false
-    attempt.hasReserved = true
+    if (this.#loaded !== transaction) transaction.replayed += transaction.replayCost
+    transaction.hasReserved ||= this.#queue.has(contention.name)
+    const isDue = contention.startsReserved === true || transaction.replayed > maxReplay || isStarving(contention)
+    if (transaction.hasReserved || !isDue) return false
+    transaction.hasReserved = true
     return true
   }
 }

@@ -152,8 +152,12 @@ export class WorkerClient {
 
   #settle(response: CallResponse<never>): void {
     const pending = this.#pending.get(response.id)
+    if (pending === undefined) return
     this.#pending.delete(response.id)
-    pending?.resume?.(response)
+    const { resume } = pending
+    // Faster: a `Map` keeps deleted values reachable from its earlier hash tables until a major garbage collection.
+    pending.resume = undefined
+    resume?.(response)
   }
 
   #receive(message: CallResponse<never> | Started): void {

@@ -8,16 +8,18 @@
  */
 import { Busy } from "effect-raft/RaftError"
 import * as Effect from "effect/Effect"
-import { type Backend, optimisticRead } from "../client/backend.ts"
-import type { Command, Step } from "../protocol/statement.ts"
+import { type Backend, optimisticRead, Transaction } from "../client/backend.ts"
+import type { Command } from "../protocol/statement.ts"
 import { orBusy } from "../transactions/optimisticExecution.ts"
 import { catchStopped } from "./statementTimeout.ts"
 import type { Writer } from "./writer.ts"
 
 /** Adds trials to a member's backend. */
 export const withTrials = (backend: Backend, writer: Pick<Writer, "call" | "proven" | "whyBlocked">): Backend => {
-  const executed = new WeakSet<Step>()
-  const needsTrial = (step: Step) => !writer.proven.has(step.sql) && !executed.has(step)
+  const needsTrial = (command: Command): boolean => {
+    const executed = new Set(command instanceof Transaction ? command.executed : undefined)
+    return command.steps.some((step) => !executed.has(step) && !writer.proven.has(step.sql))
+  }
   const tryAndCommit = Effect.fnUntraced(function*(command: Command) {
     // On a stale schema, the statement could fail immediately and still never terminate once it is logged.
     yield* backend.catchUp(optimisticRead)
@@ -31,14 +33,14 @@ export const withTrials = (backend: Backend, writer: Pick<Writer, "call" | "prov
     execute: (transaction, request) =>
       Effect.map(backend.execute(transaction, request), (outcome) => {
         const step = transaction.steps.at(-1)
-        if (step?.seed === request.seed) executed.add(step)
+        if (step?.seed === request.seed) transaction.executed.push(step)
         return outcome
       }),
     commit: (command) =>
       Effect.withFiber((fiber) => {
         const reason = writer.whyBlocked(fiber)
         if (reason !== undefined) return Effect.fail(new Busy({ kind: "Lagging", retryAfter: 1000, reason }))
-        return command.steps.some(needsTrial) ? tryAndCommit(command) : backend.commit(command)
+        return needsTrial(command) ? tryAndCommit(command) : backend.commit(command)
       })
   }
 }
