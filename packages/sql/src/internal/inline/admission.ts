@@ -10,7 +10,7 @@ import { ownTable } from "../determinism/authorizer.ts"
 /** The largest row or index key that a query may visit. SQLite reads through a large value to reach later columns. */
 export const maxRowBytes: number = 32 * 1024
 
-/** The event loop compiles the schema after each change, and the query once. */
+/** Limits on compilation, which runs on the event loop: once per schema change, and once per query. */
 const [maxSchemaBytes, maxInstructions, maxCursors] = [64 * 1024, 128, 8] as const
 
 /** Loading the schema also reads the statistics, and the planner tries every index of a table. */
@@ -75,13 +75,13 @@ const mayNest = (database: DatabaseSync, sql: string): boolean => {
     views.some(({ name }) => /["'`[\]]/.test(String(name)) || text.includes(String(name).toUpperCase()))
 }
 
-/** The planner also works on outer joins that it omits from the bytecode, and a bound `LIMIT` repeats that each run. */
+/** Joins take time to plan even if the bytecode omits them, and a `LIMIT` parameter makes SQLite replan each run. */
 const hasManyJoins = (sql: string): boolean => sql.split(/\bjoin\b/i).length > maxCursors
 
 /** Whether the schema may be slow to load, or make a query slow to plan. */
 const hasLargeSchema = (database: DatabaseSync): boolean => {
   const numberOf = (sql: string) => Number(database.prepare(sql).get()?.["n"] ?? 0)
-  // The limit bounds the scan. That many of the smallest pages exceed `maxStatisticsBytes`.
+  // The limit bounds the scan: 1,000 pages of the minimum size already exceed `maxStatisticsBytes`.
   const statistics = "SELECT pgsize FROM dbstat WHERE name = 'sqlite_stat1' LIMIT 1000"
   const indexes = "SELECT count(*) AS n FROM sqlite_schema WHERE type = 'index' GROUP BY tbl_name"
   return numberOf("SELECT total(length(sql)) AS n FROM sqlite_schema") > maxSchemaBytes ||

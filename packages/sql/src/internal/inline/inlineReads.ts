@@ -1,9 +1,9 @@
 /**
  * Runs frequent, cheap queries on the node's event loop, which saves the round trip to a reader process.
  *
- * A query is judged after it has succeeded in a reader several times (see `admission.ts`). All verdicts are void once
- * the writer reports a statement that may have changed a plan or written a large row. Until it has responded to every
- * batch, such a statement may have committed unreported, so queries wait or go to a reader.
+ * After a query has succeeded in a reader several times, `admission.ts` decides whether it may run inline. These
+ * verdicts are invalidated when the writer reports a statement that may have changed a plan or written a large row. A
+ * batch in flight may contain such a statement, so queries wait for the writer's response or go to a reader.
  */
 import * as Monotonic from "effect-raft/shared/Monotonic"
 import * as Clock from "effect/Clock"
@@ -27,13 +27,13 @@ const runsBeforeVerdict = 8
 /** How long an inline query may take, in milliseconds. */
 const queryBudget = 1
 
-/** How often a query waits for the writer's batches, if new ones keep arriving, before it goes to a reader. */
+/** The maximum number of times that a query waits for the writer's batches. It then goes to a reader. */
 const maxDrains = 2
 
 /** The number of runs that go to a reader after an inline run has given up. */
 const runsAfterGivingUp = 32
 
-/** The pause after a verdict for each page that it read, in milliseconds: about twenty times the time to read one. */
+/** The delay before the next verdict, in milliseconds per page read. It limits scanning to about 5 % of the time. */
 const pausePerPage = 0.1
 
 /** Common table expressions are excluded, because nested ones can take exponential time to compile. */
@@ -98,7 +98,7 @@ export class InlineReads {
     if (isDue && this.#options.now() >= this.#nextVerdictAt) this.#judge(sql, tracked)
   }
 
-  /** Voids all verdicts and measurements. Those in progress are written to the discarded maps. */
+  /** Invalidates all verdicts and measurements. A verdict in progress writes to the old maps, so it is dropped too. */
   invalidate(): void {
     this.#measured = new Map()
     this.#forgetQueries()
@@ -128,7 +128,7 @@ export class InlineReads {
 }
 
 /**
- * Puts inline reads in front of a pool of readers. Close the scope before the writer's, so that it can delete the WAL.
+ * Puts inline reads in front of a pool of readers. Close this scope first, so that the writer can delete the WAL.
  */
 export const open = Effect.fnUntraced(function*(
   health: Pick<FileHealth, "file" | "isConfirmed">,

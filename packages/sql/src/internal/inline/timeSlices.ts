@@ -38,7 +38,7 @@ export class TimeSlices {
     this.#resumeWhile(() => true)
   }
 
-  /** If it returns false, the next slice is scheduled. */
+  /** Whether a query may run now. If not, the next slice is already scheduled. */
   #mayRun(): boolean {
     return this.#isClosed || this.#waiting.size === 0 && this.#hasTime()
   }
@@ -56,7 +56,7 @@ export class TimeSlices {
   })
 
   readonly #wait = Effect.callback<void>((resume) => {
-    // The fiber may have yielded since `run`, and no slice would follow one that ended without waiters.
+    // Check again: if the fiber has yielded since `run`, the slice may have ended and nothing would resume it.
     if (this.#mayRun()) return resume(Effect.void)
     const waiter = () => resume(Effect.void)
     this.#waiting.add(waiter)

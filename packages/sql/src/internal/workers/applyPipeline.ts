@@ -4,7 +4,7 @@
  * A worker message may have to wait for a CPU. If the node waited for each response, a busy machine would apply one
  * command at a time. The writer handles calls in order, so a later call sees all earlier commands.
  *
- * Most commands have their caller on another node. They are buffered until something local depends on them, because
+ * On a follower, most commands have no local caller. They are buffered until a local request needs them, because
  * waking the writer takes longer than applying a command.
  */
 import * as Effect from "effect/Effect"
@@ -85,7 +85,7 @@ export class ApplyPipeline {
     this.#worker.scheduleFlush()
   }))
 
-  /** Returns an effect that waits for the result. */
+  /** Queues a batch for the writer, and returns an effect that waits for its result. */
   send(batch: Batch, onApplied: (applied: Applied) => void): Effect.Effect<Applied> {
     const sent: Sent = { result: undefined, waiters: new Set() }
     this.#last = sent
@@ -103,7 +103,7 @@ export class ApplyPipeline {
     return this.#await(sent)
   }
 
-  /** Forgets a failure, once the database that failed has been replaced. */
+  /** Clears `failure`. Call it after the failed database has been replaced. */
   reset(): void {
     this.#last = this.failure = undefined
   }

@@ -1,8 +1,9 @@
 /**
  * A pool of reader processes, so that a slow query blocks neither commands nor other queries.
  *
- * Cancelling a query kills its process, and a view cannot move to another process. Views therefore have their own
- * readers, and share one only when there are more views than readers. Verdicts on inline queries have one more.
+ * Cancelling a query kills its process, and a view (an open read transaction) cannot move to another process. Views
+ * therefore use separate readers, and share a reader only when there are more views than readers. One further reader
+ * decides which queries may run inline: see `inline/admission.ts`.
  */
 import { Busy } from "effect-raft/RaftError"
 import * as Effect from "effect/Effect"
@@ -30,8 +31,8 @@ const maxWaiting = 10_000
 /** The maximum number of queries sent to a reader in one batch. */
 const maxBatchSize = 64
 
-/** The maximum number of SQL strings remembered as fast. */
-const maxFast = 1000
+/** The limits of the SQL strings recorded as fast: their number, and the length of each. */
+const [maxFast, maxFastLength] = [1000, 10_000] as const
 
 /** A reader is stopped after one to two idle periods of this many milliseconds. */
 const idlePeriod = 15_000
@@ -84,7 +85,7 @@ class Pool {
     this.#options = options
   }
 
-  /** Makes readers open the new file. They close the old one now, because its space is not free until then. */
+  /** Makes readers open the new file. They close the old file immediately, to free its disk space. */
   onReplaced(): void {
     this.generation++
     for (const { worker } of this.#readers) worker.send("closeCurrent", [], () => {})
@@ -172,7 +173,7 @@ class Pool {
     }
   })
 
-  /** A background loop that stops idle readers. One reader for queries stays, because starting one is slow. */
+  /** A background loop that stops idle readers. It keeps one query reader, because process startup is slow. */
   readonly retire: Effect.Effect<never> = Effect.forever(Effect.delay(
     Effect.suspend(() => {
       const candidates = this.#readers.filter((reader) => reader !== this.#queryReaders[0])
@@ -227,7 +228,7 @@ class Pool {
     if (worker.failure !== undefined) this.#scheduleDispatch()
   }
 
-  /** Takes a query back from its reader. */
+  /** Abandons a query on its reader, so that it can be queued again. */
   #recall(query: Query): void {
     query.sent?.reader.worker.abandon(query.sent.id)
     query.sent?.reader.queries.delete(query)
@@ -272,7 +273,7 @@ class Pool {
       const respond = (response: CallResponse<Outcome>) => {
         reader.queries.delete(query)
         if ("thrown" in response || response.isSlow === true) this.#fast.delete(request.sql)
-        else if (this.#fast.size < maxFast) this.#fast.add(request.sql)
+        else if (this.#fast.size < maxFast && request.sql.length <= maxFastLength) this.#fast.add(request.sql)
         resume(resultOf(response, rejectOutcome))
       }
       reader.queries.add(query)

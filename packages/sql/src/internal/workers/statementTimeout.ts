@@ -45,8 +45,8 @@ export const timeoutIn = (fiber: Fiber.Fiber<unknown, unknown>, fallback: number
 }
 
 /**
- * Whether a request stops waiting for a log entry that has been running this long. The entry may be the request's own
- * write, which was within the timeout in its trial, so the limit is twice the timeout.
+ * Whether a request should stop waiting for a log entry that has run for `entryMillis`. The limit is twice the timeout,
+ * because the entry may be the request's own write, and may take longer than it did in its trial.
  */
 export const isOverdue = (entryMillis: number, timeout: number): boolean => entryMillis > 2 * timeout
 

@@ -10,7 +10,7 @@ import { decode, encodeV2 } from "../protocol/commandCodec.ts"
 import { unpack } from "../protocol/packedCommands.ts"
 import type { LogCommand } from "../protocol/statement.ts"
 
-/** An entry is stuck after `statementTimeout`, but within this range of milliseconds. */
+/** An entry counts as stuck after `statementTimeout`, clamped to this range of milliseconds. */
 const [minStuckMillis, maxStuckMillis] = [1000, 15_000] as const
 
 /** An entry is stuck after it has crashed this many processes, not counting the first. */
@@ -19,7 +19,7 @@ const maxCrashes = 2
 /** The number of characters of SQL in a description. */
 const maxSqlLength = 200
 
-/** The error of the calls between an abandoned entry and the restore. */
+/** The error message of calls made after a stuck entry was abandoned, until the snapshot is restored. */
 export const awaitsRestore = "this node is replacing a stuck entry with a snapshot"
 
 /** The entry that a call is applying. */
@@ -61,7 +61,7 @@ const sqlOf = (command: LogCommand | undefined): string => {
 export class StuckApply implements StuckEntries {
   /** The indexes that each new writer process must skip. */
   readonly skipped: Array<number> = []
-  /** The index of an entry that a snapshot replaces. A new writer process that lacks it waits for the restore. */
+  /** The index of a stuck entry that a snapshot will replace. A new writer process waits for that snapshot. */
   abandoned = 0
   /** The duration after which an entry is stuck, in milliseconds. */
   readonly stuckMillis: number
@@ -84,7 +84,7 @@ export class StuckApply implements StuckEntries {
     return this.millis >= this.stuckMillis ? this.#running?.statements ?? [] : []
   }
 
-  /** Why requests that have waited too long for the writer fail. */
+  /** The error message for requests that time out behind the current entry. */
   get reason(): string {
     return `this node is still applying entry ${this.#last?.position.index}; run \`effect-raft alarms\` for details`
   }

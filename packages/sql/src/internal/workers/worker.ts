@@ -1,6 +1,7 @@
 /**
- * The entry point of a worker process, which keeps SQLite where it can be killed. A worker hosts either the writable
- * database or read connections, and handles calls in order. It does not import Effect, so that it starts fast.
+ * The entry point of a worker process, which isolates SQLite so that a statement can be killed. A worker hosts either
+ * the writable database or read connections, and handles calls in order. It does not import Effect, so that it starts
+ * fast.
  */
 import { isBusy } from "@effect-raft/storage/LockFile"
 import { writeSync } from "node:fs"
@@ -67,7 +68,7 @@ export type CallResponse<A> =
     readonly damage?: Damage
   }
 
-/** Announces that a suspect call starts, or starts to apply the log index `entry`. */
+/** Sent before a suspect call starts, and before it applies each log entry. */
 export interface Started {
   readonly started: number
   readonly entry: number
@@ -110,12 +111,12 @@ const targetOf = ({ file, scans, skipped = [], transfers, writes }: Role, onEntr
   return new Database(new FileStore(file), { onEntry, skipped, now: () => Number(process.hrtime.bigint()) / 1e6 })
 }
 
-/** The calls that work after an abandoned entry. */
+/** The calls that are allowed while the writer waits for a snapshot to replace a stuck entry. */
 const beforeRestore: ReadonlySet<string> = new Set(
   ["position", "markForDiscard", "discardDamaged", "beginRestore", "close"]
 )
 
-/** The calls whose results can be acknowledged. */
+/** The calls whose results reach an application. Each is checked for external writes to the file. */
 const executing: ReadonlySet<string> = new Set(["apply", "speculate", "execute", "trial"])
 
 class Server {

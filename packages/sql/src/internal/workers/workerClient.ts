@@ -3,7 +3,7 @@
  *
  * A call with a timeout is a statement, which changes nothing permanently. A statement that times out or is abandoned
  * is cancelled by killing the process. The other unanswered calls are sent to a new process, in their original order.
- * After a crash they are sent as suspects, and a statement that crashes the process again fails.
+ * After a crash they are marked `isSuspect`, so that a second crash identifies the statement to fail.
  */
 import * as Effect from "effect/Effect"
 import { crashed, StatementStopped, timedOut } from "./statementTimeout.ts"
@@ -28,13 +28,13 @@ export interface Hooks {
   readonly onProgress?: (progress: Progress) => void
   /** Called when a process has exited, before its calls are sent again. */
   readonly onExit?: () => void
-  /** Called when a call that is not a statement has crashed a process again. It must call `restart`, now or later. */
+  /** Called when a call other than a statement crashes a second process. The hook must eventually call `restart`. */
   readonly onCrash?: (call: Started, cause: string, restart: () => void) => void
   /** How long an abandoned statement may run, in milliseconds. */
   readonly grace?: () => number
 }
 
-/** An abandoned statement may run for about as long as it takes to start a process, in milliseconds. */
+/** How long an abandoned statement may run before it is killed, in milliseconds: about one process startup. */
 export const defaultGrace = 100
 
 /** The number of processes in a row that may exit before they have opened the database. */

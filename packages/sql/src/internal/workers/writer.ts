@@ -29,7 +29,7 @@ const statements: ReadonlySet<string> = new Set<NameIn<Database>>(
 /** The delay before a process that has crashed repeatedly is replaced, in milliseconds. */
 const restartDelay = 1000
 
-/** How long a call may delay the shutdown, in milliseconds. The log still has a command that is cut short. */
+/** How long a call may delay the shutdown, in milliseconds. An interrupted command is replayed at the next start. */
 const shutdownGrace = 1000
 
 /** The limits of the proven SQL strings: their number, and the length of each. */
@@ -48,7 +48,7 @@ export class Writer {
   readonly proven = new Set<string>()
   /** The SQL strings of stuck entries. They are never proven again, or a caller's retry would get stuck too. */
   readonly #disproven = new Set<string>()
-  /** Called first after each batch that may have made queries more expensive. */
+  /** Called after each batch that may have made queries more expensive, before its callers resume. */
   onChangedCosts: (() => void) | undefined
   /** Why statements are rejected until the database is rebuilt. See `replica/fileHealth.ts`. */
   damage: string | undefined
