@@ -237,7 +237,7 @@ export const sql: ReadonlyArray<Row> = [
   {
     name: "write-is-logged-without-a-trial",
     file: "sql/writeTrial.ts",
-    find: "command.steps.some(needsTrial)",
+    find: "needsTrial(command)",
     replace: "command.steps.every(needsTrial)",
     removes: "tries a command if any of its statements is unproven",
     test: "packages/sql/test/writeTrial.test.ts"
