@@ -1,7 +1,7 @@
 /** Tests that wait queues keep the rules of 0f91b06 until all members are upgraded. */
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, it } from "@effect/vitest"
-import { Clock, Effect } from "effect"
+import { Clock, Effect, Option } from "effect"
 import { Locks, Raft } from "effect-raft"
 import { join } from "node:path"
 import { pathToFileURL } from "node:url"
@@ -40,3 +40,17 @@ it.effect("dead waiters expire identically on members of both versions, and fast
       assert.isBelow(yield* failover, 14_500)
     }), { config: { electionTimeout: 500, heartbeatInterval: 75 }, members: { n1: { priority: 2 } } })
 })
+
+it.effect("a try-lock that finds the lock held leaves the queue, and does not block an older member", () =>
+  TestCluster.scenario(
+    (options: Raft.Options) => (options.id === "n2" ? older : Locks).layer(options),
+    (cluster) =>
+      Effect.gen(function*() {
+        yield* Effect.sleep(3000)
+        const attempt = Locks.withLockIfAvailable(Effect.void, "a")
+        assert.isTrue(Option.isNone(yield* cluster.node("n1").run(Locks.withLock(attempt, "a"))))
+        assert.isTrue(Option.isSome(yield* cluster.node("n3").run(attempt)))
+        yield* cluster.node("n2").run(older.withLock("a", () => Effect.void))
+      }),
+    { config: { electionTimeout: 500, heartbeatInterval: 75 } }
+  ))
