@@ -169,9 +169,10 @@ describe("a member over HTTP", () => {
     Object.assign(new TypeError("fetch failed"), { cause: Object.assign(new Error(`it was ${code}`), { code }) })
 
   const errors = [
-    ["Absent", true, ["ENOTFOUND", "EAI_AGAIN", "EHOSTUNREACH", "ENETUNREACH", "UND_ERR_CONNECT_TIMEOUT"]],
-    ["Absent", false, ["ECONNRESET", "EPIPE", "UND_ERR_SOCKET"]],
-    ["Certificate", true, ["CERT_HAS_EXPIRED", "ERR_TLS_CERT_ALTNAME_INVALID", "ERR_SSL_WRONG_VERSION_NUMBER"]],
+    ["Absent", true, ["ENOTFOUND", "EAI_AGAIN", "UND_ERR_CONNECT_TIMEOUT"]],
+    ["Absent", false, ["ECONNRESET", "EPIPE", "UND_ERR_SOCKET", "EHOSTUNREACH", "ENETUNREACH"]],
+    ["Certificate", false, ["ERR_SSL_WRONG_VERSION_NUMBER"]],
+    ["Certificate", true, ["CERT_HAS_EXPIRED", "ERR_TLS_CERT_ALTNAME_INVALID"]],
     ["Certificate", true, ["UNABLE_TO_VERIFY_LEAF_SIGNATURE", "INVALID_CA", "INVALID_PURPOSE", "PATH_LENGTH_EXCEEDED"]]
   ] as const
   it.effect.each(errors)(

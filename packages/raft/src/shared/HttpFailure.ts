@@ -48,10 +48,25 @@ export const ofStatus = (status: number, isRedirected: boolean): HttpFailure => 
   isCertain: !isRedirected && rejections.includes(status)
 })
 
-/** Node errors that occur before anything is sent. Browsers hide the cause, so a browser's request may have arrived. */
-const unsent = /ECONNREFUSED|ENOTFOUND|EAI_AGAIN|EHOSTUNREACH|ENETUNREACH|CONNECT_TIMEOUT|INVALID_URL|bad port/
-/** TLS handshake errors, which also precede the request. Not all of OpenSSL's error names contain "CERT". */
-const untrusted = /CERT|CRL_|ERR_(?:SSL|TLS)|UNABLE_TO_|INVALID_(?:CA|PURPOSE)|PATH_LENGTH_EXCEEDED|HOSTNAME_MISMATCH/
+/** Codes for a connection that was never established. */
+const unconnected = /^(?:ECONNREFUSED|ENOTFOUND|EAI_AGAIN|UND_ERR_CONNECT_TIMEOUT|ERR_INVALID_URL)$/
+/** Codes for a rejected certificate. Not all of OpenSSL's names for these contain "CERT". */
+const untrusted = /CERT|CRL_|^UNABLE_TO_|INVALID_(?:CA|PURPOSE)|PATH_LENGTH_EXCEEDED|HOSTNAME_MISMATCH/
+/** Codes for a TLS handshake that the server rejected. Other TLS errors can also occur after the request was sent. */
+const rejectedHandshake = /_ALERT_(?:HANDSHAKE_FAILURE|PROTOCOL_VERSION|UNKNOWN_CA|UNRECOGNIZED_NAME)$/
+
+/** Whether an error proves that nothing was sent. Browsers hide the cause, so their errors never do. */
+const isUnsent = (error: unknown): boolean => {
+  if (!(error instanceof Error)) return false
+  // Node reports one error for each address of a host.
+  if (error instanceof AggregateError && error.errors.length > 0) return error.errors.every(isUnsent)
+  // The system call takes precedence, because codes such as EHOSTUNREACH also occur on an established connection.
+  const syscall: unknown = Reflect.get(error, "syscall")
+  if (syscall !== undefined) return syscall === "connect" || syscall === "getaddrinfo"
+  const code = String(Reflect.get(error, "code"))
+  return [unconnected, untrusted, rejectedHandshake].some((codes) => codes.test(code))
+    || error.message === "bad port" || isUnsent(error.cause)
+}
 
 /** Returns the codes and messages of an error and its causes. */
 const linesOf = (error: unknown): ReadonlyArray<string> => {
@@ -65,13 +80,13 @@ const linesOf = (error: unknown): ReadonlyArray<string> => {
 }
 
 /**
- * Classifies an error thrown by `fetch`.
+ * Classifies an error thrown by `fetch`. `isCertain` does not apply to an error from reading the response body.
  *
  * @category constructors
  * @since 0.1.0
  */
 export const ofError = (error: unknown): HttpFailure => {
-  const detail = linesOf(error).join(": ")
-  const isUntrusted = untrusted.test(detail)
-  return { reason: isUntrusted ? "Certificate" : "Absent", detail, isCertain: isUntrusted || unsent.test(detail) }
+  const lines = linesOf(error)
+  const isTls = lines.some((line) => untrusted.test(line) || /ERR_(?:SSL|TLS)/.test(line))
+  return { reason: isTls ? "Certificate" : "Absent", detail: lines.join(": "), isCertain: isUnsent(error) }
 }

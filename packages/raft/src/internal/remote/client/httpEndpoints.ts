@@ -2,6 +2,7 @@
 import * as Effect from "effect/Effect"
 import * as HttpFailure from "../../../shared/HttpFailure.ts"
 import type { Deadlines } from "../../primitives/deadlines.ts"
+import { readResponse } from "../protocol/clientMessages.ts"
 import * as CorsFallback from "./corsFallback.ts"
 import { type Attempt, cancelled, type Endpoints, type Failure, failureOf } from "./failover.ts"
 
@@ -60,6 +61,16 @@ const timedOut = (url: string, detail: string): Failure => ({
 })
 
 /**
+ * Adjusts the result of a request that a member may already have processed. Neither a failure nor an expired session
+ * then proves that its commands were not applied.
+ */
+const inDoubt = (url: string, result: string | Failure): string | Failure => {
+  if (typeof result !== "string") return { ...result, isCertain: false }
+  if (readResponse(result)?.not !== "session") return result
+  return failureOf(url, "Refused", "the session expired before the request was resent", false)
+}
+
+/**
  * Creates the endpoints. If `headers` is an effect, it is evaluated for each request, and once more if the server
  * denies access.
  */
@@ -78,14 +89,19 @@ export const make = (
     Effect.callback((resume) => {
       if (maySend?.() === false) return resume(Effect.succeed(cancelled(url)))
       const controller = new AbortController()
+      // The CORS fallback may send two copies of the request, and returns the result of only one.
+      let hasUncertainCopy = false
       const receive = async (): Promise<string | Failure> => {
         const reply = await cors.request(url, (type) => {
           const all = { "content-type": type, ...own }
-          return fetch(url, { method: "POST", headers: all, body, signal: controller.signal })
+          const sent = fetch(url, { method: "POST", headers: all, body, signal: controller.signal })
+          sent.catch((error) => void (hasUncertainCopy ||= !HttpFailure.ofError(error).isCertain))
+          return sent
         })
         // This timeout covers only the start of the response. A large body may take longer to transfer.
         deadlines.cancel(onHeadersTimeout)
-        return reply.status > 299 ? rejectionOf(url, reply) : await reply.text()
+        if (reply.status > 299) return rejectionOf(url, reply)
+        return await reply.text().catch((error) => inDoubt(url, networkFailure(url, error)))
       }
       const cancelTimers = () => {
         deadlines.cancel(onHeadersTimeout)
@@ -95,7 +111,7 @@ export const make = (
         cancelTimers()
         // Aborts the request, or the response that this client will not read.
         if (typeof result !== "string") controller.abort()
-        resume(Effect.succeed(result))
+        resume(Effect.succeed(hasUncertainCopy ? inDoubt(url, result) : result))
       }
       const onHeadersTimeout = () => settle(timedOut(url, "it did not respond in time"))
       const onBodyTimeout = () => settle(timedOut(url, "its response did not arrive in time"))
@@ -112,10 +128,10 @@ export const make = (
     if (!Effect.isEffect(headers)) return post(url, body, headers, attempt)
     const once = Effect.flatMap(headers, (own) => post(url, body, own, attempt))
     return Effect.timeoutOrElse(
-      Effect.flatMap(
-        once,
-        (result) => typeof result !== "string" && result.isDenied === true ? once : Effect.succeed(result)
-      ),
+      Effect.flatMap(once, (first) => {
+        if (typeof first === "string" || first.isDenied !== true) return Effect.succeed(first)
+        return first.isCertain ? once : Effect.map(once, (second) => inDoubt(url, second))
+      }),
       {
         duration: attempt.timeout,
         orElse: () => Effect.succeed(timedOut(url, "its response did not arrive in time"))
