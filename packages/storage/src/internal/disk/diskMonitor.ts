@@ -59,7 +59,8 @@ export const run = (
     while (true) {
       const current = file()
       const actualId = current && (yield* fileIdOf(current.path))
-      if (current !== watched) {
+      // After an error in the first check, the next check that finds the file identifies it.
+      if (current !== watched || (expectedId === "unknown" && actualId !== undefined)) {
         watched = current
         expectedId = actualId
         misses = 0
