@@ -156,6 +156,16 @@ const search = (
 }
 
 describe("the search of a model", () => {
+  it("leaves earlier states unchanged when an operator request changes a follower", () => {
+    const model = { setup: elected, allowance: {}, wishes: ["machine n2 waits", "crash n3"] }
+    const recorded = new Map<Transitions.World, string>()
+    search(model, (world) => {
+      recorded.set(world, serialize(world))
+      return serialize(world)
+    })
+    for (const [world, text] of recorded) assert.isTrue(serialize(world) === text)
+  })
+
   for (const [name, model] of Object.entries(models)) {
     it(`misses no state of ${name}`, () => {
       const fixed = new Set(model.wishes === undefined ? [] : ["n1"])

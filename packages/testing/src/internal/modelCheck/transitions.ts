@@ -284,7 +284,8 @@ export const after = ({ keepsSpent }: Limits, world: World, move: Move): World =
     EngineCluster.deliver(cluster, move.flight.to, [move.flight])
     return ended(cluster)
   }
-  const cluster = EngineCluster.copy(world.cluster, move.node.id)
+  // An operator request is a script command, which can change any node.
+  const cluster = EngineCluster.copy(world.cluster, move._tag === "AdminRequest" ? undefined : move.node.id)
   act(cluster, EngineCluster.nodeOf(cluster, move.node.id), move)
   return ended(cluster)
 }
