@@ -18,7 +18,7 @@ const restoration: RestoreCheck.Restoration = { backup: [10, 10], restore: [20, 
 
 type Request = readonly [invoked: number, word: string | undefined, response: string | undefined]
 
-const verdictOf = (...requests: ReadonlyArray<Request>) => {
+const verdictWith = <State>(model: Model.Model<State, Action, string>, ...requests: ReadonlyArray<Request>) => {
   const operations = requests.map(([invoked, word, response], client): Operation.Operation<Action, string> => ({
     client: `client ${client}`,
     action: word === undefined ? {} : { word },
@@ -26,10 +26,29 @@ const verdictOf = (...requests: ReadonlyArray<Request>) => {
     returned: invoked + 1,
     outcome: response === undefined ? { _tag: "Unknown" } : { _tag: "Ok", result: response }
   }))
-  return RestoreCheck.check(operations, list, [restoration])._tag
+  return RestoreCheck.check(operations, model, [restoration])._tag
 }
 
+const verdictOf = (...requests: ReadonlyArray<Request>) => verdictWith(list, ...requests)
+
 describe("after a restore", () => {
+  it("results are compared with the model's isSameResult", () => {
+    const model: typeof list = { ...list, isSameResult: (expected, actual) => expected === actual.toLowerCase() }
+    assert.strictEqual(verdictWith(model, [1, "a", "A"], [22, undefined, "A"]), "Linearizable")
+    assert.strictEqual(verdictWith(model, [1, "a", "A"], [22, undefined, "B"]), "NotLinearizable")
+  })
+
+  it("states with the same JSON are distinguished by the model's identify", () => {
+    const model: Model.Model<ReadonlySet<string>, Action, string> = {
+      initial: new Set(),
+      apply: (words, { word }) => word === undefined ? [words, [...words].join("")] : [new Set([...words, word]), ""],
+      identify: (words) => [...words].join("")
+    }
+    for (const order of ["ab", "ba"]) {
+      assert.strictEqual(verdictWith(model, [1, "a", ""], [1.5, "b", ""], [22, undefined, order]), "Linearizable")
+    }
+  })
+
   it("exactly the writes after the backup are lost", () => {
     assert.strictEqual(verdictOf([1, "a", "a"], [12, "b", "ab"], [22, undefined, "a"]), "Linearizable")
     assert.strictEqual(verdictOf([1, "a", "a"], [12, "b", "ab"], [22, undefined, ""]), "NotLinearizable")

@@ -2,6 +2,7 @@
  * Checks the linearizability of a history that includes a restore from backup, which loses the writes acknowledged
  * after the backup.
  */
+import * as Equal from "effect/Equal"
 import * as Linearizability from "../../Linearizability.ts"
 import type { Model } from "../../Model.ts"
 import type { Operation } from "../../Operation.ts"
@@ -25,17 +26,25 @@ interface States<State> {
   readonly saved: State
 }
 
+/** The result of a client request, which may itself be undefined. A backup or restore has no reply. */
+type Reply<Result> = { readonly value: Result } | undefined
+
 const modelOf = <State, Action, Result>(
   model: Model<State, Action, Result>
-): Model<States<State>, Step<Action>, Result | undefined> => ({
+): Model<States<State>, Step<Action>, Reply<Result>> => ({
   initial: { now: model.initial, saved: model.initial },
   apply: ({ now, saved }, step) => {
     if (step.step === "back up") return [{ now, saved: now }, undefined]
     if (step.step === "restore") return [{ now: saved, saved }, undefined]
     const [after, result] = model.apply(now, step.action)
-    return [{ now: after, saved }, result]
+    return [{ now: after, saved }, { value: result }]
   },
-  isRead: (step, result) => step.step === "request" && model.isRead?.(step.action, result) === true,
+  identify: ({ now, saved }) => JSON.stringify([now, saved].map((state) => model.identify?.(state) ?? state)),
+  isSameResult: (expected, actual) => {
+    if (expected === undefined || actual === undefined) return expected === actual
+    return model.isSameResult?.(expected.value, actual.value) ?? Equal.equals(expected.value, actual.value)
+  },
+  isRead: (step, reply) => step.step === "request" && model.isRead?.(step.action, reply?.value) === true,
   kindOf: (history) => {
     const kindOf = model.kindOf?.(history.flatMap(clientOperation)) ?? ((action: Action) => JSON.stringify(action))
     return (step, moment) => step.step === "request" ? kindOf(step.action, moment) : step.step
@@ -44,14 +53,14 @@ const modelOf = <State, Action, Result>(
 
 /** Unwraps the operation if it is a client request. */
 const clientOperation = <Action, Result>(
-  operation: Operation<Step<Action>, Result | undefined>
+  operation: Operation<Step<Action>, Reply<Result>>
 ): ReadonlyArray<Operation<Action, Result>> => {
   const { action, outcome } = operation
   if (action.step !== "request") return []
   if (outcome._tag !== "Ok") return [{ ...operation, action: action.action, outcome }]
   return outcome.result === undefined
     ? []
-    : [{ ...operation, action: action.action, outcome: { _tag: "Ok", result: outcome.result } }]
+    : [{ ...operation, action: action.action, outcome: { _tag: "Ok", result: outcome.result.value } }]
 }
 
 const stepsOf = <Action>({ backup, restore }: Restoration): ReadonlyArray<Operation<Step<Action>, undefined>> => {
@@ -80,9 +89,12 @@ export const check = <State, Action, Result>(
   const steps = restorations.flatMap(stepsOf<Action>)
   let undecided: Linearizability.Verdict<unknown, unknown, unknown> = { _tag: "Linearizable" }
   for (const ofKey of Map.groupBy(operations, ({ action }) => model.keyOf?.(action)).values()) {
-    const asRequest = (operation: Operation<Action, Result>): Operation<Step<Action>, Result> => ({
+    const asRequest = (
+      { outcome, ...operation }: Operation<Action, Result>
+    ): Operation<Step<Action>, Reply<Result>> => ({
       ...operation,
-      action: { step: "request", action: operation.action }
+      action: { step: "request", action: operation.action },
+      outcome: outcome._tag === "Ok" ? { _tag: "Ok", result: { value: outcome.result } } : outcome
     })
     const copies = ofKey.filter(spansRestore).map((operation) => ({
       ...asRequest(operation),
