@@ -94,10 +94,10 @@ const evidence = <State, Action, Result>(
 ): NotLinearizable<State, Action, Result> => {
   const end = stuck.returned ?? Number.POSITIVE_INFINITY
   // Show the operations that returned last, and those that never returned and so could affect any result.
-  const recent = operations
+  const earlier = operations
     .filter((operation) => operation !== stuck && operation.invoked < end)
     .sort((left, right) => (left.returned ?? end) - (right.returned ?? end))
-    .slice(-Math.max(0, maxPictured - 1))
+  const recent = earlier.slice(Math.max(0, earlier.length - (maxPictured - 1)))
   const marked = new Set([stuck])
   const picture = Timeline.draw([...recent, stuck], { label, marked })
   return { _tag: "NotLinearizable", key, prefix, stuck, open, states, picture }

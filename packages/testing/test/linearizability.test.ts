@@ -163,6 +163,15 @@ describe("the verdict", () => {
     )
   })
 
+  it("pictures at most maxPictured operations", () => {
+    const history = [op("a", 1, 2, write(1), done), op("b", 3, 4, write(2), done), op("c", 5, 6, read, ok<Result>(1))]
+    const rows = [1, 2, 3, 4].map((maxPictured) => {
+      const found = Linearizability.check(history, Models.register<number>(0), { maxPictured })
+      return found._tag === "NotLinearizable" ? found.picture.split("\n").length : 0
+    })
+    assert.deepStrictEqual(rows, [1, 2, 3, 3])
+  })
+
   it("has a prefix that the model accepts, including unread writes", () => {
     const next = makeRng(7)
     for (let turn = 0; turn < 2000; turn++) {
