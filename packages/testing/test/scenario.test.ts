@@ -35,6 +35,26 @@ describe("a scenario", () => {
         })))
   }
 
+  for (const fault of ["pause", "isolate"] as const) {
+    it.effect(`skips the old leader after ${fault} when only the other kind of fault is undone`, () =>
+      TestCluster.scenario(Counter.layer, (cluster) =>
+        Effect.gen(function*() {
+          const first = yield* cluster.leader[fault]
+          yield* fault === "pause" ? cluster.heal : cluster.resume(first)
+          assert.notStrictEqual(yield* cluster.leader.kill, first)
+          yield* cluster.resume(first)
+        })))
+  }
+
+  it.effect("finds a leader that was paused, killed and restarted", () =>
+    TestCluster.scenario(Counter.layer, (cluster) =>
+      Effect.gen(function*() {
+        const id = yield* cluster.leader.pause
+        yield* cluster.node(id).kill
+        yield* cluster.start(id)
+        assert.strictEqual(yield* cluster.leader.run(add(1)), 1)
+      }), { nodes: 1 }))
+
   it.effect("simulates an hour within seconds", () =>
     Effect.gen(function*() {
       const before = process.cpuUsage()

@@ -81,12 +81,10 @@ const leaderTimeout = 60_000
 /** Creates a node handle. `find` resolves its ID. */
 const nodeOf = <Services>(
   cluster: SimulatedCluster<Services>,
-  unavailable: Set<string>,
+  isolated: Set<string>,
   find: Effect.Effect<string>
 ): ScenarioNode<Services> => {
-  const makeUnavailable = (act: (id: string) => Effect.Effect<void>) =>
-    Effect.tap(find, (id) => Effect.andThen(Effect.sync(() => void unavailable.add(id)), act(id)))
-  const ending = (act: (id: string) => Effect.Effect<void>) => Effect.tap(find, act)
+  const onNode = (act: (id: string) => Effect.Effect<void>) => Effect.tap(find, act)
   return {
     run: (program) =>
       Effect.flatMap(find, (id) => {
@@ -98,10 +96,10 @@ const nodeOf = <Services>(
           `${id} exited while an effect was running on it`
         )
       }),
-    stop: ending(cluster.stop),
-    kill: ending(cluster.kill),
-    isolate: makeUnavailable(cluster.network.isolate),
-    pause: makeUnavailable((id) => cluster.pause(id))
+    stop: onNode(cluster.stop),
+    kill: onNode(cluster.kill),
+    isolate: onNode((id) => Effect.andThen(Effect.sync(() => void isolated.add(id)), cluster.network.isolate(id))),
+    pause: onNode((id) => cluster.pause(id))
   }
 }
 
@@ -145,23 +143,24 @@ const clusterOf = <Services>(
   cluster: SimulatedCluster<Services>,
   simulation: Simulation.Simulation["Service"]
 ): ScenarioCluster<Services> => {
-  /** Isolated or paused nodes, which may still report themselves as leader. */
-  const unavailable = new Set<string>()
+  const isolated = new Set<string>()
+  /** Excludes isolated and paused nodes, which may still report themselves as leader. */
+  const isAvailable = (id: string) => !isolated.has(id) && cluster.host(id)?.isPaused !== true
   const leader = Effect.gen(function*() {
     for (let waited = 0; waited < leaderTimeout; waited += 10) {
-      const found = yield* cluster.leaderAmong((id) => !unavailable.has(id))
+      const found = yield* cluster.leaderAmong(isAvailable)
       if (found !== undefined) return found.id
       yield* Effect.sleep(10)
     }
     return yield* Effect.die(new Error("the cluster had no leader for a minute"))
   })
   return {
-    leader: nodeOf(cluster, unavailable, leader),
-    node: (id) => nodeOf(cluster, unavailable, Effect.succeed(id)),
+    leader: nodeOf(cluster, isolated, leader),
+    node: (id) => nodeOf(cluster, isolated, Effect.succeed(id)),
     start: (id) =>
       Effect.provideService(Effect.andThen(cluster.start(id), built(cluster, id)), Simulation.Simulation, simulation),
-    resume: (id) => Effect.andThen(Effect.sync(() => void unavailable.delete(id)), cluster.resume(id)),
-    heal: Effect.andThen(Effect.sync(() => unavailable.clear()), cluster.network.heal),
+    resume: (id) => cluster.resume(id),
+    heal: Effect.andThen(Effect.sync(() => isolated.clear()), cluster.network.heal),
     network: cluster.network
   }
 }
