@@ -77,8 +77,10 @@ export class RowHash {
   #ofTables(tables: ReadonlyArray<Table>): string {
     this.#sum = 0n
     for (const table of tables) {
-      const counts = this.#calls(table, "", "").map((call) => `count(${call})`)
-      this.#connection.rowsOf(`SELECT ${counts.join()} FROM main.${quote(String(table["name"]))} NOT INDEXED`)
+      const scan = `SELECT ${this.#calls(table, "", "").map((call) => `${call} AS x`).join()}
+        FROM main.${quote(String(table["name"]))} NOT INDEXED`
+      // One step per row: Node frees a function's arguments only when the step returns.
+      for (const _ of this.#connection.iterate(scan)) continue
     }
     return this.#sum.toString(16)
   }
