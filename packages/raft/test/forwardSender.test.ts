@@ -459,6 +459,20 @@ describe("a sender", () => {
     assert.strictEqual(forwarder.deadline, 70)
   })
 
+  it("delays a resend if the leader requests a sequence number that is already applied", () => {
+    const { numbers, forwarder, sent, table } = ready()
+    for (const byte of [1, 2]) push(forwarder, Uint8Array.of(byte), () => {})
+    forwarder.flush(0, target)
+    table.admit(2, { numbered: { session: 1, number: 1 }, command: Uint8Array.of(1) })
+    forwarder.release()
+    const round = sent[0]?._tag === "Commands" ? sent[0].round : assert.fail("nothing was sent")
+    forwarder.onResponse("n1", 0, { _tag: "Wanted", session: 1, round, next: 1, pause: 0 })
+    forwarder.flush(0, target)
+    assert.deepStrictEqual([numbers(), forwarder.deadline], [[[1, 2]], 20])
+    forwarder.flush(20, target)
+    assert.deepStrictEqual(numbers(), [[2, 2]])
+  })
+
   it("switches to a new leader immediately, without the previous leader's backoff", () => {
     const { numbers, forwarder, sent } = ready()
     push(forwarder, Uint8Array.of(1), () => {})

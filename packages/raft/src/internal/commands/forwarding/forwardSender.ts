@@ -178,7 +178,9 @@ export class ForwardSender {
     const { next, round, session } = response
     if (session !== this.session || from !== this.target?.id || round !== this.round) return
     if (response._tag === "Wanted") {
-      this.pausedUntil = now + response.pause
+      // A leader that is replaying its log after a rebuild has an older session table, and would reject every resend.
+      const isLeaderBehind = next < this.firstUnapplied
+      this.pausedUntil = now + Math.max(response.pause, isLeaderBehind ? this.options.retransmitTimeout : 0)
       this.rewind(next)
       return
     }
