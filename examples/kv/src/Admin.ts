@@ -9,12 +9,12 @@ import type { Membership } from "effect-raft/engine"
 import type * as Raft from "effect-raft/Raft"
 import { type Fatal, type MembershipError, NotLeader, type TransferError, type Unknown } from "effect-raft/RaftError"
 import { Buffer } from "node:buffer"
-import * as Answer from "./Answer.ts"
 import { type BodyReader, type Exchange } from "./BodyReader.ts"
 import * as Json from "./Json.ts"
+import * as Reply from "./Reply.ts"
 import type * as Route from "./Route.ts"
 
-export type Failure = NotLeader | Unknown | Fatal | MembershipError | TransferError | Answer.Rejection
+export type Failure = NotLeader | Unknown | Fatal | MembershipError | TransferError | Reply.Rejection
 
 /** The maximum request body size. The JSON of any member fits, even with fully escaped names. */
 const maxBodyBytes = 16 * 1024
@@ -60,7 +60,7 @@ export class Admin {
     this.#bodyReader = bodyReader
   }
 
-  handle(route: Route.Admin, exchange: Exchange): Effect.Effect<Answer.Answer, Failure> {
+  handle(route: Route.Admin, exchange: Exchange): Effect.Effect<Reply.Reply, Failure> {
     switch (route._tag) {
       case "AddMember":
         return Effect.flatMap(
@@ -98,7 +98,7 @@ export class Admin {
       const voters = members.filter(({ role }) => role === "voter").map((member) => member.id)
       const change = { _tag: "Replace", members: moved, voters } as const
       const { expected = membershipIndex, ignoresHealth } = conditions
-      if (!members.some((member) => member.id === id)) return Answer.memberNotFound
+      if (!members.some((member) => member.id === id)) return Reply.memberNotFound
       return yield* this.#change(change, { expected, ignoresHealth })
     })
   }
@@ -111,14 +111,14 @@ export class Admin {
       ({ members }) => existing !== undefined && !members.some(({ id }) => id === existing)
     )
     return changeMembership(change, conditions).pipe(
-      Effect.map((index) => Answer.json({ index })),
+      Effect.map((index) => Reply.json({ index })),
       Effect.catchTag(
         "MembershipError",
         (error) =>
           Effect.flatMap(
             isUnknown,
             (unknown) =>
-              unknown && error.reason === "Invalid" ? Effect.succeed(Answer.memberNotFound) : Effect.fail(error)
+              unknown && error.reason === "Invalid" ? Effect.succeed(Reply.memberNotFound) : Effect.fail(error)
           )
       )
     )
@@ -129,10 +129,10 @@ export class Admin {
     const { abortTransfer, status } = this.#raft
     return Effect.flatMap(
       status,
-      ({ leader, role, stopped }): Effect.Effect<Answer.Answer, NotLeader | Fatal> =>
+      ({ leader, role, stopped }): Effect.Effect<Reply.Reply, NotLeader | Fatal> =>
         // On a stopped node, the call fails with the fatal error.
         role === "leader" || stopped !== undefined
-          ? Effect.as(abortTransfer, Answer.json({}))
+          ? Effect.as(abortTransfer, Reply.json({}))
           : Effect.fail(new NotLeader({ leader }))
     )
   }
@@ -140,7 +140,7 @@ export class Admin {
   #transfer(body: string) {
     return Effect.flatMap(
       readTransfer(body),
-      ({ to }) => Effect.map(this.#raft.transfer(to), (leader) => Answer.json({ leader }))
+      ({ to }) => Effect.map(this.#raft.transfer(to), (leader) => Reply.json({ leader }))
     )
   }
 }

@@ -7,20 +7,20 @@
 import { Deferred, Effect } from "effect"
 import { Buffer, isUtf8 } from "node:buffer"
 import type { IncomingMessage, ServerResponse } from "node:http"
-import * as Answer from "./Answer.ts"
+import * as Reply from "./Reply.ts"
 
 /** A request and its response. */
 export interface Exchange {
   readonly request: IncomingMessage
   readonly response: ServerResponse
   /** Fails if the connection is still open but the rest of the request will not arrive. */
-  readonly broken: Deferred.Deferred<never, Answer.Rejection>
+  readonly broken: Deferred.Deferred<never, Reply.Rejection>
 }
 
-const reject = (answer: Answer.Answer) => new Answer.Rejection({ answer })
+const reject = (reply: Reply.Reply) => new Reply.Rejection({ reply })
 
 /** Never sent, because the client has disconnected. */
-const disconnected = reject(Answer.badRequest("the connection was closed"))
+const disconnected = reject(Reply.badRequest("the connection was closed"))
 
 export class BodyReader {
   readonly #maxBytes: number
@@ -32,10 +32,10 @@ export class BodyReader {
   }
 
   /** Reads the body as a string. It must be valid UTF-8 of at most `maxBytes`. */
-  read({ broken, request, response }: Exchange, maxBytes: number): Effect.Effect<string, Answer.Rejection> {
+  read({ broken, request, response }: Exchange, maxBytes: number): Effect.Effect<string, Reply.Rejection> {
     return Effect.suspend(() => {
       const contentLength = Number(request.headers["content-length"])
-      if (contentLength > maxBytes) return Effect.fail(reject(Answer.tooLarge("the body", maxBytes)))
+      if (contentLength > maxBytes) return Effect.fail(reject(Reply.tooLarge("the body", maxBytes)))
       // HTTP/1.0 clients must not get a 100 Continue, even if they send `Expect`.
       if (request.headers.expect !== undefined && request.httpVersion !== "1.0") response.writeContinue()
       // Fast path: most bodies are small and arrive together with the headers.
@@ -45,7 +45,7 @@ export class BodyReader {
     })
   }
 
-  #collect(request: IncomingMessage, maxBytes: number): Effect.Effect<string, Answer.Rejection> {
+  #collect(request: IncomingMessage, maxBytes: number): Effect.Effect<string, Reply.Rejection> {
     return Effect.callback((resume) => {
       const chunks: Array<Buffer> = []
       let size = 0
@@ -55,15 +55,15 @@ export class BodyReader {
         // Without a listener, Node discards the rest of the body.
         request.off("data", onData).off("end", onEnd).off("close", onClose)
       }
-      const end = (result: Effect.Effect<string, Answer.Rejection>) => {
+      const end = (result: Effect.Effect<string, Reply.Rejection>) => {
         release()
         resume(result)
       }
       const onData = (chunk: Buffer) => {
         size += chunk.length
         this.#bytes += chunk.length
-        if (size > maxBytes) return end(Effect.fail(reject(Answer.tooLarge("the body", maxBytes))))
-        if (this.#bytes > this.#maxBytes) return end(Effect.fail(reject(Answer.busy(0))))
+        if (size > maxBytes) return end(Effect.fail(reject(Reply.tooLarge("the body", maxBytes))))
+        if (this.#bytes > this.#maxBytes) return end(Effect.fail(reject(Reply.busy(0))))
         chunks.push(chunk)
       }
       const onEnd = () => end(decode(Buffer.concat(chunks)))
@@ -74,7 +74,7 @@ export class BodyReader {
   }
 }
 
-const decode = (body: Buffer): Effect.Effect<string, Answer.Rejection> =>
+const decode = (body: Buffer): Effect.Effect<string, Reply.Rejection> =>
   isUtf8(body)
     ? Effect.succeed(body.toString("utf8"))
-    : Effect.fail(reject(Answer.badRequest("the body is not UTF-8")))
+    : Effect.fail(reject(Reply.badRequest("the body is not UTF-8")))

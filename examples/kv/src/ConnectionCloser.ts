@@ -8,8 +8,8 @@ import { Deferred, Effect, type Fiber } from "effect"
 import { Buffer } from "node:buffer"
 import * as Http from "node:http"
 import type { Duplex } from "node:stream"
-import * as Answer from "./Answer.ts"
 import type { Exchange } from "./BodyReader.ts"
+import * as Reply from "./Reply.ts"
 
 /** How long a client has to close the connection after the error response. */
 const grace = "5 seconds"
@@ -21,9 +21,9 @@ const isFinished = ({ response }: Exchange): boolean => response.writableFinishe
 /** Node's parser reports a disconnect in the middle of a request with these codes. */
 const isDisconnect = (code: string | undefined): boolean => code === "ECONNRESET" || code === "HPE_INVALID_EOF_STATE"
 
-const responseFor = (code: string | undefined, maxHeaderSize: number): Answer.Answer => {
-  if (code === "HPE_HEADER_OVERFLOW") return Answer.tooLarge("the request header", maxHeaderSize)
-  return code === "ERR_HTTP_REQUEST_TIMEOUT" ? Answer.tooSlow : Answer.badRequest("invalid HTTP request")
+const responseFor = (code: string | undefined, maxHeaderSize: number): Reply.Reply => {
+  if (code === "HPE_HEADER_OVERFLOW") return Reply.tooLarge("the request header", maxHeaderSize)
+  return code === "ERR_HTTP_REQUEST_TIMEOUT" ? Reply.tooSlow : Reply.badRequest("invalid HTTP request")
 }
 
 export class ConnectionCloser {
@@ -48,18 +48,18 @@ export class ConnectionCloser {
   /** Closes a connection after a `clientError`. Complete requests get their responses first. */
   end({ code }: NodeJS.ErrnoException, socket: Duplex): void {
     const newest = this.#newest.get(socket)
-    const answer = responseFor(code, this.#maxHeaderSize)
-    if (newest === undefined || (newest.request.complete && isFinished(newest))) return this.sendFinal(socket, answer)
+    const reply = responseFor(code, this.#maxHeaderSize)
+    if (newest === undefined || (newest.request.complete && isFinished(newest))) return this.sendFinal(socket, reply)
     // No response is needed. Closing the socket cancels all work for this connection.
     if (isDisconnect(code) || isFinished(newest)) return void socket.destroy()
-    if (newest.request.complete) return void newest.response.once("close", () => this.sendFinal(socket, answer))
+    if (newest.request.complete) return void newest.response.once("close", () => this.sendFinal(socket, reply))
     // The rest of this request will not arrive. Fail the handler's body read, and let the handler respond.
-    Deferred.doneUnsafe(newest.broken, Effect.fail(new Answer.Rejection({ answer })))
+    Deferred.doneUnsafe(newest.broken, Effect.fail(new Reply.Rejection({ reply })))
     newest.response.once("close", () => socket.destroy())
   }
 
   /** Sends the final response on a connection. */
-  sendFinal(socket: Duplex, { body, status }: Answer.Answer): void {
+  sendFinal(socket: Duplex, { body, status }: Reply.Reply): void {
     if (!socket.writable || typeof body !== "string") return void socket.destroy()
     const head = [
       `HTTP/1.1 ${status} ${Http.STATUS_CODES[status]}`,

@@ -6,8 +6,8 @@
  */
 import { type Effect, Schedule, Stream } from "effect"
 import type * as Raft from "effect-raft/Raft"
-import type * as Answer from "./Answer.ts"
 import type { Peers } from "./Peers.ts"
+import type * as Reply from "./Reply.ts"
 import * as Status from "./Status.ts"
 import { event, type Watchers } from "./Watchers.ts"
 
@@ -26,12 +26,12 @@ export const watch = (
   raft: Raft.Raft["Service"],
   peers: Peers,
   watchers: Watchers
-): Effect.Effect<Answer.Answer, Answer.Rejection> => {
+): Effect.Effect<Reply.Reply, Reply.Rejection> => {
   // A change only triggers a fresh read, because the status that it carries may already be stale.
   const statuses = Stream.merge(raft.changes, ticks).pipe(
     Stream.mapEffect(() => raft.status),
     Stream.map((status) => event("status", Status.print(status))),
     Stream.changes
   )
-  return watchers.answer(Stream.merge(addresses(peers), statuses))
+  return watchers.respond(Stream.merge(addresses(peers), statuses))
 }

@@ -8,7 +8,7 @@
 import * as Address from "@effect-raft/transport/Address"
 import type { IncomingMessage } from "node:http"
 import { isIP } from "node:net"
-import * as Answer from "./Answer.ts"
+import * as Reply from "./Reply.ts"
 
 /** The lowercase host name of `host`, `host:port` or `[::1]:port`. */
 const nameIn = (host: string): string => host.replace(/:\d*$/, "").replace(/^\[(.*)\]$/, "$1").toLowerCase()
@@ -30,14 +30,14 @@ export const make = (http: string, allowed: ReadonlyArray<string>) => {
   const isOwn = (name: string) => isIP(name) !== 0 || isLocal(name) || names.has(name)
 
   /** Returns the response for a rejected request, or undefined to allow it. */
-  return ({ headers: { host, origin }, method }: IncomingMessage): Answer.Answer | undefined => {
+  return ({ headers: { host, origin }, method }: IncomingMessage): Reply.Reply | undefined => {
     const name = host === undefined ? own : nameIn(host)
     // A foreign name on a loopback address indicates DNS rebinding. Public domains contain a dot; other names come from
     // the hosts file or the local network.
-    if (isLoopback(own) && name.includes(".") && !isOwn(name)) return Answer.forbidden(forbiddenMessage(name))
+    if (isLoopback(own) && name.includes(".") && !isOwn(name)) return Reply.forbidden(forbiddenMessage(name))
     if (origin === undefined || method === "GET" || method === "HEAD") return undefined
     const page = origin.replace(/^https?:\/\//, "")
     const isSame = page.toLowerCase() === host?.toLowerCase() && isOwn(name)
-    return isSame || names.has(nameIn(page)) ? undefined : Answer.forbidden(forbiddenMessage(nameIn(page)))
+    return isSame || names.has(nameIn(page)) ? undefined : Reply.forbidden(forbiddenMessage(nameIn(page)))
   }
 }

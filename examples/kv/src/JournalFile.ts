@@ -7,7 +7,7 @@ import { Effect, type Scope } from "effect"
 import type { Write } from "effect-raft/Journal"
 import { Buffer } from "node:buffer"
 import { createWriteStream, fstatSync, openSync, renameSync, type WriteStream } from "node:fs"
-import * as Quit from "./Quit.ts"
+import * as ExitError from "./ExitError.ts"
 
 const maxFileBytes = 64 * 1024 * 1024
 
@@ -64,11 +64,11 @@ class JournalFile {
 }
 
 /** Opens the file until the scope closes. An undefined path disables the journal. */
-export const open = (path: string | undefined): Effect.Effect<Write | undefined, Quit.Quit, Scope.Scope> => {
+export const open = (path: string | undefined): Effect.Effect<Write | undefined, ExitError.ExitError, Scope.Scope> => {
   if (path === undefined) return Effect.succeed(undefined)
   const file = Effect.try({
     try: () => new JournalFile(path),
-    catch: (cause) => Quit.usageError(`--journal: ${cause instanceof Error ? cause.message : String(cause)}`)
+    catch: (cause) => ExitError.usageError(`--journal: ${cause instanceof Error ? cause.message : String(cause)}`)
   })
   return Effect.map(Effect.acquireRelease(file, (opened) => opened.close()), ({ write }) => write)
 }

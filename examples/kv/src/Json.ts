@@ -1,9 +1,9 @@
 /** Parses and validates JSON request bodies. */
 import { Effect, Result, Schema } from "effect"
-import * as Answer from "./Answer.ts"
 import * as JsonShape from "./JsonShape.ts"
+import * as Reply from "./Reply.ts"
 
-const reject = (detail: string) => Effect.fail(new Answer.Rejection({ answer: Answer.badRequest(detail) }))
+const reject = (detail: string) => Effect.fail(new Reply.Rejection({ reply: Reply.badRequest(detail) }))
 
 /** The maximum length of an error detail, in characters. It may quote a long body. */
 const maxDetailLength = 300
@@ -14,7 +14,7 @@ const messageOf = (cause: unknown): string =>
 /** Creates a reader for bodies that match `schema`. `shape` describes the expected body in error responses. */
 export const reader = <A>(schema: Schema.Codec<A, unknown>, shape: string) => {
   const decode = Schema.decodeUnknownResult(schema)
-  return (body: string): Effect.Effect<A, Answer.Rejection> => {
+  return (body: string): Effect.Effect<A, Reply.Rejection> => {
     const violation = JsonShape.violationOf(body)
     if (violation !== undefined) return reject(`the body has ${violation}: expected ${shape}`)
     // Windows editors may prepend a byte order mark.

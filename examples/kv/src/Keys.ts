@@ -2,13 +2,13 @@
 import { Effect, Option, Schema, Stream } from "effect"
 import * as Replicated from "effect-raft/Replicated"
 import { Buffer } from "node:buffer"
-import * as Answer from "./Answer.ts"
 import type { BodyReader, Exchange } from "./BodyReader.ts"
 import * as Conditions from "./Conditions.ts"
 import * as Json from "./Json.ts"
 import * as Kv from "./Kv.ts"
 import * as Listing from "./Listing.ts"
 import type { Peers } from "./Peers.ts"
+import * as Reply from "./Reply.ts"
 import type * as Route from "./Route.ts"
 import type { Watchers } from "./Watchers.ts"
 
@@ -29,7 +29,7 @@ export interface Components {
   readonly watchers: Watchers
 }
 
-type Handled = Effect.Effect<Answer.Answer, Replicated.RequestError | Answer.Rejection>
+type Handled = Effect.Effect<Reply.Reply, Replicated.RequestError | Reply.Rejection>
 
 export class Keys {
   readonly #components: Components
@@ -50,7 +50,7 @@ export class Keys {
       case "Put":
         // A partial write must not replace the whole value.
         if (exchange.request.headers["content-range"] !== undefined) {
-          return Effect.succeed(Answer.badRequest("Content-Range is not supported: write the whole value"))
+          return Effect.succeed(Reply.badRequest("Content-Range is not supported: write the whole value"))
         }
         return Effect.flatMap(
           this.#bodyReader.read(exchange, maxValueBytes),
@@ -58,15 +58,15 @@ export class Keys {
         )
       case "Delete":
         return list.length === 0
-          ? Effect.map(kv.Delete({ key: route.key }), (done) => Answer.json(done))
+          ? Effect.map(kv.Delete({ key: route.key }), (done) => Reply.json(done))
           : this.#writeIf(route.key, null, list)
       case "Cas":
         return list.length === 0
           ? Effect.flatMap(this.#bodyReader.read(exchange, maxCasBytes), (body) => this.#cas(route.key, body))
-          : Effect.succeed(Answer.badRequest("If-Match and If-None-Match apply to PUT and DELETE, not to a CAS"))
+          : Effect.succeed(Reply.badRequest("If-Match and If-None-Match apply to PUT and DELETE, not to a CAS"))
       case "List":
         return kv.All({}, route.freshness).pipe(
-          Effect.map((snapshot) => Answer.ok(Listing.page(snapshot, route)))
+          Effect.map((snapshot) => Reply.ok(Listing.page(snapshot, route)))
         )
     }
   }
@@ -93,7 +93,7 @@ export class Keys {
   #put(key: string, value: string): Handled {
     return Effect.map(
       this.#components.kv.Put({ key, value }),
-      (done) => Answer.json(done, { ETag: Conditions.tagOf(done.index) })
+      (done) => Reply.json(done, { ETag: Conditions.tagOf(done.index) })
     )
   }
 
@@ -102,13 +102,13 @@ export class Keys {
     const { kv, peers } = this.#components
     return Effect.gen(function*() {
       const old = yield* peers.withoutConditions
-      if (old !== undefined) return Answer.notYet(`node ${old} runs a version without conditional writes: upgrade it`)
+      if (old !== undefined) return Reply.notYet(`node ${old} runs a version without conditional writes: upgrade it`)
       const outcome = yield* kv.WriteIf({ key, value, conditions })
-      if (outcome._tag === "Refused") return Answer.preconditionFailed(outcome.actual)
+      if (outcome._tag === "Refused") return Reply.preconditionFailed(outcome.actual)
       const { index, previous } = outcome
       return value === null
-        ? Answer.json({ index, existed: previous !== null })
-        : Answer.json({ index, previous }, { ETag: Conditions.tagOf(index) })
+        ? Reply.json({ index, existed: previous !== null })
+        : Reply.json({ index, previous }, { ETag: Conditions.tagOf(index) })
     })
   }
 
@@ -125,30 +125,30 @@ const found = (
   { wait }: Route.Get,
   { match, noneMatch }: Conditions.Conditions,
   written: Kv.Written | null
-): Answer.Answer => {
-  if (written === null) return Answer.keyNotFound
-  if (match !== undefined && !Kv.allows(match, written)) return Answer.preconditionFailed(written.index)
+): Reply.Reply => {
+  if (written === null) return Reply.keyNotFound
+  if (match !== undefined && !Kv.allows(match, written)) return Reply.preconditionFailed(written.index)
   const headers = {
     ETag: Conditions.tagOf(written.index),
     "Cache-Control": wait === undefined ? "no-cache" : "no-store"
   }
   return noneMatch === undefined || Kv.allows(noneMatch, written)
-    ? Answer.json(written, headers)
-    : Answer.notModified(headers)
+    ? Reply.json(written, headers)
+    : Reply.notModified(headers)
 }
 
-const swap = (swap: Kv.Swap): Answer.Answer =>
-  swap._tag === "Swapped" ? Answer.json({ index: swap.index }) : Answer.casMismatch(swap.actual)
+const swap = (swap: Kv.Swap): Reply.Reply =>
+  swap._tag === "Swapped" ? Reply.json({ index: swap.index }) : Reply.casMismatch(swap.actual)
 
-const reject = (answer: Answer.Answer) => Effect.fail(new Answer.Rejection({ answer }))
+const reject = (reply: Reply.Reply) => Effect.fail(new Reply.Rejection({ reply }))
 
 const casOf = (body: string) =>
   Effect.flatMap(readCas(body), (cas) => {
     // JSON can contain a lone surrogate, which UTF-8 cannot encode.
     if (!cas.value.isWellFormed() || cas.expect?.isWellFormed() === false) {
-      return reject(Answer.badRequest("a string is not well-formed Unicode"))
+      return reject(Reply.badRequest("a string is not well-formed Unicode"))
     }
     return Buffer.byteLength(cas.value) > maxValueBytes || Buffer.byteLength(cas.expect ?? "") > maxValueBytes
-      ? reject(Answer.tooLarge("a value", maxValueBytes))
+      ? reject(Reply.tooLarge("a value", maxValueBytes))
       : Effect.succeed(cas)
   })

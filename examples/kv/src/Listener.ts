@@ -11,10 +11,10 @@ import { type Address, isLocal } from "@effect-raft/transport/Address"
 import { Data, Deferred, Effect, Exit, FiberSet, type Scope, Stream } from "effect"
 import { Buffer } from "node:buffer"
 import * as Http from "node:http"
-import * as Answer from "./Answer.ts"
 import type { Exchange } from "./BodyReader.ts"
 import * as Capacity from "./Capacity.ts"
 import { ConnectionCloser } from "./ConnectionCloser.ts"
+import * as Reply from "./Reply.ts"
 
 /** The server cannot listen on the address. */
 export class ListenError extends Data.TaggedError("ListenError")<{
@@ -27,7 +27,7 @@ export class ListenError extends Data.TaggedError("ListenError")<{
   }
 }
 
-type Handler = (exchange: Exchange) => Effect.Effect<Answer.Answer>
+type Handler = (exchange: Exchange) => Effect.Effect<Reply.Reply>
 
 export interface Listener {
   /** The requested host, with the port that was bound. */
@@ -63,7 +63,7 @@ export const listen = (
     const server = yield* Effect.acquireRelease(open(at, timeouts), close)
     const closer = new ConnectionCloser(yield* FiberSet.makeRuntime<never, void, never>(), maxHeaderSize)
     for (const name of requestEvents) {
-      server.on(name, (_, response) => write(response, Answer.busy(1000), true))
+      server.on(name, (_, response) => write(response, Reply.busy(1000), true))
     }
     server.on("clientError", (error: NodeJS.ErrnoException, socket) => closer.end(error, socket))
     const bound = server.address()
@@ -122,12 +122,12 @@ interface ServerContext {
 const serve = Effect.fnUntraced(function*({ closer, server, timeouts }: ServerContext, handler: Handler) {
   const streaming = new Set<Http.ServerResponse>()
   const run = yield* FiberSet.makeRuntime<never, void, never>()
-  const answer = (exchange: Exchange) =>
-    Effect.flatMap(handler(exchange), (answer) => {
+  const respond = (exchange: Exchange) =>
+    Effect.flatMap(handler(exchange), (reply) => {
       const { broken, request, response } = exchange
-      if (typeof answer.body !== "string") return stream(response, answer, answer.body, { streaming, timeouts })
-      if (Deferred.isDoneUnsafe(broken)) closer.sendFinal(request.socket, answer)
-      else write(response, answer, !server.listening)
+      if (typeof reply.body !== "string") return stream(response, reply, reply.body, { streaming, timeouts })
+      if (Deferred.isDoneUnsafe(broken)) closer.sendFinal(request.socket, reply)
+      else write(response, reply, !server.listening)
       setReadTimeout(response, timeouts)
       return Effect.void
     })
@@ -140,7 +140,7 @@ const serve = Effect.fnUntraced(function*({ closer, server, timeouts }: ServerCo
     server.removeAllListeners(name)
     server.on(name, (request, response) => {
       const exchange: Exchange = { request, response, broken: Deferred.makeUnsafe() }
-      const dispatch = () => void run(answer(exchange))
+      const dispatch = () => void run(respond(exchange))
       const before = closer.track(exchange)
       // Pipelined requests run in order, so that each observes the effects of the previous one.
       if (before !== undefined) before.response.once("close", dispatch)
@@ -151,7 +151,7 @@ const serve = Effect.fnUntraced(function*({ closer, server, timeouts }: ServerCo
 })
 
 /** Sends a response with a string body. */
-const write = (response: Http.ServerResponse, { body, headers, status }: Answer.Answer, isLast: boolean): void => {
+const write = (response: Http.ServerResponse, { body, headers, status }: Reply.Reply, isLast: boolean): void => {
   const text = typeof body === "string" ? body : ""
   const closeHeader = isLast ? { Connection: "close" } : {}
   // In a 304, `Content-Length` would have to be the length of the value (RFC 9110, §8.6).
@@ -168,7 +168,7 @@ const setReadTimeout = ({ socket }: Http.ServerResponse, { reader }: Timeouts): 
 /** Sends a streaming response with backpressure, until the stream ends or the client disconnects. */
 const stream = (
   response: Http.ServerResponse,
-  { headers, status }: Answer.Answer,
+  { headers, status }: Reply.Reply,
   body: Stream.Stream<string>,
   { streaming, timeouts }: { readonly streaming: Set<Http.ServerResponse>; readonly timeouts: Timeouts }
 ) => {

@@ -1,8 +1,8 @@
 /** Lists keys in order. Long lists are serialized incrementally, so they do not block the event loop. */
 import { Effect, Stream } from "effect"
 import { SortedMap } from "effect-raft"
-import type * as Answer from "./Answer.ts"
 import type * as Kv from "./Kv.ts"
+import type * as Reply from "./Reply.ts"
 
 export interface ListOptions {
   readonly prefix: string
@@ -44,7 +44,7 @@ function* print({ entries, index }: Kv.Snapshot, options: ListOptions): Generato
 }
 
 /** The body of one page of results: a string if it is short, otherwise a stream. */
-export const page = (snapshot: Kv.Snapshot, options: ListOptions): Answer.Answer["body"] => {
+export const page = (snapshot: Kv.Snapshot, options: ListOptions): Reply.Reply["body"] => {
   const rest = print(snapshot, options)
   const first = rest.next().value ?? ""
   const second = rest.next()

@@ -3,10 +3,10 @@
  * first, so that the dashboard can correct for clock skew.
  */
 import { Clock, Effect, Stream } from "effect"
-import type * as Answer from "./Answer.ts"
 import * as Events from "./Events.ts"
 import type { Peers } from "./Peers.ts"
 import type { Recorder } from "./Recorder.ts"
+import type * as Reply from "./Reply.ts"
 import { event, type Watchers } from "./Watchers.ts"
 
 /** The event stream for a new watcher. */
@@ -30,8 +30,8 @@ export const watch = (
   recorder: Recorder,
   peers: Peers,
   watchers: Watchers
-): Effect.Effect<Answer.Answer, Answer.Rejection> => {
+): Effect.Effect<Reply.Reply, Reply.Rejection> => {
   const hello = Effect.map(Clock.currentTimeMillis, (now) => event("hello", JSON.stringify({ id: recorder.id, now })))
   const updates = Stream.suspend(() => history(recorder))
-  return watchers.answer(Stream.concat(Stream.fromEffect(hello), Stream.merge(Events.addresses(peers), updates)))
+  return watchers.respond(Stream.concat(Stream.fromEffect(hello), Stream.merge(Events.addresses(peers), updates)))
 }

@@ -14,7 +14,7 @@ import { Kv } from "./Kv.ts"
 import * as Listener from "./Listener.ts"
 import * as Peers from "./Peers.ts"
 import * as Recorder from "./Recorder.ts"
-import { WriteTimes } from "./WriteTimes.ts"
+import { WriteLatency } from "./WriteLatency.ts"
 
 export interface Member {
   readonly id: string
@@ -66,9 +66,9 @@ export const start = Effect.fnUntraced(function*(options: Options) {
   const services = yield* Layer.build(Layer.provide(layer, limits))
   const raft = Context.get(services, Raft.Raft)
   const peers = Peers.make({ id, http: advertised }, raft)
-  const writeTimes = new WriteTimes()
-  const recorder = yield* Effect.annotateLogs(Recorder.make(raft, writeTimes), { cluster, node: id })
+  const writeLatency = new WriteLatency()
+  const recorder = yield* Effect.annotateLogs(Recorder.make(raft, writeLatency), { cluster, node: id })
   const guard = Guard.make(advertised, allowedHosts)
-  yield* listener.serve(Api.make({ kv: Context.get(services, Kv), raft, peers, recorder, writeTimes, guard }))
+  yield* listener.serve(Api.make({ kv: Context.get(services, Kv), raft, peers, recorder, writeLatency, guard }))
   return { http: listener.address, stopped: raft.stopped }
 })

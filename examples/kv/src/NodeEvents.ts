@@ -2,7 +2,7 @@
  * Derives human-readable events from two consecutive samples of a node. Only the leader reports cluster-wide events, so
  * each appears once.
  */
-import * as Figures from "./page/Figures.ts"
+import * as Format from "./page/Format.ts"
 import { lostMillis, type NodeEvent, type Sample } from "./page/Sample.ts"
 
 type Event = Omit<NodeEvent, "at">
@@ -29,7 +29,7 @@ const ofRole = (id: string, before: Sample | undefined, { role, term }: Sample):
 }
 
 const ofSnapshot = (id: string, before: Sample, { snapshot }: Sample): ReadonlyArray<Event> =>
-  snapshot > before.snapshot ? [note(`${id} has a new snapshot, up to entry ${Figures.count(snapshot)}.`)] : []
+  snapshot > before.snapshot ? [note(`${id} has a new snapshot, up to entry ${Format.count(snapshot)}.`)] : []
 
 const ofOthers = (id: string, before: Sample, after: Sample): ReadonlyArray<Event> =>
   before.role === "leader" && after.role === "leader"

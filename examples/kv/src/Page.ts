@@ -6,7 +6,7 @@ import { Effect } from "effect"
 import { readdirSync, readFileSync } from "node:fs"
 import { stripTypeScriptTypes } from "node:module"
 import { extname, join } from "node:path"
-import * as Answer from "./Answer.ts"
+import * as Reply from "./Reply.ts"
 
 const folder = join(import.meta.dirname, "page")
 
@@ -35,9 +35,9 @@ const withoutTypes = (code: string): string => {
   }
 }
 
-const load = (name: string): Answer.Answer => {
+const load = (name: string): Reply.Reply => {
   const text = readFileSync(join(folder, name), "utf8")
-  return Answer.ok(extname(name) === ".ts" ? withoutTypes(text) : text, {
+  return Reply.ok(extname(name) === ".ts" ? withoutTypes(text) : text, {
     "Content-Type": types[extname(name)] ?? "text/plain",
     "Cache-Control": "no-cache",
     "Content-Security-Policy": policy,
@@ -47,12 +47,12 @@ const load = (name: string): Answer.Answer => {
 
 const names = new Set(readdirSync(folder).filter((name) => extname(name) in types))
 
-const loaded = new Map<string, Answer.Answer>()
+const loaded = new Map<string, Reply.Reply>()
 
 /** Responds with the named dashboard file. */
-export const answer = (name: string): Effect.Effect<Answer.Answer> =>
+export const respond = (name: string): Effect.Effect<Reply.Reply> =>
   Effect.sync(() => {
-    if (!names.has(name)) return Answer.notFound
+    if (!names.has(name)) return Reply.notFound
     const cached = loaded.get(name) ?? load(name)
     loaded.set(name, cached)
     return cached

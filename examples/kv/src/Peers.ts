@@ -1,7 +1,7 @@
 /** The HTTP addresses of all nodes. Each node advertises its address as peer metadata, so none is configured. */
 import { Effect } from "effect"
 import type * as Raft from "effect-raft/Raft"
-import type { NodeAddress } from "./Answer.ts"
+import type { NodeAddress } from "./Reply.ts"
 
 export interface Peers {
   /** This node and every node that has connected to it so far. */

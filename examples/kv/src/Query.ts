@@ -4,13 +4,13 @@
  */
 import { Result } from "effect"
 import { Buffer } from "node:buffer"
-import * as Answer from "./Answer.ts"
+import * as Reply from "./Reply.ts"
 
 export type Query = ReadonlyMap<string, string>
 
-type Parsed<A> = Result.Result<A, Answer.Answer>
+type Parsed<A> = Result.Result<A, Reply.Reply>
 
-export const reject = (detail: string) => Result.fail(Answer.badRequest(detail))
+export const reject = (detail: string) => Result.fail(Reply.badRequest(detail))
 
 /** Decodes percent-encoded UTF-8; undefined if it is invalid. */
 export const decode = (encoded: string): string | undefined => {
@@ -53,5 +53,5 @@ export const numberOf = (query: Query, name: string): Parsed<number | undefined>
 /** A string of at most `maxBytes`; empty if the parameter is absent. */
 export const textOf = (query: Query, name: string, maxBytes: number): Parsed<string> => {
   const text = query.get(name) ?? ""
-  return Buffer.byteLength(text) > maxBytes ? Result.fail(Answer.tooLarge(name, maxBytes)) : Result.succeed(text)
+  return Buffer.byteLength(text) > maxBytes ? Result.fail(Reply.tooLarge(name, maxBytes)) : Result.succeed(text)
 }

@@ -5,10 +5,10 @@
 import { Clock, Effect, Schedule, Stream } from "effect"
 import type * as Raft from "effect-raft/Raft"
 import { Alerts } from "./Alerts.ts"
+import { HistoryBuffer } from "./HistoryBuffer.ts"
 import * as NodeEvents from "./NodeEvents.ts"
 import { type NodeEvent, type Sample, windowMillis } from "./page/Sample.ts"
-import { Recent } from "./Recent.ts"
-import type { WriteTimes } from "./WriteTimes.ts"
+import type { WriteLatency } from "./WriteLatency.ts"
 
 /** Role changes can come in bursts. Beyond this limit the oldest samples are evicted. */
 const maxSamples = 600
@@ -16,8 +16,8 @@ const maxSamples = 600
 const maxEvents = 200
 
 export class Recorder {
-  readonly samples = new Recent<Sample>()
-  readonly events = new Recent<NodeEvent>()
+  readonly samples = new HistoryBuffer<Sample>()
+  readonly events = new HistoryBuffer<NodeEvent>()
   readonly id: string
 
   constructor(id: string) {
@@ -56,7 +56,7 @@ const sampleOf = (raft: Raft.Raft["Service"], writes: Sample["writes"]) =>
   })
 
 /** Records samples until the scope closes. */
-export const make = Effect.fnUntraced(function*(raft: Raft.Raft["Service"], writeTimes: WriteTimes) {
+export const make = Effect.fnUntraced(function*(raft: Raft.Raft["Service"], writeLatency: WriteLatency) {
   const recorder = new Recorder((yield* raft.status).id)
   const alerts = new Alerts(recorder.id, Effect.map(raft.explain(), ({ reasons }) => reasons))
   let since = yield* Clock.currentTimeMillis
@@ -65,7 +65,7 @@ export const make = Effect.fnUntraced(function*(raft: Raft.Raft["Service"], writ
       const intervalStart = since
       if (isRegular) since = yield* Clock.currentTimeMillis
       const before = recorder.samples.newest
-      const sample = yield* sampleOf(raft, isRegular ? writeTimes.take(intervalStart) : null)
+      const sample = yield* sampleOf(raft, isRegular ? writeLatency.take(intervalStart) : null)
       recorder.add(sample)
       yield* alerts.check(before, sample)
     })

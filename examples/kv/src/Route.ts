@@ -6,8 +6,8 @@
  */
 import { Result } from "effect"
 import { Buffer } from "node:buffer"
-import * as Answer from "./Answer.ts"
 import * as Query from "./Query.ts"
+import * as Reply from "./Reply.ts"
 
 /** The maximum key size, in UTF-8 bytes. */
 export const maxKeyBytes = 1024
@@ -77,7 +77,7 @@ export interface ReadOptions {
   readonly maxAge: number | undefined
 }
 
-type Parsed = Result.Result<Route, Answer.Answer>
+type Parsed = Result.Result<Route, Reply.Reply>
 
 /** Parses a request line into a route, or fails with the error response. */
 export const parse = (method: string, target: string): Parsed => {
@@ -94,7 +94,7 @@ export const parse = (method: string, target: string): Parsed => {
   if (path.startsWith("/page/")) return only("GET", verb, ofPage(path.slice("/page/".length), query))
   if (path === "/kv") return only("GET", verb, list(query))
   const [found, encoded = "", cas] = /^\/kv\/(.*?)(\/cas)?$/s.exec(path) ?? []
-  if (found === undefined) return Result.fail(Answer.notFound)
+  if (found === undefined) return Result.fail(Reply.notFound)
   return Result.flatMap(keyOf(encoded), (key) => cas === undefined ? ofKey(verb, key, query) : ofCas(verb, key, query))
 }
 
@@ -110,7 +110,7 @@ const pages: ReadonlyMap<string, Route> = new Map([
 const plain = (query: string, route: Route): Parsed => Result.map(Query.parse(query, []), () => route)
 
 const only = (allowed: string, method: string, route: Parsed): Parsed =>
-  method === allowed ? route : Result.fail(Answer.methodNotAllowed(allowed === "GET" ? ["GET", "HEAD"] : [allowed]))
+  method === allowed ? route : Result.fail(Reply.methodNotAllowed(allowed === "GET" ? ["GET", "HEAD"] : [allowed]))
 
 const ofKey = (method: string, key: string, query: string): Parsed => {
   switch (method) {
@@ -127,7 +127,7 @@ const ofKey = (method: string, key: string, query: string): Parsed => {
     case "DELETE":
       return plain(query, { _tag: "Delete", key })
     default:
-      return Result.fail(Answer.methodNotAllowed(["GET", "HEAD", "PUT", "DELETE"]))
+      return Result.fail(Reply.methodNotAllowed(["GET", "HEAD", "PUT", "DELETE"]))
   }
 }
 
@@ -167,16 +167,16 @@ const admin = (method: string, path: string, text: string): Parsed => {
     if (method === "DELETE") return plain(text, { _tag: "AbortTransfer" })
     return method === "POST"
       ? plain(text, { _tag: "Transfer" })
-      : Result.fail(Answer.methodNotAllowed(["POST", "DELETE"]))
+      : Result.fail(Reply.methodNotAllowed(["POST", "DELETE"]))
   }
   const [found, segment = "", promote] = /^\/admin\/members\/([^/]+)(\/promote)?$/.exec(path) ?? []
-  if (found === undefined) return Result.fail(Answer.notFound)
+  if (found === undefined) return Result.fail(Reply.notFound)
   const id = Query.decode(segment)
   if (id === undefined) return Query.reject("the id is not percent-encoded UTF-8")
   if (promote !== undefined) {
     return only("POST", method, change(text, (conditions) => ({ _tag: "Promote", id, conditions })))
   }
-  if (method !== "DELETE" && method !== "PUT") return Result.fail(Answer.methodNotAllowed(["PUT", "DELETE"]))
+  if (method !== "DELETE" && method !== "PUT") return Result.fail(Reply.methodNotAllowed(["PUT", "DELETE"]))
   return change(text, (conditions) => ({ _tag: method === "PUT" ? "Move" : "Remove", id, conditions }))
 }
 
@@ -196,18 +196,18 @@ const change = (text: string, route: (conditions: Conditions) => Route): Parsed 
 const numbered = (text: string, name: string, route: (index: number | undefined) => Route): Parsed =>
   Result.flatMap(Query.parse(text, [name]), (query) => Result.map(Query.numberOf(query, name), route))
 
-const keyOf = (encoded: string): Result.Result<string, Answer.Answer> => {
+const keyOf = (encoded: string): Result.Result<string, Reply.Reply> => {
   const key = Query.decode(encoded)
   if (key === undefined) return Query.reject("the key is not percent-encoded UTF-8")
   if (key === "") return Query.reject("the key is empty")
   return Buffer.byteLength(key) > maxKeyBytes
-    ? Result.fail(Answer.tooLarge("the key", maxKeyBytes))
+    ? Result.fail(Reply.tooLarge("the key", maxKeyBytes))
     : Result.succeed(key)
 }
 
 const freshnessNames = ["consistency", "max-age"]
 
-const freshnessOf = (query: Query.Query): Result.Result<ReadOptions, Answer.Answer> =>
+const freshnessOf = (query: Query.Query): Result.Result<ReadOptions, Reply.Reply> =>
   Result.gen(function*() {
     const consistency = query.get("consistency")
     const maxAge = yield* Query.numberOf(query, "max-age")

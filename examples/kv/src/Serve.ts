@@ -13,10 +13,10 @@ import * as MemoryStorage from "effect-raft/MemoryStorage"
 import { isUtf8 } from "node:buffer"
 import { existsSync, readdirSync, readFileSync } from "node:fs"
 import { join } from "node:path"
+import * as ExitError from "./ExitError.ts"
 import type * as Flags from "./Flags.ts"
 import * as JournalFile from "./JournalFile.ts"
 import * as Node from "./Node.ts"
-import * as Quit from "./Quit.ts"
 
 /** The path of the SQLite database in a data directory. */
 const databaseIn = (directory: string): string => join(directory, "node.db")
@@ -65,7 +65,10 @@ const networkOf = ({ address, listen, maxProtocol, secretFile, tls }: Flags.Serv
 }
 
 const transportOf = (flags: Flags.Serve) =>
-  Effect.try({ try: () => networkOf(flags), catch: (cause) => Quit.usageError(`--secret-file: ${messageOf(cause)}`) })
+  Effect.try({
+    try: () => networkOf(flags),
+    catch: (cause) => ExitError.usageError(`--secret-file: ${messageOf(cause)}`)
+  })
     .pipe(
       Effect.map((provider) => Layer.provide(TcpTransport.layerConfig, ConfigProvider.layer(provider)))
     )
@@ -75,7 +78,7 @@ const messageOf = (cause: unknown): string => cause instanceof Error ? cause.mes
 /** Runs the node until a fatal error. The storage and the transport are closed after the node. */
 export const serve = Effect.fnUntraced(function*(flags: Flags.Serve) {
   const mismatch = storageMismatch(flags)
-  if (mismatch !== undefined) return yield* Effect.fail(Quit.usageError(mismatch))
+  if (mismatch !== undefined) return yield* Effect.fail(ExitError.usageError(mismatch))
   const node = Effect.gen(function*() {
     const journal = yield* JournalFile.open(flags.journal)
     const { http, stopped } = yield* Effect.provideService(Node.start(flags), Journal, journal)
@@ -84,6 +87,6 @@ export const serve = Effect.fnUntraced(function*(flags: Flags.Serve) {
   })
   return yield* Effect.scoped(node).pipe(
     Effect.provide([storageOf(flags), yield* transportOf(flags)]),
-    Effect.mapError((error) => error instanceof Quit.Quit ? error : Quit.ofError(error))
+    Effect.mapError((error) => error instanceof ExitError.ExitError ? error : ExitError.ofError(error))
   )
 })

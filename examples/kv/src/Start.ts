@@ -14,9 +14,9 @@ import type * as Child from "./Child.ts"
 import * as Demo from "./demo/Demo.ts"
 import { NodeProcess } from "./demo/NodeProcess.ts"
 import { PartitionProxy } from "./demo/PartitionProxy.ts"
+import * as ExitError from "./ExitError.ts"
 import type * as Flags from "./Flags.ts"
 import * as Listener from "./Listener.ts"
-import * as Quit from "./Quit.ts"
 
 interface Node {
   readonly id: string
@@ -79,7 +79,7 @@ const listen = ({ httpPort }: Flags.Start) =>
 /** Runs the three nodes until all have exited. */
 export const start = Effect.fnUntraced(function*(flags: Flags.Start) {
   const nodes = nodesOf(flags)
-  const { network, processes } = yield* Effect.mapError(launch(nodes, flags.directory), Quit.ofError)
+  const { network, processes } = yield* Effect.mapError(launch(nodes, flags.directory), ExitError.ofError)
   yield* Effect.forEach(processes, ({ child }) => child.ready, { concurrency: "unbounded" }).pipe(
     Effect.mapError(startupFailure)
   )
@@ -87,15 +87,15 @@ export const start = Effect.fnUntraced(function*(flags: Flags.Start) {
     processes.map(({ child }) => Effect.flatMap(child.ended, (end) => Effect.fail(startupFailure(end))))
   )
   const leader = yield* Effect.raceFirst(leaderAmong(nodes), anyExit)
-  const listener = yield* Effect.mapError(listen(flags), Quit.ofError)
+  const listener = yield* Effect.mapError(listen(flags), ExitError.ofError)
   yield* Demo.serve({ listener, nodes, processes, network })
   yield* Console.log(banner(nodes, leader, flags.directory, listener.address))
   return yield* Effect.all(processes.map((process) => process.watch(report(processes))), { concurrency: "unbounded" })
 }, Effect.scoped)
 
-const startupFailure = ({ id, lines, outcome }: Child.Ended): Quit.Quit => {
+const startupFailure = ({ id, lines, outcome }: Child.Ended): ExitError.ExitError => {
   const line = `${id}: ${lines.length > 0 ? lines.join(" ") : `exited (${outcome})`}`
-  return outcome === 2 ? Quit.usageError(line) : Quit.failure(line)
+  return outcome === 2 ? ExitError.usageError(line) : ExitError.failure(line)
 }
 
 /** Reports an exit. Keeps running if a node was killed from the dashboard, because it can be restarted there. */
@@ -106,7 +106,7 @@ const report = (processes: ReadonlyArray<NodeProcess>) => ({ id, lines, outcome 
     ),
     Effect.suspend(() =>
       processes.every(({ isKilled, state }) => state === "ended" && !isKilled)
-        ? Effect.fail(Quit.failure("all nodes have exited"))
+        ? Effect.fail(ExitError.failure("all nodes have exited"))
         : Effect.void
     )
   )
@@ -125,7 +125,7 @@ const leaderAmong = (nodes: ReadonlyArray<Node>) =>
   Effect.firstSuccessOf(nodes.map(requireLeader)).pipe(
     Effect.retry(Schedule.spaced("50 millis")),
     Effect.timeout(electionDeadline),
-    Effect.mapError(() => Quit.failure(`no leader was elected within ${electionDeadline}`))
+    Effect.mapError(() => ExitError.failure(`no leader was elected within ${electionDeadline}`))
   )
 
 const banner = (nodes: ReadonlyArray<Node>, leader: Node, directory: string, page: string): string => {

@@ -1,6 +1,6 @@
 /** Serializes a node's status as JSON, and responds to health checks. */
 import type * as Raft from "effect-raft/Raft"
-import * as Answer from "./Answer.ts"
+import * as Reply from "./Reply.ts"
 
 export const print = (status: Raft.RaftStatus): string =>
   JSON.stringify({
@@ -15,7 +15,7 @@ export const print = (status: Raft.RaftStatus): string =>
     membershipIndex: status.membershipIndex
   })
 
-export const health = ({ leader, stopped }: Raft.RaftStatus): Answer.Answer => {
-  if (stopped !== undefined) return Answer.unhealthy("this node has stopped after a fatal error")
-  return leader === undefined ? Answer.unhealthy("no leader is known") : Answer.json({ leader })
+export const health = ({ leader, stopped }: Raft.RaftStatus): Reply.Reply => {
+  if (stopped !== undefined) return Reply.unhealthy("this node has stopped after a fatal error")
+  return leader === undefined ? Reply.unhealthy("no leader is known") : Reply.json({ leader })
 }

@@ -4,15 +4,15 @@
  * A keep-alive comment every ten seconds lets both sides detect a dead connection.
  */
 import { Effect, Schedule, Stream } from "effect"
-import * as Answer from "./Answer.ts"
 import type { Exchange } from "./BodyReader.ts"
+import * as Reply from "./Reply.ts"
 
 /** The maximum number of watchers per node. */
 const maxWatchers = 100
 
 /** `X-Accel-Buffering` stops nginx from buffering the events. */
 const headers = {
-  ...Answer.anyOrigin,
+  ...Reply.anyOrigin,
   "Content-Type": "text/event-stream",
   "Cache-Control": "no-store",
   "X-Accel-Buffering": "no"
@@ -29,18 +29,18 @@ export class Watchers {
   }
 
   /** A response that streams these events until the client disconnects. */
-  answer(events: Stream.Stream<string>): Effect.Effect<Answer.Answer, Answer.Rejection> {
+  respond(events: Stream.Stream<string>): Effect.Effect<Reply.Reply, Reply.Rejection> {
     const keepAlive = Stream.as(Stream.fromSchedule(Schedule.spaced("10 seconds")), ":\n\n")
     const counted = Stream.unwrap(Effect.as(this.#slot, Stream.merge(events, keepAlive)))
-    return Effect.as(this.#checkCapacity, Answer.ok(counted, headers))
+    return Effect.as(this.#checkCapacity, Reply.ok(counted, headers))
   }
 
   /** Runs a long poll, and interrupts it if the client disconnects. */
-  wait<A, E>({ response }: Exchange, effect: Effect.Effect<A, E>): Effect.Effect<A, E | Answer.Rejection> {
-    const disconnected = Effect.callback<never, Answer.Rejection>((resume) => {
+  wait<A, E>({ response }: Exchange, effect: Effect.Effect<A, E>): Effect.Effect<A, E | Reply.Rejection> {
+    const disconnected = Effect.callback<never, Reply.Rejection>((resume) => {
       // Never sent, because the client has disconnected.
       const end = () =>
-        resume(Effect.fail(new Answer.Rejection({ answer: Answer.badRequest("the connection was closed") })))
+        resume(Effect.fail(new Reply.Rejection({ reply: Reply.badRequest("the connection was closed") })))
       if (response.destroyed) end()
       else response.once("close", end)
     })
@@ -51,7 +51,7 @@ export class Watchers {
   }
 
   readonly #checkCapacity = Effect.suspend(() =>
-    this.#count >= maxWatchers ? Effect.fail(new Answer.Rejection({ answer: Answer.busy(0) })) : Effect.void
+    this.#count >= maxWatchers ? Effect.fail(new Reply.Rejection({ reply: Reply.busy(0) })) : Effect.void
   )
 
   /** Holds a watcher slot until the scope closes. */

@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { MembershipError, TransferError } from "effect-raft/RaftError"
-import * as Answer from "../src/Answer.ts"
+import * as Reply from "../src/Reply.ts"
 import { request, requestJson, until } from "./Client.ts"
 import * as Cluster from "./Cluster.ts"
 
@@ -255,7 +255,7 @@ describe.concurrent("an operator", () => {
 
 describe("a response", () => {
   it("to an operator request has a status for each error reason", () => {
-    const statusOf = (error: MembershipError | TransferError) => Answer.ofError(error, () => undefined).status
+    const statusOf = (error: MembershipError | TransferError) => Reply.ofError(error, () => undefined).status
     const change = (reason: MembershipError["reason"]) => statusOf(new MembershipError({ reason, detail: "" }))
     const transfer = (reason: TransferError["reason"]) => statusOf(new TransferError({ reason }))
 

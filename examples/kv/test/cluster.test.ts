@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Fiber } from "effect"
 import { Busy } from "effect-raft/RaftError"
-import * as Answer from "../src/Answer.ts"
+import * as Reply from "../src/Reply.ts"
 import { events, request, requestJson, until } from "./Client.ts"
 import * as Cluster from "./Cluster.ts"
 
@@ -155,12 +155,12 @@ describe.concurrent("three nodes", () => {
 
 describe("a response", () => {
   it("to an overloaded request has Retry-After in whole seconds", () => {
-    const response = Answer.ofError(new Busy({ retryAfter: 1001 }), () => undefined)
+    const response = Reply.ofError(new Busy({ retryAfter: 1001 }), () => undefined)
 
     assert.deepStrictEqual(
       [response.status, response.body, response.headers["Retry-After"]],
       [503, `{"_tag":"Busy"}`, "2"]
     )
-    assert.strictEqual(Answer.ofError(new Busy({ retryAfter: 50 }), () => undefined).headers["Retry-After"], "1")
+    assert.strictEqual(Reply.ofError(new Busy({ retryAfter: 50 }), () => undefined).headers["Retry-After"], "1")
   })
 })

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import * as LineEnds from "../src/page/LineEnds.ts"
+import * as LineEndings from "../src/page/LineEndings.ts"
 import { browser, visit } from "./Browser.ts"
 import { request, requestJson } from "./Client.ts"
 import * as Cluster from "./Cluster.ts"
@@ -18,7 +18,7 @@ describe("a value's line endings", () => {
       ["one", "one\ntwo", "one\ntwo"]
     ] as const
     for (const [original, edited, expected] of cases) {
-      assert.strictEqual(LineEnds.restore(original, edited), expected, JSON.stringify([original, edited]))
+      assert.strictEqual(LineEndings.restore(original, edited), expected, JSON.stringify([original, edited]))
     }
   })
 })

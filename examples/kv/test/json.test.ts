@@ -28,7 +28,7 @@ describe("the JSON shape check", () => {
 describe("the JSON reader", () => {
   const read = Json.reader(Schema.Struct({ value: Schema.String }), `{"value":string}`)
   const detailOf = (body: string) =>
-    Effect.map(Effect.flip(read(body)), ({ answer: { body } }) => String(JSON.parse(String(body)).detail))
+    Effect.map(Effect.flip(read(body)), ({ reply: { body } }) => String(JSON.parse(String(body)).detail))
 
   it.effect("rejects a body that would be slow to parse, with the reason", () =>
     Effect.gen(function*() {

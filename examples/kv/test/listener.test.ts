@@ -1,9 +1,9 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Stream } from "effect"
 import { connect, type Socket } from "node:net"
-import * as Answer from "../src/Answer.ts"
 import { BodyReader, type Exchange } from "../src/BodyReader.ts"
 import * as Listener from "../src/Listener.ts"
+import * as Reply from "../src/Reply.ts"
 import { raw, request, until } from "./Client.ts"
 
 const mebibyte = 1024 * 1024
@@ -16,17 +16,17 @@ const start = Effect.gen(function*() {
   yield* listener.serve(({ request, ...rest }: Exchange) => {
     if (request.url === "/large") {
       rest.response.once("close", () => ends.push("large"))
-      return Effect.succeed(Answer.ok("x".repeat(64 * mebibyte)))
+      return Effect.succeed(Reply.ok("x".repeat(64 * mebibyte)))
     }
     if (request.url === "/stream") {
       const endless = Stream.forever(Stream.make("x".repeat(mebibyte)))
-      return Effect.succeed(Answer.ok(Stream.onExit(endless, () => Effect.sync(() => void ends.push("stream")))))
+      return Effect.succeed(Reply.ok(Stream.onExit(endless, () => Effect.sync(() => void ends.push("stream")))))
     }
     const read = Effect.map(
       bodyReader.read({ request, ...rest }, mebibyte),
-      (body) => Answer.json({ size: body.length })
+      (body) => Reply.json({ size: body.length })
     )
-    return Effect.catch(read, ({ answer }) => Effect.succeed(answer)).pipe(
+    return Effect.catch(read, ({ reply }) => Effect.succeed(reply)).pipe(
       Effect.tap(({ status }) => Effect.sync(() => void ends.push(String(status))))
     )
   })

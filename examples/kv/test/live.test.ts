@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import type { Listed } from "../src/page/Listed.ts"
+import type { KeyPage } from "../src/page/KeyPage.ts"
 import type { NodeEvent, Sample } from "../src/page/Sample.ts"
 import { events, request, requestJson } from "./Client.ts"
 import * as Cluster from "./Cluster.ts"
@@ -10,7 +10,7 @@ const eventsIn = <A>(text: string, name: string): ReadonlyArray<A> =>
   [...text.matchAll(new RegExp(`^event: ${name}\\ndata: (.*)$`, "gm"))].flatMap(([, data = ""]) => JSON.parse(data))
 
 const list = (http: string, query = "") =>
-  Effect.map(request(http, "GET", `/page/keys${query}`), ({ text }): Listed => JSON.parse(text))
+  Effect.map(request(http, "GET", `/page/keys${query}`), ({ text }): KeyPage => JSON.parse(text))
 
 describe("a node's dashboard feed", () => {
   it.live("includes recent history for a late subscriber, and counts the writes", () =>

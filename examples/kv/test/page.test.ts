@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import * as NodeEvents from "../src/NodeEvents.ts"
 import * as Chart from "../src/page/Chart.ts"
 import * as Cluster from "../src/page/Cluster.ts"
-import * as Figures from "../src/page/Figures.ts"
+import * as Format from "../src/page/Format.ts"
 import * as Latency from "../src/page/Latency.ts"
 import { type Sample, windowMillis, type Writes } from "../src/page/Sample.ts"
 import * as Store from "../src/page/Store.ts"
@@ -195,7 +195,7 @@ describe("write throughput and latency", () => {
 
 describe("numbers and charts", () => {
   it("use readable units", () => {
-    assert.deepStrictEqual([0.347, 2.14, 48, 994, 1300, 12_400].map(Figures.duration), [
+    assert.deepStrictEqual([0.347, 2.14, 48, 994, 1300, 12_400].map(Format.duration), [
       "0.35 ms",
       "2.1 ms",
       "48 ms",
@@ -203,7 +203,7 @@ describe("numbers and charts", () => {
       "1.3 s",
       "12 s"
     ])
-    assert.deepStrictEqual([Figures.counted(1, "key"), Figures.counted(1234, "key")], ["1 key", "1,234 keys"])
+    assert.deepStrictEqual([Format.counted(1, "key"), Format.counted(1234, "key")], ["1 key", "1,234 keys"])
     assert.deepStrictEqual([0, 1, 3, 60, 200].map(Chart.roundUp), [1, 1, 5, 100, 200])
   })
 

@@ -8,7 +8,7 @@
  * node.
  */
 import { Context, Effect, type Scope } from "effect"
-import * as Fault from "./Fault.ts"
+import * as ErrorReply from "./ErrorReply.ts"
 import * as Message from "./Message.ts"
 import * as Request from "./Request.ts"
 
@@ -60,14 +60,14 @@ export const make = ({ warn, write }: Options): Network["Service"] => {
     if (name !== undefined && message.dest !== name) return warn(`${name} received a message for ${message.dest}`)
     const header = Message.headerOf(message.body)
     if (header === undefined) {
-      return reply(message, Fault.make("malformedRequest", "a body must have a type and integer IDs"))
+      return reply(message, ErrorReply.make("malformedRequest", "a body must have a type and integer IDs"))
     }
     // This node sends no requests, so a reply must be for an earlier process with the same ID.
     if (header.in_reply_to !== undefined) return
     const listener = listeners.get(header.type)
     if (listener !== undefined) return listener(message)
     const code = expected.includes(header.type) ? "temporarilyUnavailable" : "notSupported"
-    reply(message, Fault.make(code, `no listener for ${header.type}`))
+    reply(message, ErrorReply.make(code, `no listener for ${header.type}`))
   }
 
   return Network.of({

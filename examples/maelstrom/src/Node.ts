@@ -10,7 +10,7 @@ import * as MemoryStorage from "effect-raft/MemoryStorage"
 import * as Raft from "effect-raft/Raft"
 import * as RaftConfig from "effect-raft/RaftConfig"
 import { join } from "node:path"
-import * as Fault from "./Fault.ts"
+import * as ErrorReply from "./ErrorReply.ts"
 import * as Json from "./Json.ts"
 import { Kv } from "./Kv.ts"
 import * as MaelstromTransport from "./MaelstromTransport.ts"
@@ -57,9 +57,9 @@ const awaitInit = Effect.fnUntraced(function*(network: Network["Service"]) {
   yield* network.listen("init", (request) => {
     const init = Option.getOrUndefined(decodeInit(request.body))
     if (init === undefined) {
-      network.reply(request, Fault.make("malformedRequest", "init must have a node_id that is among its node_ids"))
+      network.reply(request, ErrorReply.make("malformedRequest", "init must have a node_id that is among its node_ids"))
     } else if (Deferred.isDoneUnsafe(initialized)) {
-      network.reply(request, Fault.make("abort", "this node is already initialized"))
+      network.reply(request, ErrorReply.make("abort", "this node is already initialized"))
     } else {
       network.claim(init.node_id)
       Deferred.doneUnsafe(initialized, Effect.succeed({ init, request }))
@@ -86,7 +86,7 @@ export const run = Effect.fnUntraced(function*(options: Options) {
   const network = yield* Network
   const { init, request } = yield* awaitInit(network)
   const services = yield* Layer.build(layerOf(init, options)).pipe(
-    Effect.tapCause((cause) => Effect.sync(() => network.reply(request, Fault.make("crash", Cause.pretty(cause)))))
+    Effect.tapCause((cause) => Effect.sync(() => network.reply(request, ErrorReply.make("crash", Cause.pretty(cause)))))
   )
   const kv = Context.get(services, Kv)
   yield* Server.serve({ network, kv })

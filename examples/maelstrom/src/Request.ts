@@ -3,7 +3,7 @@
  * Maelstrom rejects replies with unknown fields.
  */
 import { Option, Schema } from "effect"
-import { Fault } from "./Fault.ts"
+import { ErrorReply } from "./ErrorReply.ts"
 import { Text } from "./Json.ts"
 import type { Body } from "./Message.ts"
 
@@ -17,7 +17,7 @@ export type Request = typeof Request.Type
 const Reply = Schema.Union([
   Schema.Struct({ type: Schema.Literal("read_ok"), value: Text }),
   Schema.Struct({ type: Schema.Literals(["write_ok", "cas_ok"]) }),
-  Fault
+  ErrorReply
 ])
 export type Reply = typeof Reply.Type
 

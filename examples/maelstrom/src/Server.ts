@@ -1,7 +1,7 @@
 /** Serves client requests, on any node. */
 import { Effect, FiberSet } from "effect"
 import type { RequestError } from "effect-raft/Replicated"
-import * as Fault from "./Fault.ts"
+import * as ErrorReply from "./ErrorReply.ts"
 import type { Kv } from "./Kv.ts"
 import type { Message } from "./Message.ts"
 import type { Network } from "./Network.ts"
@@ -22,10 +22,10 @@ export const serve = Effect.fnUntraced(function*({ kv, network }: Options) {
   const onRequest = (message: Message) => {
     const request = Request.decode(message.body)
     if (request === undefined) {
-      return network.reply(message, Fault.make("malformedRequest", "the request has missing or invalid fields"))
+      return network.reply(message, ErrorReply.make("malformedRequest", "the request has missing or invalid fields"))
     }
     if (inFlight >= maxInFlight) {
-      return network.reply(message, Fault.make("temporarilyUnavailable", "too many requests in flight"))
+      return network.reply(message, ErrorReply.make("temporarilyUnavailable", "too many requests in flight"))
     }
     inFlight++
     const done = () => {
@@ -43,11 +43,11 @@ export const serve = Effect.fnUntraced(function*({ kv, network }: Options) {
 
 const handle = (kv: Kv["Service"], request: Request.Request): Effect.Effect<Request.Reply> =>
   execute(kv, request).pipe(
-    Effect.catch((error) => Effect.succeed(Fault.ofError(error))),
+    Effect.catch((error) => Effect.succeed(ErrorReply.ofError(error))),
     Effect.catchDefect((defect) =>
       Effect.as(
         Effect.logError("a request failed with a defect", defect),
-        Fault.make("crash", "unexpected error; this is a bug")
+        ErrorReply.make("crash", "unexpected error; this is a bug")
       )
     )
   )
@@ -66,10 +66,10 @@ const execute = (kv: Kv["Service"], request: Request.Request): Effect.Effect<Req
           case "Missing":
             return missing
           case "Mismatch":
-            return Fault.make("preconditionFailed", `the value is ${swap.actual}`)
+            return ErrorReply.make("preconditionFailed", `the value is ${swap.actual}`)
         }
       })
   }
 }
 
-const missing = Fault.make("keyDoesNotExist", "the key does not exist")
+const missing = ErrorReply.make("keyDoesNotExist", "the key does not exist")

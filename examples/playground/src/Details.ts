@@ -1,7 +1,7 @@
 /** The details panel: a node's state, its explanation, and the actions available on it. */
 import { Describe, Explain, Log, Membership, type State } from "effect-raft/engine"
+import { type Figure, roleOf } from "./Diagram.ts"
 import { button, html } from "./Html.ts"
-import { type Figure, roleOf } from "./Picture.ts"
 import type { Cluster, Node } from "./Story.ts"
 
 type Act = (command: string) => void

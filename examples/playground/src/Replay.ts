@@ -1,6 +1,6 @@
 /** Replays a real node's journal step by step, with the inputs, outputs and state of each step. */
 import { Describe, type Input, Journal, Log, Membership } from "effect-raft/engine"
-import type { Flight, Scene } from "./Picture.ts"
+import type { Flight, Scene } from "./Diagram.ts"
 
 /** Each step retains its state, most of which is shared with the previous step. */
 const maxTurns = 200_000

@@ -7,7 +7,7 @@
 import type * as EngineCluster from "@effect-raft/testing/EngineCluster"
 import * as Script from "@effect-raft/testing/Script"
 import { Engine } from "effect-raft/engine"
-import type { Scene } from "./Picture.ts"
+import type { Scene } from "./Diagram.ts"
 
 export type Cluster = EngineCluster.Cluster
 export type Node = EngineCluster.Node

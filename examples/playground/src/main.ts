@@ -1,9 +1,9 @@
 /** The playground page: shows an interactive scenario or a real node's journal, with a diagram and controls. */
 import { Describe } from "effect-raft/engine"
 import * as Details from "./Details.ts"
+import * as Diagram from "./Diagram.ts"
 import { button, byId, html } from "./Html.ts"
 import { type Lesson, lessons } from "./Lessons.ts"
-import * as Picture from "./Picture.ts"
 import * as Replay from "./Replay.ts"
 import * as Story from "./Story.ts"
 
@@ -26,7 +26,7 @@ class Playground {
   /** The journal being replayed, which replaces the scenario. */
   #replay: Replay.Replay | undefined
   #selected: string | undefined = "n1"
-  #dots: Picture.Dots = new Map()
+  #dots: Diagram.Dots = new Map()
   #timer: number | undefined
 
   start(): void {
@@ -71,7 +71,7 @@ class Playground {
 
   #showStory(): void {
     const { remaining, cluster, text } = this.#story
-    this.#dots = Picture.render(this.#picture, Story.sceneOf(cluster), this.#selected)
+    this.#dots = Diagram.render(this.#picture, Story.sceneOf(cluster), this.#selected)
     Details.render(this.#details, cluster, this.#selected, (command) => this.#setStory(Story.act(this.#story, command)))
     this.#flights.replaceChildren(...cluster.flights.map((flight) => {
       const which = Story.deliveryOf(cluster, flight)
@@ -93,7 +93,7 @@ class Playground {
 
   #showReplay(replay: Replay.Replay): void {
     const scene = Replay.sceneOf(replay)
-    this.#dots = Picture.render(this.#picture, scene, this.#selected)
+    this.#dots = Diagram.render(this.#picture, scene, this.#selected)
     Details.show(this.#details, scene.nodes.find(({ id }) => id === this.#selected), scene.now)
     const last = replay.turns.length - 1
     const slider = html("input", {
@@ -129,7 +129,7 @@ class Playground {
     const next = Story.nextOf(before.cluster)
     if (next === undefined) return this.#stop()
     if (next.flight === undefined) return this.#setStory(Story.act(before, next.command))
-    Picture.travel(this.#dots, next.flight, Story.sceneOf(before.cluster))
+    Diagram.travel(this.#dots, next.flight, Story.sceneOf(before.cluster))
     // The user may have acted during the animation.
     setTimeout(() => {
       if (this.#story === before && this.#replay === undefined) this.#setStory(Story.act(before, next.command))

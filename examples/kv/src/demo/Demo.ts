@@ -4,15 +4,15 @@
  * It is a separate server, so it stays available when nodes fail. Key requests are proxied to a node.
  */
 import { Clock, Effect, Schedule, type Scope, Stream } from "effect"
-import * as Answer from "../Answer.ts"
 import { BodyReader, type Exchange } from "../BodyReader.ts"
 import * as Guard from "../Guard.ts"
+import { HistoryBuffer } from "../HistoryBuffer.ts"
 import { maxCasBytes } from "../Keys.ts"
 import type { Listener } from "../Listener.ts"
 import * as Page from "../Page.ts"
 import type { NodeAddress, NodeEvent } from "../page/Sample.ts"
 import { type Action, type Demo as DemoState, paces } from "../page/ServerEvents.ts"
-import { Recent } from "../Recent.ts"
+import * as Reply from "../Reply.ts"
 import { event, Watchers } from "../Watchers.ts"
 import { DemoClient } from "./DemoClient.ts"
 import { FailoverClient } from "./FailoverClient.ts"
@@ -45,7 +45,7 @@ const isAction = (name: string): name is Action => Object.hasOwn(actions, name)
 class Demo {
   readonly #components: Components
   readonly #store: FailoverClient
-  readonly #events = new Recent<NodeEvent>()
+  readonly #events = new HistoryBuffer<NodeEvent>()
   readonly #watchers = new Watchers()
   readonly #bodyReader = new BodyReader(8 * maxCasBytes)
   readonly client: DemoClient
@@ -63,18 +63,18 @@ class Demo {
   }
 
   /** Handles a request. Never fails. */
-  handle(exchange: Exchange): Effect.Effect<Answer.Answer> {
+  handle(exchange: Exchange): Effect.Effect<Reply.Reply> {
     const { method = "", url = "" } = exchange.request
     const [path = ""] = url.split("?")
     const isRead = method === "GET" || method === "HEAD"
     if (path.startsWith("/kv/") || path === "/page/keys") return this.#proxy(exchange, isRead)
     if (path.startsWith("/demo/")) {
-      return method === "POST" ? this.#act(path) : Effect.succeed(Answer.methodNotAllowed(["POST"]))
+      return method === "POST" ? this.#act(path) : Effect.succeed(Reply.methodNotAllowed(["POST"]))
     }
-    if (!isRead) return Effect.succeed(Answer.methodNotAllowed(["GET", "HEAD"]))
-    if (path === "/") return Page.answer("index.html")
-    if (path === "/page/live") return Effect.catch(this.#watch, ({ answer }) => Effect.succeed(answer))
-    return path.startsWith("/page/") ? Page.answer(path.slice("/page/".length)) : Effect.succeed(Answer.notFound)
+    if (!isRead) return Effect.succeed(Reply.methodNotAllowed(["GET", "HEAD"]))
+    if (path === "/") return Page.respond("index.html")
+    if (path === "/page/live") return Effect.catch(this.#watch, ({ reply }) => Effect.succeed(reply))
+    return path.startsWith("/page/") ? Page.respond(path.slice("/page/".length)) : Effect.succeed(Reply.notFound)
   }
 
   #report(event: Omit<NodeEvent, "at">): Effect.Effect<void> {
@@ -85,7 +85,7 @@ class Demo {
   }
 
   /** Proxies a key request to a node. */
-  #proxy(exchange: Exchange, isRead: boolean): Effect.Effect<Answer.Answer> {
+  #proxy(exchange: Exchange, isRead: boolean): Effect.Effect<Reply.Reply> {
     const { headers, method = "", url = "" } = exchange.request
     const conditions = ["if-match", "if-none-match"].flatMap((name) => {
       const value = headers[name]
@@ -95,24 +95,24 @@ class Demo {
       const body = isRead ? undefined : yield* this.#bodyReader.read(exchange, maxCasBytes)
       const request = { method, path: url, headers: Object.fromEntries(conditions), body }
       const reply = yield* (isRead ? this.#store.retry(request) : this.#store.once(request))
-      if (reply === undefined) return Answer.unknown
+      if (reply === undefined) return Reply.unknown
       const { etag, status } = reply
-      return Answer.proxied(status, reply.body, etag === undefined ? {} : { ETag: etag })
-    }).pipe(Effect.catch(({ answer }) => Effect.succeed(answer)))
+      return Reply.proxied(status, reply.body, etag === undefined ? {} : { ETag: etag })
+    }).pipe(Effect.catch(({ reply }) => Effect.succeed(reply)))
   }
 
-  #act(path: string): Effect.Effect<Answer.Answer> {
+  #act(path: string): Effect.Effect<Reply.Reply> {
     const [, , kind, name, action = ""] = path.split("/")
     const pace = kind === "client" ? paces.find((each) => each === name) : undefined
     if (pace !== undefined) {
       this.client.pace = pace
-      return Effect.succeed(Answer.json({}))
+      return Effect.succeed(Reply.json({}))
     }
     const process = kind === "nodes" ? this.#components.processes.find(({ id }) => id === name) : undefined
-    if (process === undefined || !isAction(action)) return Effect.succeed(Answer.notFound)
+    if (process === undefined || !isAction(action)) return Effect.succeed(Reply.notFound)
     const [act, describe] = actions[action]
     act(process, this.#components.network)
-    return Effect.as(this.#report({ kind: "note", text: describe(process.id) }), Answer.json({}))
+    return Effect.as(this.#report({ kind: "note", text: describe(process.id) }), Reply.json({}))
   }
 
   get #state(): DemoState {
@@ -125,7 +125,7 @@ class Demo {
   }
 
   /** Streams the node addresses, the injected faults and the demo client's latency to the dashboard. */
-  readonly #watch: Effect.Effect<Answer.Answer, Answer.Rejection> = Effect.suspend(() => {
+  readonly #watch: Effect.Effect<Reply.Reply, Reply.Rejection> = Effect.suspend(() => {
     const seen = { seconds: 0, events: 0 }
     const ticks = Stream.fromSchedule(Schedule.spaced("100 millis"))
     const hello = Effect.map(
@@ -143,7 +143,7 @@ class Demo {
         + (events.length === 0 ? "" : event("tidings", JSON.stringify(events)))
     })
     const output = Stream.filter(Stream.merge(states, updates), (text) => text !== "")
-    return this.#watchers.answer(Stream.concat(Stream.fromEffect(hello), output))
+    return this.#watchers.respond(Stream.concat(Stream.fromEffect(hello), output))
   })
 }
 

@@ -4,10 +4,10 @@
  */
 import { Clock, Effect, Schedule } from "effect"
 import * as Monotonic from "effect-raft/shared/Monotonic"
-import * as Figures from "../page/Figures.ts"
+import { HistoryBuffer } from "../HistoryBuffer.ts"
+import * as Format from "../page/Format.ts"
 import { windowMillis } from "../page/Sample.ts"
 import type { ClientSecond, Pace } from "../page/ServerEvents.ts"
-import { Recent } from "../Recent.ts"
 import type { FailoverClient } from "./FailoverClient.ts"
 
 /** The number of concurrent writers. Each waits 100 ms after a response before its next write. */
@@ -21,7 +21,7 @@ const interval = "100 millis"
 const slowThreshold = 500
 
 export class DemoClient {
-  readonly seconds = new Recent<ClientSecond>()
+  readonly seconds = new HistoryBuffer<ClientSecond>()
   pace: Pace = "slow"
   readonly #store: FailoverClient
   readonly #isWatched: () => boolean
@@ -73,7 +73,7 @@ export class DemoClient {
     this.seconds.add({ at, answered, slowest })
     this.seconds.evict((second) => second.at < at - windowMillis)
     if (longest >= slowThreshold) {
-      yield* this.#report(`Client write latency reached ${Figures.duration(longest)}.`)
+      yield* this.#report(`Client write latency reached ${Format.duration(longest)}.`)
     }
   })
 }

@@ -3,7 +3,7 @@
  *
  * Functions take the current time as an argument. All times use the browser's clock.
  */
-import * as Figures from "./Figures.ts"
+import * as Format from "./Format.ts"
 import { lostMillis, type NodeAddress, type NodeEvent, type Sample, windowMillis } from "./Sample.ts"
 
 export interface Node {
@@ -116,8 +116,8 @@ export const summary = (nodes: Nodes, now: number): string => {
   const reachable = all.filter((node) => statusOf(nodes, node, now) !== "gone").length
   const who = leader === undefined
     ? "No leader"
-    : `${leader.id} is the leader in term ${Figures.count(leader.sample.term)}`
-  return `${who}. ${reachable} of ${Figures.counted(all.length, "node")} reachable.`
+    : `${leader.id} is the leader in term ${Format.count(leader.sample.term)}`
+  return `${who}. ${reachable} of ${Format.counted(all.length, "node")} reachable.`
 }
 
 /** How many entries the node is behind the leader; undefined if no leader reports it. */

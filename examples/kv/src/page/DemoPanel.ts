@@ -1,7 +1,7 @@
 /** The demo-only controls: buttons that inject and repair faults, and a chart of the client's latency. */
 import * as Chart from "./Chart.ts"
 import type { Point } from "./Cluster.ts"
-import * as Figures from "./Figures.ts"
+import * as Format from "./Format.ts"
 import { button, html, write } from "./Html.ts"
 import { Panel, timeMarks, times, timeScale } from "./Panels.ts"
 import { type NodeEvent, windowMillis } from "./Sample.ts"
@@ -115,7 +115,7 @@ export class DemoPanel {
       Chart.area(waits, timeScale, now)
     )
     const longest = Math.max(0, ...this.#seconds.map(({ slowest }) => slowest))
-    const [figure = "–", unit = ""] = longest === 0 ? [] : Figures.duration(longest).split(" ")
+    const [figure = "–", unit = ""] = longest === 0 ? [] : Format.duration(longest).split(" ")
     this.#panel.setText(figure, unit, this.#detail(longest))
   }
 

@@ -3,7 +3,7 @@
  * the user has not seen.
  */
 import { button, html, write } from "./Html.ts"
-import * as LineEnds from "./LineEnds.ts"
+import * as LineEndings from "./LineEndings.ts"
 import * as Store from "./Store.ts"
 
 export class Editor {
@@ -35,7 +35,7 @@ export class Editor {
     )
     form.addEventListener("submit", (event) => {
       event.preventDefault()
-      void this.#change(LineEnds.restore(this.#seen.value, this.#value.value))
+      void this.#change(LineEndings.restore(this.#seen.value, this.#value.value))
     })
     this.element = html("dialog", { "aria-labelledby": "editor-title" }, form)
   }

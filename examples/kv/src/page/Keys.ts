@@ -1,8 +1,8 @@
 /** The key list and its editor dialog. */
 import { Editor } from "./Editor.ts"
-import * as Figures from "./Figures.ts"
+import * as Format from "./Format.ts"
 import { button, html, write } from "./Html.ts"
-import { type Listed, maxListed } from "./Listed.ts"
+import { type KeyPage, maxListed } from "./KeyPage.ts"
 import * as Store from "./Store.ts"
 
 /** The minimum refresh interval. It grows if requests are slow. */
@@ -21,7 +21,7 @@ export class Keys {
   readonly #first = button("First", () => this.#goTo(""))
   readonly #next = button("Next", () => this.#goTo(this.#listed.entries.at(-1)?.key ?? ""))
   readonly #editor = new Editor(() => void this.#refresh())
-  #listed: Listed = { entries: [], hasMore: false, total: 0 }
+  #listed: KeyPage = { entries: [], hasMore: false, total: 0 }
   #after = ""
   #requestId = 0
   #drawn = ""
@@ -69,7 +69,7 @@ export class Keys {
     const { entries, hasMore, total } = this.#listed
     this.#first.disabled = this.#after === ""
     this.#next.disabled = !hasMore
-    write(this.#count, `${Figures.counted(total, "key")} in the store`)
+    write(this.#count, `${Format.counted(total, "key")} in the store`)
     const drawn = JSON.stringify(entries)
     if (drawn === this.#drawn) return
     this.#drawn = drawn
@@ -78,8 +78,8 @@ export class Keys {
     if (focused !== undefined) this.#rows.querySelector<HTMLElement>(`[data-key="${CSS.escape(focused)}"]`)?.focus()
   }
 
-  #row({ key, length, start }: Listed["entries"][number]): HTMLLIElement {
-    const rest = length > start.length ? ` … (${Figures.counted(length, "character")})` : ""
+  #row({ key, length, start }: KeyPage["entries"][number]): HTMLLIElement {
+    const rest = length > start.length ? ` … (${Format.counted(length, "character")})` : ""
     const row = button("", () => void this.#editor.open(key), { "data-key": key })
     row.append(html("span", { class: "key" }, key), html("span", { class: "value" }, `${start}${rest}`))
     return html("li", {}, row)

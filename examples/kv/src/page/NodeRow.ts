@@ -1,14 +1,14 @@
 /** A node's row: its current status, and a timeline of its role, term and lag. */
 import * as Chart from "./Chart.ts"
 import * as Cluster from "./Cluster.ts"
-import * as Figures from "./Figures.ts"
+import * as Format from "./Format.ts"
 import { chart, html, write } from "./Html.ts"
 
 const percent = (share: number): string => `${(100 * share).toFixed(2)}%`
 
 const describe = ({ from, status, term, to }: Cluster.Interval): string =>
   `${Cluster.labels[status]}${status === "gone" ? "" : ` in term ${term}`} for ${
-    Figures.duration(Math.max(1000, to - from))
+    Format.duration(Math.max(1000, to - from))
   }`
 
 export class NodeRow {
@@ -51,16 +51,16 @@ export class NodeRow {
     write(this.#role, Cluster.labels[status])
     write(this.#link, node.http ?? "")
     if (node.http !== undefined) this.#link.href = `http://${node.http}/`
-    write(this.#term, sample === undefined ? "–" : Figures.count(sample.term))
-    write(this.#last, sample === undefined ? "–" : Figures.count(sample.last))
-    write(this.#lag, lag === undefined ? "–" : Figures.counted(lag, "entry", "entries"))
+    write(this.#term, sample === undefined ? "–" : Format.count(sample.term))
+    write(this.#last, sample === undefined ? "–" : Format.count(sample.last))
+    write(this.#lag, lag === undefined ? "–" : Format.counted(lag, "entry", "entries"))
     this.#drawTimeline(Cluster.intervalsOf(node, now), now)
     this.#drawLag(Cluster.lagsOf(nodes, node.id, now), now)
   }
 
   #drawLag(lags: ReadonlyArray<Cluster.Point>, now: number): void {
     const maxLag = Chart.roundUp(Math.max(100, ...lags.map(([, value]) => value)))
-    write(this.#maxLag, `${Figures.count(maxLag)} entries behind`)
+    write(this.#maxLag, `${Format.count(maxLag)} entries behind`)
     const scale = Chart.logarithmic(1, maxLag + 1)
     const points = lags.map(([at, value]): Cluster.Point => [at, value + 1])
     this.#lags.draw(Chart.area(points, scale, now), Chart.line(points, scale, now))

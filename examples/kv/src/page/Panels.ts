@@ -1,7 +1,7 @@
 /** The write throughput and latency charts. */
 import * as Chart from "./Chart.ts"
 import type { Nodes, Point } from "./Cluster.ts"
-import * as Figures from "./Figures.ts"
+import * as Format from "./Format.ts"
 import { chart, html, write } from "./Html.ts"
 import * as Traffic from "./Traffic.ts"
 
@@ -59,7 +59,7 @@ export class Panel {
 
 export const timeScale = Chart.logarithmic(times.min, times.max)
 
-export const timeMarks = times.marks.map((mark) => [timeScale(mark), Figures.duration(mark)] as const)
+export const timeMarks = times.marks.map((mark) => [timeScale(mark), Format.duration(mark)] as const)
 
 /** The headline figures are averaged over this many milliseconds, so that they are stable enough to read. */
 const recent = 6000
@@ -83,11 +83,11 @@ export class WritePanels {
     const peak = Math.max(1, ...rates.map(([, rate]) => rate))
     const scale = Chart.linear(peak)
     this.#rate.setText(
-      last.length === 0 ? "–" : Figures.rate(average(last.map(({ perSecond }) => perSecond))),
+      last.length === 0 ? "–" : Format.rate(average(last.map(({ perSecond }) => perSecond))),
       "per second",
-      `Peak over the last 3 minutes: ${Figures.rate(peak)} per second`
+      `Peak over the last 3 minutes: ${Format.rate(peak)} per second`
     )
-    this.#rate.mark([[0, "0"], [1, Figures.count(Chart.roundUp(peak))]])
+    this.#rate.mark([[0, "0"], [1, Format.count(Chart.roundUp(peak))]])
     this.#rate.draw(Chart.area(rates, scale, now), Chart.line(rates, scale, now))
     this.#showTimes(seconds, last, now)
   }
@@ -97,12 +97,12 @@ export class WritePanels {
       seconds.flatMap((second): ReadonlyArray<Point> => second[field] === undefined ? [] : [[second.at, second[field]]])
     const medians = last.flatMap(({ median }) => median ?? [])
     const slowest = points("slowest")
-    const [figure = "–", unit = ""] = medians.length === 0 ? [] : Figures.duration(average(medians)).split(" ")
+    const [figure = "–", unit = ""] = medians.length === 0 ? [] : Format.duration(average(medians)).split(" ")
     const worst = Math.max(0, ...slowest.map(([, millis]) => millis))
     this.#times.setText(
       figure,
       unit === "" ? "" : `${unit} median`,
-      worst === 0 ? "No writes in the last 3 minutes" : `Maximum over the last 3 minutes: ${Figures.duration(worst)}`
+      worst === 0 ? "No writes in the last 3 minutes" : `Maximum over the last 3 minutes: ${Format.duration(worst)}`
     )
     this.#times.draw(Chart.line(slowest, timeScale, now), Chart.line(points("median"), timeScale, now))
   }

@@ -1,5 +1,5 @@
 /** Reads and writes keys over HTTP, and maps error responses to messages for the user. */
-import type { Listed } from "./Listed.ts"
+import type { KeyPage } from "./KeyPage.ts"
 
 /** A value as the dashboard last read it. `tag` is its ETag; undefined if the key has no value. */
 export interface Seen {
@@ -62,7 +62,7 @@ const request = async <A>(
   }
 }
 
-export const list = (prefix: string, after: string): Promise<Outcome<Listed>> =>
+export const list = (prefix: string, after: string): Promise<Outcome<KeyPage>> =>
   request(
     `/page/keys?prefix=${encodeURIComponent(prefix)}&after=${encodeURIComponent(after)}`,
     {},

@@ -5,13 +5,13 @@
  */
 import * as Cluster from "./Cluster.ts"
 import { DemoPanel } from "./DemoPanel.ts"
-import { Feed } from "./Feed.ts"
-import * as Figures from "./Figures.ts"
+import { EventStream } from "./EventStream.ts"
+import * as Format from "./Format.ts"
 import { byId, html, write } from "./Html.ts"
 import { Keys } from "./Keys.ts"
-import { shift, Subscriptions } from "./Listening.ts"
 import { NodeRow } from "./NodeRow.ts"
 import { WritePanels } from "./Panels.ts"
+import { shift, Subscriptions } from "./Subscriptions.ts"
 
 /** How long to wait for the nodes before showing the page anyway, in milliseconds. */
 const revealTimeout = 3000
@@ -46,7 +46,7 @@ class LivePage {
   #connect(): void {
     let self: string | null = null
     let clockOffset = 0
-    const feed: Feed = new Feed("/page/live", {
+    const stream: EventStream = new EventStream("/page/live", {
       hello: ({ id, now }) => {
         self = id
         clockOffset = Date.now() - now
@@ -55,7 +55,7 @@ class LivePage {
         if (this.#demo !== undefined) this.#demo.isLost = false
       },
       nodes: (addresses) => {
-        if (self !== null) feed.close()
+        if (self !== null) stream.close()
         for (const node of addresses) this.#subscriptions.subscribe(node, node.id === self ? "/page/live" : undefined)
       },
       demo: (demo) => this.#demo?.update(demo),
@@ -123,7 +123,7 @@ class LivePage {
     this.#drawnEvents = drawn
     this.#events.replaceChildren(
       ...events.map(({ at, kind, text }) =>
-        html("li", { class: kind }, html("time", {}, Figures.time(at)), " ", html("span", {}, text))
+        html("li", { class: kind }, html("time", {}, Format.time(at)), " ", html("span", {}, text))
       )
     )
   }

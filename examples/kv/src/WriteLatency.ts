@@ -1,15 +1,15 @@
 /** Measures the count and the request-to-response latency of the writes that this node acknowledges. */
 import { Effect } from "effect"
-import type { Answer } from "./Answer.ts"
 import * as Latency from "./page/Latency.ts"
 import type { Writes } from "./page/Sample.ts"
+import type { Reply } from "./Reply.ts"
 
-export class WriteTimes {
+export class WriteLatency {
   #counts = new Map<number, number>()
   #slowest = 0
 
   /** Measures a write. Only successful writes are recorded. */
-  measure<E>(write: Effect.Effect<Answer, E>): Effect.Effect<Answer, E> {
+  measure<E>(write: Effect.Effect<Reply, E>): Effect.Effect<Reply, E> {
     return Effect.clockWith((clock) => {
       const startedAt = clock.monotonicTimeNanosUnsafe()
       return Effect.tap(write, ({ status }) =>

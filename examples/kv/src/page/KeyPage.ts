@@ -6,7 +6,7 @@ export const maxListed = 10
 /** The number of characters of a value that the list shows. */
 export const maxShown = 200
 
-export interface Listed {
+export interface KeyPage {
   /** Sorted by key. `index` is the log entry that wrote the value. */
   readonly entries: ReadonlyArray<{
     readonly key: string

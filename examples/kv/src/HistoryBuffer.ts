@@ -1,5 +1,5 @@
 /** A buffer that evicts its oldest items. Readers keep their own offsets. */
-export class Recent<A> {
+export class HistoryBuffer<A> {
   readonly #items: Array<A> = []
   #evicted = 0
 

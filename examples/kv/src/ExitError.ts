@@ -15,11 +15,11 @@ import type { ListenError } from "./Listener.ts"
 /** An unreadable setting or an invalid limit. */
 type ConfigError = Config.ConfigError | RaftConfig.ConfigError
 
-export class Quit extends Data.TaggedError("Quit")<{ readonly line: string; readonly code: 1 | 2 }> {}
+export class ExitError extends Data.TaggedError("ExitError")<{ readonly line: string; readonly code: 1 | 2 }> {}
 
-export const usageError = (line: string): Quit => new Quit({ line, code: 2 })
+export const usageError = (line: string): ExitError => new ExitError({ line, code: 2 })
 
-export const failure = (line: string): Quit => new Quit({ line, code: 1 })
+export const failure = (line: string): ExitError => new ExitError({ line, code: 1 })
 
 const isCorruption = (error: StorageError) =>
   error.reason._tag === "Corrupt" || error.reason._tag === "UnsupportedFormat"
@@ -27,7 +27,7 @@ const isCorruption = (error: StorageError) =>
 /** Maps a startup error or a fatal error to an exit reason. */
 export const ofError = (
   error: ListenError | MembershipError | StorageError | TransportError | TcpOptionsError | ConfigError | Fatal
-): Quit => {
+): ExitError => {
   const line = error.message.replaceAll("\n", " ")
   return error._tag === "Fatal" || (error._tag === "StorageError" && isCorruption(error))
     ? failure(line)

@@ -20,17 +20,17 @@ export const codes = {
 } as const
 
 /** The body of an error reply. */
-export const Fault = Schema.Struct({
+export const ErrorReply = Schema.Struct({
   type: Schema.Literal("error"),
   code: Schema.Int,
   text: Schema.optionalKey(Schema.String)
 })
-export type Fault = typeof Fault.Type
+export type ErrorReply = typeof ErrorReply.Type
 
-export const make = (code: keyof typeof codes, text: string): Fault => ({ type: "error", code: codes[code], text })
+export const make = (code: keyof typeof codes, text: string): ErrorReply => ({ type: "error", code: codes[code], text })
 
 /** The reply to a failed request. */
-export const ofError = (error: RequestError): Fault => {
+export const ofError = (error: RequestError): ErrorReply => {
   switch (error._tag) {
     case "NotLeader":
     case "Busy":

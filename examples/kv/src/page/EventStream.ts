@@ -9,7 +9,7 @@ export type Handlers = { readonly [Name in keyof ServerEvents]?: (data: ServerEv
 /** `EventSource` reconnects by itself after most failures. This is the reconnect delay after other failures. */
 const retryMillis = 1000
 
-export class Feed {
+export class EventStream {
   readonly #url: string
   readonly #handlers: Handlers
   readonly #onLost: () => void

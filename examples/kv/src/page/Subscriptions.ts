@@ -3,7 +3,7 @@
  * node.
  */
 import * as Cluster from "./Cluster.ts"
-import { Feed } from "./Feed.ts"
+import { EventStream } from "./EventStream.ts"
 import type { NodeAddress, Sample } from "./Sample.ts"
 
 /** Shifts remote timestamps to the local clock. */
@@ -17,7 +17,7 @@ const shiftSamples = (samples: ReadonlyArray<Sample>, by: number): ReadonlyArray
 
 export class Subscriptions {
   nodes: Cluster.Nodes = new Map()
-  readonly #feeds = new Map<string, { readonly http: string; readonly feed: Feed }>()
+  readonly #streams = new Map<string, { readonly http: string; readonly stream: EventStream }>()
   readonly #onUpdate: () => void
 
   constructor(onUpdate: () => void) {
@@ -27,15 +27,15 @@ export class Subscriptions {
   /** Subscribes to a node, unless already subscribed. `url` overrides the URL of its event stream. */
   subscribe({ http, id }: NodeAddress, url = `http://${http}/page/live`): void {
     this.nodes = Cluster.setAddress(this.nodes, { http, id })
-    const known = this.#feeds.get(id)
+    const known = this.#streams.get(id)
     if (known?.http === http) return
-    known?.feed.close()
+    known?.stream.close()
     let clockOffset = 0
     const update = (change: (nodes: Cluster.Nodes) => Cluster.Nodes) => {
       this.nodes = change(this.nodes)
       this.#onUpdate()
     }
-    const feed = new Feed(url, {
+    const stream = new EventStream(url, {
       hello: ({ now }) => {
         clockOffset = Date.now() - now
       },
@@ -46,6 +46,6 @@ export class Subscriptions {
         update((nodes) => Cluster.addSamples(nodes, id, shiftSamples(samples, clockOffset), Date.now())),
       tidings: (events) => update((nodes) => Cluster.addEvents(nodes, id, shift(events, clockOffset)))
     }, () => update((nodes) => Cluster.disconnect(nodes, id)))
-    this.#feeds.set(id, { http, feed })
+    this.#streams.set(id, { http, stream })
   }
 }
