@@ -1,8 +1,8 @@
 /** All named mutants, in the order of the report. */
 import { join } from "node:path"
-import { counting } from "./counting.ts"
 import { durability } from "./durability.ts"
 import { elections } from "./elections.ts"
+import { exactlyOnce } from "./exactlyOnce.ts"
 import { identity } from "./identity.ts"
 import { memberships } from "./memberships.ts"
 import { locate, type Mutant } from "./Mutant.ts"
@@ -25,7 +25,7 @@ export const mutants: ReadonlyArray<Mutant> = locate(join(import.meta.dirname, "
   ...reads,
   ...memberships,
   ...identity,
-  ...counting,
+  ...exactlyOnce,
   ...outcomes,
   ...durability,
   ...releases,

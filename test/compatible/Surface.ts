@@ -7,8 +7,8 @@
 import { mkdirSync, rmSync, writeFileSync } from "node:fs"
 import { basename, join, relative } from "node:path"
 import { tsc } from "../released/Release.ts"
+import { compilerOptions } from "./CurrentPackages.ts"
 import { type Exported, exportsOf, modulesOf } from "./Exports.ts"
-import { compilerOptions } from "./Today.ts"
 
 /** A type-level assertion about one export: one line of the generated source. */
 interface Assertion {

@@ -3,8 +3,8 @@ import { assert, it } from "@effect/vitest"
 import { globSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { results } from "../released/Release.ts"
+import { installCurrent } from "./CurrentPackages.ts"
 import { modulesOf } from "./Exports.ts"
-import { installCurrent } from "./Today.ts"
 
 it("declarations import only exported modules", () => {
   const current = join(results, "compatible", "declarations")

@@ -3,8 +3,8 @@ import { assert, describe, it } from "@effect/vitest"
 import { globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { dirname, join } from "node:path"
 import { releases, results, unpack } from "../released/Release.ts"
+import { installCurrent } from "./CurrentPackages.ts"
 import { compare } from "./Surface.ts"
-import { installCurrent } from "./Today.ts"
 
 /** New members of literal unions, which older applications must tolerate. */
 const added = [

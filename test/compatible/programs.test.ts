@@ -12,7 +12,7 @@ import { bundlePrograms } from "../bundle.ts"
 import { freePorts } from "../freePorts.ts"
 import { withoutRoutine } from "../printed.ts"
 import { releases, results, root, tsc, unpack } from "../released/Release.ts"
-import { compilerOptions, installCurrent } from "./Today.ts"
+import { compilerOptions, installCurrent } from "./CurrentPackages.ts"
 
 const work = join(results, "compatible", "programs")
 

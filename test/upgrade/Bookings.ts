@@ -1,4 +1,4 @@
-/** A service whose states 0f91b06 keeps in a form that its snapshots do not restore. */
+/** A service whose state does not round-trip through a snapshot on 0f91b06. */
 import { HashSet, Option, Schema } from "effect"
 import { Replicated } from "effect-raft"
 

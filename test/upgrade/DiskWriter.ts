@@ -1,6 +1,6 @@
 /**
  * Writes the on-disk fixtures of a released version to the folder given as the argument. It runs against that version's
- * packages: see `keepDisks.ts`.
+ * packages: see `archiveDisks.ts`.
  *
  * `KIND` is the data directory of a node that lost power during a write, and `KIND.backup` is its backup.
  */

@@ -1,4 +1,4 @@
-/** Starts a SQL member in this process. Tests also copy this file to where it imports the packages of a release. */
+/** Starts a SQL member in this process. Tests also run a copy of this file against a released version. */
 import * as Sql from "@effect-raft/sql"
 import { FileStorage } from "@effect-raft/storage"
 import { TcpTransport } from "@effect-raft/transport"

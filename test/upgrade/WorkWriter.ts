@@ -1,4 +1,4 @@
-/** Writes a released version's unfinished workload to the folder given as the argument: see `keepDisks.ts`. */
+/** Writes a released version's unfinished workload to the folder given as the argument: see `archiveDisks.ts`. */
 import { Effect } from "effect"
 import { cpSync, mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"

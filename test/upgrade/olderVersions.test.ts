@@ -52,7 +52,7 @@ const connect = (
 
 const total = Tally.use(({ Total }) => Total())
 
-describe("a command without a payload that an older caller passes an object to", () => {
+describe("an older caller's command with an undeclared payload", () => {
   const event = { by: "ann" }
 
   it.effect("is applied if a remote client sends it", () =>

@@ -1,4 +1,4 @@
-/** Released clusters with only SQL or only typed services gain the other kind by a rolling upgrade under load. */
+/** Tests rolling upgrades under load that add typed services to a SQL cluster, or SQL to a cluster of services. */
 import { Backup, Restoration } from "@effect-raft/storage"
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber, Logger, Schedule } from "effect"
@@ -7,12 +7,12 @@ import { pathToFileURL } from "node:url"
 import { temporaryDirectory } from "../../packages/sql/test/temporaryDirectory.ts"
 import { freePorts } from "../freePorts.ts"
 import { copyPrograms } from "../released/Release.ts"
-import * as Today from "./PartsNode.ts"
+import * as Current from "./PartsNode.ts"
 
 const programs = copyPrograms("0f91b06", [join(import.meta.dirname, "PartsNode.ts")])
-const Released: typeof Today = await import(/* @vite-ignore */ pathToFileURL(join(programs, "PartsNode.ts")).href)
+const Released: typeof Current = await import(/* @vite-ignore */ pathToFileURL(join(programs, "PartsNode.ts")).href)
 
-type Node = Effect.Success<ReturnType<typeof Today.start>>
+type Node = Effect.Success<ReturnType<typeof Current.start>>
 
 const membersOf = (count: number) =>
   Effect.map(freePorts(count), (ports) => ports.map((port, at) => ({ id: `n${at + 1}`, address: `127.0.0.1:${port}` })))
@@ -22,7 +22,7 @@ const eventually = <A, E>(effect: Effect.Effect<A, E>) => Effect.retry(effect, S
 const until = <E>(condition: Effect.Effect<boolean, E>) => eventually(Effect.filterOrFail(condition, (isMet) => isMet))
 
 /** Adds distinct numbers through all nodes in turn. */
-const load = Effect.fnUntraced(function*(nodes: ReadonlyArray<Node>, kind: Today.Kind) {
+const load = Effect.fnUntraced(function*(nodes: ReadonlyArray<Node>, kind: Current.Kind) {
   const acknowledged: Array<number> = []
   let count = 0
   const write = (at: number) =>
@@ -44,15 +44,15 @@ const restoreAsMixed = Effect.fnUntraced(function*(file: string) {
   const backup = yield* Backup.open(file)
   const plan = yield* Restoration.plan(backup.description, { name: "restored", members, restoration: 1 }, "n1")
   yield* Restoration.inDirectory(backup, plan, join(directory, "n1"))
-  return yield* Today.start({ directory, cluster: "restored", members, at: 0, runs: "both" })
+  return yield* Current.start({ directory, cluster: "restored", members, at: 0, runs: "both" })
 })
 
-const clusterOf = Effect.fnUntraced(function*(old: Today.Kind) {
+const clusterOf = Effect.fnUntraced(function*(old: Current.Kind) {
   const [directory, members] = [yield* temporaryDirectory, yield* membersOf(3)]
-  const start = (version: typeof Today, at: number) =>
-    version.start({ directory, cluster: "raft", members, at, runs: version === Today ? "both" : old })
+  const start = (version: typeof Current, at: number) =>
+    version.start({ directory, cluster: "raft", members, at, runs: version === Current ? "both" : old })
   const nodes = yield* Effect.forEach([0, 1, 2], (at) => start(Released, at))
-  const restart = Effect.fnUntraced(function*(version: typeof Today, at: number) {
+  const restart = Effect.fnUntraced(function*(version: typeof Current, at: number) {
     yield* nodes[at]!.stop
     return nodes[at] = yield* start(version, at)
   })
@@ -60,7 +60,7 @@ const clusterOf = Effect.fnUntraced(function*(old: Today.Kind) {
 })
 
 it.live.each([["sql", "typed"], ["typed", "sql"]] as const)(
-  "a released cluster with only %s, and its backup, gain the other kind and keep every write",
+  "an older cluster with only %s, upgraded or restored, runs SQL and services and loses no write",
   ([old, added]) =>
     Effect.gen(function*() {
       const { directory, nodes, restart } = yield* clusterOf(old)
@@ -73,12 +73,12 @@ it.live.each([["sql", "typed"], ["typed", "sql"]] as const)(
       const backup = join(directory, "released.backup")
       yield* Backup.make({ directory: join(directory, "n2"), file: backup })
 
-      const first = yield* restart(Today, 0)
+      const first = yield* restart(Current, 0)
       yield* eventually(first[old].all)
       assert.match(String(yield* Effect.flip(first[added].add(1))), /until all members run/)
 
       // A released node installs the snapshot of an upgraded one, and an upgraded node is rolled back.
-      yield* restart(Today, 1)
+      yield* restart(Current, 1)
       const { last } = yield* nodes[2]!.raft.status
       yield* nodes[2]!.stop
       yield* writes.more(30)
@@ -87,14 +87,14 @@ it.live.each([["sql", "typed"], ["typed", "sql"]] as const)(
       }
       for (const at of [2, 1]) yield* eventually((yield* restart(Released, at))[old].all)
 
-      for (const at of [1, 2]) yield* Effect.andThen(restart(Today, at), writes.more(5))
+      for (const at of [1, 2]) yield* Effect.andThen(restart(Current, at), writes.more(5))
       yield* eventually(first[added].add(0))
       yield* writes.more(5)
       yield* writes.stop
 
       // The snapshot has both kinds now.
       yield* snapshot(1)
-      yield* restart(Today, 1)
+      yield* restart(Current, 1)
       const stored = yield* eventually(first[old].all)
       assert.includeMembers([...stored], writes.acknowledged)
       assert.strictEqual(new Set(stored).size, stored.length)

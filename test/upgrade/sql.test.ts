@@ -8,10 +8,10 @@ import { pathToFileURL } from "node:url"
 import { temporaryDirectory } from "../../packages/sql/test/temporaryDirectory.ts"
 import { freePorts } from "../freePorts.ts"
 import { copyPrograms } from "../released/Release.ts"
-import * as Today from "./SqlNode.ts"
+import * as Current from "./SqlNode.ts"
 
 const programs = copyPrograms("0f91b06", [join(import.meta.dirname, "SqlNode.ts")])
-const Released: typeof Today = await import(/* @vite-ignore */ pathToFileURL(join(programs, "SqlNode.ts")).href)
+const Released: typeof Current = await import(/* @vite-ignore */ pathToFileURL(join(programs, "SqlNode.ts")).href)
 
 const membersOf = (count: number) =>
   Effect.map(freePorts(count), (ports) => ports.map((port, at) => ({ id: `n${at + 1}`, address: `127.0.0.1:${port}` })))
@@ -55,11 +55,11 @@ const assertIntact = (sql: SqlClient.SqlClient) =>
 
 const quietly = <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.provide(Effect.scoped(effect), Logger.layer([]))
 
-it.live("a released database file, snapshot and log give the same rows, and are then upgraded", () =>
+it.live("an older version's database file, snapshot and log give the same rows, and are then upgraded", () =>
   quietly(Effect.gen(function*() {
     const root = yield* temporaryDirectory
     const members = yield* membersOf(1)
-    const start = (version: typeof Today, name: string) => version.start(join(root, name), members, members[0]!)
+    const start = (version: typeof Current, name: string) => version.start(join(root, name), members, members[0]!)
     const old = yield* start(Released, "file")
     for (const text of schema) yield* old.sql.unsafe(text)
     yield* changed(old.sql, 1)
@@ -80,7 +80,7 @@ it.live("a released database file, snapshot and log give the same rows, and are 
 
     for (const [name, expected] of [["log", inLog], ["snapshot", inFile], ["file", inFile]] as const) {
       if (name !== "file") rmSync(join(root, name, "n1.db"))
-      const { sql, stop } = yield* start(Today, name)
+      const { sql, stop } = yield* start(Current, name)
       assert.deepStrictEqual(yield* contentOf(sql), expected, name)
       assert.strictEqual(yield* versionOf(sql), 2)
       yield* assertIntact(sql)
@@ -93,7 +93,7 @@ it.live("a released database file, snapshot and log give the same rows, and are 
     assert.isTrue(before.equals(readFileSync(join(root, "file", "n1.db"))))
   })))
 
-it.live("a cluster upgrades node by node under load, and has version 1 until the last node", () =>
+it.live("a rolling upgrade under load keeps format version 1 until the last node is upgraded", () =>
   quietly(Effect.gen(function*() {
     const directory = yield* temporaryDirectory
     const members = yield* membersOf(3)
@@ -112,7 +112,7 @@ it.live("a cluster upgrades node by node under load, and has version 1 until the
     const writers = yield* Effect.forEach([0, 1, 2], write)
 
     // The first node is rolled back once.
-    const steps = [[0, Today], [0, Released], [0, Today], [1, Today], [2, Today]] as const
+    const steps = [[0, Current], [0, Released], [0, Current], [1, Current], [2, Current]] as const
     for (const [step, [at, version]] of steps.entries()) {
       yield* nodes[at]!.stop
       const node = nodes[at] = yield* version.start(directory, members, members[at]!)
@@ -141,18 +141,18 @@ it.live("a new cluster has version 2 from its first statement, while a member is
   quietly(Effect.gen(function*() {
     const directory = yield* temporaryDirectory
     const members = yield* membersOf(3)
-    const start = (at: number) => Today.start(directory, members, members[at]!)
+    const start = (at: number) => Current.start(directory, members, members[at]!)
     const nodes = yield* Effect.forEach([0, 1], start)
     for (const { sql } of nodes) assert.strictEqual(yield* versionOf(sql), 2)
     assert.strictEqual(yield* versionOf((yield* start(2)).sql), 2)
   })))
 
-it.live("a new cluster with a released member keeps version 1, whichever member gets the first statement", () =>
+it.live("a new cluster with an older member keeps version 1, whichever member gets the first statement", () =>
   quietly(Effect.gen(function*() {
     const directory = yield* temporaryDirectory
     const members = yield* membersOf(3)
     const nodes = yield* Effect.forEach(
-      [Released, Today, Today],
+      [Released, Current, Current],
       (each, at) => each.start(directory, members, members[at]!)
     )
     yield* versionOf(nodes[0]!.sql)

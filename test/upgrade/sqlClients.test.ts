@@ -86,7 +86,7 @@ describe("an older member", () => {
       yield* exercise(yield* current.clientOf({ urls: [yield* routeOf(released)], requestTimeout }), 6)
     }).pipe(Effect.scoped))
 
-  it.live("does not get a commit again after its response is lost, because it would apply the commit twice", () =>
+  it.live("receives no retry of a commit whose response was lost, because it would apply the commit twice", () =>
     Effect.gen(function*() {
       const url = yield* routeOf(released)
       const direct = yield* current.clientOf({ urls: [url], requestTimeout })

@@ -9,15 +9,15 @@ import { contentOf } from "../../packages/sql/test/plainFiles.ts"
 import { temporaryDirectory } from "../../packages/sql/test/temporaryDirectory.ts"
 import { freePorts } from "../freePorts.ts"
 import { copyPrograms } from "../released/Release.ts"
-import type * as Today from "./SqlNode.ts"
+import type * as Current from "./SqlNode.ts"
 
 const programs = copyPrograms("0f91b06", [join(import.meta.dirname, "SqlNode.ts")])
-const Released: typeof Today = await import(/* @vite-ignore */ pathToFileURL(join(programs, "SqlNode.ts")).href)
+const Released: typeof Current = await import(/* @vite-ignore */ pathToFileURL(join(programs, "SqlNode.ts")).href)
 
 const succeed = (...args: ReadonlyArray<string>) =>
   Effect.map(effectRaft(...args), ({ code, err }) => assert.strictEqual(code, 0, err))
 
-it.live("a released node's snapshot and log become files whose indexes are valid in plain SQLite", () =>
+it.live("an older node's snapshot and log become files whose indexes are valid in plain SQLite", () =>
   Effect.gen(function*() {
     const root = yield* temporaryDirectory
     const [port] = yield* freePorts(1)

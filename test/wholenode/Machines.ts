@@ -14,9 +14,9 @@ import * as DirectoryStorage from "../../packages/storage/src/internal/directory
 import { type Ground, SimulatedCluster } from "../../packages/testing/src/internal/testCluster/simulatedCluster.ts"
 import { FaultyDisk } from "./FaultyDisk.ts"
 import * as Plan from "./Plan.ts"
+import type { DataLoss, Monitor } from "./SafetyMonitor.ts"
 import { SeededRandom } from "./SeededRandom.ts"
 import type { Variant } from "./Variant.ts"
-import type { DataLoss, Monitor } from "./Watch.ts"
 import * as Wire from "./Wire.ts"
 import { WordLists } from "./WordLists.ts"
 

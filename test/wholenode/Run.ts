@@ -12,8 +12,8 @@ import * as Faults from "./Faults.ts"
 import { electionTimeout, Machines, type Node } from "./Machines.ts"
 import * as Outcomes from "./Outcomes.ts"
 import * as Plan from "./Plan.ts"
+import { Monitor } from "./SafetyMonitor.ts"
 import { correct, type Variant } from "./Variant.ts"
-import { Monitor } from "./Watch.ts"
 import * as WordLists from "./WordLists.ts"
 
 export interface Report {

@@ -4,7 +4,7 @@ import type { Storage } from "effect-raft/Storage"
 import type { Transport } from "effect-raft/Transport"
 import type { SkewedClock } from "../../packages/testing/src/internal/simulation/skewedClock.ts"
 import type { FaultyDisk } from "./FaultyDisk.ts"
-import type { Monitor } from "./Watch.ts"
+import type { Monitor } from "./SafetyMonitor.ts"
 import type * as Wire from "./Wire.ts"
 
 export interface Variant {

@@ -39,7 +39,7 @@ const verdict = (...history: ReadonlyArray<Operation<Action, Result>>) =>
 const counter: Model<number, number, number> = { initial: 0, apply: (sum, add) => [sum + add, sum + add] }
 
 describe("a history is linearizable when", () => {
-  it("is empty", () => {
+  it("there are no operations", () => {
     assert.strictEqual(verdict(), "Linearizable")
   })
 

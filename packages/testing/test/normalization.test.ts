@@ -1,4 +1,4 @@
-/** The test tools apply commands by the rule that a cluster of this version uses. */
+/** Tests that the test kit normalizes states as a cluster of this version does. */
 import * as StateMachineTest from "@effect-raft/testing/StateMachineTest"
 import { assert, it } from "@effect/vitest"
 import { Effect, Option, Schema } from "effect"

@@ -152,7 +152,7 @@ describe("the members of a cluster with faults", () => {
     assert.deepStrictEqual([...seen], ["n1 2 undefined", "n2 undefined undefined", "n3 undefined true"])
   })
 
-  it("exist", () => {
+  it("cannot be configured under an unknown ID", () => {
     assert.throws(() => runOf(1, { members: { n4: { priority: 2 } } }), "unknown node n4: the nodes are n1, n2, n3")
   })
 

@@ -41,7 +41,7 @@ describe("the log", () => {
     assert.deepStrictEqual(lines.slice(2), ["Info a: connected", "Warn a: refused"])
   })
 
-  it.effect("does not repeat the rejection by a peer that this node accepts first at each attempt", () =>
+  it.effect("reports a rejection once, even if each retry connects briefly before the peer rejects it", () =>
     Effect.gen(function*() {
       const { lines, log } = make(false, yield* Effect.context<never>())
       const attempt = Effect.fnUntraced(function*(lasts: number) {

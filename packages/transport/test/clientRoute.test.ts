@@ -80,7 +80,7 @@ describe("ClientRoute", () => {
       assert.include(String(yield* addAs("user=bob")), "browser clients may not use app/Counter.Add")
     }).pipe(quiet))
 
-  it.live("lets pages from another port read the responses of a custom route", () =>
+  it.live("lets browser clients from another port read the responses of a custom route", () =>
     Effect.gen(function*() {
       const url = yield* serve(plainRoute)
       const allowed = Effect.fnUntraced(function*(origin: string) {

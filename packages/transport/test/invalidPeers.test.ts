@@ -115,7 +115,7 @@ describe("a peer that sends an invalid frame is disconnected, and others are ser
       yield* eventually("the peer is disconnected", () => unknownPeer.isClosed)
     }).pipe(quiet))
 
-  it.live("and its slot becomes available", () =>
+  it.live("the disconnected peer's slot becomes available", () =>
     Effect.gen(function*() {
       const m = yield* startNodeM({ maxConnections: 1 })
       const a = yield* connectedPeer(m.port)
@@ -128,7 +128,7 @@ describe("a peer that sends an invalid frame is disconnected, and others are ser
       yield* eventually("n's message is received", () => n.send("m", vote("n")) && m.received.length > 0)
     }).pipe(quiet))
 
-  it.live("more connections than allowed", () =>
+  it.live("a connection beyond maxConnections is closed", () =>
     Effect.gen(function*() {
       const m = yield* startNodeM({ maxConnections: 2, handshakeTimeout: 60_000 })
       const unknownPeers = yield* Effect.forEach([1, 2, 3], () => connect(m.port))

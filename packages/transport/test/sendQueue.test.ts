@@ -67,7 +67,7 @@ const countTaken = (offer: () => boolean): number => {
 /** Waits until all accepted messages have been passed to the socket. */
 const nextTick = () => new Promise<void>((resolve) => process.nextTick(resolve))
 
-describe("bulk", () => {
+describe("bulk data", () => {
   it("fills the queue up to the byte limit, including bytes in flight", async () => {
     const { bulk, socket } = make()
 
@@ -196,7 +196,7 @@ describe("a message that depends on no earlier message", () => {
     assert.isTrue(whole[0]?.equals(message.subarray(headerBytes)))
   })
 
-  it("counts as one message, however many fragments it has", async () => {
+  it("is accepted behind a fragmented message, which counts as one toward the limit", async () => {
     const { light, queue, socket } = make({ maxQueueMessages: 3 })
     queue.takesParts = true
     queue.offer([Buffer.alloc(5 * partBytes)], "bulk")

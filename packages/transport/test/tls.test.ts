@@ -65,7 +65,7 @@ const tryConnect = Effect.fnUntraced(function*(
   }).pipe(withLog)
 })
 
-describe("the log of a node whose own certificate", () => {
+describe("a node with an expiring certificate", () => {
   const loggedIn = Effect.fnUntraced(function*(until: string, days: number) {
     const { lines, withLog } = captureLog()
     const { certificate, key } = authority.issue({ name: "m", until })
@@ -76,7 +76,7 @@ describe("the log of a node whose own certificate", () => {
     return lines
   })
 
-  it.effect("expires warns daily, from three weeks before the expiry", () =>
+  it.effect("warns daily, from three weeks before the expiry", () =>
     Effect.gen(function*() {
       // Virtual time starts in 1970.
       const lines = yield* loggedIn("19700201000000Z", 32)
@@ -86,7 +86,7 @@ describe("the log of a node whose own certificate", () => {
       assert.deepStrictEqual(yield* loggedIn("20991231235959Z", 30), [])
     }))
 
-  it.effect("expires comes with a metric of the remaining validity", () =>
+  it.effect("exports a metric of the remaining validity", () =>
     Effect.gen(function*() {
       const { certificateRemaining } = yield* startNodeM(
         tlsOf(authority.issue({ name: "m", until: "19700201000000Z" }))

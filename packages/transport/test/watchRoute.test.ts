@@ -114,7 +114,7 @@ describe("a watched query as server-sent events", () => {
       assert.strictEqual((yield* open(`${url}/named/a`)).response.status, 403)
     }).pipe(quiet))
 
-  it.live("turns away a client beyond maxStreams, and lets it reconnect later", () =>
+  it.live("rejects a client beyond maxStreams, and lets it reconnect later", () =>
     Effect.gen(function*() {
       const { url } = yield* serve
       const first = yield* open(`${url}/few/a`)

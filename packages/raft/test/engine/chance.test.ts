@@ -12,7 +12,7 @@ const numbers = (seed: number, count: number): ReadonlyArray<number> => {
   return found
 }
 
-describe("chance", () => {
+describe("the seeded random number generator", () => {
   it("generates the same numbers for the same seed and different ones for the next seed", () => {
     assert.deepStrictEqual(numbers(1, 50), numbers(1, 50))
     assert.notDeepEqual(numbers(1, 50), numbers(2, 50))

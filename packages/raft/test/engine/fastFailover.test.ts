@@ -21,7 +21,7 @@ describe("after the leader is reported down", () => {
     assert.deepStrictEqual(play("n1 n2 n3 n4 n5", "crash n1", ...reports("n2", "n3", "n4", "n5"), "run 0"), ["n2@2"])
   })
 
-  it("a follower with a shorter log costs one slot", () => {
+  it("a follower with a shorter log delays the election by one time slot", () => {
     const behind = ["cut n1→n2", "propose n1", "settle", "crash n1"]
 
     assert.deepStrictEqual(play("n1 n2 n3", ...behind, ...reports("n2", "n3"), "run 5"), ["n3@2"])
@@ -37,7 +37,7 @@ describe("after the leader is reported down", () => {
     assert.deepStrictEqual(play("n1 n2* n3", "crash n1", ...reports("n2", "n3"), "run 0"), ["n3@2"])
   })
 
-  it("pre-votes that cross do not split the vote", () => {
+  it("concurrent pre-votes do not split the vote", () => {
     assert.deepStrictEqual(play("n1 n2 n3", "crash n1", ...reports("n2", "n3"), "wait 20", "settle"), ["n2@2"])
   })
 

@@ -4,7 +4,7 @@ import { membership } from "../Nodes.ts"
 
 const nodes = ["n1", "n2", "n3", "n4", "n5"]
 
-describe("a majority", () => {
+describe("a quorum", () => {
   for (const [size, needed] of [[1, 1], [2, 2], [3, 2], [4, 3], [5, 3]] as const) {
     it(`of ${size} is ${needed}`, () => {
       const of = membership(nodes.slice(0, size))

@@ -244,7 +244,7 @@ describe("the next leader", () => {
     return receiveMessage(flushed(candidate)[0], { _tag: "VoteReply", from: "n2", term: 2, granted: true })[0]
   }
 
-  it("completes a change in its log once it commits with an entry from its own term", () => {
+  it("completes an inherited change once an entry from its own term is committed", () => {
     const leads = elected()
     const [own] = caughtUp(leads, "n2")
     const [after] = caughtUp(own, "n2")

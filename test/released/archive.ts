@@ -1,5 +1,5 @@
 /**
- * Archives a version for the compatibility tests: `node test/released/keep.ts COMMIT`.
+ * Archives a version for the compatibility tests: `node test/released/archive.ts COMMIT`.
  *
  * The archive contains the built packages of that commit, so the tests need neither git history nor a build.
  */

@@ -1,7 +1,7 @@
 /** Mutants of exactly-once semantics: sessions, deduplication and cluster time. */
 import type { Row } from "./Mutant.ts"
 
-export const counting: ReadonlyArray<Row> = [
+export const exactlyOnce: ReadonlyArray<Row> = [
   {
     name: "no-deduplication",
     file: "raft/sessionTable.ts",

@@ -1,4 +1,4 @@
-/** Archives the disk fixtures of a released version: `node test/upgrade/keepDisks.ts 8e6ccef`. */
+/** Archives the disk fixtures of a released version: `node test/upgrade/archiveDisks.ts 8e6ccef`. */
 import { execFileSync } from "node:child_process"
 import { existsSync, mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
