@@ -3,12 +3,14 @@
  *
  * Effect's parsers recurse on the call stack, by a dozen frames per level in an untagged union, and would overflow it
  * within the depth limit. This module copies a schema and wraps the parser of each `Schema.suspend`. That parser is not
- * part of Effect's public API. If another Effect version changes it, `test/states/depth.test.ts` fails.
+ * part of Effect's public API. If another Effect version changes it, a self-test disables the wrapper.
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
 import * as SchemaIssue from "effect/SchemaIssue"
+import { isExhaustion } from "../resourceErrors.ts"
 import { tooDeep } from "./depthLimit.ts"
 import { membersOf, someLinked, structOf, tagOf } from "./schemaAst.ts"
 import { isObject } from "./shape.ts"
@@ -33,8 +35,11 @@ const maxLevel = 16_000
 /** Marks the result of a parser that did not change its input. Effect recognizes it only if it is returned directly. */
 const unchanged = Symbol.for("effect/schema/parser/missing")
 
+/** That result itself. Effect 4.1.0 does not mark it, and compares it by identity. The self-test sets it. */
+let unchangedResult: unknown
+
 const resolved = (result: ReturnType<Parser>, input: unknown): ReturnType<Parser> =>
-  unchanged in result ? Effect.succeed(input) : result
+  result === unchangedResult || unchanged in result ? Effect.succeed(input) : result
 
 const trampolined = (parse: Parser): Parser => (input, outer) => {
   const options = { ...outer, level: (outer.level ?? 0) + 1 }
@@ -69,7 +74,7 @@ const memoized = (ast: AST, parse: Parser): Parser => {
 const copy = <A extends object>(original: A, changes: object): A =>
   Object.assign(Object.create(Object.getPrototypeOf(original)), original, changes)
 
-const withSafeType = <A extends { readonly type: AST }>(field: A): A => copy(field, { type: stackSafe(field.type) })
+const withSafeType = <A extends { readonly type: AST }>(field: A): A => copy(field, { type: wrapped(field.type) })
 
 /** Returns the properties of a schema that its copy replaces. */
 const changesOf = (ast: AST): object => {
@@ -80,13 +85,13 @@ const changesOf = (ast: AST): object => {
         indexSignatures: ast.indexSignatures.map(withSafeType)
       }
     case "Arrays":
-      return { elements: ast.elements.map(stackSafe), rest: ast.rest.map(stackSafe) }
+      return { elements: ast.elements.map(wrapped), rest: ast.rest.map(wrapped) }
     case "Union":
-      return { types: ast.types.map(stackSafe) }
+      return { types: ast.types.map(wrapped) }
     case "Declaration":
-      return { typeParameters: ast.typeParameters.map(stackSafe) }
+      return { typeParameters: ast.typeParameters.map(wrapped) }
     case "Suspend": {
-      const thunk = () => stackSafe(ast.thunk())
+      const thunk = () => wrapped(ast.thunk())
       const getParser = (compile: (ast: AST) => Parser): Parser => {
         let parse: Parser | undefined
         return memoized(
@@ -103,13 +108,34 @@ const changesOf = (ast: AST): object => {
 
 const copies = new WeakMap<AST, AST>()
 
-/** Returns a schema that decodes like `ast`. Schemas that are derived from the result are not stack-safe. */
-export const stackSafe = (ast: AST): AST => {
+const wrapped = (ast: AST): AST => {
   const known = copies.get(ast)
   if (known !== undefined) return known
   const safe = someLinked(ast, SchemaAST.isSuspend)
-    ? copy(ast, { ...changesOf(ast), encoding: ast.encoding?.map((link) => copy(link, { to: stackSafe(link.to) })) })
+    ? copy(ast, { ...changesOf(ast), encoding: ast.encoding?.map((link) => copy(link, { to: wrapped(link.to) })) })
     : ast
   copies.set(ast, safe)
   return safe
+}
+
+/** Whether a wrapped parser returns its input intact after it has unwound the stack. */
+const passesSelfTest = (): boolean => {
+  const List: Schema.Codec<unknown> = Schema.Union([Schema.String, Schema.Array(Schema.suspend(() => List))])
+  const list = Array.from({ length: levelsPerStep }).reduce<unknown>((inner) => [inner], "leaf")
+  try {
+    unchangedResult = Object(Schema.String.ast).getParser()("", {})
+    const decode = Schema.decodeUnknownSync(Schema.make<Schema.Codec<unknown>>(wrapped(List.ast)))
+    return JSON.stringify(decode(list)) === JSON.stringify(list)
+  } catch (error) {
+    if (isExhaustion(error)) throw error
+    return false
+  }
+}
+
+let isSupported: boolean | undefined
+
+/** Returns a schema that decodes like `ast`. Schemas that are derived from the result are not stack-safe. */
+export const stackSafe = (ast: AST): AST => {
+  const safe = wrapped(ast)
+  return safe !== ast && (isSupported ??= passesSelfTest()) ? safe : ast
 }
