@@ -1,12 +1,25 @@
 /** Tests values other than plain data: they keep their type and content, and their hash covers exactly that content. */
 import { assert, describe, it } from "@effect/vitest"
-import { Chunk, Effect, Exit, Graph, HashMap, HashSet, Redacted, Schema, SchemaTransformation, Stream } from "effect"
+import {
+  Chunk,
+  Effect,
+  Exit,
+  Graph,
+  HashMap,
+  HashSet,
+  Logger,
+  Redacted,
+  Schema,
+  SchemaTransformation,
+  Stream
+} from "effect"
 import * as Replicated from "effect-raft/Replicated"
 import { CommandFailed } from "effect-raft/StateMachine"
 import * as LosslessCodec from "../src/internal/service/codec/losslessCodec.ts"
 import { copyOf } from "../src/internal/service/determinism/resultCopy.ts"
 import * as StateHash from "../src/internal/service/determinism/stateHash.ts"
 import { lengthOf } from "../src/internal/service/snapshot/streamingEncoder.ts"
+import { isSameResult } from "../src/internal/service/watch/sameResult.ts"
 
 type Codec = Schema.Codec<unknown, unknown>
 
@@ -109,9 +122,12 @@ describe("the state hash", () => {
 
   const Keys = Schema.HashSet(Schema.String)
   class Box {
-    readonly keys: typeof Keys.Type
+    readonly #keys: typeof Keys.Type
     constructor(keys: typeof Keys.Type) {
-      this.keys = keys
+      this.#keys = keys
+    }
+    get keys() {
+      return this.#keys
     }
   }
   const box = (keys: typeof Keys.Type) => new Box(keys)
@@ -128,6 +144,12 @@ describe("the state hash", () => {
     assert.strictEqual(hashOf(schema, wrap(HashSet.make(a, b))), hashOf(schema, wrap(HashSet.make(b, a))))
   })
 
+  it("covers the private HashSet of a custom type, and ignores its cache", () => {
+    const hash = hashOf(Boxed, box(HashSet.make("a")))
+    assert.notStrictEqual(hashOf(Boxed, box(HashSet.make("b"))), hash)
+    assert.strictEqual(hashOf(Boxed, Object.assign(box(HashSet.make("a")), { cached: 1 })), hash)
+  })
+
   it("ignores an instance's cache in a recursive schema", () => {
     const schema = Schema.suspend(() => Schema.HashMap(Schema.Int, Deposit))
     const [cold, warm] = [new Deposit({ a: 1 }), Object.assign(new Deposit({ a: 1 }), { cached: 2 })]
@@ -135,12 +157,48 @@ describe("the state hash", () => {
   })
 })
 
-it.effect("a snapshot with an unknown field is rejected if the state has only collections", () =>
+const bytesOf = (json: string) => Stream.make(new TextEncoder().encode(json))
+
+describe("a snapshot that older versions restored", () => {
+  it.effect("is restored with a warning if a struct of collections has an unknown field", () =>
+    Effect.gen(function*() {
+      const { restore } = yield* machineOf(Schema.Int)
+      const logged: Array<unknown> = []
+      const logger = Logger.layer([Logger.make(({ message }) => logged.push(message))])
+      yield* Effect.provide(restore(bytesOf(`{"all":[],"removed":[1]}`)), logger)
+      assert.match(logged.join(), /dropped.*"removed"/)
+    }))
+
+  it.effect("is restored if its migration returns a class that a union converts to a struct", () =>
+    Effect.gen(function*() {
+      const { restore, snapshot } = yield* serviceOf(Schema.Union([Narrow, Deposit])).toLayer(
+        { all: [] },
+        { Store: (state) => [state, undefined], Send: (state) => [state, undefined] },
+        { earlier: [Replicated.migrateFrom(Schema.Int, (a) => ({ all: [new Deposit({ a })] }))] }
+      ).machine
+      yield* restore(bytesOf("7"))
+      assert.include(yield* Stream.mkString(Stream.decodeText(yield* snapshot)), `{"all":[{"a":7}]}`)
+    }))
+})
+
+it.effect("enabling exact-types replaces an accepted state with what its snapshot restores", () =>
   Effect.gen(function*() {
-    const { restore } = yield* machineOf(Schema.Int)
-    const exit = yield* Effect.exit(restore(Stream.make(new TextEncoder().encode(`{"all":[],"newer":[1]}`))))
-    assert.match(JSON.stringify(exit), /field unknown to this version.*newer/)
+    const schema = Schema.Union([Schema.Void, Narrow])
+    const [live, restarted] = [yield* machineOf(schema, { a: 1 }), yield* machineOf(schema)]
+    const { abilities = [] } = live
+    yield* live.agree?.(abilities.filter((name) => name !== "effect-raft/exact-types")) ?? Effect.void
+    yield* live.apply([{ position: { term: 1, index: 1 }, payload: serviceOf(schema).encodeCommand("Store", {}) }])
+    yield* live.agree?.(abilities) ?? Effect.void
+    yield* restarted.restore(yield* live.snapshot)
+    yield* restarted.agree?.(abilities) ?? Effect.void
+    const [one, other] = [live, restarted].map(({ keep }) => [...keep?.()?.bytes() ?? assert.fail()].join(""))
+    assert.strictEqual(one, other)
   }))
+
+it("a watch compares each occurrence of a shared object", () => {
+  const shared = new Set("ab")
+  assert.isFalse(isSameResult([shared, shared], [new Set("ba"), new Set("ab")]))
+})
 
 it("a remote result with an invalid record key is rejected, not truncated", () => {
   const { encode } = LosslessCodec.make(Schema.Record(Schema.NonEmptyString, Schema.Int))

@@ -258,10 +258,15 @@ class Machine {
       const { normalizeOmitted, stabilize } = this.options
       if (rule !== "legacy" && normalizeOmitted !== undefined) this.setState(normalizeOmitted(this.state))
       const isStable = rule !== "legacy" && agreed.includes(stableCapability)
+      const checksTypes = rule !== "legacy" && agreed.includes(typeCapability)
       if (stabilize !== undefined) {
         if (isStable && (isRestored || !this.isStable)) this.setState(stabilize(this.state, "normalize"))
         // An initial state, or one that an earlier rule accepted, may have a member that its JSON does not identify.
         if (rule === "tagged" && (isRestored || before !== rule)) this.setState(stabilize(this.state, rule))
+        // Such a state may also have a value that `Schema.Void` drops from snapshots.
+        if (checksTypes && (isRestored || this.findings.checksTypes !== true)) {
+          this.setState(stabilize(this.state, "typed"))
+        }
       }
       this.rule = rule
       this.findings = findingsFor(agreed)

@@ -11,8 +11,8 @@ import { Rejection } from "./stateRule.ts"
 
 const maxRoundTrips = 16
 
-/** The rule that a stable state must pass. */
-export type StableRule = "normalize" | "tagged"
+/** The rule that a stable state must pass. `typed` is `normalize` with the test of `typeCapability`. */
+export type StableRule = "normalize" | "tagged" | "typed"
 
 /** Returns a state as a snapshot restores it. */
 export const restored = ({ encode, read }: StateCodec, state: unknown): unknown => {
@@ -30,7 +30,9 @@ export const stabilize = (
   try {
     for (let count = 0, current = state; count <= maxRoundTrips; count++) {
       try {
-        return rules[rule](undefined, current, { invalid: undefined })
+        return rule === "typed"
+          ? rules.normalize(undefined, current, { invalid: undefined, checksTypes: true })
+          : rules[rule](undefined, current, { invalid: undefined })
       } catch (error) {
         if (!Rejection.is(error)) throw error
         current = restored(snapshots, current)

@@ -12,8 +12,9 @@ import * as Predicate from "effect/Predicate"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
+import * as CompiledParsers from "../codec/compiledParsers.ts"
 import { isCollection } from "../codec/isCollection.ts"
-import { someLinked } from "../codec/schemaAst.ts"
+import { partsOf, some, someLinked } from "../codec/schemaAst.ts"
 import { isObject, kindOf, type Of, shapeOf } from "../codec/shape.ts"
 import * as UncheckedCodec from "../codec/uncheckedCodec.ts"
 import { wrappedIn } from "../codec/wrappedValues.ts"
@@ -194,16 +195,30 @@ const ofCollection = (shape: Of<"Collection">): Visit => {
     isUnordered(collection) ? unordered(collection, visit, digest) : inOrder(collection, digest)
 }
 
+const isHashed = (ast: SchemaAST.AST): boolean => kindOf(ast) === "HashMap" || kindOf(ast) === "HashSet"
+
 /**
- * Hashes an opaque value, such as a `Duration`, by its encoding. Values with a hash collection are exempt, because
- * their encoding depends on the iteration order.
+ * Returns an encoder whose output does not depend on the iteration order of a hash collection, if there is one. A
+ * custom type that wraps such a collection is encoded to that collection, not to JSON.
  */
-const ofOpaque = (ast: SchemaAST.AST): Visit => {
+const encoderOf = (ast: SchemaAST.AST): ((value: unknown) => unknown) | undefined => {
   const schema = Schema.make<Schema.Codec<unknown, unknown>>(ast)
-  if (someLinked(Schema.toCodecJson(schema).ast, (each) => kindOf(each) === "HashMap" || kindOf(each) === "HashSet")) {
-    return any
-  }
-  const { encode } = UncheckedCodec.lossless(schema)
+  if (!someLinked(Schema.toCodecJson(schema).ast, isHashed)) return UncheckedCodec.lossless(schema).encode
+  return some(ast, isHashed) || someLinked(ast, (each) => each.encoding !== undefined && convertsHashed(each))
+    ? undefined
+    : UncheckedCodec.retainingKeys(schema, CompiledParsers.encoder(schema))
+}
+
+/** Whether a transformation of this schema may receive a hash collection while encoding. */
+const convertsHashed = (ast: SchemaAST.AST): boolean =>
+  [ast, ...ast.encoding?.slice(0, -1).map(({ to }) => to) ?? []].some((input) =>
+    isHashed(input) || partsOf(input).some((part) => someLinked(part, isHashed))
+  )
+
+/** Hashes an opaque value, such as a `Duration`, by its encoding if possible. */
+const ofOpaque = (ast: SchemaAST.AST): Visit => {
+  const encode = encoderOf(ast)
+  if (encode === undefined) return any
   return (value, digest) => {
     try {
       return ordered([encode(value)], anyAt, digest)

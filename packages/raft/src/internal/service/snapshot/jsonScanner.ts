@@ -21,6 +21,8 @@ const closes = (byte: number): boolean => byte === 0x5d || byte === 0x7d
 const malformed = (expected: string) => new SyntaxError(`the JSON of a snapshot is malformed: expected ${expected}`)
 
 export class JsonScanner {
+  /** Set by readers: the first content that they dropped. Older versions restored such a snapshot, so it is valid. */
+  loss: string | undefined
   private bytes = new Uint8Array(0)
   /** The bytes from here to `end` are buffered but not yet consumed. */
   private start = 0

@@ -19,7 +19,7 @@ export const restoreFrom = <E>(
   conversion: Conversion
 ): Effect.Effect<unknown, E> =>
   Effect.catchDefect(
-    readChunks((source) => snapshots.decode(source, conversion), chunks),
+    readChunks(id, (source) => snapshots.decode(source, conversion), chunks),
     (defect) => Effect.die(isExhaustion(defect) ? defect : unsupported(id, defect))
   )
 
@@ -57,18 +57,24 @@ const unsupported = (id: string, defect: unknown): SnapshotUnsupported => {
 }
 
 /** Yields to other fibers after each unit of work. */
-const readChunks = Effect.fnUntraced(function*<E>(decode: StateCodec["decode"], chunks: Stream.Stream<Uint8Array, E>) {
-  const source = new JsonScanner()
-  const reading = decode(source)
-  const proceed = Effect.fnUntraced(function*(chunk: Uint8Array | undefined) {
-    source.push(chunk)
-    let step = reading.next()
-    while (step.value === "pause" && step.done !== true) {
-      yield* Effect.yieldNow
-      step = reading.next()
+const readChunks = Effect.fnUntraced(
+  function*<E>(id: string, decode: StateCodec["decode"], chunks: Stream.Stream<Uint8Array, E>) {
+    const source = new JsonScanner()
+    const reading = decode(source)
+    const proceed = Effect.fnUntraced(function*(chunk: Uint8Array | undefined) {
+      source.push(chunk)
+      let step = reading.next()
+      while (step.value === "pause" && step.done !== true) {
+        yield* Effect.yieldNow
+        step = reading.next()
+      }
+      return step
+    })
+    yield* Stream.runForEach(chunks, proceed)
+    const { value } = yield* proceed(undefined)
+    if (source.loss !== undefined) {
+      yield* Effect.logWarning(`${id}: content of the snapshot was dropped: ${source.loss}`)
     }
-    return step
-  })
-  yield* Stream.runForEach(chunks, proceed)
-  return (yield* proceed(undefined)).value
-})
+    return value
+  }
+)

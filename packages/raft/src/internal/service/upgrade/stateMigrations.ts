@@ -67,10 +67,17 @@ export const make = (
     newest === 1
       ? withoutEnvelope(StreamingEncoder.make(plan)(state))
       : StreamingEncoder.make(plan, `${opening}${newest},"value":`, "}")(state)
-  const migrate = (earlier: Migration, version: number, state: unknown): unknown => {
+  const migrate = (earlier: Migration, version: number, state: unknown, source: JsonScanner): unknown => {
     const what = `the migration for state version ${version} in \`earlier\``
     try {
-      return codecs.rules.tagged(undefined, earlier.migrate(state), { invalid: undefined, checksTypes: true })
+      const migrated = earlier.migrate(state)
+      try {
+        return codecs.rules.tagged(undefined, migrated, { invalid: undefined, checksTypes: true })
+      } catch (error) {
+        if (!Rejection.is(error)) throw error
+        source.loss ??= `in the result of ${what}, ${error.message}`
+        return codecs.rules.tagged(undefined, migrated, { invalid: undefined })
+      }
     } catch (cause) {
       if (Rejection.is(cause)) {
         throw new Unsupported(`${what} returned an invalid state: ${cause.message}. Fix it in a new version`)
@@ -90,7 +97,7 @@ export const make = (
     }
     const state = yield* StreamingDecoder.read(found?.form ?? planFor(conversion), source)
     if (isWrapped) yield* source.expect("}")
-    return found === undefined ? state : migrate(found, version, state)
+    return found === undefined ? state : migrate(found, version, state, source)
   }
   const form = `${StateHash.version}-${Checksum.crc32(Text.encode(`${id} ${newest} ${stateFingerprint}`))}`
   function* encode(state: unknown, conversion: Conversion = "frozen"): Iterable<Uint8Array> {

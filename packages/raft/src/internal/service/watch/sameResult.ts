@@ -28,12 +28,16 @@ const partsOf = (value: object, first: object): ReadonlyArray<unknown> => {
 /** Skips shared objects. Iterative, because a result may be deep or cyclic. */
 export const isSameResult = (before: unknown, after: unknown): boolean => {
   if (!isObject(before) || before === after) return Equal.equals(before, after)
-  const pairs = new Map<object, unknown>([[before, after]])
+  const pairs: Array<readonly [object, unknown]> = [[before, after]]
+  const compared = new Map<object, Set<unknown>>()
   for (const [one, other] of pairs) {
+    const partners = compared.get(one) ?? new Set()
+    if (partners.has(other)) continue
+    compared.set(one, partners.add(other))
     if (!isObject(other) || !Equal.equals(one, other)) return false
     const others = partsOf(other, one)
     for (const [index, part] of partsOf(one, one).entries()) {
-      if (isObject(part) && part !== others[index]) pairs.set(part, others[index])
+      if (isObject(part) && part !== others[index]) pairs.push([part, others[index]])
       else if (!Equal.equals(part, others[index])) return false
     }
   }
