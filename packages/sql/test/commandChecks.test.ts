@@ -2,7 +2,7 @@
 import * as Sql from "@effect-raft/sql"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { SqlClient } from "effect/sql"
+import { Migrator, SqlClient } from "effect/sql"
 import { command, OneDatabase, request } from "./OneDatabase.ts"
 import { repeatingProxy } from "./proxy.ts"
 import { clientOf, serve, startMember } from "./singleMember.ts"
@@ -23,6 +23,9 @@ describe("a write while foreign keys are off", () => {
     `INSERT INTO lazy VALUES (9); ${unenforced}`,
     `PRAGMA defer_foreign_keys = ON; INSERT INTO eager VALUES (9); ${unenforced}`,
     `INSERT INTO lazy VALUES (1); DROP TABLE parent; ${off}; CREATE TABLE more (n)`,
+    `INSERT INTO lazy VALUES (9); ALTER TABLE lazy RENAME TO renamed; ${unenforced}`,
+    `CREATE TRIGGER t AFTER INSERT ON other BEGIN INSERT INTO lazy VALUES (9); END;
+      INSERT INTO "Other" VALUES (1); ${unenforced}`,
     `${unenforced}; INSERT INTO lazy VALUES (9); DROP TABLE other`,
     `INSERT INTO lazy VALUES (9); SAVEPOINT s; DELETE FROM lazy; ${unenforced}; ROLLBACK TO s; ${unenforced}`
   ])("does not hide the earlier violation in: %s", (text) =>
@@ -53,7 +56,36 @@ describe("a write while foreign keys are off", () => {
       assert.deepStrictEqual(yield* sql.unsafe(text).values, [[2], [8], [9]])
     }).pipe(Effect.scoped))
 
-  it.live.each(["Übung", "Заказ", "Łódź", "übung", "заказ", "注文"])(
+  it.live.each(["child", "Übung", "položky"])(
+    "rebuilds the parent of %s beside older orphans",
+    (name) =>
+      Effect.gen(function*() {
+        const sql = yield* setup
+        yield* sql.unsafe(`${off}; INSERT INTO lazy VALUES (9); INSERT INTO eager VALUES (9)`)
+        yield* sql.unsafe(`CREATE TABLE ${name} (id REFERENCES parent ON DELETE CASCADE);
+        CREATE TABLE ${name}2 (id REFERENCES parent ON DELETE SET NULL);
+        INSERT INTO ${name} VALUES (1); INSERT INTO ${name}2 VALUES (1)`)
+        const rebuild = sql.unsafe(`PRAGMA defer_foreign_keys = ON; ${off};
+        CREATE TABLE "new_parent" (id INTEGER PRIMARY KEY); INSERT INTO "new_parent" ("id") SELECT id FROM parent;
+        DROP TABLE parent; ALTER TABLE new_parent RENAME TO parent;
+        PRAGMA foreign_keys = ON; PRAGMA defer_foreign_keys = OFF`)
+        const loader = Migrator.fromRecord({ "1_first": Effect.asVoid(rebuild), "2_second": Effect.asVoid(rebuild) })
+        yield* Effect.provideService(Migrator.make({})({ loader }), SqlClient.SqlClient, sql)
+        assert.deepStrictEqual(yield* sql.unsafe(`SELECT * FROM ${name}, ${name}2`).values, [[1, 1]])
+      }).pipe(Effect.scoped)
+  )
+
+  it.live("does not cascade to an unrecognized table through a trigger or an unrecognized parent", () =>
+    Effect.gen(function*() {
+      const sql = yield* setup
+      yield* sql`CREATE TABLE Äpfel (id PRIMARY KEY); CREATE TABLE Übung (id REFERENCES Äpfel ON DELETE CASCADE);
+        CREATE TRIGGER t AFTER INSERT ON other BEGIN DELETE FROM Äpfel; END`
+      for (const text of [unenforced, `${off}; DROP TABLE Äpfel`]) {
+        assert.include((yield* Effect.flip(sql.withTransaction(sql.unsafe(text)))).message, "Sql.withoutForeignKeys")
+      }
+    }).pipe(Effect.scoped))
+
+  it.live.each(["Übung", "Заказ", "Łódź", "übung", "заказ", "položky", "注文"])(
     "does not cascade to a table named %s",
     (name) =>
       Effect.gen(function*() {

@@ -8,7 +8,7 @@
  */
 import { ownTable, reservedDenial } from "../determinism/authorizer.ts"
 import { isOn, pragmaOf } from "../parsing/pragma.ts"
-import { scan, tokensOf, unquoted } from "../parsing/scanner.ts"
+import { scan, textOf, tokensOf, unquoted } from "../parsing/scanner.ts"
 import { kindOf } from "../parsing/statementKind.ts"
 import { digest, isDigestOfError } from "../protocol/resultDigest.ts"
 import type { Command, Rejection, Reply, Step } from "../protocol/statement.ts"
@@ -51,17 +51,51 @@ const errors = new Map<string, Rejection>([
   }]
 ])
 
-/** An unenforced write resets SQLite's count of deferred violations, so there must be none before it. */
-const violations = (
-  areAllDeferred: boolean
-): string => `${violationTag} SELECT 1 FROM sqlite_schema AS child CROSS JOIN pragma_foreign_key_check(child.name)
-  WHERE child.type = 'table' ${areAllDeferred ? "" : "AND child.sql LIKE '%INITIALLY%DEFERRED%'"} LIMIT 1`
+const hasWord = (sql: string, ...words: ReadonlyArray<string>): boolean => {
+  for (const { word } of scan(sql)) if (words.some((each) => each === word)) return true
+  return false
+}
 
-/** A superset of the letters that JavaScript converts to lower case and SQLite does not. */
-const capitals = "[À-ÞĀ-ΫϏ-ЯѠ-ՖႠ-ჍᎠ-Ᏽ\u1c89-ⳲꙀ-\ua7f5Ａ-Ｚ\u{10400}-\u{1e921}]"
+/** The table of an `INSERT` without a conflict clause or an update, if its name is simple and unqualified. */
+const plainInsertTarget = (sql: string): string | undefined => {
+  const [first, second, table, next] = scan(sql)
+  if (first?.word !== "insert" || second?.word !== "into" || table === undefined || next === undefined) return undefined
+  const isPlain = /^[\w"`[\]]+$/.test(textOf(sql, [table])) && next.word !== "." && !hasWord(sql, "update")
+  return isPlain ? unquoted(table) : undefined
+}
+
+/** A condition: a plain insert into one of `tables` may change other rows, or the table matches `alternative`. */
+const hasSideEffects = (
+  tables: Iterable<string>,
+  alternative = "0"
+): string => `EXISTS (SELECT 1 FROM sqlite_schema WHERE lower(tbl_name) IN ('${[...tables].join("', '")}')
+    AND (type = 'trigger' OR sql LIKE '%CONFLICT%REPLACE%' OR ${alternative}))`
+
+/**
+ * An unenforced write resets SQLite's count of deferred violations, so there must be none before it. `targets` is given
+ * if the enforced writes were all plain inserts. If those cannot violate a deferred key, older orphans do not matter.
+ */
+const violations = (areAllDeferred: boolean, targets: Iterable<string> | undefined): string => {
+  const isDeferred = `sql LIKE '${areAllDeferred ? "%REFERENCES%" : "%INITIALLY%DEFERRED%"}'`
+  return `${violationTag} SELECT 1 FROM sqlite_schema AS child CROSS JOIN pragma_foreign_key_check(child.name)
+    WHERE child.type = 'table' AND child.${isDeferred}
+    LIMIT ${targets === undefined ? 1 : hasSideEffects(targets, isDeferred)}`
+}
+
+/** Whether the text has a letter that JavaScript converts to lower case and SQLite does not. */
+const hasCapital = (text: string): boolean => /(?![A-Z])\p{Changes_When_Lowercased}/u.test(text)
+
+/** All such letters, which take 4 KB, and a short superset for assertions that are repeated for each table. */
+let capitals: string | undefined
+const allCapitals = (): string =>
+  capitals ??= Array.from({ length: 0x20000 }, (_, code) => String.fromCodePoint(code)).filter(hasCapital).join("")
+const capitalRanges = "À-ÞĀ-ΫϏ-ЯѠ-ՖႠ-ჍᎠ-Ᏽ\u1c89-ⳲꙀ-\ua7f5Ａ-Ｚ\u{10400}-\u{1e921}"
 
 /** `semantics/foreignKeys.ts` does not recognize the cascading actions on tables with these letters. */
-const unrecognizedNames = `${nameTag} ${cascades} AND child.name GLOB '*${capitals}*' LIMIT 1`
+const unrecognizedNames = (insertTarget: string | undefined): string =>
+  insertTarget === undefined
+    ? `${nameTag} ${cascades} AND child.name GLOB '*[${allCapitals()}]*' LIMIT 1`
+    : `${nameTag} ${cascades} AND child.name GLOB '*[${capitalRanges}]*' LIMIT ${hasSideEffects([insertTarget])}`
 
 /** Follows the foreign key pragmas through a command, as `semantics/foreignKeys.ts` does when it is applied. */
 class Enforcement {
@@ -72,7 +106,11 @@ class Enforcement {
   #hasWritten = false
   #hasDeferredAll = false
   #mayHaveViolation = false
+  /** The tables of the enforced writes since the last assertion, if all were plain inserts. */
+  #targets: Set<string> | undefined = new Set()
+  /** Whether the names have been checked for any write, and the tables for whose plain inserts they have been. */
   #areNamesChecked = false
+  readonly #checkedTargets = new Set<string>()
 
   /** Returns the assertions that must precede the next statement. */
   assertionsBefore({ resultDigest, sql }: Step): ReadonlyArray<string> {
@@ -80,9 +118,11 @@ class Enforcement {
     if (kind === "read") return []
     if (kind === "savepoint") {
       // A rollback can bring back violations and tables.
-      if (![...scan(sql)].some(({ word }) => word === "rollback")) return []
+      if (!hasWord(sql, "rollback")) return []
       this.#mayHaveViolation = this.#hasWritten
+      if (this.#hasWritten) this.#targets = undefined
       this.#areNamesChecked = false
+      this.#checkedTargets.clear()
       return []
     }
     const pragma = kind === "schema" ? pragmaOf(tokensOf(sql)) : undefined
@@ -97,16 +137,30 @@ class Enforcement {
   #beforeWrite(sql: string): ReadonlyArray<string> {
     const changesRows = kindOf(sql) === "change" || isDropTable(sql)
     const assertions: Array<string> = []
+    const target = plainInsertTarget(sql)
     if (this.#isOff || this.#wasOff && isDropTable(sql)) {
-      if (this.#mayHaveViolation) assertions.push(violations(this.#hasDeferredAll))
-      if (changesRows && !this.#areNamesChecked) assertions.push(unrecognizedNames)
+      if (this.#mayHaveViolation) assertions.push(violations(this.#hasDeferredAll, this.#targets))
       this.#mayHaveViolation = false
-      this.#areNamesChecked ||= changesRows
+      this.#targets = new Set()
+      // The cascades of `DROP TABLE` are also recognized by the name of the parent.
+      const isSafe = isDropTable(sql) ? !hasCapital(sql) : target !== undefined && this.#checkedTargets.has(target)
+      if (changesRows && !isSafe && !this.#areNamesChecked) {
+        assertions.push(unrecognizedNames(target))
+        if (target === undefined) this.#areNamesChecked = true
+        else this.#checkedTargets.add(target)
+      }
     } else if (changesRows) {
       this.#mayHaveViolation = this.#hasWritten = true
       this.#hasDeferredAll ||= this.#isDeferred
+      this.#targets = target === undefined ? undefined : this.#targets?.add(target)
+    } else if (this.#mayHaveViolation && hasWord(sql, "drop", "rename")) {
+      // The schema may no longer show what the inserts did.
+      this.#targets = undefined
     }
-    if (!changesRows && /\P{ASCII}/u.test(sql)) this.#areNamesChecked = false
+    if (!changesRows) {
+      this.#areNamesChecked &&= !hasCapital(sql)
+      this.#checkedTargets.clear()
+    }
     return assertions
   }
 }
