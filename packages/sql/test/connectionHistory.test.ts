@@ -138,3 +138,17 @@ it("a query that flushes a full-text index works on a new connection, and is not
   one.apply(transaction.command())
   assert.deepEqual(one.read("SELECT n FROM t"), inserted)
 })
+
+it.each([0, 2])("version 2 denies a query's flush of an index that its command has opened (%i)", (earlier) => {
+  const schema = ["CREATE VIRTUAL TABLE words USING fts5(x)", "CREATE VIRTUAL TABLE terms USING fts5vocab(words, row)"]
+  const [opening, use] = [earlier === 0 ? schema : ["ALTER TABLE t ADD m"], [
+    "INSERT INTO words VALUES ('a')",
+    "SELECT * FROM terms"
+  ]]
+  const one = new OneDatabase(undefined, 2)
+  one.run("CREATE TABLE t (n)", ...schema.slice(0, earlier))
+  const apply = (...all: ReadonlyArray<string>) => one.apply(command(...all.map((sql) => request(sql))))[0]
+  assert.nestedPropertyVal(apply(...opening, ...use), "rejection.message", "cannot write in a read-only query")
+  apply(...opening)
+  assert.property(apply(...use), "resultSets")
+})

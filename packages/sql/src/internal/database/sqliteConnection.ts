@@ -16,6 +16,7 @@ import { kindAt, type StatementKind } from "../parsing/statementKind.ts"
 import type { FormatVersion, Outcome, Rejection, Request, Row, Value } from "../protocol/statement.ts"
 import { mentionsLimit } from "../semantics/autoincrement.ts"
 import { LoggedStatements } from "../semantics/loggedStatements.ts"
+import { OpenedIndexes } from "../semantics/openedIndexes.ts"
 import { SchemaCache } from "../semantics/schemaCache.ts"
 import { isExplain, rejectText } from "../semantics/textRules.ts"
 import { definitions, hasContentOption, hasStatistics, quote, virtualTables } from "./catalog.ts"
@@ -75,6 +76,7 @@ export class SqliteConnection {
   #hasChangedPlans = false
   /** Whether a full-text option may have been set. The connection keeps a new option even if it is rolled back. */
   #hasSetOption = false
+  #openedIndexes = new OpenedIndexes()
   /** The tables that statements have changed. */
   touched = new Set<string>()
   /** The number of statements that have read internal tables. See `StatementAccess`. */
@@ -112,7 +114,9 @@ export class SqliteConnection {
     this.#hasSetOption ||= this.#compiling === undefined && storesOption(compiled)
     if (source === "node" || this.#running !== undefined && isModuleProbe(action, first)) return constants.SQLITE_OK
     // A virtual table compiles its own writes once per connection, so denying them would fail a read on some nodes.
-    const isForModule = this.#version === 2 && source === "transactionRead" && this.#running !== undefined
+    const isForModule = this.#version === 2 && source === "transactionRead" && this.#running !== undefined &&
+      !this.#openedIndexes.has(first)
+    if (action === constants.SQLITE_CREATE_TABLE && this.#running !== undefined) this.#openedIndexes.add(first)
     if ((this.#isExplaining || isForModule) && rowWrites.has(action)) return constants.SQLITE_OK
     // A query is not in the log, so it gets the current rules at any version.
     const denial = this.#version === 1 && source !== "query"
@@ -233,6 +237,7 @@ export class SqliteConnection {
     // The cached table sets may reflect a trigger that was rolled back.
     this.#forgetSchema()
     this.#logged.endTransaction()
+    this.#openedIndexes = new OpenedIndexes()
     this.#hasChangedPlans = this.#hasSetOption = false
   }
 
@@ -275,14 +280,20 @@ export class SqliteConnection {
     // In autocommit mode, the statement would be stored on this node alone.
     if (!this.database.isTransaction) return rolledBack
     const kind = this.kindOf(sql)
-    return this.#during(new TimeAndSeed(request), kind === "read" ? "transactionRead" : "log", () =>
-      this.#logged.run({
-        request,
-        kind,
-        isAlone,
-        prepare: (isCached) => this.#start(request, source, isAlone, isCached),
-        restart: () => this.#timeAndSeed = new TimeAndSeed(request)
-      }))
+    const outcome = this.#during(
+      new TimeAndSeed(request),
+      kind === "read" ? "transactionRead" : "log",
+      () =>
+        this.#logged.run({
+          request,
+          kind,
+          isAlone,
+          prepare: (isCached) => this.#start(request, source, isAlone, isCached),
+          restart: () => this.#timeAndSeed = new TimeAndSeed(request)
+        })
+    )
+    if (kind === "schema" && "rows" in outcome) this.#openedIndexes.afterSchemaChange(sql)
+    return outcome
   }
 
   /** Prepares a statement and marks it as running. */
