@@ -1,7 +1,10 @@
 /** Tables at the largest row ID, where SQLite reports a full disk or picks row IDs at random. */
 import { assert, describe, it } from "@effect/vitest"
+import { Effect, Exit } from "effect"
 import { largestRowId } from "../src/internal/database/catalog.ts"
 import { command, OneDatabase, request, summarize } from "./OneDatabase.ts"
+import { startMember } from "./singleMember.ts"
+import { temporaryDirectory } from "./temporaryDirectory.ts"
 
 describe.each([1, 2] as const)("at format version %i, an exhausted AUTOINCREMENT is the caller's error", (version) => {
   const next = request("INSERT INTO t VALUES (NULL)")
@@ -33,3 +36,54 @@ it.each([
   }
   assert.deepStrictEqual(run(), run())
 })
+
+/** Runs `sql` in a transaction after two inserts. Returns its error, the rows and the counters as one string. */
+const traceOf = (sql: string, ...setup: ReadonlyArray<string>): string => {
+  const one = new OneDatabase(undefined, 2)
+  one.run("CREATE TABLE t (id INTEGER PRIMARY KEY, n UNIQUE, m)", ...setup)
+  const { execute } = one.begin()
+  execute("INSERT INTO t VALUES (3, 3, 0), (4, 4, 0)")
+  const state = "SELECT format('%s last %d changes %d', group_concat(id || ':' || m), last_insert_rowid(), changes())"
+  return JSON.stringify([execute(sql), execute(`${state} AS state FROM t`)])
+}
+
+it.each([
+  ["REPLACE INTO t VALUES (7, 1, last_insert_rowid() || changes())", /,7:42 last 7 changes 1/],
+  ["INSERT INTO t VALUES (7, 7, changes())", /maximum row id.* last 7 changes 1/],
+  ["INSERT INTO t VALUES (7, 7, json('x' || changes()))", /malformed JSON.* last 4 changes 0/],
+  ["INSERT INTO t (n) VALUES (2), (1)", /UNIQUE.* changes 0/]
+])("beside the largest row ID, version 2 keeps its released outcome of %s", (sql, expected) => {
+  assert.match(traceOf(sql, `INSERT INTO t VALUES (${largestRowId}, 1, 0)`), expected)
+})
+
+it.each([
+  [`REPLACE INTO t VALUES (${largestRowId}, 1, 0), (NULL, 1, 0)`, "INSERT INTO t VALUES (1 << 60, 9, 0)"],
+  ["REPLACE INTO t VALUES (~(1 << 63), 1, 0), (NULL, 1, 0), (5, 5, 0)", "SELECT 1"],
+  ["INSERT INTO t VALUES (~(1 << 63), 1, 0), (NULL, 2, 0), (5, 1, 0)", "SELECT 1"],
+  ["INSERT INTO t VALUES (~(1 << 63), 1, 0), (NULL, 2, 0), (5, 1, 0) ON CONFLICT DO UPDATE SET id = 5", "SELECT 1"],
+  [
+    "INSERT INTO t VALUES (~(1 << 63), 1, 0), (NULL, 2, 0)",
+    "CREATE TRIGGER prune AFTER INSERT ON t BEGIN DELETE FROM t WHERE n = new.n - 1; END"
+  ]
+])("no random row ID remains if the largest one comes and goes in %s", (sql, setup) => {
+  assert.strictEqual(traceOf(sql, setup), traceOf(sql, setup))
+})
+
+it("a table's first large row ID does not disturb a counter in a default", () => {
+  const one = new OneDatabase(undefined, 2)
+  one.run("CREATE TABLE t (id INTEGER PRIMARY KEY, n DEFAULT (last_insert_rowid() || changes()))")
+  const steps = ["INSERT INTO t (id) VALUES (4)", "DELETE FROM t WHERE 0", "REPLACE INTO t (id) VALUES (1 << 40)"]
+  one.apply(command(...steps.map((sql) => request(sql))))
+  assert.strictEqual(one.value("SELECT n FROM t WHERE id > 4"), "40")
+  assert.strictEqual(one.value("SELECT count(*) FROM effect_raft"), 1)
+})
+
+it.live("a repeated statement that computes the last AUTOINCREMENT key does not stop the member", () =>
+  Effect.gen(function*() {
+    const sql = yield* startMember({ file: `${yield* temporaryDirectory}/app.db` })
+    yield* sql`CREATE TABLE t (id INTEGER PRIMARY KEY AUTOINCREMENT)`
+    const insert = (bits: number) => sql`INSERT INTO t VALUES (~(1 << ${bits})), (${bits}), (NULL)`
+    yield* insert(1)
+    assert.isTrue(Exit.isFailure(yield* Effect.exit(insert(63))))
+    yield* insert(9)
+  }).pipe(Effect.scoped))

@@ -18,6 +18,8 @@ export class StatementAccess {
   readonly functions = new Set<string>()
   /** `last_insert_rowid` or `changes`, if the statement calls it outside a trigger or view. */
   previousStatementFunction: string | undefined
+  /** Whether it updates or deletes rows, or has a trigger that writes. */
+  hasOtherWrites = false
   writesStatistics = false
   /** Whether it reads the commit table, or the page numbers in the schema table, also through a view or a trigger. */
   readsInternals = false
@@ -28,6 +30,7 @@ export class StatementAccess {
       case SQLITE_INSERT:
       case SQLITE_UPDATE:
       case SQLITE_DELETE:
+        this.hasOtherWrites ||= action !== SQLITE_INSERT || trigger !== null
         return this.#recordWrite(action, name)
       case constants.SQLITE_READ:
         this.readsInternals ||= internalTable.test(name)

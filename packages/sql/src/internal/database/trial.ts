@@ -3,7 +3,8 @@ import type { DatabaseSync } from "node:sqlite"
 import { kindOf } from "../parsing/statementKind.ts"
 import { tokenize } from "../parsing/tokenizer.ts"
 import type { Command } from "../protocol/statement.ts"
-import { hasBoundedPlan } from "./boundedPlan.ts"
+import { computesKeys } from "../semantics/autoincrement.ts"
+import { bytecodeOf, hasBoundedPlan } from "./boundedPlan.ts"
 import type { Executor } from "./executor.ts"
 import { OpenTransaction } from "./openTransaction.ts"
 
@@ -36,5 +37,7 @@ export const runTrial = (
   }
   // With another schema or without foreign keys, the plans may differ from those of later commands.
   if (ignoresForeignKeys || steps.some(({ sql }) => kindOf(sql) === "schema")) return []
-  return [...fast].filter((sql) => isExplainable(sql) && hasBoundedPlan(database, sql))
+  return [...fast].filter((sql) =>
+    isExplainable(sql) && hasBoundedPlan(database, sql) && !computesKeys(bytecodeOf(database, sql))
+  )
 }

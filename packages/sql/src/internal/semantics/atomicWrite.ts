@@ -3,9 +3,11 @@ import { errcodeOf } from "../database/errcode.ts"
 import { ownTable } from "../determinism/authorizer.ts"
 import { mayBeLocal } from "../determinism/errorClassification.ts"
 import type { TimeAndSeed } from "../determinism/timeAndSeed.ts"
+import type { Request } from "../protocol/statement.ts"
 import { withClockGuard } from "./clockGuard.ts"
-import type { Internal, TableFacts } from "./schemaCache.ts"
-import { checksumOfRowIds, hasLargestRowId, randomRowIdDenial } from "./sqliteRandomness.ts"
+import { readCounters, setCounters } from "./counters.ts"
+import { type Internal, largeRowId, type TableFacts } from "./schemaCache.ts"
+import { checksumOfRowIds, hasLargestRowId, randomRowIdDenial, watchRowIds } from "./sqliteRandomness.ts"
 
 const savepoint = `${ownTable}_statement`
 const [begin, undo, end] = [`SAVEPOINT ${savepoint}`, `ROLLBACK TO ${savepoint}`, `RELEASE ${savepoint}`]
@@ -19,9 +21,6 @@ const [constraint, wrongType] = [19, 3091] as const
  */
 const isResolved = (error: unknown): boolean =>
   (errcodeOf(error) & 0xff) === constraint && errcodeOf(error) !== wrongType
-
-/** Sets `last_insert_rowid()` to 0 and changes no data. */
-const resetLastRowId = `REPLACE INTO ${ownTable} SELECT * FROM ${ownTable}`
 
 export interface Connection extends Internal {
   readonly isTransaction: () => boolean
@@ -47,40 +46,63 @@ export interface RowWrite<A> {
   readonly tables: ReadonlyArray<TableFacts>
   readonly rowIds: TableFacts["rowIds"]
   readonly functions: ReadonlySet<string>
+  readonly request: Request
+  /** Whether the statement may delete a row that it has inserted, or change that row's ID. */
+  readonly mayRemoveRows: boolean
   /** Resets the time and the random numbers to the start of the statement. */
   readonly restart: () => TimeAndSeed
   readonly execute: () => A
 }
 
+type Attempt<A> = { readonly value: A } | { readonly error: unknown }
+
+const attempt = <A>(connection: Connection, write: RowWrite<A>): Attempt<A> => {
+  try {
+    return { value: withClockGuard(connection, write.tables, write.functions, write.restart(), write.execute) }
+  } catch (error) {
+    if (mayBeLocal(error) || !connection.isTransaction()) throw error
+    return { error }
+  }
+}
+
+const resultOf = <A>(run: Attempt<A>): A => {
+  if ("error" in run) throw run.error
+  return run.value
+}
+
+/** Whether `atomically` will roll back the attempt's rows. */
+const isUndone = (run: Attempt<unknown>): boolean => "error" in run && !isResolved(run.error)
+
 /**
- * Runs a write inside `atomically`. In the rare case that it inserts into a table with the largest row ID, it runs
- * twice, and is rejected unless both runs produce the same row IDs.
+ * Runs a write inside `atomically`. In the rare case that SQLite may have picked a row ID at random, the write runs
+ * twice, and is rejected unless both runs agree. A write without random row IDs must get the same outcome and counters
+ * in every release, however often it runs.
  */
 export const guarded = <A>(connection: Connection, write: RowWrite<A>): A => {
-  /** Returns a function that returns the write's result or throws its error. */
-  const attempt = (): () => A => {
-    try {
-      const value = withClockGuard(connection, write.tables, write.functions, write.restart(), write.execute)
-      return () => value
-    } catch (error) {
-      if (mayBeLocal(error) || !connection.isTransaction()) throw error
-      return () => {
-        throw error
-      }
-    }
+  const { functions, rowIds } = write
+  if (rowIds.length === 0) return resultOf(attempt(connection, write))
+  const before = readCounters(connection)
+  const findSuspects = watchRowIds(connection, write)
+  const first = attempt(connection, write)
+  const suspects = findSuspects()
+  // `last_insert_rowid()` also reports a row that an error has rolled back.
+  const { lastRowId } = "error" in first ? readCounters(connection) : before
+  if (suspects.length === 0 && (lastRowId === before.lastRowId || lastRowId < largeRowId)) return resultOf(first)
+
+  const observe = (run: Attempt<A>) => {
+    const counters = readCounters(connection)
+    const checksum = isUndone(run) ? "" : checksumOfRowIds(connection, suspects)
+    return { ...counters, effect: `${checksum} ${"error" in run ? String(run.error) : counters.lastRowId}` }
   }
-  const reject = (): never => {
-    connection.control(resetLastRowId)
-    throw new Error(randomRowIdDenial)
-  }
-  // A `REPLACE` or a trigger can delete the largest row ID after SQLite has picked a random one.
-  const hadLargest = hasLargestRowId(connection, write.rowIds)
-  const first = attempt()
-  if (!hadLargest && !hasLargestRowId(connection, write.rowIds)) return first()
-  // A rollback does not restore what these functions return.
-  if (write.functions.has("last_insert_rowid") || write.functions.has("changes")) return reject()
-  const checksum = checksumOfRowIds(connection, write.rowIds)
+  const expected = observe(first)
+  // If the largest row ID remains, version 2 rejects calls to the counters, and repeats other writes without a reset.
+  const keepsLargest = !isUndone(first) && hasLargestRowId(connection, rowIds)
+  const isDenied = keepsLargest && (functions.has("last_insert_rowid") || functions.has("changes"))
+  if (isDenied || !keepsLargest) setCounters(connection, before)
   connection.control(undo)
-  const second = attempt()
-  return checksumOfRowIds(connection, write.rowIds) === checksum ? second() : reject()
+  const second = attempt(connection, write)
+  const actual = observe(second)
+  if (actual.lastRowId !== expected.lastRowId) setCounters(connection, { ...actual, lastRowId: 0n })
+  if (isDenied || actual.effect !== expected.effect) throw new Error(randomRowIdDenial)
+  return resultOf(second)
 }

@@ -2,6 +2,7 @@
  * Distinguishes an exhausted `AUTOINCREMENT` table from a full disk. SQLite reports both as `SQLITE_FULL` and may roll
  * back the whole transaction, so the table's counter must be read before the statement runs.
  */
+import type { Instruction } from "../database/boundedPlan.ts"
 import { quote } from "../database/catalog.ts"
 import { tokensOf } from "../parsing/scanner.ts"
 import type { Request, Value } from "../protocol/statement.ts"
@@ -30,3 +31,19 @@ export const limitQueries = (
           UNION ALL SELECT 1 FROM main.${quote(String(name))} WHERE _rowid_ >= ${nearLimit} LIMIT 1`
       ])
   )
+
+const computing = /^(?:Add|Subtract|Multiply|Divide|Bit.+|Shift.+|Cast|Concat|Function)$/
+
+/**
+ * Whether a statement may insert several rows with computed `AUTOINCREMENT` keys. It can then exhaust the table from
+ * any counter without mentioning the limit, so it needs a trial on every call.
+ */
+export const computesKeys = (bytecode: ReadonlyArray<Instruction>): boolean => {
+  const opcodes = bytecode.map(({ opcode }) => opcode)
+  // `MemMax` advances the counter, and directly follows the type check of an explicit key.
+  if (!opcodes.some((opcode, at) => opcode === "MemMax" && opcodes[at - 1] === "MustBeInt")) return false
+  // Every such statement opens `sqlite_sequence` for reading.
+  const readsTable = opcodes.filter((opcode) => opcode === "OpenRead").length > 1
+  return opcodes.includes("Program") ||
+    opcodes.includes("Yield") && (readsTable || opcodes.some((opcode) => computing.test(opcode)))
+}

@@ -97,12 +97,13 @@ export class LoggedStatements {
   #write(statement: LoggedStatement, prepared: PreparedStatement): ResultSet {
     const { request, restart } = statement
     if (prepared.kind === "schema") return this.#changeSchema(statement, prepared)
-    const { filled, functions, inserted } = prepared.access
+    const { filled, functions, hasOtherWrites, inserted } = prepared.access
     const tables = [...filled].map((name) => this.#schema.table(name))
     const rowIds: Array<RowIdQueries> = []
     for (const table of tables) if (inserted.has(table.name)) rowIds.push(...table.rowIds)
     const execute = () => this.#execute(prepared, request)
-    return guarded(this.#connection, { tables, rowIds, functions, restart, execute })
+    const mayRemoveRows = hasOtherWrites || /replace/i.test(request.sql) || tables.some((table) => table.mayReplace)
+    return guarded(this.#connection, { tables, rowIds, functions, request, mayRemoveRows, restart, execute })
   }
 
   #changeSchema({ isAlone, request, restart }: LoggedStatement, prepared: PreparedStatement): ResultSet {

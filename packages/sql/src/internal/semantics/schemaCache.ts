@@ -12,10 +12,15 @@ export interface Internal {
   readonly exec: (sql: string) => void
 }
 
+/** Only one random row ID in a billion is below this value. */
+export const largeRowId = 2n ** 32n
+
 /** Queries on the row IDs of a table. */
 export interface RowIdQueries {
   /** Returns a row if the table contains the largest row ID. */
   readonly hasLargest: string
+  /** Returns a row if the table contains a row ID of at least `largeRowId`. */
+  readonly hasLarge: string
   readonly checksum: string
 }
 
@@ -24,6 +29,8 @@ export interface TableFacts {
   readonly columns: ReadonlyArray<string>
   /** The queries for the table, or for a virtual table's shadow tables. Empty without row IDs. */
   readonly rowIds: ReadonlyArray<RowIdQueries>
+  /** Whether a constraint may have `ON CONFLICT REPLACE`. */
+  readonly mayReplace: boolean
   /** The expressions of its indexes, generated columns and `CHECK` constraints that call date functions. */
   readonly dateExpressions: ReadonlyArray<string>
   /** The date functions that `dateExpressions` call. */
@@ -34,6 +41,7 @@ export interface TableFacts {
 
 const rowIdQueries = (table: string, column: string): RowIdQueries => ({
   hasLargest: `SELECT 1 FROM main.${quote(table)} WHERE ${column} = ${largestRowId}`,
+  hasLarge: `SELECT 1 FROM main.${quote(table)} WHERE ${column} >= ${largeRowId} LIMIT 1`,
   checksum: `SELECT total(${column} & 0xffffff) AS low, total((${column} >> 24) & 0xffffff) AS high
     FROM main.${quote(table)}`
 })
@@ -123,6 +131,7 @@ export class SchemaCache {
       name,
       columns: columns.map((column) => String(column["name"])),
       rowIds: stored.flatMap((table) => this.#rowIdsOf(table)),
+      mayReplace: /replace/i.test(String(definitions[0]?.["sql"])),
       dateExpressions: expressions.map(({ text }) => text),
       rowFunctions: expressions.flatMap(({ functions }) => functions),
       defaultFunctions: columns.flatMap(({ dflt_value }) => dateCalls(tokensOf(String(dflt_value))))

@@ -1,5 +1,7 @@
 /** Detects the two cases in which SQLite uses its own random numbers, which differ between nodes. */
 import { largestRowId } from "../database/catalog.ts"
+import type { Request } from "../protocol/statement.ts"
+import { mentionsLimit } from "./autoincrement.ts"
 import type { Internal, RowIdQueries } from "./schemaCache.ts"
 
 /** Once a table contains the largest row ID, SQLite picks new row IDs at random. */
@@ -10,9 +12,28 @@ export const randomRowIdDenial =
 export const hasLargestRowId = ({ rows }: Internal, tables: ReadonlyArray<RowIdQueries>): boolean =>
   tables.some(({ hasLargest }) => rows(hasLargest).length > 0)
 
-/** A checksum of the tables' row IDs and of `last_insert_rowid()`, which also reports a row that was rolled back. */
 export const checksumOfRowIds = ({ rows }: Internal, tables: ReadonlyArray<RowIdQueries>): string =>
-  JSON.stringify([rows("SELECT quote(last_insert_rowid())"), tables.map(({ checksum }) => rows(checksum))])
+  JSON.stringify(tables.map(({ checksum }) => rows(checksum)))
+
+/**
+ * Call this before a write. After the write, the returned function lists the tables that may have got a random row ID.
+ * A write can insert the largest row ID and remove it again. The signs of that are a table's first large row ID, or the
+ * limit in the request.
+ */
+export const watchRowIds = (
+  internal: Internal,
+  write: { readonly mayRemoveRows: boolean; readonly request: Request; readonly rowIds: ReadonlyArray<RowIdQueries> }
+): () => ReadonlyArray<RowIdQueries> => {
+  const { mayRemoveRows, request, rowIds } = write
+  const findLarge = () => rowIds.filter(({ hasLarge }) => internal.rows(hasLarge).length > 0)
+  const before = mayRemoveRows ? findLarge() : []
+  if (hasLargestRowId(internal, before)) return () => rowIds
+  return () => {
+    const after = findLarge()
+    if (hasLargestRowId(internal, after)) return rowIds
+    return mayRemoveRows ? after.filter((table) => !before.includes(table) || mentionsLimit(request)) : []
+  }
+}
 
 /** SQLite numbers the columns of a view or subquery that share a name: `id`, `id:1` to `id:4`, and then at random. */
 export const rejectRandomNames = ({ rows }: Internal, table: string): void => {
