@@ -154,6 +154,25 @@ it.live(
   60_000
 )
 
+it.live(
+  "a zero-length file raises an alarm at startup, unlike a file that was moved away",
+  () =>
+    Effect.gen(function*() {
+      const start = yield* makeCluster(["n1"])
+      const first = yield* start("n1")
+      yield* Effect.andThen(first.sql.unsafe(createUnsampledDocs), first.stop)
+      fs.rmSync(first.file)
+      const second = yield* start("n1")
+      assert.deepStrictEqual([yield* second.count, yield* second.alarms], [1200, ""])
+      yield* second.stop
+      fs.truncateSync(first.file)
+      const third = yield* start("n1")
+      assert.strictEqual(yield* third.count, 1200)
+      assert.match(yield* third.alarms, /^disk .*was corrupt when the node started/)
+    }).pipe(Effect.scoped),
+  60_000
+)
+
 it.live("VACUUM does not turn a corrupt file into an intact one that lacks rows", () =>
   Effect.gen(function*() {
     const start = yield* makeCluster(["n1"])

@@ -3,6 +3,7 @@ import type * as Part from "effect-raft/Part"
 import * as StateFiles from "effect-raft/shared/StateFiles"
 import { Failed, Foreign, StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
+import { statSync } from "node:fs"
 import { abandoned, decide, type Decision } from "../files/ownership.ts"
 import type { Category } from "../files/setAside.ts"
 import { logSetAside } from "./logSetAside.ts"
@@ -47,7 +48,9 @@ export class LogBinding implements Part.Disk {
     const wasOwn = health !== undefined && StateFiles.pathsIn(loaded.alarms).includes(health.file)
     const decision = wasOwn && found.kind === "foreign" && found.isUnreadable ? forUnreadable : decide(found, loaded)
     const isCorrupt = decision === forUnreadable || found.kind === "replica" && found.isCorrupt
-    if (decision.action === "setAside" && isCorrupt) health?.onCorruptAtStart()
+    // A missing file raises no alarm, because operators move a file away to have it rebuilt.
+    const isTruncated = wasOwn && statSync(health.file, { throwIfNoEntry: false })?.size === 0
+    if (isTruncated || decision.action === "setAside" && isCorrupt) health?.onCorruptAtStart()
     if (decision.action === "reject") {
       const expected = `${node}. The file was not changed. ${decision.advice}`
       return yield* new StorageError({ reason: new Foreign({ path: this.#file, found: decision.found, expected }) })
@@ -55,7 +58,7 @@ export class LogBinding implements Part.Disk {
     if (decision.action === "setAside") yield* this.#setAside(decision.category, decision.reason)
     else if (hasStrayJournal) yield* this.#setAside("orphaned", "only its -wal file was left")
     // A database that is rebuilt from the node's own log may diverge again, so it is compared too.
-    this.hadContent = (yield* call("bindToDisk", id)) || decision.action === "setAside"
+    this.hadContent = (yield* call("bindToDisk", id)) || isTruncated || decision.action === "setAside"
   })
 
   #setAside(category: Category, reason: string): Effect.Effect<void> {
