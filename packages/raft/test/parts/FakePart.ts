@@ -32,11 +32,12 @@ export class FakeDisk {
   content: Content = { position: { term: 0, index: 0 }, items: [] }
   isDiscarded = false
   isUpgraded = false
-  /** Milliseconds that each batch, snapshot, discard and restore take. */
+  /** Milliseconds that each batch, snapshot, discard, restore and `verify` take. */
   delay = 0
   snapshotDelay = 0
   discardDelay = 0
   restoreDelay = 0
+  verifyDelay = 0
   /** What the node has done. */
   readonly batches: Array<number> = []
   /** The capabilities, with the number of items at the time. */
@@ -81,6 +82,7 @@ const applierOf = (disk: FakeDisk): Pick<Part.Machine, "apply" | "stuck"> => {
     if (word === "interrupt") return yield* Effect.interrupt
     if (word === "new" && !disk.isUpgraded) return new CommandUnsupported({ detail: "upgrade the part" })
     if (word === "slow") yield* Effect.sleep(Number(argument))
+    if (word === "verify" && disk.verifyDelay > 0) yield* Effect.sleep(disk.verifyDelay)
     if (word === "hang") {
       hanging = { entry: { position, description: "a hang", isStuck: true }, skipped: Deferred.makeUnsafe() }
       yield* Deferred.await(hanging.skipped)

@@ -1,6 +1,7 @@
 /** A correct state is never outvoted by a wrong state and its copies. See `stateHashes.ts` for the rule. */
 import { assert, it } from "@effect/vitest"
 import { Effect, Logger, Random } from "effect"
+import * as MemoryStorage from "effect-raft/MemoryStorage"
 import { TestClock } from "effect/testing"
 import { member, seeded } from "../TestNodes.ts"
 import * as FakePart from "./FakePart.ts"
@@ -88,6 +89,56 @@ it.effect("a member that always lags by many comparisons is compared too", () =>
     slow!.disk.content.items.push("wrong")
     yield* Effect.replicateEffect(write, 40)
     assert.strictEqual(slow!.disk.discards, 1)
+  })))
+
+it.effect("a leader's snapshot is never on disk without the mark that it is a copy", () =>
+  seeded(Effect.gen(function*() {
+    const { disks, followers: [behind], leader, start, stop } = yield* MixedCluster.make({
+      config,
+      storage: (storage) => ({ ...storage, keepAlarms: (text) => Effect.delay(storage.keepAlarms!(text), 300) })
+    })
+    yield* stop(behind!.id)
+    yield* run(Effect.andThen(Effect.forEach(["a", "b", "c"], leader.words.propose), leader.raft.snapshot))
+    yield* start(behind!.id)
+    const { log } = disks.get(behind!.id)!
+    yield* eventually(Effect.sync(() => log.snapshot.length > 0))
+    const stored = log.alarms ?? ""
+    for (const id of disks.keys()) yield* stop(id)
+    assert.match(stored, /"copiedAt":[1-9]/)
+  })))
+
+it.effect("a member is rebuilt after all members that outvoted it have been replaced", () =>
+  seeded(Effect.gen(function*() {
+    const { disks, followers: [wrong, other], leader, start } = yield* MixedCluster.make()
+    // The slow discard delays the first attempt until the membership has changed.
+    wrong!.disk.discardDelay = 10_000
+    wrong!.disk.content.items.push("wrong")
+    yield* Effect.andThen(run(leader.words.propose("a")), TestClock.adjust(2000))
+    for (const id of ["n4", "n5"]) {
+      disks.set(id, { log: MemoryStorage.makeDisk(), part: new FakePart.FakeDisk() })
+      yield* start(id, (disk) => MixedCluster.mixed()(disk, { id }))
+      yield* run(leader.raft.changeMembership({ _tag: "AddLearner", member: member(id) }))
+      yield* TestClock.adjust(1000)
+      yield* run(leader.raft.changeMembership({ _tag: "Promote", id }))
+    }
+    for (const { id } of [other!, leader]) yield* run(leader.raft.changeMembership({ _tag: "Remove", id }))
+    assert.strictEqual(wrong!.disk.restores, 0)
+    yield* TestClock.adjust(15_000)
+    assert.deepStrictEqual(wrong!.disk.content.items, ["a"])
+  })))
+
+it.effect("a scan that outlasts the request timeout does not keep the part busy", () =>
+  seeded(Effect.gen(function*() {
+    const { all, followers: [damaged], leader } = yield* MixedCluster.make({
+      config: { ...config, requestTimeout: 2000 },
+      node: MixedCluster.mixed({ isSampled: true })
+    })
+    yield* run(leader.words.propose("a"))
+    for (const { disk } of all()) disk.verifyDelay = 5000
+    damaged!.disk.control!.rebuild("the file is corrupt")
+    yield* TestClock.adjust(75_000)
+    assert.strictEqual(damaged!.disk.restores, 1)
+    assert.strictEqual(yield* run(leader.words.propose("b")), 2)
   })))
 
 const firstSeed = Number(process.env["SEED"] ?? 0) * 1000

@@ -25,12 +25,17 @@ export interface Options {
   readonly clock: EngineClock
   /** Whether other nodes' disks are likely to form the quorum before this one; see `WriteOptions` of `Storage`. */
   readonly inBackground: () => boolean
+  /** Runs before a batch that replaces the log with a leader's snapshot. */
+  readonly beforeInstall?: Effect.Effect<void>
   readonly onPersisted: (write: WriteId) => void
   /** Called with the duration of each batch, in milliseconds. */
   readonly onTimed: (millis: number) => void
 }
 
-export const make = ({ clock, inBackground, onPersisted, onTimed, storage }: Options): LogWriter => {
+const isInstall = ({ snapshot, truncateAfter }: StorageWrite): boolean =>
+  snapshot !== undefined && truncateAfter !== undefined
+
+export const make = ({ beforeInstall, clock, inBackground, onPersisted, onTimed, storage }: Options): LogWriter => {
   let waiting: Array<StorageWrite> = []
   let newest: WriteId = 0
   // Stays set after a failure: the outcome of that write is unknown, so no other write may follow.
@@ -44,7 +49,11 @@ export const make = ({ clock, inBackground, onPersisted, onTimed, storage }: Opt
     const startedAt = clock.now()
     busySince = startedAt
     const { write: store } = storage
-    return Eager.map((store.now ?? store)(changes, { inBackground: inBackground() }), () => {
+    const options = { inBackground: inBackground() }
+    const written = beforeInstall !== undefined && changes.some(isInstall)
+      ? Effect.andThen(beforeInstall, () => store(changes, options))
+      : (store.now ?? store)(changes, options)
+    return Eager.map(written, () => {
       busySince = undefined
       onTimed(clock.now() - startedAt)
       onPersisted(write)

@@ -202,6 +202,8 @@ export const assemble = Effect.fnUntraced(
       clock,
       onTimed: (millis) => activity.writes.add(millis),
       inBackground: () => Engine.countsOnOthers(current.state),
+      // Persists `markAsCopy` first. After a crash, an unmarked copy would count as an independent state.
+      beforeInstall: context.record.flush,
       onPersisted: (write) => {
         sender.release(write)
         applier.release(write)

@@ -79,6 +79,7 @@ export class Rebuild {
   /** Opened for each snapshot that this node copies, and at startup. */
   private readonly hasCopied = Latch.makeUnsafe(true)
   private readonly backoff = new Backoff(backoffLimits)
+  private readonly verifyBackoff = new Backoff(backoffLimits)
   private nextAttemptAt = Number.NEGATIVE_INFINITY
   /** The members that are known to agree with the majority. Undefined if no comparison found the divergence. */
   private sources: ReadonlyArray<NodeId> | undefined
@@ -143,7 +144,7 @@ export class Rebuild {
 
   /** Verifies a copied state if that is required, so that later comparisons can confirm it. */
   private readonly verifyCopy = Effect.gen({ self: this }, function*() {
-    const { applier, check, current, members } = this.options
+    const { applier, check, clock, current, members } = this.options
     yield* this.hasCopied.await
     const commit = current.state.commit
     yield* Effect.sleep(verifyDelay)
@@ -152,7 +153,12 @@ export class Rebuild {
     if (check.needsVerify && !(isReady && members().includes(current.state.id))) return
     this.hasCopied.closeUnsafe()
     if (!check.needsVerify) return
-    if (!(yield* this.verify ?? Effect.succeed(true))) this.hasCopied.openUnsafe()
+    if (!(yield* this.verify ?? Effect.succeed(true))) {
+      // A scan that has timed out still runs on every member, so retries at a fixed rate could starve all commands.
+      yield* Effect.timeoutOption(this.hasCopied.await, this.verifyBackoff.failed(clock.now()))
+      return void this.hasCopied.openUnsafe()
+    }
+    this.verifyBackoff.succeeded()
     if (check.needsVerify && !this.hasCopied.isOpen()) check.onVerified(applier.lastApplied())
   })
 
