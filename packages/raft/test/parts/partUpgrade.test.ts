@@ -1,6 +1,7 @@
 /** A cluster gains a part, or typed services, in a rolling upgrade. */
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber, Layer } from "effect"
+import * as MemoryStorage from "effect-raft/MemoryStorage"
 import * as Part from "effect-raft/Part"
 import * as Raft from "effect-raft/Raft"
 import * as Replicated from "effect-raft/Replicated"
@@ -190,5 +191,51 @@ it.effect.each(replacements)(
       yield* start("n1")
       assert.strictEqual(yield* run(write(from)), 2)
       assert.deepStrictEqual(yield* alarms, [])
+    }))
+)
+
+it.effect.each(replacements.filter(({ hasSnapshot }) => !hasSnapshot))(
+  "a new member that runs another kind of service receives no entries (%j)",
+  ({ from, to }) =>
+    seeded(Effect.gen(function*() {
+      const { disks, leader, restart, start } = yield* MixedCluster.make({ ids: ["n1"], node: kinds[from] })
+      yield* from === "typed" ? run(leader.counter.Add({ amount: 1 })) : run(leader.words.propose("a"))
+      disks.set("n2", { log: MemoryStorage.makeDisk(), part: new FakePart.FakeDisk() })
+      const wrong = yield* start("n2", (disk, { id }) => kinds[to](disk, { id }))
+      yield* result(leader.raft.changeMembership({ _tag: "AddLearner", member: member("n2") }))
+      yield* TestClock.adjust(2000)
+      assert.strictEqual((yield* wrong.raft.status).last, 0)
+      assert.include((yield* leader.raft.explain()).reasons.join(), "no service in common")
+
+      const right = yield* restart("n2", (disk, { id }) => kinds[from](disk, { id }))
+      const { last } = yield* leader.raft.status
+      yield* eventually(Effect.map(right.raft.status, ({ applied }) => applied >= last))
+      assert.notInclude((yield* leader.raft.explain()).reasons.join(), "no service in common")
+    }))
+)
+
+it.effect.each([false, true])(
+  "an initial member may run another kind of service only as a witness (%s)",
+  (isWitness) =>
+    seeded(Effect.gen(function*() {
+      const bootstrap = { members: [member("n1"), member("n2"), { ...member("n3"), ...isWitness && { isWitness } }] }
+      const node: MixedCluster.NodeOf = (disk, { id }) =>
+        kinds[id === "n3" ? "typed" : "unprefixed"](disk, { id, bootstrap })
+      const { get } = yield* MixedCluster.make({ node })
+      yield* Effect.andThen(run(get("n1").words.propose("a")), TestClock.adjust(2000))
+      const [first, third] = [yield* get("n1").raft.status, yield* get("n3").raft.status]
+      assert.strictEqual(third.last === first.last, isWitness)
+    }))
+)
+
+it.effect.each([false, true])(
+  "a typed command with leading whitespace is replayed (upgraded: %s)",
+  (isUpgraded) =>
+    seeded(Effect.gen(function*() {
+      const { leader, restart } = yield* MixedCluster.make({ ids: ["n1"], node: typedOnly })
+      yield* run(leader.raft.propose(`\n  ["Add",{"amount":2}]`))
+      if (isUpgraded) yield* run(leader.counter.Add({ amount: 0 }))
+      const { counter } = yield* restart("n1", isUpgraded ? upgraded : typedOnly)
+      assert.strictEqual(yield* run(counter.Total()), 2)
     }))
 )

@@ -44,4 +44,4 @@ export const guard = (storage: Service, isOwn: IsOwn): Service => ({
 })
 
 /** `guard` for a node that runs only typed services. */
-export const guardTyped = (storage: Service): Service => guard(storage, TypedCommands.isTyped)
+export const guardTyped = (storage: Service): Service => guard(storage, TypedCommands.isTypedInLog)

@@ -12,6 +12,7 @@ import * as Text from "../../shared/Text.ts"
 import { StateMachine } from "../../StateMachine.ts"
 import { Storage } from "../../Storage.ts"
 import * as ChangeNotifier from "../commands/changes/changeNotifier.ts"
+import { serviceKinds } from "../driver/peers/serviceKinds.ts"
 import * as CallSpans from "../observability/tracing/callSpans.ts"
 import * as Attachment from "../primitives/attachment.ts"
 import * as Deadlines from "../primitives/deadlines.ts"
@@ -229,7 +230,7 @@ const run = <Self>(parts: HostedServices, options: Raft.Options): ReturnType<Nod
   // Use effects rather than values, so that nodes built together each get their own state machine.
   const own = Layer.mergeAll(
     Layer.effect(Storage, Effect.map(Effect.map(Storage, ForeignLog.guardTyped), guardOf(parts, options))),
-    Layer.effect(StateMachine, machineOf(parts)),
+    Layer.effect(StateMachine, Effect.map(machineOf(parts), (made) => serviceKinds.attach(made, ["@typed"]))),
     Layer.effect(ChangeNotifier.Current, Effect.sync(() => new ChangeNotifier.ChangeNotifier()))
   )
   const attributes = CommandCompatibility.withCommands(commandsIn(parts), options.attributes)

@@ -33,6 +33,7 @@ import { Inbox } from "../driver/inbox.ts"
 import { LogCache } from "../driver/logCache.ts"
 import * as Loop from "../driver/loop.ts"
 import { ignoredBootstrapWarning, PeerHandshake, peersOf } from "../driver/peers/peerHandshake.ts"
+import { serviceKinds } from "../driver/peers/serviceKinds.ts"
 import type { Resume } from "../driver/requests/pendingRequests.ts"
 import { type ReadOptions } from "../driver/requests/reads.ts"
 import type { ChunkRequest, SnapshotExport } from "../driver/snapshots/snapshotExport.ts"
@@ -199,7 +200,8 @@ export const make = Effect.fnUntraced(function*(options: Options) {
   const networkScope = yield* Scope.fork(yield* Effect.scope)
   const { maxDiskStall, maxLogFormat = defaults.maxLogFormat, shutdownTimeout = defaults.shutdownTimeout } = config
   const { abilities = [], stuck } = yield* StateMachine
-  const handshake = new PeerHandshake(current, inbox.wake, options.attributes, maxLogFormat, abilities)
+  const kinds = serviceKinds.find(yield* StateMachine)
+  const handshake = new PeerHandshake(current, inbox.wake, options.attributes, maxLogFormat, abilities, kinds)
   const connection = yield* Scope.provide(join(options, context, handshake), networkScope)
   yield* Scope.provide(pollPeers(connection, handshake), networkScope)
   const problem = validateInitialMembers(state, options.bootstrap, connection)

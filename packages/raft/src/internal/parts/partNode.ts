@@ -14,6 +14,7 @@ import { StateMachine } from "../../StateMachine.ts"
 import { Storage } from "../../Storage.ts"
 import * as ChangeNotifier from "../commands/changes/changeNotifier.ts"
 import * as TypedCommands from "../commands/changes/typedCommands.ts"
+import { type ServiceKind, serviceKinds } from "../driver/peers/serviceKinds.ts"
 import * as ForeignLog from "../hosting/foreignLog.ts"
 import * as ServiceNode from "../hosting/serviceNode.ts"
 import * as Attachment from "../primitives/attachment.ts"
@@ -79,7 +80,13 @@ const binding = (storage: Storage["Service"], parts: ReadonlyArray<HostedPart>):
 const isOwn = (parts: ReadonlyArray<HostedPart>, hasTyped: boolean) => (command: Uint8Array): boolean =>
   TypedCommands.isTyped(command)
     ? hasTyped
-    : parts.some((part) => part.owns(command) || part.recognizes !== undefined && idIn(command) === undefined)
+    : hasTyped && TypedCommands.isTypedInLog(command) ||
+      parts.some((part) => part.owns(command) || part.recognizes !== undefined && idIn(command) === undefined)
+
+const kindsOf = (parts: ReadonlyArray<HostedPart>, hasTyped: boolean): ReadonlyArray<ServiceKind> => [
+  ...hasTyped ? ["@typed" as const] : [],
+  ...new Set(parts.map(({ recognizes }) => recognizes === undefined ? "@prefixed" : "@unprefixed"))
+]
 
 /** Starts a node. Returns its services by their keys. */
 const start = Effect.fnUntraced(function*(
@@ -101,7 +108,7 @@ const start = Effect.fnUntraced(function*(
   const own = all.reduce((sum, { attributes }) => ({ ...sum, ...attributes }), { ...options.attributes })
   const storage = ForeignLog.guard(yield* Storage, isOwn(parts, typed !== undefined))
   const node = yield* Raft.make({ forwards: true, ...options, attributes: typed?.advertise(own) ?? own }).pipe(
-    Effect.provideService(StateMachine, machine),
+    Effect.provideService(StateMachine, serviceKinds.attach(machine, kindsOf(parts, typed !== undefined))),
     Effect.provideService(Storage, binding(typed?.guard(storage) ?? storage, parts)),
     withFeed
   )

@@ -122,7 +122,10 @@ export class Router {
       }
       // A part that ran alone received unrecognized commands, so it must still receive them.
       const isUsed = (queue: ApplyQueue) => queue.part.last > 0 || owners.includes(queue)
-      owners.push(owner ?? queues.find((queue) => queue.part.recognizes !== undefined && isUsed(queue)) ?? foreign)
+      owners.push(
+        owner ?? queues.find((queue) => queue.part.recognizes !== undefined && isUsed(queue)) ??
+          (hasTyped && TypedCommands.isTypedInLog(payload) ? "typed" : foreign)
+      )
     }
     return owners
   }

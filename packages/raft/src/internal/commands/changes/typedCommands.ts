@@ -7,6 +7,13 @@ const bracket = 0x5b
 export const isTyped = (command: Uint8Array | string): boolean =>
   typeof command === "string" ? command.startsWith("[") : command[0] === bracket
 
+/** JSON whitespace, and the bytes of a UTF-8 byte order mark. */
+const padding = [0x09, 0x0a, 0x0d, 0x20, 0xef, 0xbb, 0xbf]
+
+/** Like `isTyped`, but skips leading whitespace, which `Raft.propose` admits on a node without parts. */
+export const isTypedInLog = (command: Uint8Array): boolean =>
+  command.find((byte) => !padding.includes(byte)) === bracket
+
 export const isTypedAt = (commands: PackedCommands, i: number): boolean =>
   commands.bytes[commands.startOf(i)] === bracket && commands.startOf(i) < commands.endOf(i)
 

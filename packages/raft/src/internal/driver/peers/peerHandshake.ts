@@ -3,8 +3,8 @@
  *
  * Nodes exchange the cluster ID of their logs (`Engine.past`) and the log formats that they can read. The `effect-raft`
  * attribute is a list of words: the newest supported format, the election timeout, a flag that the node runs the
- * admission check on forwarded commands, and the state machine's capabilities (`StateMachine.abilities`). Versions that
- * predate log formats do not send the attribute.
+ * admission check on forwarded commands, the state machine's capabilities (`StateMachine.abilities`), and the kinds of
+ * service that the node runs. Versions that predate log formats do not send the attribute.
  */
 import * as Effect from "effect/Effect"
 import * as Log from "../../../engine/data/Log.ts"
@@ -18,7 +18,9 @@ import * as Text from "../../../shared/Text.ts"
 import type { OtherMember } from "../../../StateMachine.ts"
 import type { Connection, Past, Peer, Self } from "../../../Transport.ts"
 import { digestsAttribute } from "../../primitives/digestsAttribute.ts"
+import { membersOf } from "../health/stateHashes.ts"
 import type { Current } from "../loop.ts"
+import { areDisjoint, type ServiceKind } from "./serviceKinds.ts"
 
 type Attributes = Self["attributes"]
 
@@ -43,14 +45,16 @@ const withFormat = (
   attributes: Attributes,
   format: number,
   electionTimeout: number,
-  abilities: ReadonlyArray<string>
+  abilities: ReadonlyArray<string>,
+  kinds: ReadonlyArray<ServiceKind>
 ): Attributes => {
   const words = [format, electionTimeout, admissionFlag, ...abilities.map(encodeURIComponent)]
   const all: Attributes = { ...attributes, [attribute]: words.join(" ") }
+  const withKinds: Attributes = { ...attributes, [attribute]: [...words, ...kinds].join(" ") }
   const { [digestsAttribute]: _, ...essential } = all
   const fits = (each: Attributes) =>
     Object.entries(each).flat().reduce((sum, text) => sum + Text.encode(text).length, 0) <= maxAttributeBytes
-  return format === 0 ? attributes : [all, essential].find(fits) ?? attributes
+  return format === 0 ? attributes : [withKinds, all, essential].find(fits) ?? attributes
 }
 
 /** Reads the log format and the election timeout from a peer's attribute. */
@@ -86,6 +90,9 @@ export const ignoredBootstrapWarning = ({ id, log }: State, bootstrap: Membershi
     `cluster does not have: ${names}. To change the membership, use changeMembership`
 }
 
+const mismatchWarning = (id: NodeId, peer: NodeId): string =>
+  `${id} and ${peer} have no service in common. Start both nodes with the services of this cluster`
+
 /** The metadata of the other members, excluding witnesses. */
 interface PeerMetadata {
   readonly membership: Membership
@@ -103,6 +110,9 @@ export class PeerHandshake {
   private seen: State["identity"]
   readonly attributes: Attributes
   private readonly abilities: ReadonlyArray<string>
+  private readonly kinds: ReadonlyArray<ServiceKind>
+  /** The members that were rejected at their last handshake, because they run another kind of service. */
+  private mismatched: ReadonlyArray<NodeId> = []
   private readonly peerAttributes = new Map<NodeId, Attributes>()
   /** A cache, reset when a peer sends new metadata. */
   private cached: PeerMetadata | undefined
@@ -113,13 +123,15 @@ export class PeerHandshake {
     wake: () => void,
     attributes: Attributes,
     format: number,
-    abilities: ReadonlyArray<string>
+    abilities: ReadonlyArray<string>,
+    kinds: ReadonlyArray<ServiceKind> = []
   ) {
     this.current = current
     this.wake = wake
     this.advertisedPast = Engine.past(current.state)
     const { id, settings: { electionTimeout } } = current.state
-    this.attributes = withFormat(attributes, format, electionTimeout, abilities)
+    this.attributes = withFormat(attributes, format, electionTimeout, abilities, kinds)
+    this.kinds = kinds
     this.abilities = abilities
     this.recordFormat({ id, format: this.attributes === attributes ? 0 : format, electionTimeout })
   }
@@ -130,13 +142,24 @@ export class PeerHandshake {
     const { current } = this
     const before = current.state
     current.state = Engine.meet(current.state, peer, isDialled)
-    const rejection = Engine.judge(current.state, peer, isDialled)
+    const rejection = Engine.judge(current.state, peer, isDialled) ?? this.checkServices(peer)
     if (rejection === undefined) {
       this.recordPeer(peer)
     } else this.isNew(rejection) // The transport logs it.
     if (current.state !== before) this.wake()
     return rejection
   }
+
+  /** Rejects a member that runs another kind of service. A witness applies nothing, so it may run any service. */
+  private checkServices(peer: Peer): string | undefined {
+    this.mismatched = this.mismatched.filter((id) => id !== peer.id && this.holdsState(id))
+    const { id } = this.current.state
+    if (!areDisjoint(this.kinds, abilitiesOf(peer)) || ![id, peer.id].every(this.holdsState)) return undefined
+    this.mismatched = [...this.mismatched, peer.id]
+    return mismatchWarning(id, peer.id)
+  }
+
+  private readonly holdsState = (id: NodeId): boolean => membersOf(Log.membership(this.current.state.log)).includes(id)
 
   /** Sends `past` to all connected peers if it has changed. Must be called before the new state's messages. */
   advertisePast(connection: Connection): void {
@@ -192,7 +215,9 @@ export class PeerHandshake {
 
   /** Why this node and its peers reject each other, with instructions for operators. */
   get warnings(): ReadonlyArray<string> {
-    return currentRejections(this.current.state)
+    const { state } = this.current
+    const mismatches = this.mismatched.filter(this.holdsState).map((peer) => mismatchWarning(state.id, peer))
+    return [...currentRejections(state), ...mismatches]
   }
 
   /** Returns an effect that logs new warnings; undefined if there are none. */
