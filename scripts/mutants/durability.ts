@@ -12,9 +12,9 @@ export const durability: ReadonlyArray<Row> = [
   {
     name: "durable-before-fsync",
     file: "raft/logWriter.ts",
-    find: "return Eager.map((store.now ?? store)(",
+    find: "const written = ",
     replace: `onPersisted(write)
-    return Eager.map((store.now ?? store)(`,
+    const written = `,
     removes: "reports a write as durable only after storage confirms it",
     test: "packages/raft/test/messageDurability.test.ts"
   },

@@ -148,6 +148,25 @@ const stalenessCheck = ({ clock, current }: NodeContext, applier: Applier) => (m
   return leader === id ? "confirm" : new NotLeader({ leader })
 }
 
+const makeWriter = (
+  { activity, clock, current, inbox, record }: NodeContext,
+  storage: Storage["Service"],
+  sender: MessageSender.MessageSender,
+  applier: Applier
+) => LogWriter.make({
+  storage,
+  clock,
+  onTimed: (millis) => activity.writes.add(millis),
+  inBackground: () => Engine.countsOnOthers(current.state),
+  // Persists `markAsCopy` first. After a crash, an unmarked copy would count as an independent state.
+  beforeInstall: record.flush,
+  onPersisted: (write) => {
+    sender.release(write)
+    applier.release(write)
+    inbox.persisted(write)
+  }
+})
+
 export const assemble = Effect.fnUntraced(
   function*(context: NodeContext, handshake: PeerHandshake, connection: Connection) {
     const { activity, clock, current, forwards, inbox, tail } = context
@@ -197,19 +216,7 @@ export const assemble = Effect.fnUntraced(
     const status = { progress, failure, isBackingOff: () => isBackingOff }
     const operations = new AdminRequests(config, inbox.wake, status)
 
-    const writer = LogWriter.make({
-      storage,
-      clock,
-      onTimed: (millis) => activity.writes.add(millis),
-      inBackground: () => Engine.countsOnOthers(current.state),
-      // Persists `markAsCopy` first. After a crash, an unmarked copy would count as an independent state.
-      beforeInstall: context.record.flush,
-      onPersisted: (write) => {
-        sender.release(write)
-        applier.release(write)
-        inbox.persisted(write)
-      }
-    })
+    const writer = makeWriter(context, storage, sender, applier)
     const operators = notes("operators")
     const histories = yield* makeHistories(context, handshake, notes, operations)
     const clients = {

@@ -94,6 +94,15 @@ const recover = Effect.fnUntraced(function*({ bootstrap, cluster, id }: Options,
   return { started, alarms, record, watchDisk, snapshotAt: now - Math.max(0, recovered.snapshotAge ?? 0) }
 })
 
+const makeHandshake = (
+  { attributes }: Options,
+  { config, current, inbox }: NodeContext,
+  machine: StateMachine["Service"]
+) => {
+  const format = config.maxLogFormat ?? defaults.maxLogFormat
+  return new PeerHandshake(current, inbox.wake, attributes, format, machine.abilities ?? [], serviceKinds.find(machine))
+}
+
 /** Joins the network. Incoming messages are queued in the inbox, and dropped if it is full. */
 const join = Effect.fnUntraced(function*({ cluster, id }: Options, context: NodeContext, handshake: PeerHandshake) {
   const { current, inbox, tail } = context
@@ -198,10 +207,9 @@ export const make = Effect.fnUntraced(function*(options: Options) {
   // The network gets its own scope, so that a node disconnects immediately on a fatal error, while the outer scope is
   // still open.
   const networkScope = yield* Scope.fork(yield* Effect.scope)
-  const { maxDiskStall, maxLogFormat = defaults.maxLogFormat, shutdownTimeout = defaults.shutdownTimeout } = config
-  const { abilities = [], stuck } = yield* StateMachine
-  const kinds = serviceKinds.find(yield* StateMachine)
-  const handshake = new PeerHandshake(current, inbox.wake, options.attributes, maxLogFormat, abilities, kinds)
+  const { maxDiskStall, shutdownTimeout = defaults.shutdownTimeout } = config
+  const machine = yield* StateMachine
+  const handshake = makeHandshake(options, context, machine)
   const connection = yield* Scope.provide(join(options, context, handshake), networkScope)
   yield* Scope.provide(pollPeers(connection, handshake), networkScope)
   const problem = validateInitialMembers(state, options.bootstrap, connection)
@@ -239,7 +247,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
       }
     ),
     read: (query: unknown, options: ReadOptions) => reads.read(query, options),
-    ...AdminActions.make(context, parts, connection, stuck),
+    ...AdminActions.make(context, parts, connection, machine.stuck),
     readSnapshot: (request: ChunkRequest) => exportChunk(options.id, parts, request),
     summary: Effect.sync(() => LastResort.summarize(current.state)),
     explain: explanationOf(context, parts, handshake),
