@@ -44,6 +44,8 @@ export class RowHash {
 
   /** The hash of all rows of all application tables. */
   ofDatabase(): string {
+    // Empties the page cache, which would hide corruption that readers and snapshots see in the file.
+    this.#connection.database.exec("PRAGMA shrink_memory")
     return this.#ofTables([...this.#connection.rowsOf(tablesOf), ...this.#connection.rowsOf(contentTables)])
   }
 
