@@ -108,7 +108,9 @@ export const take = (machine: Machine, sessionTable: SessionTable): Effect.Effec
   Effect.suspend(() => {
     if (sessionTable.isAhead) {
       return Effect.die(
-        new SnapshotUnavailable({ reason: "the state machine is blocked until the node runs another version" })
+        new SnapshotUnavailable({
+          reason: "the state machine is blocked until the node runs another version or is rebuilt"
+        })
       )
     }
     return Effect.map(machine.snapshot, (state) => ({
