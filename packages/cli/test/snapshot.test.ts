@@ -43,6 +43,14 @@ describe("effect-raft snapshot", () => {
       assert.strictEqual(sentence, "No snapshot was taken: n2 has not yet applied acknowledged entry 7")
     }))
 
+  it.effect("fails if the node restarts and returns an older snapshot", () =>
+    Effect.gen(function*() {
+      const cluster = FakeNode.clusterOf((id) => FakeNode.make(id, { snapshot: Effect.succeed(5) }))
+      const { code, sentence } = yield* Effect.flip(Snapshot.take(cluster, "n2"))
+      assert.strictEqual(code, 1)
+      assert.include(sentence, "lacks acknowledged entry 7")
+    }))
+
   it.effect("ignores the commit index of a new leader until it has committed an entry", () =>
     Effect.gen(function*() {
       // The previous leader has acknowledged entry 7.

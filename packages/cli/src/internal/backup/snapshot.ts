@@ -83,6 +83,11 @@ export const take = Effect.fnUntraced(function*(cluster: Connect.Cluster, nodeId
     (error) => Effect.fail(error.reason === undefined ? error : failed(id, error.reason))
   )
   if (index === 0) return yield* new Failure({ code: 2, sentence: `${id} did not take a snapshot: ${noCommitIndex}` })
+  if (index < (atLeast ?? 0)) {
+    // The node has restarted since it applied the entry.
+    const message = `The snapshot of ${id} lacks acknowledged entry ${atLeast}. Run the command again`
+    return yield* new Failure({ code: 1, sentence: message })
+  }
   return { id, index, isComplete: atLeast !== undefined }
 }, Effect.mapError((error) => NodeError.toFailure(error)))
 
