@@ -6,6 +6,7 @@ import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { SqliteConnection } from "../src/internal/database/sqliteConnection.ts"
 import { inspectFile } from "../src/internal/files/inspectFile.ts"
+import { findCorruption } from "../src/internal/files/integrity.ts"
 import { withSource } from "../src/internal/transfer/sourceFile.ts"
 import { type TaskResult, TransferTasks } from "../src/internal/transfer/tasks.ts"
 import { application, contentOf, exec } from "./plainFiles.ts"
@@ -236,3 +237,43 @@ it.effect.each([["a NOT NULL)", "NULL"], ["a TEXT)", "1"], ["a INT)", "'1'"], ["
       assert.match(JSON.stringify(exported()), /"warnings".* value in t\.a/)
     })
 )
+
+it.effect.each([
+  "9223372036854775807",
+  "-9007199254740993",
+  "' 9007199254740993'",
+  "(0x7fffffffffffffff)",
+  "9_007_199_254_740_993",
+  "9223372036854775807.0",
+  "0.9007199254740993",
+  "9007199254740992",
+  "99999999999999999999",
+  "'none'"
+])(
+  "an index that SQLite itself breaks is exported, is not imported, and is no corruption: DEFAULT %s",
+  (value) =>
+    Effect.forEach(
+      ["DOUBLE", "FLOATING POINT", "NUMERIC"],
+      (type) =>
+        Effect.map(files, ({ exported, imported, replica, source }) => {
+          const database = new DatabaseSync(source)
+          database.exec(
+            `BEGIN; CREATE TABLE t (a); INSERT INTO t VALUES (1); ALTER TABLE t ADD c ${type} DEFAULT ${value};
+        CREATE INDEX i ON t (c); UPDATE t SET a = 2; COMMIT`
+          )
+          const isBroken = database.prepare("PRAGMA integrity_check").get()?.["integrity_check"] !== "ok"
+          assert.isUndefined(findCorruption(database))
+          database.close()
+          assert.match(detailOf(imported()), isBroken ? /^Schema: .*table t, column c: /s : /^accepted/)
+          fs.copyFileSync(source, replica)
+          assert.deepStrictEqual(exported(), { warnings: [] })
+        })
+    )
+)
+
+it.effect("tables that are named like pragma functions are imported and exported", () =>
+  Effect.map(files, ({ exported, imported, source }) => {
+    const names = ["index_list", "index_xinfo", "table_xinfo", "table_list", "foreign_key_check"]
+    exec(source, names.map((name) => `CREATE TABLE pragma_${name} (a UNIQUE)`).join(";"))
+    assert.deepStrictEqual(inOrder(imported, exported), { warnings: [] })
+  }))

@@ -6,6 +6,7 @@
  */
 import type { DatabaseSync, StatementSync } from "node:sqlite"
 import { errcodeOf } from "../database/errcode.ts"
+import { inexactIndexes } from "./inexactDefault.ts"
 
 /** `SQLITE_CORRUPT` and `SQLITE_NOTADB`. */
 const corruptionCodes = [11, 26]
@@ -99,6 +100,7 @@ export function* findingsOf(database: DatabaseSync, check: Check, limit: number)
 const firstFinding = (database: DatabaseSync, check: Check): string | undefined => {
   database.exec("PRAGMA ignore_check_constraints = ON")
   const indexes = new Set<unknown>(database.prepare(plainIndexes).all().map(({ name }) => name))
+  for (const name of inexactIndexes(database)) indexes.delete(name)
   for (const limit of findingLimits) {
     let harmless = 0
     for (const finding of findingsOf(database, check, limit)) {

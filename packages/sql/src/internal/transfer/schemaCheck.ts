@@ -2,6 +2,7 @@
 import { DatabaseSync } from "node:sqlite"
 import { quote } from "../database/catalog.ts"
 import { ownTable, tableDenial } from "../determinism/authorizer.ts"
+import { inexactColumns, inexactDefaultDenial } from "../files/inexactDefault.ts"
 import { tokensOf, unquoted } from "../parsing/scanner.ts"
 import { schemaDenial } from "../semantics/unsupportedSchema.ts"
 import { isInternal, isReplica } from "./internalTables.ts"
@@ -16,7 +17,7 @@ interface Definition {
 
 /** Selects all definitions except shadow tables, which their virtual table's module manages. */
 const definitionsQuery = `SELECT type, name, rootpage, sql FROM sqlite_schema WHERE sql NOT NULL
-  AND NOT (type = 'table' AND name IN (SELECT name FROM pragma_table_list WHERE type = 'shadow'))`
+  AND NOT (type = 'table' AND name IN (SELECT name FROM temp.pragma_table_list WHERE type = 'shadow'))`
 
 const definitionsIn = (database: DatabaseSync): ReadonlyArray<Definition> => {
   const hasInternalTables = isReplica(database)
@@ -40,7 +41,7 @@ const denialOf = ({ isVirtual, name, sql }: Definition): string | undefined => {
 
 /** DML for a table. Compiling it also compiles the table's defaults, checks, indexes, triggers and foreign keys. */
 const writesTo = (database: DatabaseSync, table: string): ReadonlyArray<string> => {
-  const assignments = database.prepare("SELECT name FROM pragma_table_xinfo(?) WHERE hidden = 0").all(table)
+  const assignments = database.prepare("SELECT name FROM temp.pragma_table_xinfo(?) WHERE hidden = 0").all(table)
     .map(({ name }) => `${quote(String(name))} = ${quote(String(name))}`)
   const name = quote(table)
   return [`INSERT INTO ${name} DEFAULT VALUES`, `UPDATE ${name} SET ${assignments.join()}`, `DELETE FROM ${name}`]
@@ -84,7 +85,9 @@ export const checkSchema = (database: DatabaseSync): ReadonlyArray<string> => {
   const definitions = definitionsIn(database)
   if (definitions.length === 0) throw new Rejection("Source", "the database has no tables")
   const creationErrors = creationErrorsOf(definitions)
-  const problems: Array<string> = []
+  const problems = inexactColumns(database).map(({ column, table }) =>
+    `table ${table}, column ${column}: ${inexactDefaultDenial}`
+  )
   const warnings: Array<string> = []
   for (const definition of definitions) {
     const subject = `${definition.type} ${definition.name}`

@@ -6,6 +6,7 @@ import { DatabaseSync } from "node:sqlite"
 import type { Position } from "../database/appliedIndex.ts"
 import { quote } from "../database/catalog.ts"
 import { errcodeOf } from "../database/errcode.ts"
+import { inexactIndexes } from "../files/inexactDefault.ts"
 import { type Check, findCorruption, findingsOf, isCorruption, uncheckedTable } from "../files/integrity.ts"
 import { addInternalTables, markAsReplicated, removeInternalTables } from "./internalTables.ts"
 import { isCausedByContent, listOf, maxListed, messageOf, type Reason, Rejection } from "./rejection.ts"
@@ -44,20 +45,24 @@ const using = <A>(file: string, work: (database: DatabaseSync) => A): A => {
 /** Copies one point in time, without free pages. Unlike a plain `VACUUM`, this keeps all row IDs. */
 const compactInto = (database: DatabaseSync, target: string): void => void database.prepare("VACUUM INTO ?").run(target)
 
-/** The indexes whose entries depend on SQL functions: partial ones, and those on expressions or virtual columns. */
+/**
+ * The indexes whose entries depend on SQL functions: partial ones, and those on expressions or virtual columns. The
+ * parameter names further indexes, as a JSON array.
+ */
 const computedIndexes = `
   SELECT list.name, (SELECT sql FROM sqlite_schema WHERE type = 'index' AND name = list.name) AS sql
-  FROM sqlite_schema AS owner, pragma_index_list(owner.name) AS list
+  FROM sqlite_schema AS owner, temp.pragma_index_list(owner.name) AS list
   WHERE owner.type = 'table' AND owner.rootpage > 0 AND (list.partial
-    OR EXISTS (SELECT 1 FROM pragma_index_xinfo(list.name) WHERE cid = -2)
-    OR EXISTS (SELECT 1 FROM pragma_table_xinfo(owner.name) WHERE hidden = 2))`
+    OR list.name IN (SELECT value FROM temp.json_each(?))
+    OR EXISTS (SELECT 1 FROM temp.pragma_index_xinfo(list.name) WHERE cid = -2)
+    OR EXISTS (SELECT 1 FROM temp.pragma_table_xinfo(owner.name) WHERE hidden = 2))`
 
 /**
  * Rebuilds the computed indexes with the connection's functions, because members replace SQLite's date and math
  * functions. Returns the indexes whose rebuild fails for some row. `sql` is undefined for the index of a constraint.
  */
 const reindex = (database: DatabaseSync) =>
-  database.prepare(computedIndexes).all().flatMap(({ name, sql }) => {
+  database.prepare(computedIndexes).all(JSON.stringify(inexactIndexes(database))).flatMap(({ name, sql }) => {
     try {
       database.exec(`REINDEX main.${quote(String(name))}`)
       return []
@@ -103,7 +108,8 @@ const assertIntact = (database: DatabaseSync, check: Check): ReadonlyArray<strin
 const assertPagesIntact = (database: DatabaseSync): void => void assertIntact(database, "quick_check")
 
 const foreignKeyWarnings = (database: DatabaseSync): ReadonlyArray<string> =>
-  database.prepare(`SELECT "table" AS child, parent, count(*) AS n FROM pragma_foreign_key_check GROUP BY 1, 2`).all()
+  database.prepare(`SELECT "table" AS child, parent, count(*) AS n FROM temp.pragma_foreign_key_check GROUP BY 1, 2`)
+    .all()
     .map(({ child, n, parent }) =>
       `rows of ${child} that refer to missing rows of ${parent}: ${n}. Members enforce foreign keys for later writes`
     )
