@@ -281,6 +281,19 @@ describe("an overlapping union", () => {
       assert.deepStrictEqual(yield* Effect.delay(Context.get(context, Cell).Get(), 1000), [{ a: 1 }])
     }).pipe(inSteps, quiet))
 
+  it.effect("in an initial state only causes a warning if it loses its type but no field", () =>
+    Effect.gen(function*() {
+      class Point extends Schema.Class<Point>("Point")(Narrow.fields) {}
+      const { Cell, layer } = cellOf(Schema.Union([Narrow, Point]), new Point({ a: 1 }))
+      const logged: Array<unknown> = []
+      const logger = Logger.layer([Logger.make(({ message }) => logged.push(message))])
+      const context = yield* Effect.provide(start(layer), logger)
+      const state = yield* Effect.delay(Context.get(context, Cell).Get(), 1000)
+      assert.deepStrictEqual(state, { a: 1 })
+      assert.notInstanceOf(state, Point)
+      assert.match(logged.join(), /initial state of test\/Cell would lose the type/)
+    }).pipe(inSteps))
+
   it.effect("is normalized as by the version that agreed on the entry", () =>
     Effect.gen(function*() {
       const state = Schema.Struct({ list: Schema.Array(Schema.Int), union: Schema.Union([Narrow, Wide]) })

@@ -5,10 +5,11 @@
  * log. Commands of the other services are prefixed with their service ID. Only members that run all the services can
  * read such a log, so the cluster first agrees on each service as a capability (`StateMachine.abilities`).
  */
-import type * as Effect from "effect/Effect"
+import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Text from "../../shared/Text.ts"
 import * as Codecs from "./codec/codecs.ts"
+import { findToleratedLoss } from "./determinism/initialState.ts"
 import { stabilize, type StableRule } from "./determinism/stabilize.ts"
 import { type Accept, Rejection, type Rules } from "./determinism/stateRule.ts"
 import { DueHandlers } from "./dueHandlers.ts"
@@ -55,10 +56,17 @@ const dueHandlersOf = ({ described, due, onDue }: HostedService, log: Log): DueH
   new DueHandlers({ id: described.id, rules: described.codecs.rules, due, onDue, log })
 
 /**
- * Returns the options for a node's state machine. Call it once per node. `log` receives errors from `due` and `onDue`.
+ * Returns the options for a node's state machine. Call it once per node. `log` receives errors from `due` and `onDue`,
+ * and warnings about initial states.
  */
-export const optionsOf = (parts: HostedServices, log: Log = () => {}): Options =>
-  parts.others.length + parts.retired.length === 0 ? singleService(parts.first, log) : multipleServices(parts, log)
+export const optionsOf = (parts: HostedServices, log: Log = () => {}): Options => {
+  for (const lost of [parts.first, ...parts.others].map(findToleratedLoss)) {
+    if (lost !== undefined) log(Effect.logWarning(lost))
+  }
+  return parts.others.length + parts.retired.length === 0
+    ? singleService(parts.first, log)
+    : multipleServices(parts, log)
+}
 
 const singleService = (part: HostedService, log: Log): Options => {
   const { described: { codecs, id }, due, handlers, initial } = part
@@ -348,7 +356,9 @@ const snapshotsOf = ({ first, others, retired }: HostedServices, replace: Replac
     const lost = all.find(({ described: { id } }) => Array.isArray(retiredIds) && retiredIds.includes(id))
     if (lost !== undefined) {
       throw new Codecs.Unsupported(
-        `${lost.described.id} was retired and its state is gone. Give the service a different name`
+        `${lost.described.id} was retired and the snapshot lacks its state, so a rollback cannot restore it. ` +
+          `Start the node with a version that has Replicated.retired("${lost.described.id}"), ` +
+          `or replace the node if the other members never retired the service. A new service needs a different ID`
       )
     }
     return states

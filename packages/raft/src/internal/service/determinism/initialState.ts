@@ -1,16 +1,33 @@
 /** Detects content of an initial state that a union drops; see `losslessCodec.ts`. */
-import { findLostContent, mayLoseContent } from "../codec/ambiguousUnions.ts"
-import type { HostedService } from "../multiService.ts"
+import { findLostContent, findLostField, isAmbiguous, mayLoseContent } from "../codec/ambiguousUnions.ts"
+import type { Described } from "../registry.ts"
 import { isExhaustion } from "../resourceErrors.ts"
+import type { StateCodec } from "../upgrade/stateMigrations.ts"
 import { restored, stabilize } from "./stabilize.ts"
 
+interface Service {
+  readonly described: Described
+  readonly initial: unknown
+  readonly snapshots: StateCodec
+}
+
 /** Describes a field of a service's initial state that a union drops when normalization starts. */
-export const findInitialLoss = ({ described, initial, snapshots }: HostedService): string | undefined => {
+export const findInitialLoss = (service: Service): string | undefined =>
+  isAmbiguous(service.described.state.ast) ? findWith(findLostField, service) : undefined
+
+/**
+ * Describes any other loss, such as that of a type. It must not prevent a bootstrap, because older versions allow it.
+ */
+export const findToleratedLoss = (service: Service): string | undefined =>
+  mayLoseContent(service.described.state.ast) && findInitialLoss(service) === undefined
+    ? findWith(findLostContent, service)
+    : undefined
+
+const findWith = (find: typeof findLostField, { described, initial, snapshots }: Service): string | undefined => {
   const { codecs, id, state: { ast } } = described
-  if (!mayLoseContent(ast)) return undefined
   try {
-    const lost = findLostContent(ast, initial, stabilize(codecs, snapshots, initial))
-      ?? findLostContent(ast, initial, restored(snapshots, initial))
+    const lost = find(ast, initial, stabilize(codecs, snapshots, initial))
+      ?? find(ast, initial, restored(snapshots, initial))
     return lost === undefined ? undefined : `the initial state of ${id} ${lost}`
   } catch (error) {
     if (isExhaustion(error)) throw error

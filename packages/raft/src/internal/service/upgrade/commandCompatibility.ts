@@ -278,7 +278,10 @@ export const make = (
       const [tag, json] = parse(typeof command === "string" ? command : Text.decode(command))
       const legacy = isLegacy ? options.commands.get(tag) : undefined
       if (legacy?.isInternal === true) {
-        return { reason: `${options.nameOf(tag)} is postponed until the cluster has enabled ${capability}` }
+        // A restarted node may not have replayed the entry yet, although the cluster has enabled the capability.
+        return {
+          reason: `${options.nameOf(tag)} is postponed until this node applies the entry enabling ${capability}`
+        }
       }
       // Older members forward undeclared fields of an empty payload, and the legacy rule applies such commands.
       options.codecs.acceptPayload(tag, isKnown && legacy?.prune !== undefined ? legacy.prune(json) : json)
