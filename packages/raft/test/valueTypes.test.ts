@@ -157,6 +157,44 @@ describe("the state hash", () => {
   })
 })
 
+describe("a value inside a JSON string", () => {
+  const Reordered = Schema.Struct({ b: Schema.Int, a: Schema.Int })
+  const formOf = (schema: Codec) => Effect.map(machineOf(schema), ({ keep }) => keep?.()?.form)
+
+  it.effect.each<readonly [string, (struct: Codec) => Codec]>([
+    ["a struct", (struct) => Schema.fromJsonString(struct)],
+    ["a map", (struct) => Schema.fromJsonString(Schema.toCodecJson(Schema.HashMap(Schema.Int, struct)))],
+    ["a recursive schema", (struct) => {
+      const tree: Codec = Schema.Struct({ struct, children: Schema.HashMap(Schema.Int, Schema.suspend(() => tree)) })
+      return Schema.fromJsonString(Schema.toCodecJson(tree))
+    }],
+    ["an intermediate schema", (struct) => Schema.decodeTo(Schema.Unknown)(Schema.fromJsonString(struct))]
+  ])("is compared only between members with the same field order: %s", ([, wrap]) =>
+    Effect.gen(function*() {
+      assert.strictEqual(yield* formOf(wrap(Wide)), yield* formOf(wrap(Schema.Struct(Wide.fields))))
+      assert.notStrictEqual(yield* formOf(wrap(Wide)), yield* formOf(wrap(Reordered)))
+    }))
+
+  it("is hashed by its content, not by its text", () => {
+    const hashOf = (space: number, a: number) =>
+      [...StateHash.make(Schema.fromJsonString(Narrow, { space }).ast)({ a })].join()
+    assert.strictEqual(hashOf(0, 1), hashOf(2, 1))
+    assert.notStrictEqual(hashOf(0, 1), hashOf(0, 2))
+  })
+})
+
+it.effect("an instance of a subclass is rejected if the schema of its base class would drop a field", () =>
+  Effect.gen(function*() {
+    class Transfer extends Deposit.extend<Transfer>("Transfer")({ to: Schema.Int }) {}
+    const value = new Transfer({ a: 1, to: 2 })
+    assert.deepStrictEqual(yield* isStored(Deposit, value), [true, false])
+    assert.deepStrictEqual(yield* isStored(Schema.NullOr(Deposit), value), [true, false])
+    assert.deepStrictEqual(yield* isStored(Schema.HashSet(Deposit), HashSet.make(value)), [true, false])
+    assert.deepStrictEqual(yield* isStored(Schema.suspend(() => Deposit), value), [false, false])
+    assert.deepStrictEqual(yield* isStored(Schema.Union([Transfer, Deposit]), value), [true, true])
+    assert.deepStrictEqual(yield* isStored(Deposit, Object.assign(new Deposit({ a: 1 }), { cached: 1 })), [true, true])
+  }))
+
 const bytesOf = (json: string) => Stream.make(new TextEncoder().encode(json))
 
 describe("a snapshot that older versions restored", () => {
@@ -201,8 +239,11 @@ it("a watch compares each occurrence of a shared object", () => {
 })
 
 it("a remote result with an invalid record key is rejected, not truncated", () => {
-  const { encode } = LosslessCodec.make(Schema.Record(Schema.NonEmptyString, Schema.Int))
-  assert.throws(() => encode({ "": 1, a: 2 }))
+  const schema = Schema.Record(Schema.NonEmptyString, Schema.Int)
+  for (const encode of [LosslessCodec.make(schema).encode, Schema.encodeSync(LosslessCodec.toSchema(schema))]) {
+    assert.throws(() => encode({ "": 1, a: 2 }))
+    assert.deepStrictEqual(encode({ a: 2 }), { a: 2 })
+  }
 })
 
 it("a result without a prototype, as from Object.groupBy, is copied", () => {

@@ -28,7 +28,7 @@ import { isMisjudged, isTooDeep, tooDeep } from "./depthLimit.ts"
 import * as FastCommandCodec from "./fastCommandCodec.ts"
 import * as LosslessCodec from "./losslessCodec.ts"
 import * as PayloadEncoder from "./payloadEncoder.ts"
-import { idOf, isTrusted, isUnbounded, partsOf } from "./schemaAst.ts"
+import { idOf, isTrusted, isUnbounded, isUserDeclared, partsOf, some, structOf } from "./schemaAst.ts"
 import { hasEncodedTag } from "./shape.ts"
 import * as StrictDecoder from "./strictDecoder.ts"
 
@@ -39,7 +39,31 @@ import * as StrictDecoder from "./strictDecoder.ts"
  * Fingerprints a schema's JSON shape and collection types. Two collection types may order the same JSON differently.
  */
 const fingerprint = (schema: Schema.Codec<unknown, unknown>): string =>
-  `${jsonOf(Schema.toEncoded(Schema.toCodecJson(schema)).ast, [])} ${typesOf(schema.ast, new Set()).join()}`
+  [
+    jsonOf(Schema.toEncoded(Schema.toCodecJson(schema)).ast, []),
+    typesOf(schema.ast, new Set()).join(),
+    ...transformedIn(schema.ast).map(outlineOf)
+  ].join(" ")
+
+/** Returns the schemas whose JSON may hide their structure, as `Schema.fromJsonString` does. */
+const transformedIn = (ast: SchemaAST.AST, seen = new Set<SchemaAST.AST>()): ReadonlyArray<SchemaAST.AST> => {
+  if (seen.has(ast)) return []
+  if (structOf(ast) === undefined && (ast.encoding !== undefined || isUserDeclared(ast))) return [ast]
+  return partsOf(ast).flatMap((part) => transformedIn(part, seen.add(ast)))
+}
+
+/** Describes the types and field names at every stage of a schema's encoding. A repeated schema appears as a number. */
+const outlineOf = (root: SchemaAST.AST): string => {
+  const seen = new Map<SchemaAST.AST, number>()
+  const visit = (ast: SchemaAST.AST): unknown => {
+    if (seen.has(ast)) return seen.get(ast)
+    seen.set(ast, seen.size)
+    const names = ast._tag === "Objects" ? ast.propertySignatures.map(({ name }) => String(name)) : []
+    const label = ast._tag === "Literal" ? String(ast.literal) : idOf(ast)
+    return [ast._tag, label, names, partsOf(ast).map(visit), ast.encoding?.map(({ to }) => visit(to))]
+  }
+  return JSON.stringify(visit(Schema.toCodecJson(Schema.make<Codec>(root)).ast))
+}
 
 /** `ancestors` are the enclosing schemas, used to detect recursion. */
 const jsonOf = (ast: SchemaAST.AST, ancestors: ReadonlyArray<SchemaAST.AST>): string => {
@@ -313,7 +337,8 @@ export const make = ({ commands, nameOf = (tag) => tag, state }: Definition): Co
     },
     hasEncodedTag: hasEncodedTag(state.ast),
     hasAmbiguousUnion: hasAmbiguousUnion(state.ast),
-    needsExactTypes: mayLoseContent(state.ast) || isMisjudged(state.ast),
+    needsExactTypes: mayLoseContent(state.ast) || isMisjudged(state.ast)
+      || some(state.ast, (each) => structOf(each) !== undefined),
     hashState: StateHash.make(state.ast),
     planFor: ChunkPlan.cached(state.ast),
     stateFingerprint: fingerprint(state)

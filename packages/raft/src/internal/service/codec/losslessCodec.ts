@@ -146,7 +146,7 @@ export const toSchema = <A>(
   schema: Schema.Codec<A, unknown>,
   derive: Derive = Schema.toCodecJson
 ): Schema.Codec<A, unknown> => {
-  if (!mayLoseContent(schema.ast)) return Schema.make(derive(schema).ast)
+  if (!mayLoseContent(schema.ast) && !hasCheckedKeys(schema.ast)) return Schema.make(derive(schema).ast)
   const { decode, encode } = make(schema, derive)
   const orIssue = (convert: Convert) => (input: unknown) =>
     Effect.try({

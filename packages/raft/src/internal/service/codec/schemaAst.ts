@@ -55,6 +55,12 @@ export const idOf = (ast: SchemaAST.AST): unknown => {
 
 const openTypes: ReadonlyArray<SchemaAST.AST["_tag"]> = ["Any", "Unknown", "ObjectKeyword", "Suspend"]
 
+/** Whether the values of a schema consist only of primitives, arrays and plain objects. */
+export const isPlainData = (ast: SchemaAST.AST): boolean =>
+  !some(ast, (each) =>
+    each._tag === "Declaration" || (each._tag !== "Suspend" && openTypes.includes(each._tag))
+    || (each._tag === "Objects" && partsOf(each).length === 0))
+
 /** Whether a schema allows arbitrarily deep values. */
 export const isUnbounded = (ast: SchemaAST.AST): boolean =>
   some(
@@ -89,7 +95,7 @@ const dependsOnExactParts = (ast: SchemaAST.AST): boolean =>
   (ast.checks !== undefined && partsOf(ast).length > 0) || (ast._tag === "Union" && ast.options?.mode === "oneOf")
 
 /** Whether the type is a user-defined declaration. */
-const isUserDeclared = (ast: SchemaAST.AST): boolean => {
+export const isUserDeclared = (ast: SchemaAST.AST): boolean => {
   const id = idOf(ast)
   return ast._tag === "Declaration" && id !== schemaId && !(typeof id === "string" && id.startsWith("effect/schema/"))
 }

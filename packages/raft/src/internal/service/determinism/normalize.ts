@@ -169,8 +169,18 @@ const ofClass = (ast: SchemaAST.AST, accept: Accept): Accept => {
   const isInstance = CompiledParsers.guard(Schema.make(ast))
   return (before, after, findings) => {
     if (!isInstance(after)) return acceptWhole(before, after, findings)
-    return decode(accept(isInstance(before) ? encode(before) : undefined, encode(after), findings))
+    const kept = decode(accept(isInstance(before) ? encode(before) : undefined, encode(after), findings))
+    if (findings.checksTypes === true) checkSubclass(Object(after), Object(kept))
+    return kept
   }
+}
+
+/** Rejects an instance of a subclass if `kept`, which the base class rebuilt from it, lacks one of its fields. */
+const checkSubclass = (instance: object, kept: object): void => {
+  if (Object.getPrototypeOf(instance) === Object.getPrototypeOf(kept)) return
+  const lost = Object.keys(instance).find((name) => !Object.hasOwn(kept, name))
+  if (lost === undefined) return
+  throw new Rejection(`would lose the field ${lost}, because the schema declares only its base class`)
 }
 
 const ofUnion = ({ hasEncodedTag, indexOf, members }: Of<"Union">, acceptWhole: Accept, hasVoid: boolean): Accept => {

@@ -14,7 +14,7 @@ import * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
 import * as CompiledParsers from "../codec/compiledParsers.ts"
 import { isCollection } from "../codec/isCollection.ts"
-import { partsOf, some, someLinked } from "../codec/schemaAst.ts"
+import { isPlainData, partsOf, some, someLinked } from "../codec/schemaAst.ts"
 import { isObject, kindOf, type Of, shapeOf } from "../codec/shape.ts"
 import * as UncheckedCodec from "../codec/uncheckedCodec.ts"
 import { wrappedIn } from "../codec/wrappedValues.ts"
@@ -217,6 +217,8 @@ const convertsHashed = (ast: SchemaAST.AST): boolean =>
 
 /** Hashes an opaque value, such as a `Duration`, by its encoding if possible. */
 const ofOpaque = (ast: SchemaAST.AST): Visit => {
+  // A transformation may encode equal content differently, for example with other whitespace.
+  if (isPlainData(ast) && some(ast, ({ encoding }) => encoding !== undefined)) return any
   const encode = encoderOf(ast)
   if (encode === undefined) return any
   return (value, digest) => {

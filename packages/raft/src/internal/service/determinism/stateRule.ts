@@ -29,8 +29,9 @@ export const tagCapability = "effect-raft/encoded-tags"
 
 /**
  * Once this capability is enabled, a command fails if its state has a value that a union would convert to another type,
- * such as a date to an empty struct, or anything to `Schema.Void`. The capability also corrects the depth test
- * (`depthLimit.ts`). Only a node whose state schema is affected requests it.
+ * such as a date to an empty struct, or anything to `Schema.Void`. It also fails if the schema of a base class would
+ * drop a field of a subclass. The capability also corrects the depth test (`depthLimit.ts`). Only a node whose state
+ * schema is affected requests it.
  */
 export const typeCapability = "effect-raft/exact-types"
 
