@@ -50,6 +50,8 @@ export interface Queues extends ComparedMachines {
   readonly lagging: (millis: number) => ReadonlyArray<string>
   /** Whether a caller on this node waits for a queued command or query. */
   readonly hasWaiters: () => boolean
+  /** Whether a part that must be rebuilt has a `Repair.verify`. */
+  readonly rebuildsVerifiablePart: () => boolean
 }
 
 /** A call to the state machine of a part that has not returned yet. Each call has its own object. */

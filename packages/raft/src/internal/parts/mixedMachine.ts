@@ -155,7 +155,9 @@ const queuesOf = ({ queues, router, typed }: Options): Queues => {
       }
     },
     lagging: (millis) => queues.filter(({ delay }) => delay >= millis).map(({ part }) => part.id),
-    hasWaiters: () => queues.some(({ waiters }) => waiters.count > 0)
+    hasWaiters: () => queues.some(({ waiters }) => waiters.count > 0),
+    rebuildsVerifiablePart: () =>
+      queues.some(({ part }) => !part.isTrusted && part.machine.repair?.verify !== undefined)
   }
 }
 

@@ -18,7 +18,14 @@ import type { Notes } from "../../../Transport.ts"
 import * as JsonChannel from "../peers/jsonChannel.ts"
 import type { SnapshotExport } from "../snapshots/snapshotExport.ts"
 
-const Request = Schema.Struct({ id: Schema.Natural, atLeast: Schema.Natural, offset: Schema.Natural })
+const Request = Schema.Struct({
+  id: Schema.Natural,
+  atLeast: Schema.Natural,
+  offset: Schema.Natural,
+  /** Whether the source may omit `Repair.verify`. The requester then verifies its copy after the restore. */
+  skipsVerify: Schema.optionalKey(Schema.Boolean)
+})
+type Wanted = Pick<typeof Request.Type, "atLeast" | "skipsVerify">
 
 const Chunk = Schema.Struct({
   index: Schema.Natural,
@@ -103,12 +110,12 @@ export class PeerSnapshots {
   }))
 
   /** Starts to fetch a snapshot of `from` that includes entry `atLeast`. */
-  fetch(from: NodeId, atLeast: Index): Effect.Effect<Fetched, FetchFailed> {
-    return Effect.map(this.chunkAt(from, atLeast, 0), (first) => {
+  fetch(from: NodeId, wanted: Wanted): Effect.Effect<Fetched, FetchFailed> {
+    return Effect.map(this.chunkAt(from, wanted, 0), (first) => {
       const chunks = Stream.paginate(
         { offset: 0, sum: 0 },
         ({ offset, sum: before }) =>
-          Effect.flatMap(offset === 0 ? Effect.succeed(first) : this.chunkAt(from, atLeast, offset), (chunk) => {
+          Effect.flatMap(offset === 0 ? Effect.succeed(first) : this.chunkAt(from, wanted, offset), (chunk) => {
             const [end, sum] = [offset + chunk.bytes.length, crc32(chunk.bytes, before)]
             const isLast = end >= first.size
             const isIntact = chunk.index === first.index && (isLast ? sum === first.checksum : end > offset)
@@ -125,9 +132,10 @@ export class PeerSnapshots {
     })
   }
 
-  private readonly chunkAt = Effect.fnUntraced({ self: this }, function*(from: NodeId, atLeast: Index, offset: number) {
+  private readonly chunkAt = Effect.fnUntraced({ self: this }, function*(from: NodeId, wanted: Wanted, offset: number) {
+    const { atLeast } = wanted
     for (let polls = 0; polls < maxPolls; polls++) {
-      const result = yield* this.request(from, { id: ++this.lastId, atLeast, offset })
+      const result = yield* this.request(from, { ...wanted, id: ++this.lastId, offset })
       if (result === "rejected") return yield* new FetchFailed({ message: `${from} has no snapshot to offer` })
       // A late response to a request from before a restart can have the same ID.
       if (result !== "pending" && result.offset === offset && result.index >= atLeast) return result
@@ -149,14 +157,14 @@ export class PeerSnapshots {
 
   private serve(
     to: NodeId,
-    { atLeast, offset }: typeof Request.Type,
+    { atLeast, offset, skipsVerify = false }: typeof Request.Type,
     prepare: (step: Effect.Effect<unknown>) => Effect.Effect<"pending">
   ): Effect.Effect<Result> {
     const { awaitsComparison, exporter, snapshotIndex, takeSnapshot, trustedIndex } = this.options
     const applied = trustedIndex(to)
     if (applied === undefined) return Effect.succeed("rejected")
     if (applied < atLeast) return Effect.succeed("pending")
-    const verify = offset === 0 && atLeast > this.verified.covers ? this.options.verify() : undefined
+    const verify = offset === 0 && !skipsVerify && atLeast > this.verified.covers ? this.options.verify() : undefined
     if (verify !== undefined) {
       return prepare(Effect.map(verify, (isApplied) => {
         // `verify` fails while the requester is the leader. The requester then verifies its copy itself.

@@ -36,7 +36,7 @@ export interface Parts {
 
 export interface Options extends Parts {
   readonly clock: Pick<EngineClock, "now">
-  readonly machine: Pick<ApplyTarget, "restore">
+  readonly machine: Pick<ApplyTarget, "parts" | "restore">
   /** The members that hold state, including this node. */
   readonly members: () => ReadonlyArray<NodeId>
   readonly check: Pick<
@@ -224,9 +224,11 @@ export class Rebuild {
     const { applier, current, machine, record } = this.options
     if (!applier.isDiverged() || this.isWanted.isOpen()) return
     const atLeast = Math.max(1, applier.lastApplied(), this.fetchedUpTo)
+    // `verify` is a command, so the snapshot would be ahead of the intact parts and replace their files too.
+    const skipsVerify = machine.parts?.queues?.rebuildsVerifiablePart() === false
     // A source can take minutes, and a part that diverges meanwhile must be discarded without delay.
     const fetched = yield* Effect.raceFirst(
-      this.peers.fetch(source, atLeast),
+      this.peers.fetch(source, { atLeast, skipsVerify }),
       Effect.as(this.isWanted.await, undefined)
     )
     if (fetched === undefined) return
