@@ -114,6 +114,27 @@ it.live.each([
     yield* sql`INSERT INTO other VALUES (1)`
   }).pipe(Effect.scoped))
 
+it.live.each(
+  [
+    ["c REAL DEFAULT 9223372036854775807", false],
+    ["COLUMN points DOUBLE PRECISION NOT NULL DEFAULT '-9007199254740993'", false],
+    ["c FLOAT CONSTRAINT d DEFAULT (CAST(1e30 AS INTEGER))", false],
+    ["c REAL DEFAULT 9223372036854775807.0", true],
+    ["c REAL DEFAULT 1 CHECK (c < 9223372036854775807)", true],
+    ["real INTEGER DEFAULT 9223372036854775807", true]
+  ] as const
+)("ADD %s is accepted only if an index on it stays intact", ([column, isAccepted]) =>
+  Effect.gen(function*() {
+    const sql = yield* setup
+    yield* sql`CREATE TABLE widened AS SELECT 1 AS n`
+    const alter = sql.unsafe(`ALTER TABLE widened ADD ${column}`)
+    if (!isAccepted) return assert.include((yield* Effect.flip(alter)).message, "decimal point")
+    yield* alter
+    yield* sql.unsafe(`CREATE INDEX added ON widened (${column.split(" ")[0]})`)
+    yield* sql`UPDATE widened SET n = 2`
+    assert.lengthOf(yield* sql`DELETE FROM widened WHERE n = 2 RETURNING n`, 1)
+  }).pipe(Effect.scoped))
+
 it("a write with a leading semicolon passes its trial", () => {
   const one = new OneDatabase(undefined, 2)
   one.run("CREATE TABLE t (n)")

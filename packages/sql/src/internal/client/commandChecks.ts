@@ -7,6 +7,7 @@
  * the check's error. An assertion is atomic with its command, so a concurrent write cannot invalidate it.
  */
 import { ownTable, reservedDenial } from "../determinism/authorizer.ts"
+import { addsInexactColumn, inexactDefaultDenial } from "../files/inexactDefault.ts"
 import { isOn, pragmaOf } from "../parsing/pragma.ts"
 import { scan, textOf, tokensOf, unquoted } from "../parsing/scanner.ts"
 import { kindOf } from "../parsing/statementKind.ts"
@@ -26,10 +27,14 @@ const usesReservedName = ({ sql }: Step): boolean =>
   })
 
 /**
- * Rejects a command that uses a reserved name. A foreign key to an internal table could make every later apply fail.
+ * Rejects the schema changes that could make a later apply fail on every member: a reserved name, as in a foreign key
+ * to an internal table, and a default that corrupts indexes.
  */
-export const rejectionOf = ({ steps }: Command): Rejection | undefined =>
-  steps.some(usesReservedName) ? { errcode: forbidden, message: reservedDenial } : undefined
+export const rejectionOf = ({ steps }: Command): Rejection | undefined => {
+  if (steps.some(usesReservedName)) return { errcode: forbidden, message: reservedDenial }
+  const isInexact = steps.some(({ sql }) => kindOf(sql) === "schema" && addsInexactColumn(sql))
+  return isInexact ? { errcode: forbidden, message: inexactDefaultDenial } : undefined
+}
 
 /** The comments that identify the assertions in a conflict. */
 const [violationTag, nameTag] = [`/* ${ownTable}: violation */`, `/* ${ownTable}: name */`]

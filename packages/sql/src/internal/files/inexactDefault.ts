@@ -6,6 +6,7 @@
  * any member, and deleting the row fails with `SQLITE_CORRUPT_INDEX`.
  */
 import type { DatabaseSync } from "node:sqlite"
+import { textOf, tokensOf } from "../parsing/scanner.ts"
 
 export const inexactDefaultDenial = "a REAL column cannot store this integer default exactly, which can make SQLite "
   + "corrupt the column's indexes: write the default with a decimal point"
@@ -16,6 +17,9 @@ const hasRealAffinity = (type: string): boolean =>
 /** The integers that may fit in 64 bits, without sign and digit separators. */
 const integers = /(?<![\w.])(?:0x0*[\da-f]{1,16}|0*\d{1,19})(?![\w.])/gi
 
+/** A cast can produce such an integer from another value. */
+const castToInteger = /^\W*cast\b.*int/is
+
 const isInexact = (literal: string): boolean => {
   const value = /^0x/i.test(literal) ? BigInt.asIntN(64, BigInt(literal)) : BigInt(literal)
   return value < 2n ** 63n && BigInt(Number(value)) !== value
@@ -23,7 +27,25 @@ const isInexact = (literal: string): boolean => {
 
 /** `type` is the column's declared type, and `expression` is the SQL of its default. */
 const isInexactDefault = (type: string, expression: string): boolean =>
-  hasRealAffinity(type) && (expression.replaceAll("_", "").match(integers)?.some(isInexact) ?? false)
+  hasRealAffinity(type) &&
+  (castToInteger.test(expression) || (expression.replaceAll("_", "").match(integers)?.some(isInexact) ?? false))
+
+/** The words that start a column constraint, and so end the type or the default before it. */
+const constraints = new Set("check collate constraint default generated not null references".split(" "))
+
+/** Whether a statement is an `ALTER TABLE … ADD COLUMN` with such a default. */
+export const addsInexactColumn = (sql: string): boolean => {
+  const tokens = tokensOf(sql)
+  const add = tokens[0]?.word === "alter" ? tokens.findIndex(({ word }) => word === "add") : -1
+  if (add < 0) return false
+  const clauseFrom = (start: number): string => {
+    const rest = tokens.slice(start)
+    const end = rest.findIndex(({ word }) => constraints.has(word))
+    return textOf(sql, end < 0 ? rest : rest.slice(0, end))
+  }
+  const type = clauseFrom(add + (tokens[add + 1]?.word === "column" ? 3 : 2))
+  return tokens.some(({ word }, at) => word === "default" && isInexactDefault(type, clauseFrom(at + 1)))
+}
 
 const defaults = `SELECT t.name AS owner, c.name, c.type, c.dflt_value AS expression
   FROM sqlite_schema AS t, temp.pragma_table_xinfo(t.name) AS c
