@@ -116,32 +116,38 @@ interface Limits {
   readonly end: number
 }
 
-/** Returns a function that sends a request once. `wasAlive` is set if the member has sent any data. */
+/**
+ * Returns a function that makes one attempt. `wasAlive` is set if the member has sent any data, and `hasUncertainCopy`
+ * if a copy of the request that was denied after a redirect may have been applied.
+ */
 const attemptWith = (headers: NonNullable<HttpClientOptions["headers"]>) =>
-  Effect.fnUntraced(function*(member: string, body: Uint8Array<ArrayBuffer>, { end, silence }: Limits) {
-    const clock = yield* Clock.Clock
-    let [last, wasAlive] = [Monotonic.nowOf(clock), false]
-    const onData = () => {
-      last = Monotonic.nowOf(clock)
-      wasAlive = true
+  Effect.fnUntraced(
+    function*(member: string, body: Uint8Array<ArrayBuffer>, { end, silence }: Limits, canRepeat: boolean) {
+      const clock = yield* Clock.Clock
+      let [last, wasAlive, hasUncertainCopy] = [Monotonic.nowOf(clock), false, false]
+      const onData = () => {
+        last = Monotonic.nowOf(clock)
+        wasAlive = true
+      }
+      const keepalive = { [keepaliveHeader]: String(Math.ceil(silence / 4)) }
+      const override = yield* currentOverride
+      const timeout = override === undefined ? {} : { [timeoutHeader]: String(override) }
+      const send = (own: Headers) => post(member, { ...own, ...keepalive, ...timeout }, body, onData)
+      const once = Effect.isEffect(headers) ? Effect.flatMap(headers, send) : send(headers)
+      // After a denial, evaluate the headers again: the credentials may have expired.
+      const twice = Effect.flatMap(once, (first) => {
+        if (first instanceof Uint8Array || !Effect.isEffect(headers) || !isDenied(first)) return Effect.succeed(first)
+        hasUncertainCopy = !first.isCertain
+        return first.isCertain || canRepeat ? once : Effect.succeed(first)
+      })
+      const watchdog: Effect.Effect<SendFailure> = Effect.suspend(() => {
+        const left = Math.min(last + silence, end) - Monotonic.nowOf(clock)
+        return left > 0 ? Effect.delay(watchdog, Math.ceil(left)) : Effect.succeed(timedOut)
+      })
+      const bytes = yield* Effect.raceFirst(twice, watchdog)
+      return { result: bytes instanceof Uint8Array ? read(member, bytes) : bytes, wasAlive, hasUncertainCopy }
     }
-    const keepalive = { [keepaliveHeader]: String(Math.ceil(silence / 4)) }
-    const override = yield* currentOverride
-    const timeout = override === undefined ? {} : { [timeoutHeader]: String(override) }
-    const send = (own: Headers) => post(member, { ...own, ...keepalive, ...timeout }, body, onData)
-    const once = Effect.isEffect(headers) ? Effect.flatMap(headers, send) : send(headers)
-    // After a denial, evaluate the headers again: the credentials may have expired.
-    const twice = Effect.flatMap(
-      once,
-      (result) => Effect.isEffect(headers) && isDenied(result) ? once : Effect.succeed(result)
-    )
-    const watchdog: Effect.Effect<SendFailure> = Effect.suspend(() => {
-      const left = Math.min(last + silence, end) - Monotonic.nowOf(clock)
-      return left > 0 ? Effect.delay(watchdog, Math.ceil(left)) : Effect.succeed(timedOut)
-    })
-    const bytes = yield* Effect.raceFirst(twice, watchdog)
-    return { result: bytes instanceof Uint8Array ? read(member, bytes) : bytes, wasAlive }
-  })
+  )
 
 const isDenied = (result: object): boolean =>
   "status" in result && typeof result.status === "number" && HttpFailure.isDenial(result.status)
@@ -193,8 +199,8 @@ export const make = (options: HttpClientOptions<Duration.Input>): Failover => {
       const member = only ?? urls[at % urls.length] ?? "the cluster"
       const left = end - (yield* Monotonic.now)
       const limits = { silence: canFailOver ? left / 2 : left, end: queryEnd }
-      const { result, wasAlive } = yield* attempt(member, body, limits)
-      isInDoubt ||= head._tag === "CommitOnce" && leavesDoubt(result)
+      const { hasUncertainCopy, result, wasAlive } = yield* attempt(member, body, limits, !isCommand)
+      isInDoubt ||= head._tag === "CommitOnce" && (hasUncertainCopy || leavesDoubt(result))
       const response = { ..."head" in result ? result : failed(member, result, isCommand), isInDoubt }
       const minDelay = retryDelay(response, isCommand)
       if (minDelay === undefined) return response
