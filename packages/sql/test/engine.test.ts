@@ -30,6 +30,7 @@ const transact = (one: OneDatabase, requests: ReadonlyArray<Request>, ignoresFor
   for (const request of requests) {
     const ahead = one.database.execute(1, state, request)
     if ("conflict" in ahead) return assert.fail(ahead.conflict)
+    if ("rejection" in ahead) throw new Error(ahead.rejection.message)
     state.steps.push({ ...request, resultDigest: ahead.resultDigest })
     state.base = ahead.base
   }

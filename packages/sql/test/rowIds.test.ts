@@ -1,7 +1,10 @@
 /** Tables at the largest row ID, where SQLite reports a full disk or picks row IDs at random. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit } from "effect"
+import { DatabaseSync } from "node:sqlite"
 import { largestRowId } from "../src/internal/database/catalog.ts"
+import { Executor } from "../src/internal/database/executor.ts"
+import { encodeV2 } from "../src/internal/protocol/commandCodec.ts"
 import { command, OneDatabase, request, summarize } from "./OneDatabase.ts"
 import { startMember } from "./singleMember.ts"
 import { temporaryDirectory } from "./temporaryDirectory.ts"
@@ -13,6 +16,12 @@ describe.each([1, 2] as const)("at format version %i, an exhausted AUTOINCREMENT
     ["an update of the key", [next, request("UPDATE t SET id = ?", largestRowId), next]],
     ["an update of the counter", [next, request("UPDATE sqlite_sequence SET seq = ?", largestRowId), next]],
     ["a parameter of the same statement", [request("INSERT INTO t VALUES (?), (5), (NULL)", largestRowId)]],
+    ["a computed key", [request("INSERT INTO t VALUES (~(1 << 63)), (5), (NULL)")]],
+    ["a computed key below the limit", [next, request("REPLACE INTO t VALUES (~(1 << 63) - 1), (NULL), (5), (NULL)")]],
+    ["a computed key in a new table", [
+      request("CREATE TABLE u (id INTEGER PRIMARY KEY AUTOINCREMENT, n NOT NULL)"),
+      request("INSERT OR IGNORE INTO u VALUES (~(1 << 63), NULL), (NULL, 1)")
+    ]],
     ["a literal of the same statement", [request(`INSERT INTO t VALUES (${largestRowId}), (5), (NULL)`)]]
   ])("after %s", (_, steps) => {
     const one = new OneDatabase(undefined, version)
@@ -87,3 +96,11 @@ it.live("a repeated statement that computes the last AUTOINCREMENT key does not 
     assert.isTrue(Exit.isFailure(yield* Effect.exit(insert(63))))
     yield* insert(9)
   }).pipe(Effect.scoped))
+
+it("a full disk stays a node-local error in a statement that computes AUTOINCREMENT keys", () => {
+  const database = new DatabaseSync(":memory:")
+  database.exec("CREATE TABLE t (id INTEGER PRIMARY KEY AUTOINCREMENT, n); PRAGMA max_page_count = 50")
+  const insert = command(request("INSERT INTO t VALUES (1 << 3, 1), (NULL, zeroblob(1e6))"))
+  const entry = { command: insert, bytes: encodeV2(insert), term: 1, index: 1, now: 0 }
+  assert.throws(() => new Executor(database).apply([entry]), /disk is full/)
+})

@@ -8,7 +8,8 @@ import { isOn, type Pragma } from "../parsing/pragma.ts"
 export const noOp = "SELECT 1 WHERE 0"
 
 const silent = new Set(
-  ("auto_vacuum cache_size cache_spill checkpoint_fullfsync fullfsync page_size synchronous temp_store").split(" ")
+  ("auto_vacuum cache_size cache_spill checkpoint_fullfsync fullfsync page_size synchronous temp_store trusted_schema")
+    .split(" ")
 )
 
 const maintenance = new Set(["incremental_vacuum", "optimize", "shrink_memory"])

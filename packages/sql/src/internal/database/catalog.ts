@@ -25,11 +25,16 @@ export const virtualTables = (database: DatabaseSync): ReadonlyArray<string> => 
 /** Selects the name and definition of each virtual table. */
 export const definitions = `SELECT name, sql FROM sqlite_schema WHERE ${isVirtual}`
 
+/** Whether a virtual table's definition uses FTS5. */
+export const isFts5 = (definition: string): boolean => {
+  const tokens = [...tokenize(definition)]
+  return /^\W?fts5\W?$/.test(tokens[tokens.indexOf("using") + 1] ?? "")
+}
+
 /** Whether a definition creates an FTS5 table with the `content` option. SQLite accepts any prefix of that name. */
 export const hasContentOption = (definition: string): boolean => {
   const tokens = [...tokenize(definition)]
-  const isSearch = /^\W?fts5\W?$/.test(tokens[tokens.indexOf("using") + 1] ?? "")
-  return isSearch && tokens.some((word, at) => "content".startsWith(word) && tokens[at + 1] === "=")
+  return isFts5(definition) && tokens.some((word, at) => "content".startsWith(word) && tokens[at + 1] === "=")
 }
 
 /** Whether the database has `ANALYZE` statistics. */

@@ -17,7 +17,7 @@ import { pack, type PackedCommands, unpack } from "../protocol/packedCommands.ts
 import type { Command, FormatVersion, LogCommand, Outcome, Reply, Request } from "../protocol/statement.ts"
 import { type Position, type Sampled, secondOf } from "./appliedIndex.ts"
 import { allNames } from "./catalog.ts"
-import { type EncodedCommand, type Entry, type Executed, Executor } from "./executor.ts"
+import { type Denied, type EncodedCommand, type Entry, type Executed, Executor } from "./executor.ts"
 import { Conflict, OpenTransaction, type TransactionState, unknownTransaction } from "./openTransaction.ts"
 import type { Inspection, Replacement, Store } from "./store.ts"
 import { runTrial } from "./trial.ts"
@@ -64,7 +64,7 @@ export interface Speculation {
   readonly replies: ReadonlyArray<Reply>
 }
 
-export type ExecuteResult = Executed & { readonly base: number } | { readonly conflict: string }
+export type ExecuteResult = Executed & { readonly base: number } | Denied | { readonly conflict: string }
 
 /** The last applied command and the format version of a state. */
 export interface Described extends Position {
@@ -258,7 +258,7 @@ export class Database {
   }
 
   /** Runs a command and rolls it back. Returns the SQL strings that need no further trial. */
-  trial(command: Pick<Command, "ignoresForeignKeys" | "steps">): ReadonlyArray<string> {
+  trial(command: Pick<Command, "ignoresForeignKeys" | "steps">): ReadonlyArray<string> | Denied {
     return runTrial(this.#executor, this.#database, command)
   }
 
@@ -302,6 +302,7 @@ export class Database {
     const transaction = this.#transactionOf(id, state)
     try {
       const executed = this.#executor.execute(transaction, request)
+      if ("rejection" in executed) return executed
       return { ...executed, base: transaction.readsInternals ? 0 : transaction.base }
     } catch (error) {
       return conflictOf(error)

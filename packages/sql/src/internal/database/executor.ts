@@ -13,6 +13,7 @@
 import { Buffer } from "node:buffer"
 import type { DatabaseSync } from "node:sqlite"
 import { ownTable } from "../determinism/authorizer.ts"
+import { denied, isFull } from "../determinism/errorClassification.ts"
 import { ContentSample } from "../divergence/contentSample.ts"
 import { OutcomeHash } from "../divergence/outcomeHash.ts"
 import { RowHash } from "../divergence/rowHash.ts"
@@ -26,6 +27,7 @@ import type {
   FormatVersion,
   LogCommand,
   Outcome,
+  Rejection,
   Reply,
   Request,
   ResultSet,
@@ -36,6 +38,7 @@ import { defersWork } from "./catalog.ts"
 import { cancelled, CommitTable } from "./commitTable.ts"
 import { Conflict, describeStatement, type OpenTransaction } from "./openTransaction.ts"
 import { maxResultBytes, memoryOfRows, ResultTooLarge } from "./rowChunks.ts"
+import { reachesRowIdLimit } from "./rowIdProbe.ts"
 import { rolledBack, SqliteConnection } from "./sqliteConnection.ts"
 
 /** A command and its encoding in the log. */
@@ -67,6 +70,11 @@ export interface Executed {
   readonly isFinal: boolean
   /** The milliseconds that the statement took, and that each replay of it takes again. */
   readonly replayCost: number
+}
+
+/** A statement that must not be logged. It has not run, and its transaction must end. */
+export interface Denied {
+  readonly rejection: Rejection
 }
 
 /**
@@ -260,14 +268,24 @@ export class Executor {
   }
 
   /** Executes a statement in a transaction. Some statements, such as `INSERT OR ROLLBACK`, end the transaction. */
-  execute(transaction: OpenTransaction, request: Request): Executed {
+  execute(transaction: OpenTransaction, request: Request): Executed | Denied {
     this.resume(transaction)
+    const denial = this.#connection.searchState.denialOf(request)
+    if (denial !== undefined) return { rejection: denied(denial) }
+    // A replay restores `changes()`. Only a write that reads the counter, or fails before setting it, needs one.
+    const { explained } = this.#connection.searchState
+    if (explained?.callsChanges === true) {
+      this.rollBack()
+      this.resume(transaction)
+    }
     const start = this.#now()
     const outcome = this.#runOptimistically(transaction, request)
     const replayCost = this.#now() - start
     const resultDigest = this.#digest(outcome)
     transaction.steps.push({ ...request, resultDigest })
-    return { outcome, resultDigest, hasEnded: !this.#isTransaction, isFinal: this.#isFinal, replayCost }
+    const hasEnded = !this.#isTransaction
+    if (explained !== undefined && "rejection" in outcome) this.rollBack()
+    return { outcome, resultDigest, hasEnded, isFinal: this.#isFinal, replayCost }
   }
 
   /** Whether an optimistic transaction is loaded and has changed only rows. */
@@ -376,10 +394,15 @@ export class Executor {
     this.#connection.control("BEGIN IMMEDIATE")
     const replies: Array<Reply> = []
     for (const each of all) {
-      replies.push(executeCommand(each))
-      // A statement such as INSERT OR ROLLBACK also rolls back the preceding commands, and one that writes statistics
-      // changes the query plans of the following commands.
-      if (this.#isTransaction && !this.#connection.hasChangedPlans) continue
+      try {
+        replies.push(executeCommand(each))
+        // A statement such as INSERT OR ROLLBACK also rolls back the preceding commands, and one that writes statistics
+        // changes the query plans of the following commands.
+        if (this.#isTransaction && !this.#connection.hasChangedPlans) continue
+      } catch (error) {
+        // A log entry is retried alone, so that `#beginAndApply` can find the cause.
+        if (!isFull(error) || !("index" in each)) throw error
+      }
       this.rollBack()
       rewind()
       this.#changed = before
@@ -407,8 +430,7 @@ export class Executor {
     }
     const ignoresForeignKeys = "steps" in entry.command && entry.command.ignoresForeignKeys
     if (ignoresForeignKeys) this.#connection.setForeignKeys("OFF")
-    this.#connection.control("BEGIN IMMEDIATE")
-    const reply = this.#applyEntry(entry)
+    const reply = this.#beginAndApply(entry)
     if (this.#isTransaction) this.outcomes.persist()
     const rejected = this.#isTransaction ? this.#connection.commit() : reply
     if (this.#isTransaction) this.#connection.control("ROLLBACK")
@@ -420,6 +442,32 @@ export class Executor {
     // Faster: scanning 800 tables takes four times as long as an insert.
     if (hasChangedPlans) this.#defersWork = defersWork(this.#connection.database)
     return rejected ?? reply
+  }
+
+  /**
+   * Applies an entry in a new SQLite transaction. `SQLITE_FULL` is node-local unless a probe finds the row ID limit.
+   */
+  #beginAndApply(entry: Entry): Reply {
+    const rewind = this.appliedIndex.mark()
+    const restart = () => {
+      this.rollBack()
+      rewind()
+      this.#connection.control("BEGIN IMMEDIATE")
+    }
+    this.#connection.control("BEGIN IMMEDIATE")
+    try {
+      return this.#applyEntry(entry)
+    } catch (error) {
+      if (!isFull(error) || "kind" in entry.command) throw error
+      restart()
+      this.appliedIndex.persist()
+      if (!reachesRowIdLimit(this.#connection, entry.command.steps)) throw error
+      restart()
+      this.#connection.reachesRowIdLimit = true
+      return this.#applyEntry(entry)
+    } finally {
+      this.#connection.reachesRowIdLimit = false
+    }
   }
 
   /** Stores the applied index and the command's reply again, because the command's rollback has undone both. */

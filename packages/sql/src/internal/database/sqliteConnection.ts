@@ -10,6 +10,7 @@ import {
   type Source
 } from "../determinism/authorizer.ts"
 import { indexedClock, rejectionOf } from "../determinism/errorClassification.ts"
+import { SearchState } from "../determinism/searchState.ts"
 import { install } from "../determinism/sqlFunctions.ts"
 import { TimeAndSeed } from "../determinism/timeAndSeed.ts"
 import { kindAt, type StatementKind } from "../parsing/statementKind.ts"
@@ -70,6 +71,8 @@ export class SqliteConnection {
   #running: PreparedStatement | undefined
   /** Whether the running statement could exhaust an `AUTOINCREMENT` table. */
   #isNearRowIdLimit = never
+  /** Whether the current command is known to reach the row ID limit. See `rowIdProbe.ts`. */
+  reachesRowIdLimit = false
   #compiling: StatementAccess | undefined
   /** Whether the current statement is an `EXPLAIN`, which compiles a write without running it. */
   #isExplaining = false
@@ -90,10 +93,12 @@ export class SqliteConnection {
     isTransaction: () => this.database.isTransaction
   }
   readonly schema = new SchemaCache(this.#internal)
+  readonly searchState: SearchState
   readonly #logged = new LoggedStatements(this.#internal, this.schema)
 
   constructor(database: DatabaseSync) {
     this.database = database
+    this.searchState = new SearchState(database)
     this.#version = storedVersion(database)
     // Prevents writes to the shadow tables of virtual tables. Available since Node 24.12.
     if ("enableDefensive" in database) database.enableDefensive(true)
@@ -174,6 +179,7 @@ export class SqliteConnection {
     this.#prepared.log.clear()
     this.#prepared.query.clear()
     this.schema.clear()
+    this.searchState.clear()
   }
 
   /** Upgrades the database to version 2 in its own SQLite transaction. Returns the error if the data prevents that. */
@@ -203,6 +209,7 @@ export class SqliteConnection {
    */
   setForeignKeys(enforcement: "ON" | "OFF"): void {
     this.#prepared.log.clear()
+    this.searchState.clear()
     this.control(`PRAGMA foreign_keys = ${enforcement}`)
   }
 
@@ -312,7 +319,8 @@ export class SqliteConnection {
     if (prepared.kind === "change") {
       this.#hasSetOption ||= setsAutomerge(request)
       const counters = this.schema.nearRowIdLimit(prepared.access.inserted)
-      this.#isNearRowIdLimit = () => counters.some((isNear) => isNear || mentionsLimit(request))
+      this.#isNearRowIdLimit = () =>
+        counters.some((isNear) => isNear || this.reachesRowIdLimit || mentionsLimit(request))
     }
     this.#running = prepared
     return prepared

@@ -1,11 +1,11 @@
-/** Runs a command that is not in the log yet and rolls it back, to test whether it terminates. */
+/** Runs a command that is not in the log yet and rolls it back, to test whether it terminates and may be logged. */
 import type { DatabaseSync } from "node:sqlite"
 import { kindOf } from "../parsing/statementKind.ts"
 import { tokenize } from "../parsing/tokenizer.ts"
 import type { Command } from "../protocol/statement.ts"
 import { computesKeys } from "../semantics/autoincrement.ts"
 import { bytecodeOf, hasBoundedPlan } from "./boundedPlan.ts"
-import type { Executor } from "./executor.ts"
+import type { Denied, Executor } from "./executor.ts"
 import { OpenTransaction } from "./openTransaction.ts"
 
 /** The maximum duration of a proven statement, in nanoseconds. A slower statement gets a trial on every call. */
@@ -19,13 +19,15 @@ export const runTrial = (
   executor: Executor,
   database: DatabaseSync,
   { ignoresForeignKeys, steps }: Pick<Command, "ignoresForeignKeys" | "steps">
-): ReadonlyArray<string> => {
+): ReadonlyArray<string> | Denied => {
   const transaction = new OpenTransaction({ steps: [], base: executor.appliedIndex.index, ignoresForeignKeys })
   const fast = new Set<string>()
   try {
     for (const step of steps) {
       const start = process.hrtime.bigint()
-      const { hasEnded, outcome, resultDigest } = executor.execute(transaction, step)
+      const executed = executor.execute(transaction, step)
+      if ("rejection" in executed) return executed
+      const { hasEnded, outcome, resultDigest } = executed
       // The logged command would fail at the same statement.
       const fails = step.resultDigest === undefined ? "rejection" in outcome : resultDigest !== step.resultDigest
       if (fails || hasEnded) break

@@ -7,11 +7,16 @@ import type { Rejection } from "../protocol/statement.ts"
 /** `SQLITE_AUTH` and `SQLITE_PERM`. Effect classifies the former as an authentication failure. */
 const [unauthorized, forbidden] = [23, 3] as const
 
+/** The error for a statement that must not be logged. */
+export const denied = (message: string): Rejection => ({ errcode: forbidden, message })
+
 /** The codes of node-local errors, such as a full disk. */
 const localCodes = new Set([5, 6, 7, 8, 9, 10, 11, 13, 14, 15, 26])
 
 /** `SQLITE_FULL`, which means either a full disk or an `AUTOINCREMENT` table that is out of row IDs. */
 const full = 13
+
+export const isFull = (error: unknown): boolean => errcodeOf(error) === full
 
 /**
  * `SQLITE_CORRUPT_VTAB` and `SQLITE_LOCKED_VTAB`. The application causes these: a full-text index does not match its

@@ -8,7 +8,7 @@ import { tokensOf } from "../parsing/scanner.ts"
 import type { Request, Value } from "../protocol/statement.ts"
 
 /** No statement inserts enough rows to get from below this row ID to the largest one. */
-const nearLimit = 9_223_372_000_000_000_000n
+export const nearLimit = 9_223_372_000_000_000_000n
 const nearLimitInText = /92233720\d{11}|0x7f{7}[\da-f]{8}/i
 
 /** Whether the statement's SQL or parameters contain a number near the largest row ID. */

@@ -24,7 +24,10 @@ export const withTrials = (backend: Backend, writer: Pick<Writer, "call" | "prov
     // On a stale schema, the statement could fail immediately and still never terminate once it is logged.
     yield* backend.catchUp(optimisticRead)
     const { ignoresForeignKeys, steps } = command
-    const trial = Effect.as(writer.call("trial", { ignoresForeignKeys, steps }), undefined)
+    const trial = Effect.map(
+      writer.call("trial", { ignoresForeignKeys, steps }),
+      (result) => "rejection" in result ? result : undefined
+    )
     const stopped = yield* orBusy(catchStopped(trial, (rejection) => ({ rejection })))
     return stopped ?? (yield* backend.commit(command))
   })

@@ -1,0 +1,32 @@
+/** Finds out whether a command that failed with `SQLITE_FULL` has computed an `AUTOINCREMENT` key near the limit. */
+import { ownTable } from "../determinism/authorizer.ts"
+import type { Step } from "../protocol/statement.ts"
+import { limitQueries, nearLimit } from "../semantics/autoincrement.ts"
+import { quote } from "./catalog.ts"
+import type { SqliteConnection } from "./sqliteConnection.ts"
+
+const marker = `${ownTable}_row_id_limit`
+
+/** Runs the statements with triggers that abort at the first such key. The caller must roll back the transaction. */
+export const reachesRowIdLimit = (connection: SqliteConnection, steps: ReadonlyArray<Step>): boolean => {
+  const { database } = connection
+  let [created, dropped] = [0, 0]
+  const watchTables = () => {
+    while (dropped < created) database.exec(`DROP TRIGGER IF EXISTS temp.${marker}_${dropped++}`)
+    for (const table of limitQueries((sql) => connection.rowsOf(sql)).keys()) {
+      // An insert that a conflict clause ignores also advances the counter, and fires only BEFORE triggers.
+      for (const event of ["BEFORE INSERT", "AFTER UPDATE"]) {
+        database.exec(`CREATE TEMP TRIGGER ${marker}_${created++} ${event} ON main.${quote(table)}
+          WHEN new._rowid_ >= ${nearLimit} BEGIN SELECT RAISE(ROLLBACK, '${marker}'); END`)
+      }
+    }
+  }
+  watchTables()
+  for (const step of steps) {
+    const outcome = connection.run(step, "log")
+    if (!database.isTransaction) return "rejection" in outcome && outcome.rejection.message === marker
+    if ("rejection" in outcome && step.resultDigest === undefined) return false
+    if (connection.kindOf(step.sql) === "schema") watchTables()
+  }
+  return false
+}
