@@ -70,6 +70,12 @@ for (const algorithm of ["fixed-window", "token-bucket"] as const) {
 }
 
 describe("an option", () => {
+  it("may be a negative retention", () => {
+    for (const workflowRetention of [-1, "-1 day", Duration.negativeInfinity] as const) {
+      assert.doesNotThrow(() => Stores.layerStores({ workflowRetention }))
+    }
+  })
+
   for (
     const [message, options] of [
       ["lockExpiration is 5000 ms, and must be at least 6000 ms", { lockExpiration: "5 seconds" }],
@@ -77,7 +83,6 @@ describe("an option", () => {
       ["lease is Infinity ms, and must be finite", { lease: Duration.infinity }],
       ["lease is NaN ms, and must be at least 1 ms", { lease: Number("90s") }],
       ["workflowRetention is NaN ms, and must be at least 0 ms", { workflowRetention: Number("30d") }],
-      ["workflowRetention is -1 ms, and must be at least 0 ms", { workflowRetention: -1 }],
       ["maxRequests is NaN, and must be 0 or more", { maxRequests: Number("many") }],
       ["maxRequests is -1, and must be 0 or more", { maxRequests: -1 }]
     ] as const

@@ -14,9 +14,9 @@ const atLeast = (name: string, duration: Duration.Input, min: number): number =>
   throw new RangeError(`${name} is ${millis} ms, and must be at least ${min} ms`)
 }
 
-/** Validates a retention option, which may be infinite. */
+/** Validates a retention option, which may be infinite. A negative retention counts as 0. */
 export const retentionOf = (name: string, duration: Duration.Input): number =>
-  Math.min(forever, atLeast(name, duration, 0))
+  Math.min(forever, atLeast(name, Math.max(0, Millis.ofUnsafe(duration)), 0))
 
 /** Validates a lock or lease expiration. It must be finite so that an unresponsive process loses what it holds. */
 export const expirationOf = (name: string, duration: Duration.Input, min: number): number => {
