@@ -64,18 +64,18 @@ describe("withLockIfAvailable", () => {
         }), { config })
   )
 
-  it.effect.each([0, 200])(
-    "with maxWait %i, callers that give up do not keep each other from a free lock",
-    (maxWait) =>
+  it.effect.each([[0, 40], [200, 40], [0, 600], [3000, 600]] as const)(
+    "with maxWait %i and latency %i, callers that give up do not keep each other from a free lock",
+    ([maxWait, latency]) =>
       onLeader(Effect.gen(function*() {
         const locks = yield* Locks.Locks
         // Callers arrive faster than requests complete, so one of them is always about to leave.
         const distant: typeof locks = {
           ...locks,
-          Acquire: (request) => Effect.tap(locks.Acquire(request), Effect.sleep(40)),
-          Release: (request) => Effect.tap(locks.Release(request), Effect.sleep(40))
+          Acquire: (request) => Effect.tap(locks.Acquire(request), Effect.sleep(latency)),
+          Release: (request) => Effect.tap(locks.Release(request), Effect.sleep(latency))
         }
-        yield* hold(500)
+        yield* hold(12.5 * latency)
         let holders = 0
         const work = Effect.gen(function*() {
           assert.strictEqual(++holders, 1)
@@ -83,7 +83,7 @@ describe("withLockIfAvailable", () => {
           holders--
         })
         const attempt = Effect.provideService(Locks.withLockIfAvailable(work, "a", { maxWait }), Locks.Locks, distant)
-        const attempts = Array.from({ length: 100 }, (_, i) => Effect.delay(attempt, 15 * i))
+        const attempts = Array.from({ length: 100 }, (_, i) => Effect.delay(attempt, 0.375 * latency * i))
         const results = yield* Effect.all(attempts, { concurrency: "unbounded" })
         assert.isAbove(results.filter(Option.isSome).length, 5)
         yield* assertIsFree
