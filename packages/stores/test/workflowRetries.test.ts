@@ -35,22 +35,57 @@ it.effect("a retried workflow reruns only the last attempt of an activity, and o
   }).pipe(Effect.provide(Layer.provideMerge(orders, TestRunner.layer({ workflowRetention: "30 seconds" }))))
 })
 
-const stepOf = (ran: Array<string>, isBroken: () => boolean) => (name: string, fails = false) =>
-  Activity.make({
-    name,
-    error: Schema.String,
-    execute: Effect.suspend(() => {
-      ran.push(name)
-      return fails && isBroken() ? Effect.fail("unavailable") : Effect.void
-    })
-  }).pipe(Effect.asVoid)
+class Offline extends Schema.TaggedError<Offline>()("Offline", { host: Schema.String }) {}
+const StepError = Schema.Union([Schema.String, Schema.Int, Offline])
+
+const stepOf =
+  (ran: Array<string>, isBroken: () => boolean) =>
+  (name: string, fails = false, error: typeof StepError.Type = "unavailable") =>
+    Activity.make({
+      name,
+      error: StepError,
+      execute: Effect.suspend(() => {
+        ran.push(name)
+        return fails && isBroken() ? Effect.fail(error) : Effect.void
+      })
+    }).pipe(Effect.asVoid, Effect.catch((error) => typeof error === "string" ? Effect.fail(error) : Effect.die(error)))
 
 type Step = ReturnType<typeof stepOf>
 
 const pay = (step: Step) => Effect.catch(step("card", true), () => step("invoice"))
 const mapped = Effect.mapError(() => "rejected")
 
-const cases: ReadonlyArray<readonly [string, ReadonlyArray<string>, (step: Step) => ReturnType<Step>]> = [
+const shipOrAlert = (step: Step, error?: Offline) =>
+  Effect.andThen(pay(step), Effect.tapCause(step("ship", true, error), () => step("alert")))
+
+type Case = readonly [
+  name: string,
+  rerun: ReadonlyArray<string>,
+  body: (step: Step) => ReturnType<Step>,
+  options?: { activities: ReadonlyArray<string> }
+]
+
+const cases: ReadonlyArray<Case> = [
+  ["a cleanup followed a mapped error", ["ship"], (step) => mapped(shipOrAlert(step))],
+  [
+    "a cleanup followed an error that became a defect",
+    ["ship"],
+    (step) => shipOrAlert(step, new Offline({ host: "a" }))
+  ],
+  [
+    "the cleanup failed too",
+    ["ship"],
+    (step) => Effect.tapError(step("ship", true), () => Effect.ignore(step("alert", true, "no pager")))
+  ],
+  [
+    "that failure is a number",
+    [],
+    (step) => Effect.andThen(Effect.catchCause(step("card", true, 1), () => step("invoice")), Effect.die("bug 1"))
+  ],
+  ["the caller selects an activity", ["ship"], (step) => Effect.orDie(mapped(shipOrAlert(step))), {
+    activities: ["ship", "invoice"]
+  }],
+  ["the caller selects no activity", [], (step) => Effect.andThen(pay(step), Effect.fail("bug")), { activities: [] }],
   ["a later activity failed", ["ship"], (step) => Effect.andThen(pay(step), step("ship", true))],
   ["a later error was mapped", ["ship"], (step) => mapped(Effect.andThen(pay(step), step("ship", true)))],
   ["its own code failed", [], (step) => Effect.andThen(pay(step), Effect.die("bug"))],
@@ -71,7 +106,7 @@ const cases: ReadonlyArray<readonly [string, ReadonlyArray<string>, (step: Step)
   ]
 ]
 
-it.effect.each(cases)("a retried workflow keeps the failure that it caught if %s", ([, expected, body]) => {
+it.effect.each(cases)("a retried workflow keeps the failure that it caught if %s", ([, expected, body, options]) => {
   const ran: Array<string> = []
   let isBroken = true
   return Effect.gen(function*() {
@@ -79,7 +114,12 @@ it.effect.each(cases)("a retried workflow keeps the failure that it caught if %s
     yield* Effect.sleep("2 seconds")
     isBroken = false
     ran.length = 0
-    const count = yield* Overview.retry({ kind: "workflow", name: "Order", id: yield* Order.executionId({}) })
+    const count = yield* Overview.retry({
+      kind: "workflow",
+      name: "Order",
+      id: yield* Order.executionId({}),
+      ...options
+    })
     yield* Effect.exit(Order.execute({}))
     assert.deepStrictEqual(ran, expected)
     assert.isAtMost(count, expected.length + 1)

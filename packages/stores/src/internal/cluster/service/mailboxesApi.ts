@@ -200,6 +200,11 @@ export const queries = {
     payload: { type: Text, entity: Text },
     success: List(Struct({ request: Text, expected: Text }))
   }),
+  /** Like `Failed`, but the caller names the activities to retry. */
+  FailedAmong: Replicated.query({
+    payload: { type: Text, entity: Text, activities: List(Text) },
+    success: List(Struct({ request: Text, expected: Text }))
+  }),
   /** The number of stored requests. */
   Size: Replicated.query({ success: Int }),
   // Queries used by older versions.

@@ -3,7 +3,8 @@
  *
  * A retried workflow replays the stored results of its activities, so the activity that made it fail must run again. An
  * activity whose failure the workflow caught must not: it could succeed in addition to its fallback. Effect does not
- * record which failures were caught, so this is inferred from the order of the requests and from their errors.
+ * record which failures were caught, so this is inferred from the order of the requests and from their errors,
+ * unless the operator names the activities.
  */
 import * as Json from "effect-raft/shared/Json"
 import * as Option from "effect/Option"
@@ -12,19 +13,21 @@ import { isFinal } from "../messages/encodeEnvelopes.ts"
 import { exitOf, find, idsOf } from "./indexes.ts"
 import type { Payload } from "./mailboxesApi.ts"
 import type { MailboxesState, Request } from "./mailboxesState.ts"
-import { errorsOf } from "./storedFailures.ts"
+import { errorsOf, hasTypedError, isInExitOf } from "./storedFailures.ts"
 import { readReply } from "./storedJson.ts"
 import { isOfWorkflow, isRun } from "./workflows.ts"
 
 type Stored = Request & { readonly id: string }
+type Activity = Stored & { readonly name: string }
 
 const ActivityRequest = Schema.Struct({ payload: Schema.Struct({ name: Schema.String, attempt: Schema.Int }) })
 const decodeActivity = Schema.decodeUnknownOption(ActivityRequest)
 const parse = Option.liftThrowable(Json.parse)
 
+const exitIdOf = (request: Stored): bigint => BigInt(exitOf(request)?.id ?? request.id)
+
 /** Whether `later` was created after the exit of `earlier`. Request and reply IDs increase with time. */
-const startedAfter = (later: Stored, earlier: Stored): boolean =>
-  BigInt(later.id) > BigInt(exitOf(earlier)?.id ?? earlier.id)
+const startedAfter = (later: Stored, earlier: Stored): boolean => BigInt(later.id) > exitIdOf(earlier)
 
 const isActivity = ({ tag }: Request): boolean => tag === "activity"
 
@@ -36,49 +39,62 @@ const hasResult = (request: Request): boolean => {
 }
 
 /** The activities in the order of their start, without the attempts that `Activity.retry` has superseded. */
-const lastAttempts = (requests: ReadonlyArray<Stored>): ReadonlyArray<Stored> => {
+const lastAttempts = (requests: ReadonlyArray<Stored>): ReadonlyArray<Activity> => {
   const last = new Map<string, readonly [attempt: number, Stored]>()
   for (const request of requests.filter(isActivity)) {
     const payload = Option.getOrUndefined(Option.flatMap(parse(request.text), decodeActivity))?.payload
     const { attempt = 0, name = request.id } = payload ?? {}
     if (attempt >= (last.get(name)?.[0] ?? 0)) last.set(name, [attempt, request])
   }
-  return Array.from(last.values(), ([, request]) => request).sort((one, other) => one.place - other.place)
+  return Array.from(last, ([name, [, request]]) => ({ ...request, name })).sort((one, other) => one.place - other.place)
 }
 
+const hasError = (request: Request): boolean => (errorsOf(request)?.length ?? 0) > 0
+
 /**
- * The failed activities after which the workflow started no further activity. If there are none, a cleanup activity may
- * have followed the failure, so this returns the last activity whose error is part of the workflow's error.
+ * The activity that probably made the workflow fail: the latest failure that is part of the workflow's error. If there
+ * is none, a typed error is assumed to be mapped from the latest failure, and a defect to be a bug in the workflow.
  */
+const causeOf = (run: Stored, activities: ReadonlyArray<Stored>): Stored | undefined => {
+  const failures = activities.filter(hasError).sort((one, other) => Number(exitIdOf(one) - exitIdOf(other)))
+  const isInExit = isInExitOf(run)
+  return failures.findLast((each) => errorsOf(each)?.some(isInExit) === true)
+    ?? (hasTypedError(run) ? failures.at(-1) : undefined)
+}
+
+/** The failed activities after which the workflow started no further activity, except to clean up after the cause. */
 const uncaught = (run: Stored, activities: ReadonlyArray<Stored>): ReadonlyArray<Stored> => {
-  const newest = activities.at(-1) ?? run
-  const withErrors = activities.filter((each) => (errorsOf(each)?.length ?? 0) > 0)
-  const latest = withErrors.filter((each) => each === newest || !startedAfter(newest, each))
-  if (latest.length > 0) return latest
-  const outcome = exitOf(run)?.text ?? ""
-  const isInOutcome = (error: unknown) => outcome.includes(JSON.stringify(error ?? null))
-  const cause = withErrors.findLast((each) => errorsOf(each)?.some(isInOutcome) === true)
-  if (cause === undefined) return []
-  // If a later activity has no result, an interrupted retry has already reset the real cause.
-  return activities.every((each) => !startedAfter(each, cause) || hasResult(each)) ? [cause] : []
+  const cause = causeOf(run, activities)
+  // A later activity without a result is not a cleanup. It may be the real cause, which an interrupted retry has reset.
+  const isCleanup = (each: Stored) =>
+    cause !== undefined && each !== cause && startedAfter(each, cause) && hasResult(each)
+  const steps = activities.filter((each) => !isCleanup(each))
+  const newest = steps.at(-1) ?? run
+  return steps.filter((each) => hasError(each) && (each === newest || !startedAfter(newest, each)))
 }
 
 /** The run comes last, so that it replays only after its activities were reset. */
-const ofWorkflow = (requests: ReadonlyArray<Stored>): ReadonlyArray<Stored> => {
+const ofWorkflow = (requests: ReadonlyArray<Stored>, names?: ReadonlyArray<string>): ReadonlyArray<Stored> => {
   const run = requests.find(isRun)
   if (run === undefined || exitOf(run) === undefined || (hasResult(run) && !hasFailed(run))) return []
   const activities = lastAttempts(requests)
   const interrupted = activities.filter((each) => errorsOf(each)?.length === 0)
   const others = requests.filter((each) => each !== run && !isActivity(each))
-  return [...uncaught(run, activities), ...interrupted, ...others, run]
+  const selected = names === undefined
+    ? uncaught(run, activities)
+    : activities.filter((each) => hasError(each) && names.includes(each.name))
+  return [...selected, ...interrupted, ...others, run]
 }
 
-export const failed = (state: MailboxesState, { entity, type }: Payload<"Failed">) => {
+export const failed = (state: MailboxesState, query: Payload<"Failed"> | Payload<"FailedAmong">) => {
+  const { entity, type } = query
   const isWorkflow = isOfWorkflow({ type })
   const requests = idsOf(state, entity, isWorkflow ? "Workflow/" : type, isWorkflow).flatMap((id) => {
     const request = find(state, id)
     return request === undefined ? [] : [{ ...request, id }]
   })
-  return (isWorkflow ? ofWorkflow(requests) : requests).filter(hasFailed)
+  return (isWorkflow ? ofWorkflow(requests, "activities" in query ? query.activities : undefined) : requests).filter(
+    hasFailed
+  )
     .map(({ id, replies }) => ({ request: id, expected: replies.at(-1)?.id ?? "" }))
 }

@@ -1,6 +1,8 @@
 /** Reads the failure of a request from its stored exit. */
 import * as Json from "effect-raft/shared/Json"
+import * as Equal from "effect/Equal"
 import * as Option from "effect/Option"
+import * as Predicate from "effect/Predicate"
 import * as Schema from "effect/Schema"
 import { exitOf } from "./indexes.ts"
 import type { Request } from "./mailboxesState.ts"
@@ -38,16 +40,36 @@ const messageOf = (error: unknown): string => {
   return (cause === undefined ? "" : messageOf(cause)) || name || (JSON.stringify(error) ?? "")
 }
 
-/** Returns a request's encoded errors and defects: none if it was interrupted, and undefined if it has not failed. */
-export const errorsOf = (request: Request): ReadonlyArray<unknown> | undefined => {
+/** The reasons in the cause of a failed request; undefined if the request has not failed. */
+const reasonsOf = (request: Request) => {
   const text = exitOf(request)?.text
   // Faster: most replies are not failures and need no parsing.
   if (text?.includes(`"Failure"`) !== true) return undefined
   const reply = Option.getOrUndefined(readReply(text))?.exit
   const exit = isOfWorkflow(request) ? Option.getOrUndefined(readResult(reply))?.value.exit ?? reply : reply
   const found = Option.getOrUndefined(readExit(exit))
-  if (found?._tag !== "Failure") return undefined
-  return (found.cause ?? []).filter(({ _tag }) => _tag !== "Interrupt").map(({ defect, error }) => error ?? defect)
+  return found?._tag === "Failure" ? found.cause ?? [] : undefined
+}
+
+/** Returns a request's encoded errors and defects: none if it was interrupted, and undefined if it has not failed. */
+export const errorsOf = (request: Request): ReadonlyArray<unknown> | undefined =>
+  reasonsOf(request)?.filter(({ _tag }) => _tag !== "Interrupt").map(({ defect, error }) => error ?? defect)
+
+export const hasTypedError = (request: Request): boolean =>
+  reasonsOf(request)?.some(({ _tag }) => _tag === "Fail") === true
+
+const contains = (value: unknown, error: unknown): boolean => {
+  if (Equal.equals(value, error)) return true
+  if (typeof value !== "object" || value === null) return false
+  // A tagged error that became a defect is stored without its fields, and with its tag as `name`.
+  if ("name" in value && Predicate.hasProperty(error, "_tag") && value.name === error._tag) return true
+  return Object.values(value).some((each) => contains(each, error))
+}
+
+/** Creates a test of whether an encoded error occurs anywhere in a request's exit. */
+export const isInExitOf = (request: Request): (error: unknown) => boolean => {
+  const exit = Option.getOrUndefined(readReply(exitOf(request)?.text ?? ""))?.exit
+  return (error) => contains(exit, error)
 }
 
 /** The maximum length of a failure reason, in characters. */
