@@ -31,7 +31,9 @@ export const judge = (index: number, members: ReadonlyArray<MemberHash>, unhashe
     majority === undefined
       ? `The rows of ${differing.join(", ")} differ at entry ${index}, and no hash has a majority.`
       : `The rows of ${differing.join(", ")} differ from those of the majority at entry ${index}.`,
-    "Run `effect-raft alarms`: a member outside a majority rebuilds its database, and keeps the old file."
+    majority === undefined
+      ? "No member is rebuilt until a majority agrees. Run `effect-raft alarms`, and see \"State divergence\" in the guide."
+      : "Run `effect-raft alarms`: a member outside a majority rebuilds its database, and keeps the old file."
   ]
   if (missing.length > 0) findings.push(`Not compared: ${missing.join(", ")}.`)
   const isEqual = findings.length === 0
