@@ -13,6 +13,7 @@ import { mkdtemp, rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { crc32 } from "node:zlib"
+import { collectGarbage } from "../packages/raft/test/collectGarbage.ts"
 import { freePorts } from "./freePorts.ts"
 
 const mebibyte = 1024 * 1024
@@ -81,9 +82,15 @@ it.live("a snapshot larger than the memory limit is taken, sent and restored", (
     const propose = Effect.retry(first.propose(new Uint8Array([1])), Schedule.spaced(20))
     for (let count = 0; count < 10; count++) yield* propose
     let peak = 0
-    const watch = Effect.sync(() => void (peak = Math.max(peak, process.memoryUsage.rss())))
-    yield* Effect.forkScoped(Effect.repeat(watch, Schedule.spaced(20)))
     const before = process.memoryUsage.rss()
+    const buffersBefore = process.memoryUsage().arrayBuffers
+    const watch = Effect.sync(() => {
+      const { arrayBuffers, rss } = process.memoryUsage()
+      peak = Math.max(peak, rss)
+      // V8 collects garbage late if earlier test files have left a large heap in this process.
+      if (arrayBuffers - buffersBefore > memoryLimit / 3) collectGarbage()
+    })
+    yield* Effect.forkScoped(Effect.repeat(watch, Schedule.spaced(20)))
 
     yield* first.snapshot
     yield* propose
