@@ -277,3 +277,23 @@ it.effect("tables that are named like pragma functions are imported and exported
     exec(source, names.map((name) => `CREATE TABLE pragma_${name} (a UNIQUE)`).join(";"))
     assert.deepStrictEqual(inOrder(imported, exported), { warnings: [] })
   }))
+
+it.effect.each([
+  `CREATE TABLE t (a INT); CREATE INDEX i ON t (a); INSERT INTO t VALUES (1);
+    PRAGMA writable_schema = ON; UPDATE sqlite_schema SET sql = 'CREATE TABLE t (a TEXT)' WHERE name = 't'`,
+  `CREATE VIRTUAL TABLE f USING fts5(a); INSERT INTO f VALUES ('hello world');
+    UPDATE f_data SET block = x'ffffffffffffffff' WHERE id > 10`
+])(
+  "an import rejects a file that would fail on the members: case %#",
+  (sql) =>
+    Effect.map(files, ({ imported, source }) => {
+      exec(source, sql, (database) => database.enableDefensive(false))
+      assert.match(detailOf(imported()), /^Corrupt: /)
+    })
+)
+
+it.effect("an import accepts a REAL column whose default is a timestamp", () =>
+  Effect.map(files, ({ imported, source }) => {
+    exec(source, "CREATE TABLE t (at REAL DEFAULT (CAST(strftime('%s', 'now') AS INTEGER)))")
+    assert.deepStrictEqual(imported(), { warnings: [] })
+  }))

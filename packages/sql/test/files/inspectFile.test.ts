@@ -17,8 +17,8 @@ it.live("no bit flip in a header makes a database appear empty, or fails the ins
       return inspectFile(file)
     }
     const range = (from: number, length: number) => Array.from({ length }, (_, at) => from + at)
-    // The page header of the internal table, then the file header and the page header of the schema.
-    for (const at of [...range(4096, 10), ...range(0, 110)]) {
+    // The row and the page header of the internal table, then the file header and the page header of the schema.
+    for (const at of [...range(4096 + intact.readUInt16BE(4096 + 8), 20), ...range(4096, 10), ...range(0, 110)]) {
       for (const bit of range(0, 8)) assert.notStrictEqual(afterFlip(at, bit).kind, "nothing", `byte ${at}, bit ${bit}`)
     }
     // SQLite would open this file read-only.

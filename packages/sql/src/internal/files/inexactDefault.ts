@@ -5,7 +5,7 @@
  * for such a row, but stores the rounded value at the row's next update. The index then no longer matches the table on
  * any member, and deleting the row fails with `SQLITE_CORRUPT_INDEX`.
  */
-import type { DatabaseSync } from "node:sqlite"
+import { DatabaseSync } from "node:sqlite"
 import { textOf, tokensOf } from "../parsing/scanner.ts"
 
 export const inexactDefaultDenial = "a REAL column cannot store this integer default exactly, which can make SQLite "
@@ -14,21 +14,26 @@ export const inexactDefaultDenial = "a REAL column cannot store this integer def
 const hasRealAffinity = (type: string): boolean =>
   /real|floa|doub/i.test(type) && !/int|char|clob|text|blob/i.test(type)
 
-/** The integers that may fit in 64 bits, without sign and digit separators. */
-const integers = /(?<![\w.])(?:0x0*[\da-f]{1,16}|0*\d{1,19})(?![\w.])/gi
-
-/** A cast can produce such an integer from another value. */
-const castToInteger = /^\W*cast\b.*int/is
-
-const isInexact = (literal: string): boolean => {
-  const value = /^0x/i.test(literal) ? BigInt.asIntN(64, BigInt(literal)) : BigInt(literal)
-  return value < 2n ** 63n && BigInt(Number(value)) !== value
+/** The value that existing rows get from a default, before it is rounded. Undefined if it is not a constant. */
+const constantOf = (expression: string): unknown => {
+  const database = new DatabaseSync(":memory:", { readBigInts: true })
+  try {
+    database.exec("CREATE TABLE t AS SELECT 1")
+    // Unlike `exec`, this runs only one statement. SQLite calls no function for the default of an added column.
+    database.prepare(`ALTER TABLE t ADD c NUMERIC DEFAULT ${expression}`).run()
+    return database.prepare("SELECT c FROM t").get()?.["c"]
+  } catch {
+    return undefined
+  } finally {
+    database.close()
+  }
 }
 
-/** `type` is the column's declared type, and `expression` is the SQL of its default. */
-const isInexactDefault = (type: string, expression: string): boolean =>
-  hasRealAffinity(type) &&
-  (castToInteger.test(expression) || (expression.replaceAll("_", "").match(integers)?.some(isInexact) ?? false))
+/** `type` is the column's declared type, and `expression` is the SQL of its default, with or without parentheses. */
+const isInexactDefault = (type: string, expression: string): boolean => {
+  const value = hasRealAffinity(type) ? constantOf(`(${expression}\n)`) ?? constantOf(expression) : undefined
+  return typeof value === "bigint" && BigInt(Number(value)) !== value
+}
 
 /** The words that start a column constraint, and so end the type or the default before it. */
 const constraints = new Set("check collate constraint default generated not null references".split(" "))

@@ -57,9 +57,13 @@ const unknownOwner: Found = {
   isUnreadable: true
 }
 
+const applicationTables = `SELECT 1 FROM sqlite_schema WHERE name NOT GLOB '${ownTable}*' AND name NOT GLOB 'sqlite_*'`
+
 /** A corrupt page can hide the schema or the applied index. The node would then apply its log to the rows again. */
 const emptyUnlessCorrupt = (database: DatabaseSync): Found =>
-  findCorruption(database, "quick_check") === undefined ? { kind: "nothing" } : unknownOwner
+  findCorruption(database, "quick_check") === undefined && database.prepare(applicationTables).get() === undefined
+    ? { kind: "nothing" }
+    : unknownOwner
 
 /** With `isCorrupt`, SQLite reads the pages that a truncated file still has. */
 const read = (file: string, isCorrupt: boolean): Found => {
@@ -72,7 +76,9 @@ const read = (file: string, isCorrupt: boolean): Found => {
     if (!["term", "position", "log"].every((name) => columns.includes(name))) {
       return { kind: "foreign", what: "a SQLite database that effect-raft did not create" }
     }
-    const row = database.prepare(`SELECT term, position, log FROM ${ownTable} WHERE id = 0`).get()
+    // The casts keep a corrupt integer from exceeding JavaScript's range.
+    const row = database.prepare(`SELECT CAST(term AS REAL) AS term, CAST(position AS REAL) AS position,
+      CAST(log AS REAL) AS log FROM ${ownTable} WHERE id = 0`).get()
     const position = { term: Number(row?.["term"] ?? 0), index: Number(row?.["position"] ?? 0) }
     const log = typeof row?.["log"] === "number" ? row["log"] : null
     const hasTables = database.prepare("SELECT 1 FROM sqlite_schema LIMIT 1 OFFSET 1").get() !== undefined

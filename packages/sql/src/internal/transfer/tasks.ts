@@ -107,6 +107,21 @@ const assertIntact = (database: DatabaseSync, check: Check): ReadonlyArray<strin
  */
 const assertPagesIntact = (database: DatabaseSync): void => void assertIntact(database, "quick_check")
 
+/**
+ * Like `assertIntact`, but accepts only a stale full-text index. After a value of the wrong type, for example, an
+ * update would corrupt the column's index on every member.
+ */
+const assertImportable = (database: DatabaseSync): ReadonlyArray<string> => {
+  const findings = assertIntact(database, "integrity_check")
+  const problems = findings.filter((finding) => !finding.startsWith("malformed inverted index"))
+  if (problems.length === 0) return findings
+  throw new Rejection(
+    "Corrupt",
+    "the database fails PRAGMA integrity_check. In a copy, correct the values or rebuild the full-text index, "
+      + `run REINDEX, and import the copy:${listOf(problems)}`
+  )
+}
+
 const foreignKeyWarnings = (database: DatabaseSync): ReadonlyArray<string> =>
   database.prepare(`SELECT "table" AS child, parent, count(*) AS n FROM temp.pragma_foreign_key_check GROUP BY 1, 2`)
     .all()
@@ -135,7 +150,7 @@ export class TransferTasks {
         // The application's SQLite may have computed other index entries than this one does.
         const [broken] = reindex(database)
         if (broken !== undefined) throw cannotRebuild(broken)
-        return [...warnings, ...assertIntact(database, "integrity_check"), ...foreignKeyWarnings(database)]
+        return [...warnings, ...assertImportable(database), ...foreignKeyWarnings(database)]
       })
     )
   }
