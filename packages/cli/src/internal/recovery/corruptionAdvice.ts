@@ -82,7 +82,8 @@ const replace = (name: string | undefined): string =>
 /** Without a readable owner, a SQL database cannot be distinguished from the file of a `SqliteStorage`. */
 const ifDatabase =
   "If this file is the database of @effect-raft/sql (the option `file`), the log can rebuild it: stop the "
-  + "node, move the file and its -wal file away, start the node, and skip the other steps."
+  + "node, move the file and its -wal file away, start the node, and skip the other steps. "
+  + "Do not do this for the file of a SqliteStorage, which is the log itself."
 
 const unrepairable = (damage: Unrepairable, { owner }: Report, others: string): Advice => {
   const name = owner?.node ?? "this node"
