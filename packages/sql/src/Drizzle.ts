@@ -14,7 +14,7 @@ type Extras = Omit<SqliteClient, keyof SqlClient.SqlClient>
 
 const extras: Extras = {
   [TypeId]: TypeId,
-  // Each node has its own file, and a remote client has none.
+  // There is no single filename: each node has its own file, and a remote client has none.
   config: { filename: "" },
   backup: () => Errors.invalid("to copy a replicated database, run `effect-raft sql export`"),
   loadExtension: () => Errors.invalid("a replicated database cannot load extensions")

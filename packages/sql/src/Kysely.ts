@@ -21,7 +21,8 @@ import * as Driver from "./internal/kysely/driver.ts"
 export interface Options extends Omit<KyselyConfig, "dialect"> {}
 
 /**
- * The current services, outside any transaction: a `Kysely` instance outlives the transaction in which it is created.
+ * The current services, without any open transaction, because a `Kysely` instance outlives the transaction in which it
+ * is created.
  */
 const services: Effect.Effect<Driver.Services, never, SqlClient.SqlClient> = Effect.gen(function*() {
   const sql = yield* SqlClient.SqlClient
@@ -32,9 +33,9 @@ const services: Effect.Effect<Driver.Services, never, SqlClient.SqlClient> = Eff
 /**
  * A Kysely dialect for the current `SqlClient`, for libraries that create their own `Kysely`. Prefer `make`.
  *
- * A dialect cannot retry a transaction. Each transaction takes a reservation instead, which makes other writers wait.
- * It can still fail with `SerializationError` if a write was already in flight. Closing the scope rolls back open
- * transactions.
+ * A dialect cannot retry a transaction. To avoid conflicts, each transaction takes a reservation, which makes other
+ * writers wait. A transaction can still fail with `SerializationError` if a write was already in flight. Closing the
+ * scope rolls back open transactions.
  *
  * @category constructors
  * @since 0.1.0

@@ -40,7 +40,7 @@ export const writes = (retained: RetainedLog): Stream.Stream<Write, SqlFileError
 export interface Options extends Target {
   /** The first point that the database excludes. */
   readonly before: RecoveryBase.Point
-  /** A backup to start from instead of the node's snapshots. The log must reach back to its last entry. */
+  /** A backup to start from instead of the node's snapshots. The log must reach back to the backup's last entry. */
   readonly backup?: Backup | undefined
 }
 

@@ -101,8 +101,8 @@ export const running = (operator: Operator.Connected, node: string): Effect.Effe
   call(operator, node, Operations.list, null)
 
 /**
- * Cancels a running statement, which then fails and has changed nothing. Returns `proposed` for a write that is
- * already proposed to the log, and cannot be cancelled.
+ * Cancels a running statement, which then fails and has changed nothing. A write that is already proposed to the log
+ * cannot be cancelled, and the result is then `proposed`.
  *
  * @category statements
  * @since 0.1.0
@@ -126,8 +126,8 @@ export const hashRows = Effect.fnUntraced(function*(
 })
 
 /**
- * Returns a member's hash from `hashRows`, or null if the member skipped that position by restoring a snapshot, or has
- * restarted since. It waits for as long as the member is behind, so give it a timeout.
+ * Returns a member's hash from `hashRows`, or null if the member has no hash: it skipped that position by restoring a
+ * snapshot, or it has restarted since. The call waits for as long as the member is behind, so give it a timeout.
  *
  * @category comparison
  * @since 0.1.0

@@ -1,7 +1,7 @@
 /**
- * Integrity checks of a member's database file, and of the database in a backup. They run SQLite's integrity check in
- * a child process, and change nothing. They find invalid pages and indexes that do not match their tables, but not a
- * changed value that no index contains.
+ * Integrity checks of a member's database file, and of the database in a backup. They run SQLite's integrity check in a
+ * child process, and change nothing. They find invalid pages, and mismatches between an index and its table. They
+ * cannot find a changed value in an unindexed column.
  *
  * @since 0.1.0
  */
@@ -37,7 +37,7 @@ export interface Report {
 const reportOf = (file: string, { finding, found }: Examined): Report => {
   const bytes = sizeOfFile(file) + sizeOfFile(`${file}-wal`)
   if (found.kind === "nothing") {
-    // A node writes the first page when it creates the file.
+    // An empty file is not intact, because a node writes the first page when it creates the file.
     return {
       bytes,
       index: 0,

@@ -2,8 +2,8 @@
  * A sampled content hash of the database, for the divergence check.
  *
  * Each node takes at most one sample per second of cluster time, between two commands. A sample covers the last rows of
- * a few tables and a window of rows chosen by the second, so its cost is independent of the database size. It also
- * detects changes that another process made to those rows.
+ * a few tables and, in each of them, a window of rows whose position is derived from the current second. The cost of a
+ * sample is independent of the database size. A sample also detects changes that another process made to those rows.
  */
 import { hash } from "node:crypto"
 import { quote } from "../database/catalog.ts"
@@ -24,8 +24,8 @@ const hashToUnit = (...values: ReadonlyArray<string | number>): number =>
   hash("sha256", values.join(" "), "buffer").readUInt32LE() / 2 ** 32
 
 /**
- * Excludes internal and virtual tables, whose content may differ between SQLite versions. Without `temp.`, an
- * application table that has the name of a pragma function would hide the function.
+ * Selects all tables except internal and virtual tables, whose content may differ between SQLite versions. Without
+ * `temp.`, an application table that has the name of a pragma function would hide the function.
  */
 export const tablesOf = `SELECT name, wr FROM temp.pragma_table_list
   WHERE schema = 'main' AND type = 'table' AND name NOT LIKE 'sqlite\\_%' ESCAPE '\\' AND name NOT GLOB 'effect_raft*'
@@ -61,8 +61,8 @@ export class ContentSample {
   }
 
   /**
-   * The select list for a table. SQLite finds the size of a value without reading it. Strings and blobs are read as
-   * hex, because Node versions convert NUL characters and empty blobs differently.
+   * The select list for a table. A large value is replaced by its size, which SQLite finds without reading the value.
+   * Strings and blobs are read as hex, because Node versions convert NUL characters and empty blobs differently.
    */
   #columnsOf(table: string): string {
     if (this.#connection.version === 1) return "*"

@@ -1,9 +1,10 @@
 /**
  * Responds to a transaction that another SQLite connection has committed to this member's file.
  *
- * Until a quorum has reported the same hash of all rows, the member acknowledges only writes whose outcome a quorum
- * shares. If the rows differ, the divergence check rebuilds the member. The file is not treated as damaged, because the
- * transaction may be harmless, or may have run on every member.
+ * The file is then suspect until a quorum reports the same hash of all rows as this member. Meanwhile, the member
+ * acknowledges a write only if a quorum reports the same outcome. If the rows differ, the divergence check rebuilds the
+ * member. The file is not treated as damaged, because the external transaction may be harmless, or may have run on
+ * every member.
  */
 import type { Raft } from "effect-raft/Raft"
 import * as Effect from "effect/Effect"
@@ -29,8 +30,8 @@ export class ExternalWrites {
   }
 
   /**
-   * Compares all rows after each external write. Format version 1 has no such command, so the file stays suspect until
-   * the upgrade.
+   * Compares all rows after each external write. Format version 1 has no command for that comparison, so the file stays
+   * suspect until the upgrade.
    */
   run(raft: Pick<Raft["Service"], "propose">, { awaitAgreement, format }: Options): Effect.Effect<never> {
     const compare = Effect.orElseSucceed(

@@ -10,7 +10,7 @@ import type { Value } from "../protocol/statement.ts"
 
 type Rows = Iterable<Readonly<Record<string, Value>>>
 
-/** Whether a string changed in JavaScript: invalid UTF-8 is replaced, and Node 24.10 truncates at NUL. */
+/** Whether reading a string into JavaScript altered it: invalid UTF-8 is replaced, and Node 24.10 truncates at NUL. */
 const isAltered = ({ bytes, value }: Readonly<Record<string, Value>>): boolean =>
   typeof value === "string" && Buffer.from(value).toString("hex").toUpperCase() !== bytes
 
@@ -43,7 +43,7 @@ export function* firstRows(
         ORDER BY 1 ${direction} LIMIT 1`
       const [next] = connection.iterate(search, ...values, ...last)
       if (next === undefined) return
-      // Such a string cannot be bound as a parameter, so SQLite must sort the remaining rows.
+      // An altered string would not match the stored value as a parameter, sort the remaining rows.
       if (isAltered(next)) break
       last = [next["value"] ?? null]
       yield* withPrefix([...values, ...last])

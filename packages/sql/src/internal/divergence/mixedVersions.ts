@@ -1,9 +1,9 @@
 /**
  * Keeps members equal while they run different SQLite versions, as during a rolling upgrade of Node.
  *
- * Versions can compute different values, such as 15 or 17 digits for a real number. Each write is then checked: all
- * members add the rows that it wrote to their outcome hash, and it is acknowledged only once a quorum has this node's
- * hash. When the versions are equal again, the leader proposes a comparison of all rows.
+ * Versions can compute different values, such as 15 or 17 digits for a real number. While the versions differ, each
+ * write is checked: every member adds the written rows to its outcome hash, and this node acknowledges the write only
+ * once a quorum reports the same hash. When the versions are equal again, the leader proposes a comparison of all rows.
  */
 import type { Raft } from "effect-raft/Raft"
 import { Unknown } from "effect-raft/RaftError"
@@ -66,7 +66,7 @@ const modified = new Unknown({
 const isAgreed = ({ awaitAgreement, timeout }: Options): Effect.Effect<boolean> =>
   Effect.timeoutOrElse(awaitAgreement, { duration: timeout, orElse: () => Effect.succeed(false) })
 
-/** Withholds the recorded reply of a repeated commit until a quorum has the same outcome. */
+/** Withholds the recorded reply to a retried commit until a quorum has the same outcome. */
 export const checkRepeats = (member: Member, options: Options): Member => ({
   ...member,
   firstReply: Effect.fnUntraced(function*(id) {
@@ -83,7 +83,8 @@ export const checkWrites = (backend: Backend, options: Options): Backend => {
     yield* format.ensure
     if (format.version === 1) return yield* backend.commit(command)
     const { id, ignoresForeignKeys, steps } = command
-    // Base 0 makes members validate every result. The triggers of `rowHash.ts` can change the order of an `UPDATE`.
+    // `base: 0` makes members validate every result that the client saw. That is needed because the triggers of
+    // `rowHash.ts` can change the order in which an `UPDATE` visits rows.
     const reply = yield* backend.commit({ base: 0, id, ignoresForeignKeys, steps, isChecked: true })
     // An error needs a quorum too: another version may have accepted the statement.
     return (yield* isAgreed(options)) ? reply : yield* unconfirmed
@@ -93,8 +94,8 @@ export const checkWrites = (backend: Backend, options: Options): Backend => {
     isSuspect()
       ? Effect.flatMap(isAgreed(options), (agreed) => agreed ? Effect.succeed(reply) : Effect.fail(modified))
       : Effect.succeed(reply)
-  // An external write may first be detected while this command is applied. In a transaction, an earlier statement has
-  // already detected it.
+  // `confirm` calls `isSuspect` again, because an external write may first be detected while this command is applied.
+  // In a transaction, an earlier statement has already detected the external write.
   const unchecked = (command: Command) => {
     const { id, ignoresForeignKeys, steps } = command
     return Effect.flatMap(backend.commit(isSuspect() ? { base: 0, id, ignoresForeignKeys, steps } : command), confirm)
@@ -106,8 +107,9 @@ export const checkWrites = (backend: Backend, options: Options): Backend => {
 }
 
 /**
- * Makes every member hash all its rows at one log position. The result joins the outcome hash, so the next comparison
- * finds any difference. It needs format version 2, and delays later commands by one scan of the database.
+ * Makes every member hash all its rows at one log position. The result is added to the outcome hash, so the next
+ * divergence check finds any difference. The command needs format version 2, and delays later commands by one scan of
+ * the database.
  */
 export const verify = ({ propose }: Pick<Node, "propose">) => propose(encodeV2({ kind: "verify" }))
 

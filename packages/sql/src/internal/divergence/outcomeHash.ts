@@ -42,7 +42,7 @@ export class OutcomeHash {
     if (connection.version === 1 || "rejection" in outcome || connection.kindOf(sql) !== "change") return
     if (this.#lastChanges === undefined) {
       const statement = connection.database.prepare("SELECT changes()")
-      // Faster: Node takes five times as long to build a record.
+      // Faster: Node builds an array in a fifth of the time that it needs for a record.
       statement.setReturnArrays(true)
       this.#lastChanges = () => statement.get()?.[0]
     }
@@ -67,7 +67,9 @@ export class OutcomeHash {
     if (this.#connection.version === 2) this.#pending.push(`sample ${sample}`)
   }
 
-  /** Writes the applied index with the new hash. Call it in the SQLite transaction, and `settle` after its commit. */
+  /**
+   * Writes the applied index with the new hash. Call it in the SQLite transaction, and call `settle` after the commit.
+   */
   persist(): void {
     this.#appliedIndex.outcomes = this.#pending.reduce(
       (before, each) => hash("sha256", `${before} ${each}`, "base64url").slice(0, 22),

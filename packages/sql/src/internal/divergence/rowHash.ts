@@ -15,10 +15,15 @@ import { storedColumns, tablesOf } from "./contentSample.ts"
 /** The SQL function that adds its arguments to the sum. It returns NULL, so it reveals nothing to applications. */
 const add = `${ownTable}_hash`
 
-/** The columns per call. Each takes two arguments, and some SQLite versions allow 127. */
+/**
+ * The maximum columns per call of `add`. Each takes two arguments, and some SQLite versions allow only 127 arguments.
+ */
 const maxColumns = 60
 
-/** Full-text tables keep their rows in these tables. Their indexes may differ between SQLite versions. */
+/**
+ * Selects the shadow tables that hold the rows of full-text tables. Full-text indexes are left out, because they may
+ * differ between SQLite versions.
+ */
 const contentTables = `SELECT name, wr FROM temp.pragma_table_list
   WHERE schema = 'main' AND type = 'shadow' AND name GLOB '*_content'`
 
@@ -52,7 +57,8 @@ export class RowHash {
   /** Runs a command inside a SQLite transaction. Returns its result and the hash of the rows that it wrote. */
   ofCommand<A>(command: Command, run: () => A): readonly [A, string] {
     const { database } = this.#connection
-    // A trigger would make some schema changes fail. Schema changes are rare, so their tables are hashed in full.
+    // A temporary trigger would make some schema changes fail, so the affected tables are hashed in full instead.
+    // Schema changes are rare.
     if (command.steps.some(({ sql }) => this.#connection.kindOf(sql) === "schema")) {
       return [run(), this.#ofTables(this.#namedIn(command))]
     }
@@ -67,11 +73,14 @@ export class RowHash {
     return [result, this.#sum.toString(16)]
   }
 
-  /** A superset of the tables into which a command can compute values: those that it or a trigger mentions. */
+  /**
+   * The tables that the command or any trigger mentions. They include every table to which the command can write a
+   * computed value.
+   */
   #namedIn({ steps }: Command): ReadonlyArray<Table> {
     const triggers = this.#connection.rowsOf("SELECT sql FROM sqlite_schema WHERE type = 'trigger'")
     const sql = [...steps, ...triggers].map((each) => String(each.sql)).join(" ").toLowerCase()
-    // A quotation mark in a name may be doubled in the SQL.
+    // A name that contains a quotation mark always matches, because the mark may be doubled in the SQL.
     const isNamed = (name: string) => /["'`]/.test(name) || sql.includes(name.toLowerCase())
     return this.#connection.rowsOf(tablesOf).filter(({ name }) => isNamed(String(name)))
   }

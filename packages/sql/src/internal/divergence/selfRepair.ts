@@ -14,7 +14,10 @@ import type { Replica } from "../replica/replica.ts"
 import { verify } from "./mixedVersions.ts"
 import * as StartupSample from "./startupSample.ts"
 
-/** The hash is empty at format version 1, so members of older versions compute the same bytes. */
+/**
+ * Adds the outcome hash to the compared state. At format version 1 the hash is empty, so the bytes equal those of older
+ * members, which add no hash.
+ */
 const withOutcomes = ({ bytes, form }: KeptState, call: Replica["call"]): KeptState => {
   let outcomes = ""
   // Sent immediately: the database handles calls in order, so the hash covers exactly the commands so far.
@@ -37,7 +40,10 @@ export class SelfRepair {
     this.#control?.awaitAgreement ?? Effect.succeed(false)
   )
 
-  /** See `Repair.verify`. Samples can miss wrong rows. Format version 1 has no command that compares all rows. */
+  /**
+   * See `Repair.verify`. Compares all rows, because samples can miss wrong rows. Format version 1 has no command for
+   * that comparison.
+   */
   readonly verify: Effect.Effect<boolean> = Effect.gen({ self: this }, function*() {
     const raft = yield* Deferred.await(this.#raft)
     if ((yield* this.#call("format")).version === 2) yield* verify(raft)

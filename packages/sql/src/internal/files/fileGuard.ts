@@ -15,7 +15,9 @@ import { headerBytes, pageSizeIn } from "./scrub.ts"
 /** The database file is no longer the one that the node has written. */
 export class FileReplaced extends Error {}
 
-/** Why a database must be rebuilt: its content is invalid, or `FileReplaced`. */
+/**
+ * Why a database must be rebuilt: its content is invalid, or another process has replaced its file (`FileReplaced`).
+ */
 export type Damage = "corrupt" | "replaced"
 
 /** The metadata of a database's files. An unchanged stamp means that the main file is unchanged. */
@@ -83,8 +85,8 @@ export class FileGuard {
   #rootPage: number | undefined
   #binding: Binding | undefined
   /**
-   * The disk ID that SQLite read at open, possibly from the WAL. An older version installs a snapshot with the
-   * sender's disk ID, which stays in the main file until the next checkpoint.
+   * The disk ID that SQLite read at open, possibly from the WAL. The main file may have a different ID: an older
+   * version installs a snapshot with the sender's disk ID, which stays in the main file until the next checkpoint.
    */
   readonly #ownLog: unknown
   /** The stamp at the last successful check. */
@@ -136,7 +138,7 @@ export class FileGuard {
     const [root, size] = [this.#rootPage ?? this.#findRootPage(), Math.max(512, pageSizeIn(header))]
     const binding = root === undefined ? undefined : bindingIn(this.#read((root - 1) * size, size))
     if (binding === undefined || !hasAutoVacuum(header)) return binding
-    // Until a checkpoint, the main file has another table at a root page that has moved.
+    // If the root page has moved, the main file still has another table at the new page number until a checkpoint.
     const isOwn = this.#database.prepare(`SELECT 1 FROM ${ownTable} WHERE abs(log) = ?`).get(binding.log) !== undefined
     return isOwn ? binding : undefined
   }

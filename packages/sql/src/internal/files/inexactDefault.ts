@@ -38,7 +38,7 @@ const isInexactDefault = (type: string, expression: string): boolean => {
 /** The words that start a column constraint, and so end the type or the default before it. */
 const constraints = new Set("check collate constraint default generated not null references".split(" "))
 
-/** Whether a statement is an `ALTER TABLE … ADD COLUMN` with such a default. */
+/** Whether a statement is an `ALTER TABLE … ADD COLUMN` that adds a `REAL` column with an inexact default. */
 export const addsInexactColumn = (sql: string): boolean => {
   const tokens = tokensOf(sql)
   const add = tokens[0]?.word === "alter" ? tokens.findIndex(({ word }) => word === "add") : -1
@@ -56,7 +56,10 @@ const defaults = `SELECT t.name AS owner, c.name, c.type, c.dflt_value AS expres
   FROM sqlite_schema AS t, temp.pragma_table_xinfo(t.name) AS c
   WHERE t.type = 'table' AND t.rootpage > 0 AND c.dflt_value NOT NULL`
 
-/** The schema does not show whether a column was added later, so this includes the columns of `CREATE TABLE`. */
+/**
+ * The columns with an inexact default. The schema does not show whether a column was added later, so the columns of
+ * `CREATE TABLE` are included.
+ */
 export const inexactColumns = (database: DatabaseSync) =>
   database.prepare(defaults).all()
     .filter(({ expression, type }) => isInexactDefault(String(type), String(expression)))
@@ -65,7 +68,10 @@ export const inexactColumns = (database: DatabaseSync) =>
 const indexesOnColumn = `SELECT i.name FROM temp.pragma_index_list(?) AS i, temp.pragma_index_xinfo(i.name) AS k
   WHERE k.name = ? AND i.origin = 'c'`
 
-/** The names of the indexes on those columns. An added column cannot have the index of a constraint. */
+/**
+ * The names of the indexes on `inexactColumns`. Indexes that back a constraint are left out, because an added column
+ * cannot have one.
+ */
 export const inexactIndexes = (database: DatabaseSync): ReadonlyArray<string> =>
   inexactColumns(database).flatMap(({ column, table }) =>
     database.prepare(indexesOnColumn).all(table, column).map(({ name }) => String(name))

@@ -31,7 +31,10 @@ const magic = "SQLite format 3\0"
 
 export const sizeOfFile = (path: string): number => statSync(path, { throwIfNoEntry: false })?.size ?? 0
 
-/** Checks the magic string, and the write version and schema format, whose errors SQLite does not call corruption. */
+/**
+ * Checks the magic string, the write version and the schema format. SQLite does not report an invalid write version or
+ * schema format as corruption.
+ */
 const hasValidHeader = (file: string): boolean => {
   const descriptor = openSync(file, "r")
   try {
@@ -43,7 +46,10 @@ const hasValidHeader = (file: string): boolean => {
   }
 }
 
-/** A plain read-only connection would create a WAL file, and rewrite the WAL index. */
+/**
+ * A URL that opens the file without side effects. A plain read-only connection would create a WAL file, and rewrite the
+ * WAL index.
+ */
 export const urlOf = (file: string): URL => {
   const url = pathToFileURL(file)
   if (sizeOfFile(`${file}-wal`) === 0) url.search = "immutable=1"
@@ -59,7 +65,10 @@ const unknownOwner: Found = {
 
 const applicationTables = `SELECT 1 FROM sqlite_schema WHERE name NOT GLOB '${ownTable}*' AND name NOT GLOB 'sqlite_*'`
 
-/** A corrupt page can hide the schema or the applied index. The node would then apply its log to the rows again. */
+/**
+ * Confirms that an apparently empty database is empty. A corrupt page can hide the schema or the applied index, and the
+ * node would then apply its log again on top of the existing rows.
+ */
 const emptyUnlessCorrupt = (database: DatabaseSync): Found =>
   findCorruption(database, "quick_check") === undefined && database.prepare(applicationTables).get() === undefined
     ? { kind: "nothing" }

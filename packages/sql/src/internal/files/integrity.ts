@@ -15,8 +15,9 @@ const corruptionCodes = [11, 26]
 const [corruptVirtualTable, shortRead] = [267, 522] as const
 
 /**
- * The maximum findings of the first and the second pass. The second pass runs only if harmless findings fill the first.
- * Its limit is safe because the pages, whose findings SQLite joins into one string, are then known to be intact.
+ * The maximum number of findings in the first and the second pass. The second pass runs only if harmless findings reach
+ * the first limit. SQLite joins all findings about pages into one string, which a high limit could make huge. The
+ * second limit is safe because the first pass has shown that the pages are intact.
  */
 const findingLimits = [10_000, 2 ** 31 - 1]
 
@@ -44,7 +45,10 @@ const pageFinding = /^\*\*\* in database main \*\*\*\n(.*)/
 const indexFinding =
   /^(?:row \d+ (?:missing|values differ) from|wrong # of entries in|rowid not at end-of-record for row \d+ of) index (.*)$/s
 
-/** SQLite reports misordered row IDs with the pages, but misordered keys of a `WITHOUT ROWID` table with the rows. */
+/**
+ * The finding for misordered keys in a `WITHOUT ROWID` table. Unlike misordered row IDs, SQLite reports them as a
+ * finding about a row, not about a page.
+ */
 const keyOrderFinding = /^row not in PRIMARY KEY order for /
 
 /** SQLite reports a record with an invalid header as a finding and not as an error, and ends the check. */
@@ -81,9 +85,9 @@ function* run(statement: StatementSync, check: Check): Generator<string, boolean
 const quotedTables = "SELECT quote(name) AS name FROM sqlite_schema WHERE type = 'table' ORDER BY rootpage = 0"
 
 /**
- * Yields SQLite's findings, possibly twice. One table can prevent or end the check: a generated column may fail for a
- * row that is older than the column, for example. Each table is then checked by itself, so that only that table is
- * skipped.
+ * Yields SQLite's findings, some possibly twice. One table can prevent or end the check: a generated column may fail
+ * for a row that is older than the column, for example. Each table is then checked by itself, so that only the failing
+ * table is skipped.
  */
 export function* findingsOf(database: DatabaseSync, check: Check, limit: number): Generator<string, void> {
   const whole = compile(database, check, String(limit))
@@ -131,7 +135,7 @@ export const findCorruption = (database: DatabaseSync, check: Check = "integrity
 
 /**
  * Throws an error that `isCorruption` recognizes if a page is invalid. `VACUUM INTO` can silently drop the rows of such
- * a page, and produce a valid file. It copies a mismatched index as is, so indexes can be checked later.
+ * a page, and produce a valid file. `VACUUM INTO` copies a mismatched index as is, so indexes can be checked later.
  */
 export const assertPagesIntact = (database: DatabaseSync): void => {
   const finding = findCorruption(database, "quick_check")

@@ -50,7 +50,7 @@ export const decide = (found: Found, own: OwnLog): Decision => {
     return { action: "reject", found: `something else (it is ${found.what})`, advice }
   }
   const { isAdopted, isCorrupt, log, position } = found
-  // A snapshot makes the adopted rows part of the replicated state.
+  // Adopted rows predate the log, so they are part of the replicated state only once a snapshot contains them.
   if (isAdopted && (position.index === 0 || (own.snapshot?.index ?? 0) === 0)) {
     return {
       action: "reject",

@@ -1,9 +1,9 @@
 /**
  * Zeroes the unused bytes of a database's pages, so that snapshots and backups carry no deleted rows.
  *
- * `PRAGMA secure_delete` would make every member overwrite all deleted content, and would miss earlier deletions. The
- * page layout is that of https://sqlite.org/fileformat2.html. A corrupt page gives a useless result, but no endless
- * loop.
+ * `PRAGMA secure_delete` is not used, because it would make every member overwrite all deleted content, and would miss
+ * earlier deletions. The page layout is that of https://sqlite.org/fileformat2.html. A corrupt page gives a useless
+ * result, but no endless loop.
  */
 import { Buffer } from "node:buffer"
 import { DatabaseSync } from "node:sqlite"

@@ -47,7 +47,10 @@ export class SnapshotReader {
     this.#connect = connect
   }
 
-  /** Opens the current state, or the main file alone if the writer has frozen it. Returns the applied index. */
+  /**
+   * Opens the current state, and returns its applied index. `isFrozen` means that the writer has checkpointed and
+   * blocks further checkpoints, so only the main file is read.
+   */
   open(isFrozen = false): number {
     const database = isFrozen
       ? new DatabaseSync(new URL("?immutable=1", pathToFileURL(this.#file)), { readOnly: true })
@@ -64,7 +67,7 @@ export class SnapshotReader {
 
   /**
    * Locates the pages that are in the WAL. Unless the file is frozen, the writer must report `frames` after `open` and
-   * before its next commit.
+   * before the writer's next commit.
    */
   locate({ checkpointed, total }: Frames): void {
     const { database, descriptors, pageCount, pageSize } = this.#state
@@ -102,7 +105,8 @@ export class SnapshotReader {
 
   /** Checks a file that may be of any kind, without changing it or creating files next to it. */
   examine(): Examined {
-    // A file with an empty WAL is read without locks, so a finding counts only if a second pass agrees.
+    // A file with an empty WAL is read without locks, so a concurrent write can look like corruption. A finding counts
+    // only if a second pass agrees.
     const first = examineOnce(this.#file)
     return first.finding === undefined && first.found.kind !== "foreign" ? first : examineOnce(this.#file)
   }

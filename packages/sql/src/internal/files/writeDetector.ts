@@ -1,9 +1,10 @@
 /**
  * Detects transactions that another SQLite connection has committed to an open database.
  *
- * `PRAGMA data_version` alone also changes when another process truncates the WAL. The WAL index has a counter of
- * commits that a checkpoint leaves alone: see https://sqlite.org/walformat.html. That counter includes this
- * connection's commits, so a checkpoint is mistaken for a write if this connection has committed since the last poll.
+ * `PRAGMA data_version` is not enough, because it also changes when another process truncates the WAL. The detector
+ * therefore also reads the commit counter in the WAL index, which a checkpoint does not change: see
+ * https://sqlite.org/walformat.html. That counter includes this connection's commits, so another process's checkpoint
+ * is mistaken for a write if this connection has committed since the last poll.
  */
 import { Buffer } from "node:buffer"
 import { closeSync, openSync, readSync } from "node:fs"
@@ -30,7 +31,7 @@ export class WriteDetector {
   /** Whether another connection has committed since the last poll. */
   poll(): boolean {
     const [commits, version] = [this.#commits, this.#version]
-    // In this order, a concurrent commit cannot become part of the baseline unnoticed.
+    // The counter is read before the version, so that a concurrent commit cannot enter the baseline unnoticed.
     this.#commits = this.#readCommits()
     this.#version = this.#readVersion()
     return this.#version !== version && this.#readCommits() !== commits

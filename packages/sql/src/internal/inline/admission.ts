@@ -29,7 +29,7 @@ const jumps = wordsOf(`DecrJumpZero Eq Ge Goto Gt IdxGE IdxGT IdxLE IdxLT If IfE
 
 const isLoopEnd = ({ opcode }: Instruction): boolean => opcode === "Next" || opcode === "Prev"
 
-/** Whether there is at most one loop, and each of its iterations returns a row or leaves it. */
+/** Whether there is at most one loop, and each of its iterations returns a row or exits the loop. */
 const hasBoundedSteps = (bytecode: ReadonlyArray<Instruction>): boolean => {
   const [loop, ...otherLoops] = bytecode.filter(isLoopEnd)
   const body = loop === undefined ? [] : bytecode.slice(loop.target, loop.address)
@@ -38,7 +38,8 @@ const hasBoundedSteps = (bytecode: ReadonlyArray<Instruction>): boolean => {
   const skipsResult = ({ address, target }: Instruction) =>
     loop !== undefined && result !== undefined && address >= loop.target && address < result.address &&
     target > result.address && target <= loop.address
-  // The last instruction jumps back to address 1, once. `MustBeInt` without a target raises an error.
+  // The last instruction is exempt: it jumps back to address 1, but only once. `MustBeInt` without a target raises an
+  // error instead of jumping.
   return bytecode.slice(0, -1).every((instruction) => {
     const { address, opcode, target } = instruction
     if (instruction === loop || straight.has(opcode) || opcode === "MustBeInt" && target === 0) return true
@@ -46,7 +47,9 @@ const hasBoundedSteps = (bytecode: ReadonlyArray<Instruction>): boolean => {
   })
 }
 
-/** The tables and indexes that the bytecode opens, or undefined if one is internal or its plan may vary. */
+/**
+ * The tables and indexes that the bytecode opens. Undefined if any of them is internal, or if the query plan may vary.
+ */
 const treesOf = (database: DatabaseSync, bytecode: ReadonlyArray<Instruction>): ReadonlyArray<string> | undefined => {
   const byRootPage = database.prepare(`SELECT name, tbl_name AS owner,
     (SELECT count(*) FROM pragma_index_list(tbl_name) WHERE partial) AS partial FROM sqlite_schema WHERE rootpage = ?`)
@@ -75,7 +78,10 @@ const mayNest = (database: DatabaseSync, sql: string): boolean => {
     views.some(({ name }) => /["'`[\]]/.test(String(name)) || text.includes(String(name).toUpperCase()))
 }
 
-/** Joins take time to plan even if the bytecode omits them, and a `LIMIT` parameter makes SQLite replan each run. */
+/**
+ * Counts joins in the SQL, because a join takes time to plan even if the bytecode omits it. With a `LIMIT` parameter,
+ * SQLite repeats the planning on each run.
+ */
 const hasManyJoins = (sql: string): boolean => sql.split(/\bjoin\b/i).length > maxCursors
 
 /** Whether the schema may be slow to load, or make a query slow to plan. */
@@ -93,7 +99,7 @@ export interface Verdict {
   readonly isAdmitted: boolean
   /** For each table and index that was measured, whether its rows are small. */
   readonly measured: ReadonlyMap<string, boolean>
-  /** The number of pages that were read for it. */
+  /** The number of pages that were read to reach this verdict. */
   readonly pages: number
 }
 

@@ -8,7 +8,10 @@ import { recordOf } from "../database/rowChunks.ts"
 import type { Request, ResultSet, Row } from "../protocol/statement.ts"
 import { maxRowBytes } from "./admission.ts"
 
-/** The size of a result row, which its columns share equally. A query may select one large value many times. */
+/**
+ * The maximum size of a result row. Each column gets an equal share, because a query may select one large value many
+ * times.
+ */
 const maxResultRowBytes = 128 * 1024
 
 interface Prepared {
@@ -61,14 +64,14 @@ export class InlineConnection {
       }
       return { rows }
     } catch {
-      // Ends the read transaction, which would make later queries stale.
+      // Ends the read transaction, which would otherwise make later queries stale.
       iterator?.return?.()
       return undefined
     }
   }
 
   #prepare(sql: string): Prepared {
-    // There is no busy timeout, so it never waits for a lock.
+    // There is no busy timeout, so the connection never waits for a lock.
     const database = this.#database ??= new DatabaseSync(this.#file, { readOnly: true })
     database.limits.length = Number.POSITIVE_INFINITY
     // Loads a changed schema, which determines the column names.

@@ -30,7 +30,7 @@ const queryBudget = 1
 /** The maximum number of times that a query waits for the writer's batches. It then goes to a reader. */
 const maxDrains = 2
 
-/** The number of runs that go to a reader after an inline run has given up. */
+/** How many runs of a query go to a reader after an inline run of that query has failed or timed out. */
 const runsAfterGivingUp = 32
 
 /** The delay before the next verdict, in milliseconds per page read. It limits scanning to about 5 % of the time. */
@@ -42,7 +42,7 @@ const isCandidate = (sql: string): boolean =>
 
 interface Tracked {
   isAdmitted: boolean | undefined
-  /** The runs in a reader that must come before the next verdict or inline run. */
+  /** How many more times a reader must run the query before it is judged or runs inline again. */
   remaining: number
 }
 
@@ -76,7 +76,8 @@ export class InlineReads {
     const tracked = this.#tracked.get(request.sql)
     if (tracked === undefined || !this.admits(request)) return undefined
     const { connection, health, now } = this.#options
-    // An open connection keeps the writer's WAL and WAL index, even if another process deletes or replaces them.
+    // Once the connection is open, only the main file needs checking: the connection keeps using the writer's WAL and
+    // WAL index, even if another process deletes or replaces them.
     const files = connection.isOpen ? "main" : "all"
     const resultSet = connection.run(request, now() + queryBudget)
     if (resultSet === undefined) tracked.remaining = runsAfterGivingUp
@@ -128,7 +129,8 @@ export class InlineReads {
 }
 
 /**
- * Puts inline reads in front of a pool of readers. Close this scope first, so that the writer can delete the WAL.
+ * Puts inline reads in front of a pool of readers. Close this scope before the writer's scope, so that the writer can
+ * delete the WAL.
  */
 export const open = Effect.fnUntraced(function*(
   health: Pick<FileHealth, "file" | "isConfirmed">,

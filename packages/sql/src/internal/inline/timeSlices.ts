@@ -1,4 +1,7 @@
-/** Limits how long inline queries keep one iteration of the event loop busy. Later queries wait in arrival order. */
+/**
+ * Limits how long inline queries keep one iteration of the event loop busy. Once that time slice is used up, further
+ * queries wait in arrival order.
+ */
 import * as Effect from "effect/Effect"
 
 /** The length of a slice, in milliseconds. It includes what callers do between their queries. */
@@ -32,7 +35,7 @@ export class TimeSlices {
     })
   }
 
-  /** Resumes all waiters, because no further slice starts once `fork` is closed. */
+  /** Resumes all waiters, because no further slice starts once the scope of `fork` is closed. */
   close(): void {
     this.#isClosed = true
     this.#resumeWhile(() => true)
@@ -56,7 +59,7 @@ export class TimeSlices {
   })
 
   readonly #wait = Effect.callback<void>((resume) => {
-    // Check again: if the fiber has yielded since `run`, the slice may have ended and nothing would resume it.
+    // Check again: if the fiber has yielded since `run`, the slice may have ended and nothing would resume the fiber.
     if (this.#mayRun()) return resume(Effect.void)
     const waiter = () => resume(Effect.void)
     this.#waiting.add(waiter)

@@ -6,7 +6,7 @@ class Adapter extends SqliteAdapter {
     return true
   }
 
-  /** The migrator then reads its table and migrates in one transaction, so concurrent migrators need no lock. */
+  /** Makes Kysely's migrator read its table and migrate in one transaction, so concurrent migrators need no lock. */
   override get supportsTransactionalDdl(): boolean {
     return true
   }

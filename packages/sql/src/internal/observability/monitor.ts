@@ -1,4 +1,4 @@
-/** Publishes a member's SQL statistics: as metrics, and for the last minutes in the status. */
+/** Publishes a member's SQL statistics as metrics. The status also shows the statistics of the last few minutes. */
 import type * as Part from "effect-raft/Part"
 import * as MetricSeries from "effect-raft/shared/MetricSeries"
 import * as Monotonic from "effect-raft/shared/Monotonic"
@@ -49,7 +49,10 @@ const sampleOf = ({ conflicts, latency, retries, slowStatements }: StatementStat
   slowStatements
 })
 
-/** Estimates a quantile of the values between two states by linear interpolation, as Prometheus does. */
+/**
+ * Estimates a quantile of the values recorded between two histogram states. Uses linear interpolation, as Prometheus
+ * does.
+ */
 const quantile = (share: number, now: Metric.HistogramState, before: Metric.HistogramState): number | null => {
   const rank = share * (now.count - before.count)
   if (rank === 0) return null

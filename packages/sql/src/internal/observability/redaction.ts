@@ -1,12 +1,12 @@
 /**
  * Removes the values from a statement's SQL, for logs.
  *
- * Only SQLite can tell a name from a value: in invalid SQL, any word may be a value whose quotes are wrong, and DDL and
- * pragmas accept a name as a string. Such statements are reduced to an outline.
+ * Only SQLite can tell a name from a value. In invalid SQL, any word may be a misquoted value. In DDL and pragmas, a
+ * string value may be written like a name. Such statements are reduced to an `outline`.
  */
 import { scan } from "../parsing/scanner.ts"
 
-/** The maximum length of a result, and of the SQL that is read for it, in UTF-16 code units. */
+/** The maximum length of the redacted SQL, and how much of the original is scanned, in UTF-16 code units. */
 export const [maxLength, maxScanned] = [256, 8192] as const
 
 const ellipsis = "…"
@@ -48,7 +48,7 @@ export const outline = (sql: string): string => {
   const words: Array<string> = []
   let [isNameNext, isDone, previous] = [false, false, ""]
   for (const { end, start, word } of scan(text)) {
-    // With unbalanced quotes, the end of a string is unknown.
+    // Stop at the first string, because its end is unknown if the quotes are unbalanced.
     isDone ||= word.startsWith("'")
     const isKeyword = !isDone && keywords.has(word) && previous !== "distinct"
     const isName = !isDone && !isKeyword && isNameNext && /^["`[a-z_\u0080-\uffff]/.test(word)

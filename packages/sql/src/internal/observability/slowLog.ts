@@ -39,7 +39,7 @@ export class SlowLog {
   readonly #hasPending = Latch.makeUnsafe()
   readonly #pending: Array<SlowStatement> = []
   #lines = 0
-  /** The statements above the limit in this period, and the slowest of them. */
+  /** The number of statements that the rate limit has suppressed in this period, and the slowest of them. */
   #suppressed: { count: number; millis: number; describe: () => SlowStatement } | undefined
   /** The statements that were logged last, newest first. */
   recent: ReadonlyArray<SlowStatement> = []

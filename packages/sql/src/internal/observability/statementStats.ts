@@ -33,8 +33,8 @@ const outcomeOf = (exit: Exit.Exit<Result, unknown> | undefined): SlowStatement[
 }
 
 /**
- * Returns the redacted SQL. Only a statement that SQLite has accepted is shown in full. A commit's first statement may
- * have been rejected.
+ * Returns the redacted SQL. Only a statement that SQLite has accepted is shown in full. A commit shows only the outline
+ * of its first statement, because SQLite may have rejected that statement.
  */
 const sqlOf = ({ count, kind, sql }: Statement, outcome: SlowStatement["outcome"]): string => {
   const isAccepted = outcome === "ok" || outcome === "timeout" && count === 1
@@ -115,7 +115,10 @@ export class StatementStats {
 
   readonly #onReadEnd = (): undefined => void this.pendingReads--
 
-  /** Counts the operation's conflict, and a retry if it is the transaction's first operation after a conflict. */
+  /**
+   * Counts a conflict if the operation has one. Counts a retry if this is the transaction's first operation after a
+   * conflict.
+   */
   #inTransaction<A extends Result | void, E>(transaction: Transaction, run: Effect.Effect<A, E>): Effect.Effect<A, E> {
     return Effect.onExitPrimitive(run, (exit) => {
       const name = nameOf(transaction)

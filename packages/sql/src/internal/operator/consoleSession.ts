@@ -30,7 +30,7 @@ export type OnRows<E> = (rows: Rows) => Effect.Effect<void, E>
 export interface Totals {
   /** The number of committed transactions. A write outside a transaction is one. */
   readonly commits: number
-  /** The number of rows that they changed or returned from `RETURNING`, without the changes of triggers. */
+  /** The number of rows that those transactions changed or returned from `RETURNING`, excluding changes by triggers. */
   readonly changes: number
 }
 
@@ -40,7 +40,10 @@ const valuesOf = (row: Row): ReadonlyArray<Value> => isArray(row) ? row : Object
 
 const isRead = ({ sql }: Request): boolean => kindOf(sql) === "read"
 
-/** Rows in a transaction are records. A subquery makes SQLite rename repeated columns, which a record would lose. */
+/**
+ * Wraps a query in a subquery, which makes SQLite rename duplicate columns. A transaction returns rows as records,
+ * which can hold only one column per name.
+ */
 const withDistinctNames = (request: Request): Request => {
   const isQuery = isRead(request) && /^(?:select|with)$/.test(scan(request.sql).next().value?.word ?? "")
   return isQuery && request.sql !== noOp ? { ...request, sql: `SELECT * FROM (${request.sql}\n)` } : request
@@ -132,7 +135,8 @@ export class Session {
 
   /** Runs statements as one transaction that cannot conflict. No transaction may be open. */
   runAtomically<E>(statements: ReadonlyArray<string>, onRows: OnRows<E>): Running<void, E> {
-    // A member runs a lone statement as in autocommit mode, in which the conflict clause `FAIL` keeps rows.
+    // A lone statement is padded with a no-op. Otherwise the member would run it as in autocommit mode, where the
+    // conflict clause `FAIL` keeps the rows that were changed before the failure.
     const all = statements.length === 1 ? [...statements, noOp] : statements
     return Effect.flatMap(this.#requestsOf(all), (requests) => this.#runAll(requests, onRows))
   }
@@ -141,7 +145,7 @@ export class Session {
   readonly begin: Running<void> = Effect.gen({ self: this }, function*() {
     this.#isCommitting = false
     if (this.#open !== undefined) return yield* Errors.invalid("a transaction is already open")
-    // Opened first, so that the statements after a failed BEGIN are not committed one by one.
+    // The transaction opens before `catchUp` can fail, so that statements after a failed BEGIN do not autocommit.
     const transaction = new ClientTransaction(this.#backend, new Transaction(this.#ignoresForeignKeys))
     this.#open = { transaction, changes: 0 }
     yield* Effect.catch(this.#backend.catchUp(this.#readOptions), Errors.unavailable)
@@ -218,8 +222,8 @@ export class Session {
   }
 
   /**
-   * A reply does not name the conflict clause, so this checks the statement and the schema. Also true if the schema is
-   * unreadable.
+   * Whether the statement may have used the conflict clause `FAIL`. A reply does not name the clause, so this searches
+   * the statement and the schema. Returns true if the schema is unreadable.
    */
   #mayUseFailClause({ sql }: Request): Effect.Effect<boolean> {
     if (hasFailClause(sql)) return Effect.succeed(true)

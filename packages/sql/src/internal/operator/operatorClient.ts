@@ -21,7 +21,7 @@ const notReached = (unreachable: Unreachable) => Effect.fail(new NotLeader({ lea
 
 const undecodable = () => new Unknown({ position: undefined, reason: "this version cannot decode the response" })
 
-/** Sends a request once. A member that is unreachable, or that has no database, is a `NotLeader` with the reason. */
+/** Sends a request once. Fails with `NotLeader` and a reason if the member is unreachable or has no database. */
 export const call = Effect.fnUntraced(function*<Payload, A>(
   operator: Operator.Connected,
   node: string,

@@ -2,7 +2,7 @@
  * The registry of a member's running statements, from the application, remote clients and operators. It wraps the
  * member's backend, and stores no parameter values.
  *
- * Each statement runs in its own fiber, so that a cancellation gives its caller an error and does not interrupt it. A
+ * Each statement runs in its own fiber, so that a cancellation fails the statement without interrupting the caller. A
  * write can be cancelled only until it is proposed, because every member must then apply it.
  */
 import type { Raft } from "effect-raft/Raft"
@@ -89,7 +89,7 @@ const rejectedChunk = (rejection: Rejection): Chunk => ({ outcome: { rejection }
 
 export class RunningStatements {
   readonly #clock: Clock.Clock
-  /** Distinguishes the IDs from those before a restart. */
+  /** Distinguishes statement IDs from the IDs issued before a restart. */
   readonly #prefix: string
   readonly #running = new Set<Running>()
   readonly #listeners: Array<Listener> = []

@@ -2,9 +2,11 @@
  * Responds to a damaged database file: one that is corrupt, or that another process has changed.
  *
  * The node serves nothing from the file, raises an alarm, sets the file aside and rebuilds it from another member. A
- * node without other members stops instead, because a node replays its own snapshot and log only at startup. A
- * statement's error is only a suspicion until the integrity check confirms it, so that no statement can take members
- * out of service.
+ * node without other members stops instead, because it can rebuild the file from its own snapshot and log only at
+ * startup.
+ *
+ * If a statement's error suggests corruption, the integrity check must confirm it first. Otherwise a statement could
+ * take members out of service.
  */
 import { CommandUnsupported, type FileControl, type RepairControl, type StateMachine } from "effect-raft/StateMachine"
 import * as Cause from "effect/Cause"
@@ -37,7 +39,10 @@ const pollInterval = 1000
 /** The delay after an integrity check that has found nothing, in milliseconds. */
 const checkInterval = 60_000
 
-/** SQLite's messages for invalid content. Workers report no result codes for node-local errors. */
+/**
+ * SQLite's messages for invalid content. Messages are matched because workers report no result codes for node-local
+ * errors.
+ */
 const suspicious = /malformed|not a database|unsupported file format|disk I\/O error/
 
 interface Found {
@@ -56,7 +61,7 @@ export class FileHealth {
   #found: Found | undefined
   #damages = 0
   #replacements = 0
-  /** The stamp that the writer has last confirmed. */
+  /** The file metadata at the writer's last successful check. */
   #confirmed: Stamp | undefined
   #repair: RepairControl | undefined
   /** The disk usage at the last poll, in bytes. */
@@ -114,7 +119,7 @@ export class FileHealth {
     })
   }
 
-  /** Like `guard`, for a view. An open view keeps reading a file that the node itself has replaced. */
+  /** Like `guard`, for a view. If the node itself replaces the file, an open view keeps reading the old file. */
   guardView(open: Effect.Effect<View, never, Scope>): Effect.Effect<View, never, Scope> {
     return Effect.map(this.guard(open), ({ chunk, read }) => {
       const damages = this.#damages
@@ -155,7 +160,7 @@ export class FileHealth {
       restore: (snapshot) => Effect.map(Effect.andThen(discardDamaged, machine.restore(snapshot)), onRestored),
       repair: {
         discard: Effect.suspend(() => this.#found === undefined ? discard : discardDamaged),
-        // `restore` is not called for a database without commands, because it has no snapshot section.
+        // A rebuild may skip `restore`: a database that has applied no commands has no section in the snapshot.
         onRebuilt: () => {
           onRestored()
           onRebuilt?.()
@@ -204,7 +209,10 @@ export class FileHealth {
     })
   }
 
-  /** Dies if the file is damaged. If its stamp has changed, the writer checks it; this dies if the writer is stuck. */
+  /**
+   * Dies if the file is damaged. If the file's stamp has changed, waits for the writer to check the file, and dies if
+   * the writer is stuck.
+   */
   readonly #verify: Effect.Effect<void> = Effect.suspend(() => {
     if (this.#found !== undefined) return this.#reject(this.#found)
     if (this.isConfirmed("all")) return Effect.void
@@ -253,7 +261,7 @@ export class FileHealth {
     const pollSpace = Effect.suspend(() => {
       onPoll()
       this.diskBytes = diskUsage(file)
-      // The node ignores a request to rebuild while it is finishing an earlier one.
+      // Repeat the request to rebuild, because the node ignores it while finishing an earlier rebuild.
       if (this.#found !== undefined) this.#hasReports.openUnsafe()
       const message = lackOfSpace(file)
       return message === undefined ? Effect.void : raise("room", file, message)

@@ -2,8 +2,8 @@
  * Upgrades the database to format version 2 once all members support it. See `database/formatVersion.ts`.
  *
  * An older member stops applying at the first version 2 command, so it never diverges. To avoid that stall, a node
- * proposes the upgrade only if every member has announced support in its peer metadata. The exception is a cluster
- * that has never had a command: it does not wait for a member that has never connected.
+ * proposes the upgrade only if every member has announced support in its peer metadata. There is one exception: if the
+ * cluster has never had a command, the node does not wait for members that have never connected.
  */
 import type { Raft } from "effect-raft/Raft"
 import { Busy, type Fatal, type NotLeader, type Unknown } from "effect-raft/RaftError"
@@ -20,7 +20,10 @@ const attribute = "sql-format"
 /** The peer metadata that announces the newest format version that this node supports. */
 export const attributes = { [attribute]: "2" }
 
-/** The delay between checks of the members, and after an upgrade that the data prevented, in milliseconds. */
+/**
+ * In milliseconds: the delay between checks of the members' support, and the delay before a retry if the stored data
+ * prevented the upgrade.
+ */
 const [pollInterval, rejectedDelay] = [1000, 60_000] as const
 
 export interface FormatUpgrade {
@@ -49,7 +52,7 @@ const supportOf = ({ peers, status }: Node): Effect.Effect<"all" | "unknown" | "
       : "unknown"
   })
 
-/** The statement that waits for the upgrade did not happen, even if the upgrade may have. */
+/** Converts `Unknown` to `Busy`: the upgrade may have happened, but the statement that waits for it did not. */
 const unknownAsBusy = ({ reason = "the format upgrade has no outcome yet" }: Unknown) =>
   Effect.fail(new Busy({ kind: "Unavailable", retryAfter: 100, reason }))
 

@@ -57,7 +57,8 @@ export class LogBinding implements Part.Disk {
     }
     if (decision.action === "setAside") yield* this.#setAside(decision.category, decision.reason)
     else if (hasStrayJournal) yield* this.#setAside("orphaned", "only its -wal file was left")
-    // A database that is rebuilt from the node's own log may diverge again, so it is compared too.
+    // A file that was truncated or set aside also triggers the divergence check, because a database that is rebuilt
+    // from the node's own log may diverge again.
     this.hadContent = (yield* call("bindToDisk", id)) || isTruncated || decision.action === "setAside"
   })
 

@@ -1,6 +1,7 @@
 /**
- * Lets a write take longer than `requestTimeout`. Raft times out a proposal even while the node is applying it, or a
- * slow command before it. The caller then keeps waiting, and takes its reply from the state machine.
+ * Lets a write take longer than `requestTimeout`. Raft times out a proposal even while the node is still applying that
+ * proposal or an earlier slow command. With this module, the caller keeps waiting, and takes its reply from the state
+ * machine.
  */
 import type { Raft } from "effect-raft/Raft"
 import type { Unknown } from "effect-raft/RaftError"
@@ -39,8 +40,9 @@ interface Waiter extends Proposal {
 }
 
 const complete = ({ after, bytes, reply }: Waiter, { commands, number, replies = [] }: Batch): void => {
-  // Statements have unique seeds, but control commands such as `VACUUM` repeat. An equal command may supply the reply
-  // only if it runs after the proposal, because it then has the same effect.
+  // A proposal is matched to its command by its bytes. Statements have unique seeds, but two control commands such as
+  // `VACUUM` can be identical. An identical command may supply the reply only if it runs after the proposal was made,
+  // because it then has the same effect.
   if (number <= after) return
   const offset = commands.findIndex(({ payload }) =>
     payload.length === bytes.length && Buffer.compare(payload, bytes) === 0

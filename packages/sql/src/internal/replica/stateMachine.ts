@@ -27,7 +27,10 @@ const replyOf = (result: Result): unknown => {
   return result
 }
 
-/** Commands that follow an abandoned entry take effect through the snapshot, so their results are lost. */
+/**
+ * After the node abandons a stuck entry, the following commands take effect through a restored snapshot, so their
+ * results are lost.
+ */
 const orRestored = (count: number) => (defect: unknown): Effect.Effect<ReadonlyArray<Result>> =>
   defect instanceof Error && defect.message === awaitsRestore
     ? Effect.succeed(Array.from({ length: count }, () => ({ alreadyApplied: true })))
@@ -70,7 +73,10 @@ export const make = (
 ): StateMachine["Service"] => {
   /** The latest sample. Pipelined commands never take a new one. */
   let last: Sampled | undefined
-  /** The index of the last command. A restore makes it stale, but the first batch after that is not pipelined. */
+  /**
+   * The index of the last command. A restore makes it stale, which is harmless: only pipelined batches use it, and the
+   * first batch after a restore is not pipelined.
+   */
   let lastIndex: number | undefined
   const onApplied = ({ sampled, tables }: Applied) => {
     last = sampled

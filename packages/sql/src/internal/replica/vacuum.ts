@@ -1,8 +1,9 @@
 /**
  * Turns the statement `VACUUM` into a log command, with which every member rewrites its file.
  *
- * Members use `VACUUM INTO`, which keeps row IDs, where a plain `VACUUM` would renumber them. It still changes the page
- * numbers and the row order of `sqlite_schema`, which statements can read, so all members do it at one log position.
+ * Members use `VACUUM INTO`, which keeps row IDs, whereas a plain `VACUUM` would renumber them. `VACUUM INTO` still
+ * changes the page numbers and the row order of `sqlite_schema`. Statements can read both, so all members must vacuum
+ * at the same log position.
  */
 import type { Raft } from "effect-raft/Raft"
 import type { StateMachine } from "effect-raft/StateMachine"
@@ -87,7 +88,7 @@ export class SnapshotAfterVacuum {
     }
   }
 
-  /** The node logs a snapshot that fails, and retries it. */
+  /** If a snapshot fails, the node itself logs the error and retries. */
   run({ snapshot }: Pick<Raft["Service"], "snapshot">): Effect.Effect<never> {
     return Effect.forever(Effect.all([this.#isDue.await, this.#isDue.close, Effect.ignore(snapshot)]))
   }

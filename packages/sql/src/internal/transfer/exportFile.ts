@@ -8,7 +8,7 @@ export const exportFile = Effect.fnUntraced(function*({ path, publish, step }: W
   const plain = path("plain")
   const run = yield* startTasks(plain)
   const omitted = yield* step("rebuilding indexes", run("makePlain", replica))
-  // Free pages would keep the content of the internal tables and of deleted rows.
+  // Compaction drops the free pages, which still hold the content of the internal tables and of deleted rows.
   yield* step("writing the database", run("compact", replica, plain), plain)
   rmSync(replica)
   const stale = yield* step("checking the database", run("checkPlain", plain))

@@ -14,7 +14,10 @@ export const isReplica = (database: DatabaseSync): boolean => {
   return ["term", "position", "log"].every((name) => columns.includes(name))
 }
 
-/** The internal tables of all format versions. An application's own table could be renamed to a reserved name. */
+/**
+ * The internal tables of all format versions. They are not matched by prefix, because an application's table may have
+ * been renamed to a name with the reserved prefix.
+ */
 const tables = ["", "_commits", "_replies", "_horizons"].map((suffix) => ownTable + suffix)
 
 export const removeInternalTables = (database: DatabaseSync): void => {
@@ -37,8 +40,9 @@ export const addInternalTables = (database: DatabaseSync, position: Position): v
 }
 
 /**
- * Lists the internal table first, as in a database that a member created. Otherwise `files/inspectFile.ts` would assume
- * that the imported rows are in no snapshot. The connection must not be defensive.
+ * Moves the internal table to the first row of `sqlite_schema`, as in a database that a member created. Otherwise
+ * `files/inspectFile.ts` would assume that the imported rows are in no snapshot. The connection must not be in SQLite's
+ * defensive mode.
  */
 export const markAsReplicated = (database: DatabaseSync): void =>
   database.exec(`PRAGMA writable_schema = ON;

@@ -68,7 +68,8 @@ export const commandsBetween = (
   )
 
 /**
- * Streams all writes in the log. Writes before the oldest snapshot are not deduplicated: that needs its session table.
+ * Streams all writes in the log. Writes before the oldest snapshot are not deduplicated, because deduplication needs
+ * the session table from an earlier snapshot.
  */
 export const writesIn = (retained: RetainedLog): Stream.Stream<Write, StorageError | SqlFileError> =>
   Stream.unwrap(Effect.gen(function*() {

@@ -116,8 +116,8 @@ const warningsAbout = ({ index, isSuspect }: Snapshot): ReadonlyArray<string> =>
     : []
 
 /**
- * Writes the database of the newest snapshot before `index` to `file`. Without one, the replay starts with no file. A
- * complete log is preferred to a suspect snapshot.
+ * Finds the newest snapshot before `index`, and writes its database to `file`. If there is no such snapshot, the replay
+ * starts with no file. If the log is complete, snapshots whose state may be wrong (`isSuspect`) are ignored.
  */
 export const restoreBase = Effect.fnUntraced(function*(
   workspace: Workspace,
@@ -130,7 +130,7 @@ export const restoreBase = Effect.fnUntraced(function*(
   for (const base of usable.toSorted((one, other) => other.index - one.index)) {
     const replay = LogReplay.make()
     const applied = yield* extract(workspace, replay, base.bytes, file)
-    // A snapshot is ahead of its index if the node took it while it replayed its log after a restart.
+    // A snapshot's database can be ahead of the snapshot's index, if it was taken during log replay after a restart.
     if ((applied ?? 0) < index) return { replay, base: base.index, warnings: warningsAbout(base) }
     rmSync(file)
   }

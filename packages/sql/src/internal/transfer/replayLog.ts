@@ -22,7 +22,10 @@ interface Options {
   readonly file: string
 }
 
-/** The entries that an operator has skipped. The skip command follows its entry, possibly after `last`. */
+/**
+ * The entries that an operator has skipped. A skip command comes later in the log than the entry that it skips,
+ * possibly after `last`.
+ */
 const skippedIn = ({ base, last, retained }: Options) =>
   retained.entries(base + 1, retained.log.last).pipe(
     Stream.map((entries) =>

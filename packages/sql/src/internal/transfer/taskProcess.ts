@@ -16,7 +16,7 @@ export type Call<A> = <Name extends NameIn<A>>(
   ...args: Parameters<Method<A, Name>>
 ) => Effect.Effect<Awaited<ReturnType<Method<A, Name>>>, SqlFileError>
 
-/** Starts the process. When the scope closes, it is killed and has released its files. */
+/** Starts the process. Closing the scope kills the process, and waits until it has released its files. */
 export const start = Effect.fnUntraced(function*<A>(
   role: Role,
   onEntry: (index: number) => void = () => {}

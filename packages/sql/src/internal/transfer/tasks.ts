@@ -42,7 +42,7 @@ const using = <A>(file: string, work: (database: DatabaseSync) => A): A => {
   }
 }
 
-/** Copies one point in time, without free pages. Unlike a plain `VACUUM`, this keeps all row IDs. */
+/** Makes a consistent copy of the database, without free pages. Unlike a plain `VACUUM`, this keeps all row IDs. */
 const compactInto = (database: DatabaseSync, target: string): void => void database.prepare("VACUUM INTO ?").run(target)
 
 /**
@@ -84,8 +84,12 @@ const problemsIn = (database: DatabaseSync, check: Check): ReadonlyArray<string>
 }
 
 /**
- * The findings that the members' own check accepts, and that must not keep an operator from the rows: a stale full-text
- * index, a value that violates its column's type or `NOT NULL`, and a table that cannot be opened.
+ * Whether a finding is only a warning. The members' own check accepts these findings, so they must not prevent an
+ * export:
+ *
+ * - a stale full-text index
+ * - a value that violates its column's type or `NOT NULL`
+ * - a table that cannot be opened
  */
 const isWarning = (problem: string): boolean =>
   /inverted index|^fts5: |^\S+ value in /.test(problem) || problem.startsWith(uncheckedTable)
@@ -94,7 +98,7 @@ const isWarning = (problem: string): boolean =>
 const assertIntact = (database: DatabaseSync, check: Check): ReadonlyArray<string> => {
   const findings = problemsIn(database, check)
   const problems = findings.filter((finding) => !isWarning(finding))
-  // SQLite stops at the limit, so warnings may hide corruption.
+  // SQLite stops at its limit of findings, so warnings may hide corruption.
   const hidden = problems.length === 0 && findings.length > 0 ? findCorruption(database, check) : undefined
   if (hidden !== undefined) problems.push(hidden)
   if (problems.length > 0) throw new Rejection("Corrupt", `the database is corrupt:${listOf(problems)}`)
@@ -108,8 +112,8 @@ const assertIntact = (database: DatabaseSync, check: Check): ReadonlyArray<strin
 const assertPagesIntact = (database: DatabaseSync): void => void assertIntact(database, "quick_check")
 
 /**
- * Like `assertIntact`, but accepts only a stale full-text index. After a value of the wrong type, for example, an
- * update would corrupt the column's index on every member.
+ * Like `assertIntact`, but the only warning that it accepts is a stale full-text index. If a value of the wrong type
+ * were imported, for example, an update would corrupt the column's index on every member.
  */
 const assertImportable = (database: DatabaseSync): ReadonlyArray<string> => {
   const findings = assertIntact(database, "integrity_check")
@@ -169,7 +173,10 @@ export class TransferTasks {
     })
   }
 
-  /** Turns a replica into a plain database. Format version 1 allowed rows that SQLite cannot index. */
+  /**
+   * Turns a replica into a plain database. Drops the indexes that cannot be rebuilt, because format version 1 allowed
+   * rows that SQLite cannot index.
+   */
   makePlain(file: string): TaskResult {
     return attempt(() =>
       using(file, (database) => {

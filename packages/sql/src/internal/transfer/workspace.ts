@@ -41,7 +41,7 @@ const fileMode = 0o600
 
 const exists = (path: string) => new SqlFileError({ reason: "Target", detail: `${path} already exists` })
 
-/** SQLite would apply a leftover journal to the new file. */
+/** Finds an existing target or a leftover journal of it. SQLite would apply such a journal to the new file. */
 const takenName = (target: string): string | undefined =>
   ["", "-wal", "-journal"].map((suffix) => target + suffix).find((path) => lstatSync(path, { throwIfNoEntry: false }))
 
@@ -76,7 +76,7 @@ const createFor = (target: string): Effect.Effect<string, SqlFileError> =>
     }
   })
 
-/** Creates the directory next to `path`, which must not exist. It is deleted when the scope closes. */
+/** Creates the directory next to `path`. `path` must not exist. The directory is deleted when the scope closes. */
 export const make = Effect.fnUntraced(function*(
   path: string,
   report: (progress: Progress) => void = () => {}
