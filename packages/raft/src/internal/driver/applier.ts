@@ -95,11 +95,11 @@ export class Applier {
   /** The last index that may be applied, and the last index that has been applied. */
   private applyLimit: Index = 0
   private lastApplied: Index = 0
-  /** The last index passed to the state machine, which may reveal its result before `lastApplied` follows. */
+  /** The last index passed to the state machine. Its result may be visible before `lastApplied` is updated. */
   private lastStarted: Index = 0
   /**
-   * The last index reported to the engine. After a rebuild, it tracks `applyLimit` until that limit catches up with
-   * `lastApplied`.
+   * The last index reported to the engine. A rebuild can move `lastApplied` past `applyLimit`, in which case only
+   * `applyLimit` is reported.
    */
   private reported: Index = 0
   private persisted: WriteId = 0
@@ -121,7 +121,7 @@ export class Applier {
   private isDiverged = false
   /** The latest report of each state machine that has diverged since the last restore. */
   private readonly divergences = new Map<string, { reason: string; majority: ReadonlyArray<NodeId> | undefined }>()
-  /** The error of queries while `isDiverged`. */
+  /** The error that queries fail with while `isDiverged` is true. */
   private queryError = divergedError
   private readonly rebuild: Rebuild | undefined
   /** Set while a rebuild uses the state machine. The latch opens once the task in flight has finished. */
@@ -225,7 +225,7 @@ export class Applier {
 
   /** Requests a restore from a snapshot. Pending entries that the snapshot covers are dropped. */
   restore(output: RestoreSnapshot): void {
-    // Only the restore at startup, of the node's own snapshot, waits for no write.
+    // A snapshot from the leader waits for a write. The node's own snapshot, restored at startup, does not.
     if (output.after > 0) {
       if (this.rebuild === undefined) this.divergenceCheck.markAsCopy(output.snapshot.index)
       else this.rebuild.onInstall(output.snapshot)
@@ -271,7 +271,10 @@ export class Applier {
     return this.log.blocked
   }
 
-  /** Whether this node's snapshot may contain a diverged state. `Disputed`: states differ, and no majority decides. */
+  /**
+   * Whether this node's snapshot may contain a diverged state. `Disputed` means that the members' states differ and no
+   * majority has confirmed this node's state.
+   */
   get snapshotTrust(): "Trusted" | "Disputed" | "Diverged" {
     if (this.isDiverged || this.rebuild?.hasSuspectSnapshot === true) return "Diverged"
     return this.divergenceCheck.isDisputed ? "Disputed" : "Trusted"
@@ -295,7 +298,7 @@ export class Applier {
     return failure === undefined ? warnings : [...warnings, `snapshots are failing, so the log is growing: ${failure}`]
   }
 
-  /** Whether the state machine has blocked the event loop since the given time, which is logged separately. */
+  /** Whether the state machine has blocked the event loop since the given time. That case has its own warning. */
   readonly hasBlockedLoopSince = (since: number): boolean => this.log.blockedLoopAt >= since
 
   get run(): Effect.Effect<never, Fatal | StorageError> {
@@ -428,7 +431,8 @@ export class Applier {
     const wasMarked = parts?.isDiverged(id)
     parts?.markDiverged(id, majority === undefined)
     this.divergences.set(id, { reason, majority })
-    // Restart the rebuild for each newly diverged part, to discard it. Otherwise a restart would trust its disk.
+    // Start the rebuild again for each newly diverged part, so that the part's state is discarded. Otherwise the node
+    // would trust the part's files after a restart.
     if (this.isDiverged && parts?.isDiverged(id) === wasMarked) return
     if (!this.isDiverged) this.stopAsDiverged(reason, majority === undefined ? damagedError : divergedError)
     if (parts?.queues?.canRepair(id) !== false) this.rebuild?.start(majority)
@@ -465,7 +469,7 @@ export class Applier {
     this.onRestored(output.snapshot, output.snapshot.index)
   })
 
-  /** Resumes after the snapshot at `position`. The engine has dispatched its entries up to `dispatched`. */
+  /** Resumes after the snapshot at `position`. The engine has dispatched the entries up to `dispatched`. */
   private onRestored(position: LogPosition, dispatched: Index): void {
     this.fromDisk = undefined
     this.blocked.closeUnsafe()

@@ -7,7 +7,7 @@
  * confirmation. Setting it back has no effect.
  *
  * A follower promises its leader to reject candidates for an election timeout, and a wall clock jump must not end that
- * promise early. `slept` is the time added from the wall clock, and `Engine.sleep` extends the promise by it.
+ * promise early. `slept` is the time added from the wall clock, and `Engine.sleep` extends the promise by that amount.
  */
 import type * as Clock from "effect/Clock"
 import { nowOf } from "../../shared/Monotonic.ts"

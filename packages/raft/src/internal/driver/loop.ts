@@ -118,7 +118,8 @@ export const run = (options: Options): Effect.Effect<never, Fatal> => {
 
   const next = (): Effect.Effect<void> | undefined => {
     if (inbox.takeWakeup()) return iterate()
-    // Only when no iteration is due: callers often send a new request immediately, which moves the deadline.
+    // Set the timer only when no iteration is due: callers often send a new request immediately, which moves the
+    // deadline.
     setTimer()
     // If the deadline has already passed, the timer has woken the loop.
     return inbox.takeWakeup() ? iterate() : undefined

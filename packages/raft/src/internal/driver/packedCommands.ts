@@ -22,7 +22,7 @@ export class PackedCommands {
   private readonly numbers: Array<number>
   private count = 0
 
-  /** `capacity` is the maximum number of commands. Faster: a growing array would be copied repeatedly. */
+  /** `capacity` is the maximum number of commands. Preallocating avoids repeated copies of a growing array. */
   constructor(bytes: Uint8Array, capacity: number) {
     this.bytes = bytes
     this.numbers = Array<number>(width * capacity)
@@ -98,8 +98,8 @@ export class PackedCommands {
   /**
    * Returns a function that decodes the payload of command `i`. Invalid UTF-8 decodes to the empty string.
    *
-   * The first call decodes all payloads and the bytes between them in one pass, which is three times faster. That
-   * result is usable only if it is all ASCII, so that each byte is one character.
+   * The first call decodes all payloads and the bytes between them in one pass, which is three times faster than
+   * decoding each payload. The result is usable only if it is all ASCII, so that each byte is one character.
    */
   decoder(): (i: number) => string {
     const first = this.startOf(0)
@@ -126,7 +126,7 @@ const decode = (bytes: Uint8Array): string => {
 export type ApplyPacked = (commands: PackedCommands) => Effect.Effect<ReadonlyArray<unknown>>
 
 /**
- * A factory of `ApplyPacked` for a node's context. It is attached to the `apply` function that it replaces, so an
- * application that wraps `apply` still receives every command in its wrapper.
+ * Creates an `ApplyPacked` from a node's context. This factory is attached to the state machine's `apply` function. If
+ * an application wraps `apply`, the wrapper has no attachment, so the node calls the wrapper for every command.
  */
 export const applyPacked = Attachment.make<(context: Context.Context<never>) => ApplyPacked>("applyPacked")

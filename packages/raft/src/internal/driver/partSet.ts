@@ -35,7 +35,10 @@ export interface ComparedMachines {
   readonly ids: ReadonlyArray<string>
   /** The IDs of the state machines that have a state to compare. An alarm ends only when all of them agree. */
   readonly inUse: () => ReadonlyArray<string>
-  /** The state machine that members of the previous version run alone, while there may be such members. */
+  /**
+   * The ID of the only state machine that members on the previous version run. Undefined once there can be no such
+   * member.
+   */
   readonly original: () => string | undefined
   /** Captures all states after the last command that the applier has dispatched. */
   readonly keep: () => ReadonlyArray<readonly [id: string, state: KeptState]>
@@ -54,7 +57,7 @@ export interface Queues extends ComparedMachines {
   readonly rebuildsVerifiablePart: () => boolean
 }
 
-/** A call to the state machine of a part that has not returned yet. Each call has its own object. */
+/** A call in flight to a part's state machine. Each call has its own object. */
 export interface RunningCall {
   readonly part: string
   /** What the call does, for an alarm. */
@@ -62,19 +65,26 @@ export interface RunningCall {
 }
 
 export interface PartSet {
-  /** Whether a part's disk may contain commands after `applied`. Snapshots and state hashes must wait for the log. */
+  /**
+   * Whether a part's disk may contain commands after `applied`. If so, snapshots and state hashes must wait until the
+   * log has been applied that far.
+   */
   readonly isAhead: (applied: Index) => boolean
   /**
    * Marks a state machine as diverged, so that the next restore replaces its state. `isDeclared` means that the state
-   * machine has reported its current state as wrong. A comparison may concern a state that has been replaced since.
+   * machine has reported its current state as wrong. Otherwise the mark comes from a hash comparison, which may concern
+   * a state that has since been replaced.
    */
   readonly markDiverged: (id: string, isDeclared: boolean) => void
-  /** Whether a part is still marked as diverged. A restore keeps a mark that is set after it has passed that part. */
+  /**
+   * Whether a part is still marked as diverged. A mark survives a restore if it was set after the restore had processed
+   * that part.
+   */
   readonly isDiverged: (id: string) => boolean
   /** Called once a snapshot has replaced the state. */
   readonly restored: () => void
   readonly status: (applied: Index) => ReadonlyArray<PartStatus>
-  /** The calls in flight, except restores, of the parts that do not report stuck entries themselves. */
+  /** The calls in flight. Excludes restores, and calls to parts that report stuck entries themselves. */
   readonly running: () => ReadonlyArray<RunningCall>
   /** Passes an operator's request to a part. */
   readonly request: (

@@ -145,9 +145,9 @@ export class ApplyQueue {
   }
 
   /**
-   * Returns the result of a query, or a `QueuedResult`. The query follows all earlier commands. It may also follow
-   * later ones, which are committed too, so that queries do not split batches. It is skipped if its caller stops
-   * waiting, because retries would otherwise add to the backlog that caused them.
+   * Returns the result of a query, or a `QueuedResult`. The query runs after all earlier commands. To avoid splitting a
+   * batch, it may also run after later commands, which is safe because they are committed too. The query is skipped if
+   * its caller stops waiting. Otherwise each timeout and retry would add to the backlog.
    */
   read(query: (applied: Index) => Effect.Effect<unknown>, dispatched: Index): unknown {
     const { id } = this.part
@@ -229,7 +229,7 @@ export class ApplyQueue {
       if (isUnsupported ? replies.length > commands.length : replies.length !== commands.length) {
         throw new Error(`${this.part.id} returned ${replies.length} replies for ${commands.length} commands`)
       }
-      // The applier reports the failures among the replies that it receives directly.
+      // If the applier received only placeholders, report the failures here. Otherwise the applier reports them.
       if (batch.replies !== undefined) this.#reportFailures(commands, replies)
       if (isUnsupported) return this.#stopAt(commands, replies.slice(0, -1), last)
       this.#batches.shift()

@@ -4,8 +4,8 @@
  *     typed services    [ …
  *     a part            0xFF "P" │ size 1 │ ID │ command
  *
- * A part with `recognizes` has no prefix. So the log of a node that ran only typed services, or only such a part, is
- * also the log of a node that runs both.
+ * A part with `recognizes` has no prefix. A node that ran only typed services, or only such a part, can therefore keep
+ * its log when it starts to run both.
  */
 import * as Text from "../../shared/Text.ts"
 

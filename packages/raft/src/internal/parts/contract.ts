@@ -41,26 +41,27 @@ export interface Log {
 }
 
 /**
- * The operations of a state that outlives the process. After a restart, the node skips the commands that the state
- * contains, and skips the part's snapshot unless it is newer.
+ * The operations on a state that the part stores on its own disk. After a restart, the node skips the commands that
+ * this state already contains. The node restores the part's snapshot only if the snapshot is newer than this state.
  *
  * Store the position of the last command atomically with each batch, and include it in snapshots. No fsync is needed,
- * because the log and the snapshot repair a lost tail.
+ * because the node recovers lost writes from the log and the snapshot.
  *
  * @category models
  * @since 0.1.0
  */
 export interface Disk {
   /**
-   * Binds the state to the log, before any other call. If the state was stored with another `log.id`, set it aside, or
-   * fail, which fails the node's layer. Then store `log.id`.
+   * Binds the state to the log, before any other call. If the state was stored with another `log.id`, either set the
+   * state aside or return an error, which fails the node's layer. Then store `log.id`.
    */
   readonly bind: (log: Log) => Effect.Effect<void, StorageError>
   /** Returns the position of the last command in the state; term and index 0 if there is none. */
   readonly position: Effect.Effect<LogPosition>
   /**
    * Sets the state aside and continues with an empty one, bound to the same log. The node calls it if the committed log
-   * does not contain `position`, as after a disaster recovery. The state may then be the only copy of some commands.
+   * does not contain `position`, as after a disaster recovery. Do not delete the old state, because it may be the only
+   * copy of some commands.
    */
   readonly reset: Effect.Effect<void>
 }
@@ -68,9 +69,9 @@ export interface Disk {
 /**
  * `propose` and `read` of `Raft`, addressed to one part.
  *
- * A caller waits up to `requestTimeout` for the part's apply queue, in addition to the wait for the log. A command then
- * fails with `Unknown`, and a query with `Busy`. Commands also fail with `Busy` while the queue is full, and until all
- * members run the part.
+ * A caller waits up to `requestTimeout` for the part's apply queue, in addition to the wait for the log. After that
+ * timeout, a command fails with `Unknown`, and a query with `Busy`. Commands also fail with `Busy` while the queue is
+ * full, and until all members run the part.
  *
  * @category models
  * @since 0.1.0
@@ -102,9 +103,9 @@ export interface Connected<Client> {
   /** The operations for remote clients. Without it, only the node's own process can use the part. */
   readonly served?: Served | undefined
   /**
-   * Handles `requestPart` of an `Operator`, whose name is `by`. It runs once per request, outside the apply queue, and
-   * the stream is consumed at the operator's pace. The operator receives the `message` of an error. A node with
-   * `allowsRemoteChanges: false` rejects all requests.
+   * Handles an `Operator`'s `requestPart` call; `by` is the operator's name. The handler runs once per request, outside
+   * the apply queue, and the stream is consumed at the operator's pace. The operator receives the `message` of an
+   * error. A node with `allowsRemoteChanges: false` rejects all requests.
    */
   readonly onRequest?:
     | ((request: Schema.Json, by: string) => Stream.Stream<Uint8Array, { readonly message: string }>)
@@ -146,9 +147,10 @@ export interface Definition<Self, Client> {
   /** Peer metadata, which is added to the node's `attributes`. */
   readonly attributes?: Readonly<Record<string, string>> | undefined
   /**
-   * Only for a state machine that has run on `Raft.layer` before, and whose logs and snapshots must stay valid. Returns
-   * whether a command, or the first 16 bytes of a snapshot, belong to it. They are then stored without the part's ID,
-   * and must not start with `[` or 0xFF. A node can have one such part.
+   * Only for a state machine that has run on `Raft.layer` before, and whose logs and snapshots must stay valid.
+   * Receives a command or the first 16 bytes of a snapshot, and returns whether the bytes belong to this part. The
+   * part's commands and snapshots are then stored without the part's ID, and must not start with `[` or 0xFF. A node
+   * can have one such part.
    */
   readonly recognizes?: ((bytes: Uint8Array) => boolean) | undefined
 }

@@ -24,7 +24,7 @@ export const isInLog = (log: Log.Log, position: LogPosition): boolean =>
  */
 type Outcome = "Committed" | "Lost" | "Compacted"
 
-/** Waits until `position` is either committed or can no longer commit. */
+/** Waits until `position` is committed or can no longer commit. */
 export const outcomeOf = Effect.fnUntraced(
   function*(raft: Pick<Raft["Service"], "outcomeOf" | "summary">, position: LogPosition): Effect.fn.Return<Outcome> {
     /** An entry of a later term at a lower index. If it commits, `position` never will. */

@@ -22,8 +22,8 @@ import { lostReply } from "./replies.ts"
 const maxDetailsLength = 4096
 
 /**
- * The last command of a part that was restored from a snapshot without sections, and has no position of its own. No
- * real command has term 0.
+ * A placeholder for the position of a part's last command. It is used if the part was restored from a snapshot without
+ * sections, and no disk reports the position. No real command has term 0.
  */
 const unknownLast: LogPosition = { term: 0, index: 1 }
 
@@ -52,9 +52,12 @@ export class HostedPart {
   /** Closed until `#unconfirmed` is either committed or can no longer commit. */
   readonly #isConfirmed = Latch.makeUnsafe(true)
   #unconfirmed: LogPosition | undefined
-  /** The disk's last command, if only a snapshot can confirm it. Any call other than that restore resets the state. */
+  /**
+   * The disk's last command, if only a snapshot can confirm it. The next call resets the state, unless that call
+   * restores a snapshot that confirms the command.
+   */
   #compacted: LogPosition | undefined
-  /** `Replaced`: the part has restored its section, but the node has not finished the snapshot. */
+  /** `Replaced`: the part has restored its section, but the node is still restoring the rest of the snapshot. */
   #trust: "Trusted" | "Diverged" | "Discarded" | "Replaced" = "Trusted"
 
   constructor({ id, recognizes }: Definition<unknown, unknown>, { machine, report }: Opened<unknown>) {
@@ -148,7 +151,10 @@ export class HostedPart {
     return this.#stored.index > applied || !this.#isConfirmed.isOpen()
   }
 
-  /** The index up to which the disk had the part's commands at startup or after a restore; 0 until it is confirmed. */
+  /**
+   * The index up to which the disk had the part's commands at startup or after a restore; 0 until the disk's history is
+   * confirmed.
+   */
   get storedIndex(): Index {
     return this.#isConfirmed.isOpen() && this.#compacted === undefined ? this.#stored.index : 0
   }
@@ -167,9 +173,9 @@ export class HostedPart {
   }
 
   /**
-   * Restores a section of a snapshot, unless the disk contains the last command that its `entry` names. Comparing with
-   * the snapshot's index instead would copy the state on every restart, because commands of other services advance that
-   * index.
+   * Restores a section of a snapshot, unless the disk already contains the section's last command (`entry.last`).
+   * Comparing with the snapshot's index instead would copy the state on every restart, because commands of other
+   * services advance that index.
    */
   restore<E>(bytes: Stream.Stream<Uint8Array, E>, entry: Entry | undefined): Effect.Effect<void, E> {
     const known = entry === undefined || isUnknown(entry) ? undefined : entry

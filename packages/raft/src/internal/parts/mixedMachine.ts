@@ -1,4 +1,4 @@
-/** Presents the typed services and the parts of a node as one `StateMachine`. They share the log, and no state. */
+/** Presents the typed services and the parts of a node as one `StateMachine`. They share only the log. */
 import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as SnapshotSections from "../../shared/SnapshotSections.ts"
@@ -106,7 +106,10 @@ const restoreOf = ({ queues, replayLimit, router, typed }: Options): Machine["re
     }))
 }
 
-/** Skips the parts that have had no command: a snapshot has no section for them, and some members may not run them. */
+/**
+ * Combines the parts' `Repair.verify`. Skips the parts that have had no command: a snapshot has no section for them,
+ * and some members may not run them.
+ */
 const verifyOf = (queues: Options["queues"]): Repair["verify"] => {
   const all = queues.flatMap(({ part }) => {
     const verify = part.machine.repair?.verify

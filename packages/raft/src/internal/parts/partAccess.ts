@@ -1,4 +1,7 @@
-/** Proposals and queries on a node with parts: they wait for the rolling upgrade and for the apply queues. */
+/**
+ * Proposals and queries on a node with parts: both wait for the apply queues. A proposal first waits until all members
+ * run its state machine.
+ */
 import * as Effect from "effect/Effect"
 import type { Raft } from "../../Raft.ts"
 import { Busy, type Fatal, NotLeader } from "../../RaftError.ts"
@@ -24,7 +27,7 @@ export interface Options {
 /** The retry delay suggested to callers, in milliseconds. */
 const retryAfter = 1000
 
-/** Holds the commands of a state machine until all members run it. */
+/** Creates a gate that delays a state machine's commands until all members run that state machine. */
 export const gateOf = ({ feed, raft, requestTimeout, router }: Options, id: string): Gate => {
   const isOpen = () => router?.isCommon(id) !== false
   const opened: Effect.Effect<void, Fatal> = Effect.suspend(() =>

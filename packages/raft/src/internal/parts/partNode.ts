@@ -59,7 +59,8 @@ const machineOf = Effect.fnUntraced(function*(
     .toSorted((left, right) => Number(left.machine.disk !== undefined) - Number(right.machine.disk !== undefined))
     .map((part) => new ApplyQueue(part, () => Monotonic.nowOf(clock)))
   for (const queue of queues) yield* queue.start
-  // Without a disk, a restart restores the whole snapshot, so the engine's limit on the replay is sufficient.
+  // If no part has a disk, a restart restores the whole snapshot, and the engine's snapshot schedule is enough to bound
+  // the replay.
   const hasDisk = parts.some(({ machine }) => machine.disk !== undefined)
   const replayLimit = new ReplayLimit(hasDisk ? (yield* RaftConfig).snapshotEntries : Number.POSITIVE_INFINITY)
   const router = new Router({ hasTyped: typed !== undefined, queues, onVolatile: replayLimit.add })
@@ -76,7 +77,10 @@ const binding = (storage: Storage["Service"], parts: ReadonlyArray<HostedPart>):
     )
 })
 
-/** Whether a command is for this node. A part with `recognizes` may have logged invalid commands while it ran alone. */
+/**
+ * Whether a command is for this node. A part with `recognizes` also owns unrecognized commands without a prefix,
+ * because it may have logged invalid commands while it ran alone.
+ */
 const isOwn = (parts: ReadonlyArray<HostedPart>, hasTyped: boolean) => (command: Uint8Array): boolean =>
   TypedCommands.isTyped(command)
     ? hasTyped

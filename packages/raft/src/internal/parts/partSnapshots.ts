@@ -56,7 +56,7 @@ export const restore = Effect.fnUntraced(
 
 /**
  * The resources of one snapshot of a node, such as a database's read transaction. Each part's stream is opened as soon
- * as it exists, so that its finalizers run even if the snapshot is abandoned before its section.
+ * as it exists, so that its finalizers run even if the snapshot is abandoned before that part's section is written.
  */
 export class OpenSnapshot {
   readonly #scope = Scope.makeUnsafe()

@@ -1,9 +1,10 @@
 /**
  * Bounds the commands that a node applies again after a restart.
  *
- * The engine takes the next snapshot when the log is as large as the previous snapshot. Alongside a database of 1 GB,
- * that is 20 million typed commands, which a restart replays while the database skips the commands that it contains. So
- * the node also requests a snapshot after a fixed number of commands whose state is only in memory.
+ * The engine takes the next snapshot when the log is as large as the previous snapshot. If that snapshot includes a 1
+ * GB database, the log can grow to 20 million commands of typed services. After a restart, the database skips the
+ * commands that it already contains, but the typed services must replay all of theirs. So the node also requests a
+ * snapshot after a fixed number of commands whose state is only in memory.
  */
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
@@ -38,7 +39,7 @@ export class ReplayLimit {
   /** Requests a snapshot whenever the limit is reached, until the node stops. */
   run(snapshot: Effect.Effect<unknown, Fatal | Unknown>): Effect.Effect<void> {
     const request = Effect.andThen(this.#isReached.await, Effect.andThen(Effect.sync(() => this.reset()), snapshot))
-    // The engine keeps a request that has timed out.
+    // A timeout needs no retry, because the engine keeps the request.
     return Effect.ignore(Effect.forever(Effect.catchTag(request, "Unknown", () => Effect.void)))
   }
 }

@@ -3,8 +3,8 @@
  * them synchronously, and to the apply queue of each part.
  *
  * It also tracks which state machines all members run. A member of the previous version skips the commands of a state
- * machine that it lacks, and would diverge. So these commands wait until the cluster has enabled the capability
- * `runs <id>`, unless the log or the snapshot already has commands of that state machine.
+ * machine that it lacks, and would diverge. So a state machine's commands are not admitted until the cluster has
+ * enabled the capability `runs <id>`, unless the log or the snapshot already has commands of that state machine.
  */
 import * as Effect from "effect/Effect"
 import { typedId } from "../../shared/SnapshotSections.ts"
@@ -23,7 +23,7 @@ export interface Options {
   readonly onVolatile: (count: number) => void
 }
 
-/** The state machine of a command, or the reply if it has none. */
+/** The state machine that owns a command. If there is no owner, the error reply to the command. */
 type Owner = ApplyQueue | "typed" | CommandFailed | CommandUnsupported
 
 /** One part's commands in a batch, and their offsets in it. */
@@ -75,7 +75,7 @@ export class Router {
     return id === typedId ? this.isTypedUsed : (this.queueOf(id)?.part.last ?? 0) > 0
   }
 
-  /** The state machine that the cluster ran alone, until it has enabled another. */
+  /** The state machine that the cluster originally ran alone. Undefined once the cluster has enabled another. */
   get original(): string | undefined {
     const [first, ...others] = this.ids.filter((id) => this.isCommon(id))
     return others.length === 0 ? first : undefined
@@ -120,7 +120,8 @@ export class Router {
       if (owner === undefined && (isTyped || CommandFormat.idIn(payload) !== undefined)) {
         return [...owners, Routing.unsupported(payload)]
       }
-      // A part that ran alone received unrecognized commands, so it must still receive them.
+      // While a part ran alone, it also received the commands that it did not recognize. A replay must route those
+      // commands the same way.
       const isUsed = (queue: ApplyQueue) => queue.part.last > 0 || owners.includes(queue)
       owners.push(
         owner ?? queues.find((queue) => queue.part.recognizes !== undefined && isUsed(queue)) ??

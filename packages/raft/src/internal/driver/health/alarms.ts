@@ -20,7 +20,8 @@ export interface Alarm {
    * - `command`: a command handler threw, which is a bug in the application.
    * - `state`: the states of the nodes have diverged.
    * - `room`: the disk is almost full.
-   * - `stuck`: the state machine cannot finish an entry or a call. This alarm ends when it is finished or skipped.
+   * - `stuck`: the state machine cannot finish an entry or a call. The alarm ends when that work finishes or is
+   *   skipped.
    */
   readonly kind: string
   /** The node, command or entry that the alarm concerns. */
@@ -98,7 +99,10 @@ export class Alarms {
     this.write()
   }
 
-  /** Raises an alarm for a command that threw, unless it was cleared and the entry is replayed after a restart. */
+  /**
+   * Raises an alarm for a command that threw. A restart replays the log, so the same entry may throw again. If an
+   * operator has already cleared that entry's alarm, the alarm is not raised again.
+   */
   commandThrew(index: Index, command: string, message: string): void {
     this.lastEntry = index
     if (index > this.cleared) this.raise("command", command, message)

@@ -31,7 +31,7 @@ export const run = ({ alarms, id, stateBytes, storage }: Options): Effect.Effect
   if (storage.watch === undefined) return Effect.never
   const warn = (message: string) =>
     Effect.suspend(() => {
-      // If an operator clears the alarm without freeing space, it is raised again.
+      // If an operator clears the alarm without freeing space, the alarm is raised again.
       if (alarms.has("room", id)) return Effect.void
       const warning = `${id}: ${message}`
       alarms.raise("room", id, warning)

@@ -9,7 +9,8 @@
  * Capturing a state is free, but hashing it takes as long as writing a snapshot. The leader therefore waits a hundred
  * times that long before the next check, and hashing yields to other fibers.
  *
- * A restarted node replays its log, possibly with another version. If no new entry follows, it requests a check itself.
+ * A restarted node replays its log, possibly with another version. If no new entry triggers a check, the node requests
+ * a check itself.
  */
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
@@ -61,9 +62,7 @@ export interface Options {
 const minInterval = 10
 const maxInterval = 1000
 
-/**
- * The leader repeats a request after this many milliseconds if a member has not responded, e.g. because it was down.
- */
+/** The leader repeats a request after this many milliseconds if a member, which may be down, has not responded. */
 const responseTimeout = 10_000
 
 /** The backoff for checks after startup. Under write load, a new entry arrives before the first delay ends. */
@@ -80,19 +79,23 @@ const burstMillis = 500
 const urgentTimeout = 250
 
 /**
- * How long a snapshot waits for a comparison, in milliseconds, plus twice the duration of the last comparison. It
- * exceeds the time in which a mismatch becomes a dispute.
+ * The base timeout for a snapshot that waits for a comparison, in milliseconds. Twice the duration of the last
+ * comparison is added to it. The timeout is long enough for a mismatch to be reported first; see `isDisputed`.
  */
 const snapshotTimeout = 3000
 
-/** The index for `markAsCopy` until `Repair.verify` has run. */
+/** The index to pass to `markAsCopy` if no comparison may confirm the copy until `Repair.verify` has run. */
 export const unverified = Number.MAX_SAFE_INTEGER
 
 const never = Number.POSITIVE_INFINITY
 
 /**
- * Without `state`, requests the hash at index `after`. With it, reports the hash and its cost in milliseconds. With
- * `isUrgent`, requests that the leader starts a check immediately. `isCopy` marks the hash of an unconfirmed copy.
+ * A message of the divergence check:
+ *
+ * - With `isUrgent`, it requests that the leader start a check immediately.
+ * - With `state` or `parts`, it reports the hashes at index `after`. `took` is the hashing time in milliseconds, and
+ *   `isCopy` means that the sender's state is an unconfirmed copy; see `stateHashes.ts`.
+ * - Otherwise, it requests the hashes at index `after`.
  *
  * A node with several state machines reports their hashes in `parts`. Its `state` is then only for members that still
  * run a single state machine.
@@ -162,7 +165,10 @@ export class DivergenceCheck {
   /** The slowest member's hashing time in the latest check, in milliseconds. */
   private slowest = { after: 0, took: 0 }
   private interval = minInterval
-  /** Whether no check of a new entry is scheduled. A new entry then wakes the leader, even if a repeat is scheduled. */
+  /**
+   * True unless a check of a new entry is scheduled. A scheduled repeat of the last check does not count. While this is
+   * true, applying a new entry on the leader wakes `run`.
+   */
   private isIdle = true
   /** When this node next requests the hashes at `lastAtStart`; undefined until it has applied that entry. */
   private nextRequestAt: number | undefined
@@ -192,7 +198,7 @@ export class DivergenceCheck {
   private lastHashed: Index = 0
   /** The last snapshot whose state has not been compared yet, and the deadline for that comparison. */
   private uncompared: { readonly index: Index; readonly until: number } | undefined
-  /** The last snapshot for which this node has dropped its hash, and whether the new capture is still due. */
+  /** The last snapshot index at which this node dropped its hash, and whether it must still recapture the state. */
   private rehash = { index: 0, isPending: false }
 
   constructor(options: Options) {
@@ -213,7 +219,7 @@ export class DivergenceCheck {
     return this.captureAt > this.lastApplied ? this.captureAt : never
   }
 
-  /** Whether an alarm names this node, and its state has not matched a majority since. Both facts survive a restart. */
+  /** Whether a `state` alarm names this node, and no majority has matched the node's state since. Survives restarts. */
   get isDisputed(): boolean {
     const { alarms, id } = this.options
     const isAlone = this.members.every((member) => member === id)
@@ -221,7 +227,7 @@ export class DivergenceCheck {
       alarms.all.some(({ about, kind }) => kind === "state" && about.split(", ").includes(id))
   }
 
-  /** Like `isDisputed`, but ignores the state of `member`, which has discarded it. */
+  /** Like `isDisputed`, but ignores `member`, because that member has discarded its state. */
   isDisputedWithout(member: NodeId): boolean {
     if (!this.isDisputed) return false
     const parties = this.parties.filter((each) => each !== member)
@@ -260,8 +266,8 @@ export class DivergenceCheck {
 
   /**
    * Whether this node's snapshot at `index` must wait until its state has been compared with that of `peers`. A leader
-   * starts that comparison. The wait is limited, because a member may never report a hash. A snapshot that replaces a
-   * waiting one keeps its deadline, or a node under load would never complete a transfer.
+   * starts that comparison. The wait is limited, because a member may never report a hash. If a newer snapshot replaces
+   * the waiting snapshot, it inherits the deadline. Otherwise a node under load would never complete a transfer.
    */
   awaitsComparison(index: Index, peers: ReadonlyArray<NodeId>): boolean {
     const { clock, id, membership } = this.options
@@ -362,7 +368,7 @@ export class DivergenceCheck {
     return delay === never ? this.wakeup.await : Effect.timeoutOption(this.wakeup.await, Math.max(1, delay))
   }
 
-  /** Raises a cleared alarm again if this node is blocked. Without a majority, requests a new comparison instead. */
+  /** Handles a cleared alarm. An outvoted node raises it again. If no majority agreed, requests a new comparison. */
   private renewAlarm(): Effect.Effect<void> {
     const { options: { alarms }, ownDivergence } = this
     if (ownDivergence === undefined || alarms.has("state", ownDivergence.members.join(", "))) return Effect.void
@@ -518,15 +524,16 @@ export class DivergenceCheck {
     const { id, membership } = this.options
     const since = Math.max(1, this.ownDivergedAt)
     if (!this.isUnconfirmed || this.lastAgreement([id]) < since) return
-    // A majority that depends on copies ends the dispute only if it includes all parties.
+    // A majority that depends on copies ends the dispute only if the majority includes all of `parties`.
     if (this.hashes.isDecided(this.inUse, since, membership(), id) || this.lastAgreement(this.parties) >= since) {
       this.setUnconfirmed(false)
     }
   }
 
   /**
-   * Confirms this node's copy once a comparison has been decided, because that would have outvoted a wrong source. At
-   * the snapshot's own index, the source's hash may be older than the snapshot, so this node's hash must match too.
+   * Confirms this node's copied state once a comparison has been decided (`StateHashes.isDecided`). If the member that
+   * supplied the copy had a wrong state, that comparison would have outvoted the member. A comparison at the snapshot's
+   * own index counts only if this node's hash matches too, because the supplier's hash may predate the snapshot.
    */
   private confirmCopy(): void {
     const { copiedAt, hashes, options: { id, membership } } = this
@@ -574,8 +581,8 @@ export class DivergenceCheck {
   }
 
   /**
-   * Clears the alarms about members that agree with the majority again. Without a majority, an operator must
-   * investigate.
+   * Clears the alarms about members that agree with the majority again. An alarm that names a majority of the members
+   * stays, because an operator must investigate it.
    */
   private resolveAlarms(): Effect.Effect<void> {
     const { alarms, membership, repairs } = this.options

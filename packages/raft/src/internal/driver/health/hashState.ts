@@ -16,7 +16,7 @@ export const sleepFactor = 4
 
 /**
  * The maximum time charged for one uninterrupted hashing step, in milliseconds. A longer step is treated as a process
- * pause, which would otherwise suspend checks for a hundred times its length.
+ * pause. Charging the whole pause to the time budget would suspend checks for a hundred times as long.
  */
 export const maxStepMillis = 250
 

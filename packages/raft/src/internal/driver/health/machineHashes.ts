@@ -1,6 +1,6 @@
 /**
- * Collects the state hashes of each state machine on a node separately. A combined hash would discard a large database
- * because a counter differs.
+ * Collects the state hashes of each state machine on a node separately. With a combined hash, a mismatch in a small
+ * counter service would make the node discard a large database too.
  */
 import type { Index, NodeId } from "../../../engine/data/LogPosition.ts"
 import type { Membership } from "../../../engine/data/membership/Membership.ts"
@@ -10,7 +10,7 @@ import { type Divergence, StateHashes } from "./stateHashes.ts"
 /** The ID of a node's only state machine. */
 export const sole = ""
 
-/** A member's hashes at one index, by state machine. A state machine may lack one. */
+/** A member's hashes at one index, by state machine. The hash of a state machine may be missing. */
 export type Hashes = ReadonlyArray<readonly [machine: string, state: string]>
 
 export interface MachineDivergence extends Divergence {
@@ -33,7 +33,7 @@ export class MachineHashes {
     for (const [machine, state] of hashes) this.byMachine.get(machine)?.add(after, id, state, now, isCopy)
   }
 
-  /** Returns the hashes that a member has reported. A part may have been too slow for the capture. */
+  /** Returns the hashes that a member has reported. A part's hash is missing if its capture timed out. */
   get(after: Index, id: NodeId): Hashes {
     return [...this.byMachine].flatMap(([machine, hashes]) => {
       const state = hashes.get(after, id)

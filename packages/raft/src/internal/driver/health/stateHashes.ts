@@ -41,7 +41,10 @@ const reportTimeout = 1000
 export const membersOf = (membership: Membership): ReadonlyArray<NodeId> =>
   reachable(membership).flatMap(({ id, isWitness }) => isWitness === true ? [] : [id])
 
-/** Whether a group with equal states includes a majority without its copies, or every voter that holds state. */
+/**
+ * Whether a group of members with equal states can outvote other states. The group must be a majority. Unconfirmed
+ * copies count towards that majority only if the group includes every voter that holds state.
+ */
 const isDecisive = (group: ReadonlyArray<NodeId>, { copies }: Comparison, membership: Membership): boolean =>
   Quorum.isMajority(membership, group.filter((id) => !copies.has(id))) ||
   membersOf(membership).every((id) => group.includes(id) || !isVoter(membership, id)) &&
@@ -106,7 +109,10 @@ export class StateHashes {
     )
   }
 
-  /** Whether, at or after `index`, the state of `id` was in a decisive group, or matched the reports of all `peers`. */
+  /**
+   * Whether a comparison at or after `index` confirms the state of `id`. Either `id` is in a decisive group, or all
+   * `peers` have reported and there is no mismatch.
+   */
   isConfirmed(index: Index, id: NodeId, peers: ReadonlyArray<NodeId>, membership: Membership): boolean {
     return this.isDecided(index, membership, id) || [...this.all].some(([after, comparison]) => {
       const { states } = comparison
@@ -133,7 +139,7 @@ export class StateHashes {
     return membersOf(membership).every((id) => this.get(after, id) !== undefined)
   }
 
-  /** When `findDivergences` stops waiting for the remaining members in a comparison that has a mismatch. */
+  /** The next time at which a comparison with a mismatch stops waiting for missing hashes; see `findDivergences`. */
   nextDeadline(id: NodeId): number {
     const waiting = [...this.all.values()].filter(({ isPending, states }) =>
       isPending && states.has(id) && new Set(states.values()).size > 1

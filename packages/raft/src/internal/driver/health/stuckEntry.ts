@@ -1,6 +1,6 @@
 /**
  * Monitors an entry that the state machine cannot finish: raises an alarm, and lets an operator skip the entry. For a
- * part without `StuckEntries`, it only raises an alarm while a call does not return.
+ * part without `StuckEntries`, skipping is not possible, so the monitor only raises an alarm while a call hangs.
  *
  * The skip command follows the stuck entry in the log, where the applier never reaches it. The monitor therefore reads
  * the committed commands after a slow entry, and passes them to the state machine ahead of time.
@@ -39,10 +39,16 @@ const maxLength = 320
 /** The number of characters of a part's ID that fit into an alarm. */
 const maxIdLength = 190
 
-/** A call to a part is stuck after this many seconds. They are counted in polls, which excludes a process pause. */
+/**
+ * A call to a part is stuck after this many seconds. The time is measured by counting polls, so that a process pause
+ * does not count.
+ */
 const stuckSeconds = 30
 
-/** A snapshot from the leader replaces the log, and any skip command in it. Its restore waits for the stuck entry. */
+/**
+ * The advice if a snapshot from the leader covers the stuck entry. Skipping cannot help, because the snapshot has
+ * replaced the log and any skip command in it. The snapshot cannot be restored while the entry is stuck.
+ */
 const restartAdvice = "restart this node, which then restores a later snapshot"
 
 interface StuckAlarm {

@@ -1,4 +1,7 @@
-/** A JSON codec for side-channel messages. Newer versions may send unknown messages, so a mismatch is not an error. */
+/**
+ * A JSON codec for side-channel messages. Newer versions may send unknown messages, so a message that does not match
+ * the schema is ignored.
+ */
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as Text from "../../../shared/Text.ts"

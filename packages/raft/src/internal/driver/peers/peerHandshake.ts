@@ -26,7 +26,10 @@ type Attributes = Self["attributes"]
 
 const attribute = "effect-raft"
 
-/** The attribute bytes that every transport can carry. Above this size, the node omits its own attribute. */
+/**
+ * The attribute bytes that every transport can carry. Above this size, the node shortens or omits the attributes that
+ * it adds itself.
+ */
 const maxAttributeBytes = 4096
 
 /**
@@ -161,7 +164,10 @@ export class PeerHandshake {
 
   private readonly holdsState = (id: NodeId): boolean => membersOf(Log.membership(this.current.state.log)).includes(id)
 
-  /** Sends `past` to all connected peers if it has changed. Must be called before the new state's messages. */
+  /**
+   * Sends `past` to all connected peers if it has changed. Must be called before the messages of the new engine state
+   * are sent.
+   */
   advertisePast(connection: Connection): void {
     const { current: { state }, advertisedPast: last } = this
     // Fast path, because the loop calls this in every iteration: a confirmed cluster ID never changes.
@@ -173,8 +179,9 @@ export class PeerHandshake {
   }
 
   /**
-   * The capabilities that this node shares with all other members, excluding witnesses. A member without a handshake
-   * yet is assumed to have none, unless it has never participated in the cluster, in which case it is ignored.
+   * The capabilities that this node shares with all other members, excluding witnesses. A member that has not completed
+   * a handshake is assumed to have no capabilities. However, such a member is ignored if it has never participated in
+   * the cluster.
    */
   get common(): ReadonlyArray<string> {
     return this.others.common
@@ -186,8 +193,8 @@ export class PeerHandshake {
   }
 
   /**
-   * Whether a node runs the admission check on the commands that it forwards. A node that lacks one of the `agreed`
-   * capabilities checks by outdated rules, and may forward a command that no member can apply.
+   * Whether a node runs the admission check on the commands that it forwards. False if the node lacks one of the
+   * `agreed` capabilities, because it then uses outdated rules and may forward a command that no member can apply.
    */
   checksCommands(id: NodeId, agreed: ReadonlyArray<string>): boolean {
     if (id === this.current.state.id) return true

@@ -2,8 +2,8 @@
  * Fetches another member's snapshot over the side channel, and serves this node's snapshot to other members.
  *
  * The engine sends a snapshot only to a member that lacks entries. A diverged member has them all, so it pulls a
- * snapshot itself, one chunk at a time. A member whose snapshot is too old takes a new one first. If the state hash
- * does not cover the whole state, that snapshot must also follow a `Repair.verify`.
+ * snapshot itself, one chunk at a time. If the serving member's snapshot is too old, that member takes a new snapshot
+ * first. If the state hash does not cover the whole state, the snapshot must also be taken after a `Repair.verify`.
  */
 import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
@@ -59,7 +59,7 @@ export interface Fetched {
   readonly position: LogPosition
   /** Whether the snapshot was taken after a `Repair.verify`. */
   readonly isVerified: boolean
-  /** Fails before its end unless the bytes match the snapshot's checksum. */
+  /** The stream fails before its last chunk if the bytes do not match the snapshot's checksum. */
   readonly bytes: Stream.Stream<Uint8Array, FetchFailed>
 }
 
@@ -69,7 +69,7 @@ export interface Options {
   readonly exporter: Pick<SnapshotExport, "read">
   /** The index of this node's current snapshot. */
   readonly snapshotIndex: () => Index
-  /** The last applied index; undefined while this node's state or snapshot may be wrong, so `to` must not copy it. */
+  /** The last applied index. Undefined if `to` must not copy this node's state or snapshot, which may be wrong. */
   readonly trustedIndex: (to: NodeId) => Index | undefined
   /** Whether the current snapshot must wait for a comparison with the members other than `to`. */
   readonly awaitsComparison: (to: NodeId) => boolean
@@ -83,7 +83,10 @@ export class PeerSnapshots {
   /** The latest request of each member. */
   private readonly requests = new Map<NodeId, typeof Request.Type>()
   private readonly hasRequests = Latch.makeUnsafe()
-  /** The last `verify`: the applied index after it, and the highest `atLeast` for which it is recent enough. */
+  /**
+   * The result of the last `verify`. `index` is the applied index when it finished. A request whose `atLeast` is at
+   * most `covers` needs no new `verify`.
+   */
   private verified = { index: 0, covers: -1, isApplied: false }
   private lastId = 0
   private awaited: { readonly from: NodeId; readonly id: number; readonly resume: (result: Result) => void } | undefined

@@ -64,7 +64,7 @@ const pollInterval = 50
 const catchUpTimeout = 10_000
 
 /**
- * The maximum size of a leader's snapshot that its receiver verifies, in bytes. Unlike rebuilds, such transfers are
+ * A snapshot from the leader is verified only up to this size, in bytes. Unlike rebuilds, such transfers are
  * routine, and `Repair.verify` delays all writes by one scan of the state.
  */
 const maxVerifiedBytes = 16 * 1024 * 1024
@@ -81,7 +81,10 @@ export class Rebuild {
   private readonly backoff = new Backoff(backoffLimits)
   private readonly verifyBackoff = new Backoff(backoffLimits)
   private nextAttemptAt = Number.NEGATIVE_INFINITY
-  /** The members that are known to agree with the majority. Undefined if no comparison found the divergence. */
+  /**
+   * The members that are known to agree with the majority. Undefined if the state machine itself reported the
+   * divergence.
+   */
   private sources: ReadonlyArray<NodeId> | undefined
   /** A snapshot of this node up to this index may contain the diverged state. */
   private suspectUpTo: Index = -1
@@ -127,7 +130,7 @@ export class Rebuild {
     this.hasCopied.openUnsafe()
   }
 
-  /** Runs the rebuilds, and serves those of other members. It dies only if the state machine does. */
+  /** Runs the rebuilds, and serves snapshots to other members. Dies only on a defect in the state machine. */
   get run(): Effect.Effect<never> {
     return Effect.raceAllFirst([
       this.peers.run,
@@ -136,7 +139,7 @@ export class Rebuild {
     ])
   }
 
-  /** `Repair.verify`, unless there is no third member that could contradict the source of a snapshot. */
+  /** `Repair.verify`. Undefined if there is no third member that could contradict the source of a snapshot. */
   private get verify(): Effect.Effect<boolean> | undefined {
     const { members, repair: { verify } } = this.options
     return verify && members().length > 2 ? Effect.catchDefect(verify, () => Effect.succeed(false)) : undefined
@@ -148,7 +151,7 @@ export class Rebuild {
     yield* this.hasCopied.await
     const commit = current.state.commit
     yield* Effect.sleep(verifyDelay)
-    // A node that lags would time out, and add another scan with each retry.
+    // Wait until this node has caught up. Otherwise `verify` would time out, and each retry would add another scan.
     const isReady = applier.lastApplied() >= commit && !applier.isDiverged() && !applier.isRestorePending()
     if (check.needsVerify && !(isReady && members().includes(current.state.id))) return
     this.hasCopied.closeUnsafe()
@@ -192,7 +195,8 @@ export class Rebuild {
   private readonly replaceSnapshot = Effect.gen({ self: this }, function*() {
     const { applier, requestEntry, takeSnapshot } = this.options
     while (this.hasSuspectSnapshot && !this.isWanted.isOpen()) {
-      // A new snapshot needs a new index. An idle leader appends an entry, because a member may need its snapshot.
+      // A new snapshot needs a new index. An idle leader therefore appends an entry, because another member may be
+      // waiting for the leader's snapshot.
       if (applier.lastApplied() > this.suspectUpTo) yield* Effect.raceFirst(takeSnapshot, this.isWanted.await)
       else requestEntry()
       yield* Effect.sleep(pollInterval)
@@ -224,9 +228,11 @@ export class Rebuild {
     const { applier, current, machine, record } = this.options
     if (!applier.isDiverged() || this.isWanted.isOpen()) return
     const atLeast = Math.max(1, applier.lastApplied(), this.fetchedUpTo)
-    // `verify` is a command, so the snapshot would be ahead of the intact parts and replace their files too.
+    // Skip `verify` unless a diverged part needs it. `verify` appends a command, so the snapshot would be ahead of this
+    // node's intact parts, and the restore would replace their files too.
     const skipsVerify = machine.parts?.queues?.rebuildsVerifiablePart() === false
-    // A source can take minutes, and a part that diverges meanwhile must be discarded without delay.
+    // The source can take minutes to prepare its snapshot, and a part that diverges meanwhile must be discarded without
+    // delay.
     const fetched = yield* Effect.raceFirst(
       this.peers.fetch(source, { atLeast, skipsVerify }),
       Effect.as(this.isWanted.await, undefined)
@@ -238,7 +244,8 @@ export class Rebuild {
       if (waited >= catchUpTimeout) return yield* new FetchFailed({ message: `its log is behind that of ${source}` })
       yield* Effect.sleep(pollInterval)
     }
-    // A pending snapshot from the leader repairs the state too. If it is older, restoring both would undo entries.
+    // A pending snapshot from the leader repairs the state too. If it is older than the fetched snapshot, restoring
+    // both would undo entries.
     if (applier.isRestorePending()) return
     this.fetchedUpTo = position.index
     this.markAsCopy(position.index, !isVerified)

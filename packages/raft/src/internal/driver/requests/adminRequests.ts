@@ -54,8 +54,8 @@ interface Request<E = unknown> extends Caller<E> {
 }
 
 /**
- * How long a snapshot request waits through failed attempts, however long `requestTimeout` is, and the interval at
- * which it checks for a failure from then on. In milliseconds.
+ * A snapshot request tolerates failed attempts for at most `failureTimeout`, even if `requestTimeout` is longer. After
+ * that, the request checks for a failure every `failureInterval`. Both are in milliseconds.
  */
 const [failureTimeout, failureInterval] = [8000, 500] as const
 
@@ -116,7 +116,7 @@ export class AdminRequests {
     })
   }
 
-  /** Transfers leadership. `reason` completes the message "transferred leadership to …, because …". */
+  /** Transfers leadership. `why` completes the message "transferred leadership to …, because …". */
   transfer(to: NodeId, why: string): Effect.Effect<NodeId, TransferFailure> {
     return this.submit({
       why,

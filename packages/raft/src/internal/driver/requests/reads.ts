@@ -78,8 +78,8 @@ export class Reads {
   private readonly wake: () => void
   private readonly executor: ReadExecutor
   /**
-   * Returns undefined if this node's state is within the staleness bound. Otherwise returns the error for the caller,
-   * or `confirm` on the leader, which upgrades the read to a linearizable one.
+   * Returns undefined if this node's state is within the staleness bound. Otherwise the leader returns `confirm`, which
+   * makes the read linearizable, and any other node returns the error for the caller.
    */
   private readonly unfit: (maxAge: number) => NotLeader | "confirm" | undefined
   /** Reads not yet submitted to the engine. They stay queued until a leader is known. */

@@ -26,14 +26,14 @@ import { SnapshotBackpressure } from "./snapshotBackpressure.ts"
 export interface SaveAndRestore {
   /**
    * Starts a snapshot of the current state, which is the state at `index`. Succeeds as soon as the state machine may
-   * continue, with the milliseconds that it took to return the stream.
+   * continue. The result is how many milliseconds the state machine needed to create the stream.
    */
   readonly take: (index: Index) => Effect.Effect<number>
   /** Reports that the state has already passed `index`, so that the engine requests a later snapshot. */
   readonly skip: (index: Index) => void
   /**
-   * Replaces the state with the snapshot. Returns false if a newer snapshot has replaced this one, so that it can no
-   * longer be read; `isWanted` is then also false.
+   * Replaces the state with the snapshot. Returns false if the snapshot can no longer be read because a newer snapshot
+   * has replaced it; `isWanted` is then also false.
    */
   readonly restore: (
     snapshot: Snapshot,
@@ -113,11 +113,11 @@ export const make = Effect.fnUntraced(
       take: Effect.fnUntraced(function*(index) {
         const waiting = untilReplaceable()
         if (waiting !== undefined) {
-          // The engine then requests whichever snapshot is due at that time.
+          // Report a failure after the wait. The engine then requests whichever snapshot is due at that time.
           yield* FiberHandle.run(writing, Effect.andThen(waiting, Effect.sync(() => onFailed(index))))
           return 0
         }
-        // Not in the background: the state machine resumes as soon as this call returns.
+        // Capture the state in the foreground, because the state machine resumes as soon as `take` returns.
         const [elapsed, result] = yield* Effect.timed(Effect.exit(machine.snapshot))
         yield* FiberHandle.clear(writing)
         const written = Exit.isSuccess(result)

@@ -3,8 +3,8 @@
  *
  * No snapshot starts while another is in flight. Under heavy load the log could grow without bound in the meantime, and
  * a restarted node would have to replay all of it. The state machine therefore waits at the entry where the next
- * snapshot would be due: after `snapshotEntries` entries, or when the log since the snapshot is as large as the bytes
- * written so far, whichever comes last.
+ * snapshot would be due: after `snapshotEntries` entries, or when the log since the snapshot is as large as the
+ * snapshot data written so far, whichever comes last.
  */
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"

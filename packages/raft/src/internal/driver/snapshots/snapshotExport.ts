@@ -1,8 +1,8 @@
 /**
  * Lets an operator download the current snapshot in chunks.
  *
- * A new snapshot would replace the one being exported, so it is deferred, as it is while the leader sends a snapshot to
- * a member. An export that stops requesting chunks times out.
+ * A new snapshot would replace the one being exported, so new snapshots are deferred during an export. The same happens
+ * while the leader sends a snapshot to a member. An export that stops requesting chunks times out.
  */
 import * as Effect from "effect/Effect"
 import type { Snapshot } from "../../../engine/data/Log.ts"

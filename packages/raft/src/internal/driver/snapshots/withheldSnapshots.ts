@@ -23,9 +23,10 @@ const peersOf = (state: State, to: NodeId): ReadonlyArray<NodeId> => {
 }
 
 /**
- * Whether a chunk is withheld from a member. Learners are exempt from a dispute, so that an operator can replace
- * members with a chosen state. Until a comparison has covered the snapshot, only its last chunk is withheld, so the
- * transfer and the comparison overlap.
+ * Whether a chunk is withheld from a member. A learner receives the snapshot even if the leader's state is disputed
+ * (`Applier.snapshotTrust`), so that an operator can choose a state and copy it to replacement members. Until a
+ * comparison has covered the snapshot, only the snapshot's last chunk is withheld, so the transfer and the comparison
+ * overlap.
  */
 export const isWithheld = (
   applier: Pick<Applier, "awaitsComparison" | "snapshotTrust">,

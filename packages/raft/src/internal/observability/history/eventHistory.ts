@@ -30,8 +30,9 @@ export interface HistoryEvent {
    *
    * - `started` and `stopped`: the application started or stopped a node.
    * - `failed`: a node stopped with a fatal error.
-   * - `crashed`: a node started without having stopped before.
-   * - `lost` and `returned`: a node that was not stopped ceased to respond to the leader, or responds again.
+   * - `crashed`: a node restarted, and its previous run had recorded no stop.
+   * - `lost`: a node no longer responds to the leader, and has not reported a stop.
+   * - `returned`: a lost node responds again.
    * - `changed`: an operator or an application changed the cluster.
    * - `backup`: a backup was taken.
    */
@@ -42,7 +43,7 @@ export interface HistoryEvent {
   readonly by?: string
 }
 
-/** How many events are retained. Requested and unrequested events each have this limit. */
+/** How many events are retained. The limit applies separately to events with and without `by`. */
 const maxEvents = 50
 
 /** The maximum string lengths, in characters. */
@@ -141,7 +142,7 @@ export class EventHistory {
     for (const node of this.silentSince.keys()) if (!silent.includes(node)) this.silentSince.delete(node)
   }
 
-  /** Records the lost members that respond to this leader, even if an earlier leader recorded their loss. */
+  /** Records `returned` for each lost member that responds again, even if an earlier leader recorded it as `lost`. */
   private checkLost({ id, now, role, settings }: State<Leader>): void {
     for (const progress of role.progress) {
       const { id: node, servedUntil } = progress

@@ -5,8 +5,8 @@
  * the new leader has the reason for its election, so each broadcasts its reason. These messages may be lost, in which
  * case some members lack the reason.
  *
- * The history is persisted in the `OperatorStore`. After startup, a node requests the leaders that it missed from its
- * peers.
+ * The history is persisted in the `OperatorStore`. After startup, a node queries its peers for the leader changes that
+ * it missed.
  */
 import type * as Clock from "effect/Clock"
 import * as Option from "effect/Option"
@@ -143,7 +143,7 @@ export class LeaderHistory {
     return `no contact with ${leader} for ${Math.round(now - heardLeaderAt)} ms`
   }
 
-  /** Undefined if the previous leader started no transfer, or remained the leader after it. */
+  /** Describes the previous leader's transfer. Undefined if it started no transfer, or remained the leader anyway. */
   private transferReason({ heardLeaderAt, leader, settings }: State): string | undefined {
     const { transfer } = this
     if (transfer === undefined || transfer.from !== this.leaders.at(-1)?.leader) return undefined

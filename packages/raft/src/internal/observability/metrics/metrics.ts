@@ -168,7 +168,7 @@ const hostSeries = ({ activity, applier, clock, connection, handshake, status }:
   ]
 }
 
-/** The series of each part. A part that does not report its disk usage has 0. */
+/** The series of each part. A part that does not report its disk usage shows 0 bytes. */
 const partSeries = (status: () => Status): ReadonlyArray<Series> =>
   (status().parts ?? []).flatMap(({ id }, i) => {
     const part = () => status().parts?.[i]

@@ -16,7 +16,7 @@ export const describeVersion = ({ version }: Readonly<Record<string, string>>): 
 /** How long the data size is cached, in milliseconds. */
 const maxAge = 1000
 
-/** The loop reads the status, so a storage error while measuring the size must not stop it. */
+/** Omits the size if measuring it throws. The loop reads the status, and such an error must not stop the loop. */
 const reportOf = (size: () => number): ProcessInfo => {
   try {
     const dataBytes = Math.round(size())

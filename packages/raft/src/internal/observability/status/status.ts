@@ -99,8 +99,8 @@ export const differs = (before: State, after: State): boolean =>
 const none: ReadonlyArray<DiskAlarm> = []
 
 /**
- * Whether this node has just won an election with several voters. Only the winner logs it, so the cluster logs one line
- * per election.
+ * Whether this node has just won an election in a cluster with several voters. Only the winner logs it, so the cluster
+ * logs one line per election.
  */
 export const hasWon = (before: State, after: State): boolean =>
   isLeader(after) && (!isLeader(before) || before.term !== after.term) && Log.membership(after.log).voters.length > 1
@@ -108,7 +108,7 @@ export const hasWon = (before: State, after: State): boolean =>
 /** A problem that this node has detected with another node's disk. */
 export interface DiskAlarm {
   readonly id: NodeId
-  /** Includes the next step. */
+  /** Includes what the operator should do next. */
   readonly logMessage: string
   /** Omits transient details, because it is shown until an operator clears the alarm. */
   readonly alarmMessage: string

@@ -1,8 +1,9 @@
 /**
  * Detects and logs process pauses.
  *
- * The machine was suspended, the process was stopped, or other code blocked the event loop. The node could not respond
- * meanwhile, so the other members may have elected a new leader. Only the node itself can detect this.
+ * A pause means that the machine was suspended, the process was stopped, or other code blocked the event loop. The node
+ * could not respond meanwhile, so the other members may have elected a new leader. Only the node itself can detect
+ * this.
  */
 import * as Effect from "effect/Effect"
 import type { State } from "../../../engine/data/State.ts"
@@ -10,7 +11,7 @@ import type { Oversleep } from "../../driver/timer.ts"
 
 export interface Options {
   readonly current: { readonly state: Pick<State, "id" | "settings"> }
-  /** Whether the state machine has blocked the event loop since the given time, which is logged separately. */
+  /** Whether the state machine has blocked the event loop since the given time. That case has its own warning. */
   readonly hasBlockedLoopSince: (since: number) => boolean
 }
 
