@@ -2,6 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import {
   Chunk,
+  DateTime,
   Effect,
   Exit,
   Graph,
@@ -105,12 +106,15 @@ describe("a Chunk, whose internal nodes are cyclic,", () => {
 
 describe("the state hash", () => {
   const hashOf = ({ ast }: Codec, value: unknown) => [...StateHash.make(ast)(value)].join()
+  const zoned = (timeZone: number) => DateTime.makeZonedUnsafe(0, { timeZone })
   const graphOf = (weight: number) =>
     Graph.directed<number, number>((graph) => void Graph.addEdge(graph, Graph.addNode(graph, 0), 0, weight))
 
   it.each<readonly [string, Codec, unknown, unknown]>([
     ["a declared message", Refused, new Refused({ message: "a" }), new Refused({ message: "b" })],
     ["an error", Schema.ErrorInstance(), new Error("a"), new Error("b")],
+    ["a time zone", Schema.DateTimeZoned, zoned(0), zoned(3_600_000)],
+    ["a record with a type ID as a key", Schema.Json, { "~effect/HashMap": 1 }, { "~effect/HashMap": 2 }],
     ["a pattern", Schema.RegExp, /a/, /b/],
     ["URL parameters", Schema.URLSearchParams, new URLSearchParams("a=1"), new URLSearchParams("a=2")],
     ["a graph", Schema.Graph("directed", Schema.Int, Schema.Int), graphOf(1), graphOf(2)]
@@ -118,6 +122,15 @@ describe("the state hash", () => {
     assert.notStrictEqual(hashOf(schema, one), hashOf(schema, other))
     const opaque = Schema.suspend(() => Schema.HashMap(Schema.Int, schema))
     assert.notStrictEqual(hashOf(opaque, HashMap.make([1, one])), hashOf(opaque, HashMap.make([1, other])))
+  })
+
+  it("covers a symbol key that a transformation encodes", () => {
+    const key = Symbol.for("key")
+    const schema = Schema.Int.pipe(Schema.decodeTo(
+      Schema.Struct({ [key]: Schema.Int }),
+      SchemaTransformation.transform({ decode: (count) => ({ [key]: count }), encode: (value) => value[key] })
+    ))
+    assert.notStrictEqual(hashOf(schema, { [key]: 1 }), hashOf(schema, { [key]: 2 }))
   })
 
   const Keys = Schema.HashSet(Schema.String)
@@ -195,6 +208,17 @@ it.effect("an instance of a subclass is rejected if the schema of its base class
     assert.deepStrictEqual(yield* isStored(Deposit, Object.assign(new Deposit({ a: 1 }), { cached: 1 })), [true, true])
   }))
 
+it.effect("only the declared fields of a subclass decide whether its instance is rejected", () =>
+  Effect.gen(function*() {
+    class Noted extends Deposit.extend<Noted>("Noted")({ note: Schema.optional(Schema.String) }) {}
+    const cached = Object.assign(new Noted({ a: 1 }), { cached: 1 })
+    assert.deepStrictEqual(yield* isStored(Deposit, cached), [true, true])
+    assert.deepStrictEqual(yield* isStored(Deposit, new Noted({ a: 1, note: undefined })), [true, true])
+    class Failed extends Schema.TaggedError<Failed>()("Failed", {}) {}
+    class Explained extends Failed.extend<Explained>("Explained")({ message: Schema.String }) {}
+    assert.deepStrictEqual(yield* isStored(Failed, new Explained({ message: "a" })), [true, false])
+  }))
+
 const bytesOf = (json: string) => Stream.make(new TextEncoder().encode(json))
 
 describe("a snapshot that older versions restored", () => {
@@ -231,6 +255,18 @@ it.effect("enabling exact-types replaces an accepted state with what its snapsho
     yield* restarted.agree?.(abilities) ?? Effect.void
     const [one, other] = [live, restarted].map(({ keep }) => [...keep?.()?.bytes() ?? assert.fail()].join(""))
     assert.strictEqual(one, other)
+  }))
+
+it.effect("exact-types does not rebuild a restored state without Void, which would block the event loop", () =>
+  Effect.gen(function*() {
+    let checks = 0
+    const Counted = Schema.Struct({ b: Schema.Int.check(Schema.makeFilter(() => ++checks > 0)) })
+    const { abilities = [], agree, restore } = yield* machineOf(Schema.Union([Counted, Deposit]))
+    assert.include(abilities, "effect-raft/exact-types")
+    yield* restore(bytesOf(`{"all":[{"b":1}]}`))
+    checks = 0
+    yield* agree?.(abilities) ?? Effect.void
+    assert.strictEqual(checks, 0)
   }))
 
 it("a watch compares each occurrence of a shared object", () => {

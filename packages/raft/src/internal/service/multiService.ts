@@ -314,6 +314,7 @@ const codecsOf = (parts: HostedServices, replace: Replace): Codecs.Codecs => {
       legacy: acceptBy("legacy")
     },
     needsExactTypes: all.some(({ described }) => described.codecs.needsExactTypes),
+    hasVoidMember: all.some(({ described }) => described.codecs.hasVoidMember),
     hasEncodedTag: all.some(({ described }) => described.codecs.hasEncodedTag),
     hasAmbiguousUnion: all.some(({ described }) => described.codecs.hasAmbiguousUnion)
   }

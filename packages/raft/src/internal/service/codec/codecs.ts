@@ -22,7 +22,7 @@ import * as LegacyCheck from "../legacy/stateCheck.ts"
 import { isExhaustion } from "../resourceErrors.ts"
 import * as ChunkPlan from "../snapshot/chunkPlan.ts"
 import type { Conversion } from "../snapshot/partCodec.ts"
-import { hasAmbiguousUnion, isAmbiguous, mayLoseContent } from "./ambiguousUnions.ts"
+import { hasAmbiguousUnion, hasVoidMember, isAmbiguous, mayLoseContent } from "./ambiguousUnions.ts"
 import type * as CompiledParsers from "./compiledParsers.ts"
 import { isMisjudged, isTooDeep, tooDeep } from "./depthLimit.ts"
 import * as FastCommandCodec from "./fastCommandCodec.ts"
@@ -130,6 +130,8 @@ export interface Codecs {
   readonly hasAmbiguousUnion: boolean
   /** Whether a union in the state has a tag that may be absent from its JSON. */
   readonly hasEncodedTag: boolean
+  /** Whether a union in the state has `Schema.Void`, which matches every value. */
+  readonly hasVoidMember: boolean
   /** See `typeCapability`. */
   readonly needsExactTypes: boolean
   /** Hashes a normalized state in steps. */
@@ -337,6 +339,7 @@ export const make = ({ commands, nameOf = (tag) => tag, state }: Definition): Co
     },
     hasEncodedTag: hasEncodedTag(state.ast),
     hasAmbiguousUnion: hasAmbiguousUnion(state.ast),
+    hasVoidMember: some(state.ast, hasVoidMember),
     needsExactTypes: mayLoseContent(state.ast) || isMisjudged(state.ast)
       || some(state.ast, (each) => structOf(each) !== undefined),
     hashState: StateHash.make(state.ast),

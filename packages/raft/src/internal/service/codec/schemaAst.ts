@@ -55,11 +55,15 @@ export const idOf = (ast: SchemaAST.AST): unknown => {
 
 const openTypes: ReadonlyArray<SchemaAST.AST["_tag"]> = ["Any", "Unknown", "ObjectKeyword", "Suspend"]
 
-/** Whether the values of a schema consist only of primitives, arrays and plain objects. */
+/** Whether the values of a schema consist only of primitives, arrays and plain objects without symbol keys. */
 export const isPlainData = (ast: SchemaAST.AST): boolean =>
   !some(ast, (each) =>
     each._tag === "Declaration" || (each._tag !== "Suspend" && openTypes.includes(each._tag))
-    || (each._tag === "Objects" && partsOf(each).length === 0))
+    || (each._tag === "Objects" && (partsOf(each).length === 0 || hasSymbolKeys(each))))
+
+const hasSymbolKeys = ({ indexSignatures, propertySignatures }: SchemaAST.Objects): boolean =>
+  propertySignatures.some(({ name }) => typeof name === "symbol")
+  || indexSignatures.some(({ parameter }) => some(parameter, ({ _tag }) => _tag === "Symbol"))
 
 /** Whether a schema allows arbitrarily deep values. */
 export const isUnbounded = (ast: SchemaAST.AST): boolean =>

@@ -175,10 +175,15 @@ const ofClass = (ast: SchemaAST.AST, accept: Accept): Accept => {
   }
 }
 
-/** Rejects an instance of a subclass if `kept`, which the base class rebuilt from it, lacks one of its fields. */
+/**
+ * Rejects an instance of a subclass if `kept`, which the base class rebuilt from it, lacks one of its declared fields.
+ * Other properties are ignored, because a cache may be filled on only some members.
+ */
 const checkSubclass = (instance: object, kept: object): void => {
   if (Object.getPrototypeOf(instance) === Object.getPrototypeOf(kept)) return
-  const lost = Object.keys(instance).find((name) => !Object.hasOwn(kept, name))
+  const lost = Object.keys(Object(instance.constructor).fields ?? {}).find((name) =>
+    Object.hasOwn(instance, name) && Reflect.get(instance, name) !== undefined && !Object.hasOwn(kept, name)
+  )
   if (lost === undefined) return
   throw new Rejection(`would lose the field ${lost}, because the schema declares only its base class`)
 }

@@ -22,11 +22,13 @@ export const restored = ({ encode, read }: StateCodec, state: unknown): unknown 
 
 /** Returns the state unchanged if it cannot be encoded, or if it still changes after `maxRoundTrips`. */
 export const stabilize = (
-  { rules }: Pick<Codecs, "rules">,
+  { hasVoidMember, rules }: Pick<Codecs, "hasVoidMember" | "rules">,
   snapshots: StateCodec,
   state: unknown,
   rule: StableRule = "normalize"
 ): unknown => {
+  // Visiting a large state blocks the event loop. Without `Schema.Void`, normalization has already converted all types.
+  if (rule === "typed" && !hasVoidMember) return state
   try {
     for (let count = 0, current = state; count <= maxRoundTrips; count++) {
       try {

@@ -5,6 +5,7 @@
  * `Map` and `Set`, which snapshots preserve. It excludes the order of `HashMap` and `HashSet`, which depends on the
  * process and on the version of Effect. Change `version` whenever the hash of any state changes.
  */
+import * as DateTime from "effect/DateTime"
 import * as HashMap from "effect/HashMap"
 import * as HashSet from "effect/HashSet"
 import * as Option from "effect/Option"
@@ -116,9 +117,12 @@ function* fields(value: object, names: ReadonlyArray<string>, visitOf: (name: st
 const declaredIn = (instance: object, names: ReadonlyArray<string>): ReadonlyArray<string> =>
   names.filter((name) => Object.hasOwn(instance, name))
 
-/** Returns the content of a built-in object that has neither enumerable fields nor `toJSON`. */
+/** Returns the content of a built-in object if its enumerable fields or `toJSON` would omit some of it. */
 const contentOfBuiltIn = (value: object): ReadonlyArray<unknown> | undefined => {
   if (value instanceof Error) return [value.name, value.message, value.cause, { ...value }]
+  if (DateTime.isDateTime(value) && DateTime.isZoned(value)) {
+    return [DateTime.toEpochMillis(value), DateTime.zoneToString(value.zone)]
+  }
   return value instanceof RegExp || Reflect.get(value, Symbol.toStringTag) === "URLSearchParams"
     ? [String(value)]
     : undefined
@@ -126,6 +130,10 @@ const contentOfBuiltIn = (value: object): ReadonlyArray<unknown> | undefined => 
 
 /** Adds a value without a schema. */
 const any: Visit = (value, digest) => {
+  // Effect recognizes its types by string keys, which plain data may have too.
+  if (Object.getPrototypeOf(value) === Object.prototype && typeof Reflect.get(value, "toJSON") !== "function") {
+    return fields(value, Object.keys(value), anyAt, digest)
+  }
   if (isUnordered(value)) return unordered(value, any, digest)
   if (isCollection(value) || value instanceof Uint8Array) return ordered(value, anyAt, digest)
   const type = value.constructor
