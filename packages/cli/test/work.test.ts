@@ -27,7 +27,7 @@ const Order = Workflow.make("Order", {
   error: Schema.String,
   idempotencyKey: ({ id }) => id
 })
-/** The activities that have run. `charge` succeeds on its second attempt. */
+/** The activities that have run. `charge` succeeds on its third attempt. */
 const done: Array<string> = []
 const orders = Order.toLayer(Effect.fnUntraced(function*({ id }) {
   if (id === "waits") return yield* DurableDeferred.await(Approval)
@@ -35,7 +35,7 @@ const orders = Order.toLayer(Effect.fnUntraced(function*({ id }) {
   yield* Activity.make({
     name: "charge",
     error: Schema.String,
-    execute: Effect.suspend(() => done.push("charge") < 3 ? Effect.fail("no money") : Effect.void)
+    execute: Effect.suspend(() => done.push("charge") < 4 ? Effect.fail("no money") : Effect.void)
   })
   return id
 }))
@@ -98,15 +98,24 @@ describe("effect-raft work", () => {
 
         assert.match(out, /queue +mails +0 +0 +1 +0/)
         assert.match(out, /mails +mail-1 +.*no address/)
+        assert.deepInclude(yield* effectRaft("retry", "mails", "mail-1", "--activity", "pack"), { code: 2 })
         assert.deepInclude(yield* effectRaft("retry", "mails", "mail-1"), { code: 0 })
         assert.strictEqual(yield* mails.take(Effect.succeed), "hello")
 
         const [, id = ""] = /Order +(\w+) +no money/.exec(out) ?? []
         assert.deepInclude(yield* effectRaft("retry", "Order", "another"), { code: 2 })
+        const retryOnly = (...names: ReadonlyArray<string>) =>
+          effectRaft("retry", "Order", id, ...names.flatMap((name) => ["--activity", name])).pipe(
+            Effect.tap(Effect.flip(Order.execute({ id: "bad" })))
+          )
+        assert.deepInclude(yield* retryOnly("charge", "misspelled"), { code: 2 })
+        assert.deepInclude(yield* retryOnly("pack"), { code: 0 })
+        assert.deepStrictEqual(done, ["pack", "charge"])
+        assert.deepInclude(yield* retryOnly("pack", "charge"), { code: 0 })
         assert.deepInclude(yield* effectRaft("retry", "Order", id), { code: 0, out: `Retrying Order ${id}.` })
         yield* Effect.sleep("1 second")
         assert.strictEqual(yield* Order.execute({ id: "bad" }), "bad")
-        assert.deepStrictEqual(done, ["pack", "charge", "charge"])
+        assert.deepStrictEqual(done, ["pack", "charge", "charge", "charge"])
 
         const { work } = JSON.parse((yield* effectRaft("work", "--json")).out)
         assert.deepInclude(work[0], { kind: "entity", name: "Bank", running: 1 })

@@ -2,6 +2,7 @@
 import type * as Overview from "@effect-raft/stores/Overview"
 import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
+import * as Flag from "effect/cli/Flag"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Connect from "../connection/connect.ts"
@@ -75,10 +76,17 @@ export const command = Command.make(
   Command.withExamples([{ command: "effect-raft work", description: "Check for stuck or failed work" }])
 )
 
-const retryNamed = (name: string, id: string) => ({ failures, retry }: Stores) =>
+/** Retries a failure. Returns the reason if nothing was retried. */
+const retryNamed = (name: string, id: string, activities: ReadonlyArray<string>) => ({ failures, retry }: Stores) =>
   Effect.gen(function*() {
     const failed = (yield* failures).find((each) => each.name === name && each.id === id)
-    return failed === undefined ? 0 : yield* retry(failed)
+    const notFound = `${name} has no failure with ID ${id}`
+    if (failed === undefined) return notFound
+    if (activities.length === 0) return (yield* retry(failed)) > 0 ? undefined : notFound
+    if (failed.kind !== "workflow") return `--activity applies only to workflows, and ${name} is not a workflow`
+    return (yield* retry({ ...failed, activities })) > 0
+      ? undefined
+      : `${notFound} that started all of these activities: ${activities.join(", ")}`
   })
 
 export const retry = Command.make(
@@ -88,14 +96,19 @@ export const retry = Command.make(
       Argument.withDescription("Name of the failed work, as listed by `effect-raft work`")
     ),
     id: Argument.String("id").pipe(Argument.withDescription("ID of the failure, as listed by `effect-raft work`")),
+    activities: Flag.String("activity").pipe(
+      Flag.withMetavar("NAME"),
+      Flag.withDescription("Failed activity to rerun; repeatable. Default: inferred from the workflow's error"),
+      Flag.atLeast(0)
+    ),
     ...Connect.flags
   },
-  ({ id, name, ...connection }) =>
+  ({ activities, id, name, ...connection }) =>
     Connect.using(
       connection,
       Effect.fnUntraced(function*(cluster) {
-        const count = yield* withStores(retryNamed(name, id))(cluster)
-        if (count === 0) return yield* nothingChanged(`${name} has no failure with ID ${id}`)
+        const reason = yield* withStores(retryNamed(name, id, activities))(cluster)
+        if (reason !== undefined) return yield* nothingChanged(reason)
         yield* Output.say(`Retrying ${name} ${id}.`)
       })
     )

@@ -78,6 +78,7 @@ const ofWorkflow = (requests: ReadonlyArray<Stored>, names?: ReadonlyArray<strin
   const run = requests.find(isRun)
   if (run === undefined || exitOf(run) === undefined || (hasResult(run) && !hasFailed(run))) return []
   const activities = lastAttempts(requests)
+  if (names?.some((name) => !activities.some((each) => each.name === name)) === true) return []
   const interrupted = activities.filter((each) => errorsOf(each)?.length === 0)
   const others = requests.filter((each) => each !== run && !isActivity(each))
   const selected = names === undefined
