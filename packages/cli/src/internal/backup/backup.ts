@@ -157,7 +157,7 @@ const requestSnapshot = Effect.fnUntraced(function*(url: string) {
     catch: (cause) => new Failure({ code: 2, sentence: `Request to ${url} failed: ${reasonOf(cause)}` })
   })
   const parsed = status === 200 ? Option.getOrUndefined(decodeResponse(body)) : undefined
-  // Without a snapshot index, the backup could miss acknowledged commands.
+  // The response must contain the snapshot's index. Otherwise the backup could miss acknowledged commands.
   if (parsed !== undefined) return parsed.index
   const message = `Nothing was backed up: ${url} did not take a snapshot. It returned ${status}: ${body}\n`
     + "If the cluster has no leader, run `effect-raft snapshot ID` first and omit --ask"

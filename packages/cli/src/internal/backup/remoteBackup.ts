@@ -14,8 +14,8 @@ import * as Snapshot from "./snapshot.ts"
 const catchUpTimeout = 10_000
 
 /**
- * The nodes to try, in order: followers first, to keep load off the leader, then the leader. Nodes that run an older
- * version may not support the request.
+ * The nodes to try, in order: followers first, to keep load off the leader, then the leader. Several are needed,
+ * because nodes that run an older version may not support the request.
  */
 const candidates = Effect.fnUntraced(function*(cluster: Cluster) {
   const { responses, leader, members } = yield* PollNodes.make(cluster)
@@ -29,7 +29,7 @@ const candidates = Effect.fnUntraced(function*(cluster: Cluster) {
 const backupFailed = (code: 1 | 2, reason: string) =>
   new Failure({ code, sentence: `Nothing was backed up: ${reason}` })
 
-/** Takes a snapshot on the node that includes index `atLeast`, and starts reading it. */
+/** Makes the node take a snapshot that includes index `atLeast`, and starts reading the snapshot. */
 const readFrom = Effect.fnUntraced(function*(cluster: Cluster, id: string, atLeast: LogPosition.Index) {
   yield* Snapshot.untilApplied(cluster, id, atLeast, {
     timeout: catchUpTimeout,
@@ -43,7 +43,7 @@ const readFrom = Effect.fnUntraced(function*(cluster: Cluster, id: string, atLea
   )
   const read = yield* node.readSnapshot
   if (read.snapshot.index >= atLeast) return read
-  // The node has restarted since it applied the entry.
+  // The node had applied entry `atLeast`, so an older snapshot means that the node has restarted since.
   return yield* backupFailed(1, `the snapshot of ${id} lacks acknowledged entry ${atLeast}. Run the command again`)
 }, Effect.mapError((error) => NodeError.toFailure(error)))
 

@@ -121,7 +121,7 @@ export const command = Command.make("restore", { ...flags, skipDatabaseCheck }, 
   ])
 )
 
-/** A check that cannot run must not prevent a restore. */
+/** Fails if the backup's SQL database is corrupt. If the check cannot run, the restore continues. */
 const assertIntact = Effect.fnUntraced(function*(backup: Backup.Backup, file: string) {
   const verdict = yield* Progress.onTerminal(
     Verify.checkDatabase(backup, tmpdir()),

@@ -18,8 +18,9 @@ import * as Progress from "../terminal/progress.ts"
 const commitTimeout = "3 seconds"
 
 /**
- * The leader's commit index, once it covers the entries that earlier leaders have acknowledged. A new leader's index
- * may lag until it commits an entry of its own term (§6.4), which is the only way in which that index advances.
+ * The leader's commit index, once it covers the entries that earlier leaders have acknowledged. A new leader's commit
+ * index may lag until the leader commits an entry of its own term (§6.4). Nothing else advances that index, so it is
+ * enough to wait for any increase.
  */
 const currentCommitIndex = ({ node, status: first }: FindLeader.FindLeader) =>
   first.commit >= first.last ? Effect.succeed(first.commit) : node.status.pipe(
@@ -84,7 +85,7 @@ export const take = Effect.fnUntraced(function*(cluster: Connect.Cluster, nodeId
   )
   if (index === 0) return yield* new Failure({ code: 2, sentence: `${id} did not take a snapshot: ${noCommitIndex}` })
   if (index < (atLeast ?? 0)) {
-    // The node has restarted since it applied the entry.
+    // The node had applied entry `atLeast`, so an older snapshot means that the node has restarted since.
     const message = `The snapshot of ${id} lacks acknowledged entry ${atLeast}. Run the command again`
     return yield* new Failure({ code: 1, sentence: message })
   }

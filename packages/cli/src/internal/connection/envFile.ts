@@ -30,7 +30,7 @@ export const warningOf = (text: string): string | undefined => {
 /** Matches an unquoted member list and the line after it. */
 const memberList = /^[ \t]*(?:export\s+)?(RAFT_members)[ \t]*=[ \t]*(?![ \t"'`])([^\r\n]*)\r?\n([^\r\n]*)/gim
 
-/** An error message for a member list that continues on a second line, which every parser would drop. */
+/** An error message for a member list that continues on a second line, because every parser would drop that line. */
 export const errorOf = (text: string): string | undefined => {
   for (const [, name, value = "", next = ""] of text.matchAll(memberList)) {
     const isOpen = /(^|[,\\])$/.test(value.replace(/\s+#.*$/, "").trim())

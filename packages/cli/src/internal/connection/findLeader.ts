@@ -19,7 +19,7 @@ export class NoLeader extends Data.TaggedError("NoLeader")<{
   readonly unreachable: ReadonlyArray<Unreachable>
   /** Whether at least one node responded. */
   readonly anyResponded: boolean
-  /** The error from the leader that other nodes report, if it is unreachable. */
+  /** If other nodes report a leader that is unreachable, the error from contacting that leader. */
   readonly leader: Unreachable | undefined
 }> {
   override get message() {
@@ -37,7 +37,7 @@ export const namesOf = ({ seeds, operator }: Cluster): Effect.Effect<ReadonlyArr
     return [...members.map(({ id }) => id), ...seeds.filter((name) => !isKnown(name))]
   })
 
-/** Returns the first node that is reported as the leader and confirms it. */
+/** Queries all nodes, follows their leader hints, and returns the first node that reports itself as the leader. */
 export const find = Effect.fnUntraced(function*(cluster: Cluster) {
   const unreachable: Array<Unreachable> = []
   let anyResponded = false

@@ -23,7 +23,10 @@ export const explain = ({ detail, reason }: Unreachable): string => {
   return `${detail.replaceAll(clientId, "this command")}${hint === undefined ? "" : `. ${hint}`}`
 }
 
-/** Like `explain`, for a member's address. A different ID there means that `add` or `move` got a wrong argument. */
+/**
+ * Like `explain`, for a member's address. If the node at that address has a different ID, `add` or `move` got a wrong
+ * argument.
+ */
 export const atAddress = (error: Unreachable): string =>
   error.reason === "Name"
     ? `${error.detail.replaceAll(clientId, "this command")}: use the ID of the node at that address`

@@ -71,7 +71,7 @@ const collect = Effect.fnUntraced(function*(cluster: Connect.Cluster, limit: num
     hashRows(cluster.operator, nodes),
     (error) => nothingChanged(`the comparison failed: ${DataMembers.describe(error)}`)
   ).pipe(Effect.timeoutOrElse({ duration: limit, orElse: () => new Failure({ code: 1, sentence: unfinished }) }))
-  // The first member's membership may have been out of date.
+  // Find the members again, because the node that responded the first time may have had an outdated membership.
   const ids = new Set([...yield* DataMembers.find(cluster)].sort())
   const hashOf = (id: string): Effect.Effect<MemberHash> =>
     hashAt(cluster.operator, id, index).pipe(

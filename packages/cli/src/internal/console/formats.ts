@@ -77,7 +77,10 @@ const table = (): Printer => {
 
 // ---- JSON ----
 
-/** A value that a JSON parser could not return exactly is an object, as in `effect-raft sql log`. */
+/**
+ * Encodes a value as JSON. If a JSON parser could not return the value exactly, it is wrapped in an object, as in
+ * `effect-raft sql log`.
+ */
 const jsonOf = (value: Value): string => {
   if (value instanceof Uint8Array) return `{"blob":"${Buffer.from(value).toString("base64")}"}`
   if (typeof value === "bigint") return Number.isSafeInteger(Number(value)) ? String(value) : `{"integer":"${value}"}`

@@ -31,7 +31,8 @@ export const plan = Effect.fnUntraced(function*(items: ReadonlyArray<Item>) {
     if (kind === "begin") return yield* reject(`the transaction from line ${begin.line} is still open`)
     if (kind === "statement" || kind === "dot") body.push(item)
     else {
-      // A batch takes one request and cannot conflict. A transaction that is rolled back never enters the log.
+      // A transaction that ends in COMMIT and has no dot command runs as a batch, which takes one request and cannot
+      // conflict. Any other transaction runs item by item, and never enters the log if it is rolled back.
       if (kind === "commit" && body.every((each) => each.kind === "statement")) {
         steps.push({ place: `lines ${begin.line} to ${line}`, batch: body.map((each) => each.text) })
       } else for (const each of [begin, ...body, item]) steps.push(stepOf(each))
@@ -62,7 +63,7 @@ export const run = (runner: Runner, steps: ReadonlyArray<Step>): Effect.Effect<v
   const runStep = (step: Step, at: number) =>
     Effect.catch(
       "item" in step ? runner.run(step.item) : session.runAtomically(step.batch, onRows),
-      // A reader such as `head` may exit during the last result.
+      // An output error in the last step is ignored, because a reader such as `head` may exit early.
       (error: RunError) =>
         error._tag === "OutputFailed" && at === steps.length - 1
           ? Effect.void

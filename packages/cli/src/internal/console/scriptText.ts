@@ -4,7 +4,7 @@ import { Buffer, isUtf8 } from "node:buffer"
 import type { Readable } from "node:stream"
 import { type Failure, nothingChanged } from "../terminal/failure.ts"
 
-/** A script is read whole, so that nothing runs if its end is invalid. */
+/** The maximum size of a script. A script is read whole, so that nothing runs if its end is invalid. */
 const maxBytes = 64 * 1024 * 1024
 
 const readAll = async (input: Readable): Promise<Buffer> => {
@@ -21,7 +21,7 @@ const readAll = async (input: Readable): Promise<Buffer> => {
 const encodingOf = (bytes: Buffer): string =>
   ({ fffe: "utf-16le", feff: "utf-16be" })[bytes.toString("hex", 0, 2)] ?? "utf-8"
 
-/** A string or a quoted name, a comment, or any other carriage return. */
+/** Matches a string, a quoted name, a comment, or a carriage return anywhere else. */
 const quotedOrBreak = /'[^']*'|"[^"]*"|`[^`]*`|\[[^\]]*\]|(--[^\r]*|\/\*.*?(?:\*\/|$)|\r)/gs
 
 const withLineFeeds = (sql: string): string =>
@@ -41,7 +41,7 @@ export const decode = (bytes: Buffer): string => {
   if (text.includes("\0")) throw new Error("it contains a NUL character. Save it as UTF-8")
   // Some Windows tools end a file with Ctrl-Z.
   const content = text.endsWith("\u001a") ? text.slice(0, -1) : text
-  // With carriage returns alone, SQLite would read everything after `--` as one comment.
+  // If lines ended in carriage returns alone, SQLite would read everything after `--` as one comment.
   return content.trimEnd().includes("\n") || !content.includes("\r") ? content : withLineFeeds(content)
 }
 

@@ -25,7 +25,10 @@ const noLeaderReasons = (cluster: Connect.Cluster, poll: PollNodes.PollNodes) =>
     (all) => Object.fromEntries(all.flatMap((each) => Option.toArray(each)))
   )
 
-/** Application versions from the peer attribute `version`. A node does not list itself, so two are queried. */
+/**
+ * Application versions from the peer attribute `version`. A node does not list itself as a peer, so two nodes are
+ * queried.
+ */
 const versionsOf = (cluster: Connect.Cluster, { responses, leader }: PollNodes.PollNodes) => {
   const other = [...responses.keys()].find((id) => id !== leader?.id)
   const targets = [leader?.id, other].filter((id) => id !== undefined)

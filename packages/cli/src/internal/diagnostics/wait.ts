@@ -21,8 +21,8 @@ export type Condition = "leader" | "all" | { readonly id: string }
 const pollInterval = 500
 
 /**
- * Why a member is not ready, or undefined if it is. The target `commit` is fixed, because writes continue during the
- * wait.
+ * Why a member is not ready, or undefined if it is ready. The member must reach `commit`, which stays fixed during the
+ * wait, because the leader's commit index keeps advancing with new writes.
  */
 const notReadyReason = (
   id: string,

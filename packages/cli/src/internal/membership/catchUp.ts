@@ -57,8 +57,9 @@ export const progressOf = (cluster: Cluster, id: LogPosition.NodeId): Effect.Eff
   )
 
 /**
- * A string that changes whenever the member makes progress. Undefined if the member is not awaiting promotion or the
- * leader is unavailable: the change then completes, or continues under the next leader.
+ * A string that changes whenever the member makes progress. Undefined if the member is not awaiting promotion, because
+ * the change is then about to complete. Also undefined if the leader is unavailable, because the change then continues
+ * under the next leader.
  */
 const progressKey = (cluster: Cluster, id: LogPosition.NodeId): Effect.Effect<string | undefined> =>
   FindLeader.find(cluster).pipe(

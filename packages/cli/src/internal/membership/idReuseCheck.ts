@@ -1,11 +1,12 @@
 /**
  * Rejects reuse of a former member's ID with an empty disk.
  *
- * A member that was offline may have missed both the removal and the former member's disk ID. It would count the new
- * node's vote as the former member's, although the new node has none of its votes or entries. Together the two could
- * elect a leader that lacks acknowledged commands. An ID therefore stays bound to its disk after removal.
+ * A member that was offline may have missed the removal, and may never have learned the former member's disk ID. It
+ * would count the new node's vote as the former member's, although the new node has none of the former member's votes
+ * or entries. Together, the outdated member and the new node could elect a leader that lacks acknowledged commands. An
+ * ID therefore stays bound to its disk after removal.
  *
- * The check searches the members' event histories. These are bounded, so it is best effort.
+ * The check searches the members' event histories. The histories are bounded, so the check is best effort.
  */
 import type { LogPosition } from "effect-raft/engine"
 import type { Unreachable } from "effect-raft/RaftError"
@@ -18,7 +19,8 @@ import * as UnreachableHints from "../connection/unreachableHints.ts"
 import { nothingChanged } from "../terminal/failure.ts"
 
 /**
- * Event kinds that prove a node was in contact with a leader. `lost` can also be recorded for a node that never ran.
+ * Event kinds that prove a node was in contact with a leader. `lost` is excluded, because it can also be recorded for a
+ * node that never ran.
  */
 const participationKinds: ReadonlyArray<string> = ["started", "stopped", "failed", "crashed", "returned"]
 

@@ -57,8 +57,8 @@ export const replace = (
 }
 
 /**
- * Removes a member. If it is a pending replacement, the replacement is cancelled first so that the old member stays.
- * `Remove` alone would remove both.
+ * Removes a member. If that member is still catching up to replace an old member, the replacement is cancelled first,
+ * so that the old member stays. `Remove` alone would remove both members.
  */
 export const remove = (
   { members, promoting, replacement, voters }: Membership.Membership,

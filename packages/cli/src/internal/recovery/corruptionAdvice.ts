@@ -79,7 +79,7 @@ type Unrepairable = Exclude<Damage, { _tag: "Lost" }>
 const replace = (name: string | undefined): string =>
   `\`${name === undefined ? "effect-raft replace OLD" : commandLine("effect-raft", "replace", name)} NEW HOST:PORT\``
 
-/** Without a readable owner, a SQL database cannot be distinguished from the file of a `SqliteStorage`. */
+/** Advice for a file whose owner is unreadable. It could be either a SQL database or the file of a `SqliteStorage`. */
 const ifDatabase =
   "If this file is the database of @effect-raft/sql (the option `file`), the log can rebuild it: stop the "
   + "node, move the file and its -wal file away, start the node, and skip the other steps. "

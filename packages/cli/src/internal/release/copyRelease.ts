@@ -85,7 +85,7 @@ export const make = Effect.fnUntraced(function*(name: string, directory: string)
   return { folder: yield* forProject(projectOf(directory, root), { root, folder, name }), hash, built }
 })
 
-/** Links a project in a subdirectory to its own part of the checkout. */
+/** If the project is in a subdirectory of the repository, creates a link to the same subdirectory of the checkout. */
 const forProject = Effect.fnUntraced(function*(
   project: string,
   { folder, name, root }: { readonly root: string; readonly folder: string; readonly name: string }

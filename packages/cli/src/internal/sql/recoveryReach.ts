@@ -3,7 +3,10 @@ import type { RaftStatus } from "effect-raft/Raft"
 import * as FormatUnits from "../terminal/formatUnits.ts"
 import * as Table from "../terminal/table.ts"
 
-/** The part ID of `@effect-raft/sql`, which the CLI cannot import statically. It is stored, so it never changes. */
+/**
+ * The part ID of `@effect-raft/sql`, which the CLI cannot import statically. This copy stays valid: the ID is stored on
+ * disk, so it never changes.
+ */
 export const sqlPart = "effect-raft/Sql"
 
 type Reach = Pick<RaftStatus, "recoverableFrom">

@@ -68,7 +68,7 @@ const columns: Readonly<Record<string, (sql: Statistics) => string | number>> = 
   waiting: ({ waitingQueries }) => waitingQueries
 }
 
-/** The maximum number of slow statements shown. The JSON has those of every member. */
+/** The maximum number of slow statements shown. The JSON output has the slow statements of every member. */
 const maxSlow = 5
 
 export interface Section {
@@ -77,7 +77,7 @@ export interface Section {
   readonly rows: ReadonlyArray<ReadonlyArray<string>>
 }
 
-/** The tables that have rows. */
+/** The tables of statistics to display, without the empty ones. */
 export const sectionsOf = (members: ReadonlyArray<Member>): ReadonlyArray<Section> => {
   const slow = members.flatMap(({ id, sql }) => sql?.slowLog.map((each) => ({ ...each, id })) ?? [])
   return [{

@@ -5,7 +5,7 @@ import { escaped, oneLine } from "../terminal/escape.ts"
 type Statement = Write["statements"][number]
 type Value = Statement["params"][number]
 
-/** The display limits: characters per statement and per value, and values and statements per entry. */
+/** The display limits: characters per statement, characters per value, values per statement, statements per entry. */
 const limits = { sql: 300, value: 40, values: 10, statements: 10 }
 
 const shortened = (text: string, length: number): string =>
