@@ -30,7 +30,7 @@ export interface PartLayer<Self, Client = unknown> extends NodeLayer<Self> {
 }
 
 /**
- * Creates a part. It may be anywhere in the list of `Replicated.node`, and can be added in a rolling upgrade.
+ * Creates a part. It may be anywhere in the list passed to `Replicated.node`, and can be added in a rolling upgrade.
  *
  * ```ts
  * const words = Part.make({ id: "app/Words", provides: Words, open: openWords("data/words.db") })
@@ -45,7 +45,7 @@ export const make = <Self, Client>(definition: Definition<Self, Client>): PartLa
   Object.assign(PartNode.layerOf<Self>(definition), { definition })
 
 /**
- * Creates the key of a part's remote client, for the list of `Replicated.client`. The part must return `served`.
+ * Creates the key of a part's remote client, to pass to `Replicated.client`. The part's `connect` must return `served`.
  *
  * ```ts
  * const Remote = Part.remote<"app/Words/Remote">("app/Words")

@@ -8,7 +8,7 @@ import * as SortedMap from "../../SortedMap.ts"
 const Lock = Schema.Struct({
   token: Schema.Int,
   until: Schema.Finite,
-  /** The holder's ticket. If the reply was lost, the holder retries with the same ticket. */
+  /** The unique ID of the holder's request. If the reply was lost, the holder retries with the same ticket. */
   ticket: Schema.optionalKey(Schema.String)
 })
 type Lock = typeof Lock.Type
@@ -126,7 +126,7 @@ export const onDue = (state: State, now: number): State => {
   for (let first = next(updated); first !== undefined && first[0] <= now; first = next(updated)) {
     const [, name] = first
     updated = wakeNext(without(updated, name), name, now)
-    // The holder's process has probably died, and its waiters with it.
+    // The holder's process has probably died. Probe the queue, because it may hold waiters from the same process.
     if (updated.turns !== undefined) updated = { ...updated, turns: Turns.probe(updated.turns, name, now) }
   }
   if (updated.turns === undefined || Turns.due(updated.turns) > now) return updated

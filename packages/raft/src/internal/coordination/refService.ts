@@ -29,7 +29,8 @@ const definitionOf = <A>(value: Schema.Codec<A, unknown>) => ({
     /** A keep-alive: the caller is still computing its new value. */
     Stay: Replicated.command({ payload: ticket }),
     Leave: Replicated.command({ payload: ticket }),
-    // Enables probes of the wait queue, and the rejection of writes that bypass it.
+    // Enables liveness probes of waiters (see `Turns`). From then on, a compare-and-set that bypasses the queue is
+    // rejected.
     ...InternalCommands.hide({ EnableProbes: Replicated.command({}) })
   },
   queries: {
@@ -68,7 +69,7 @@ export const Service =
         Stay: (state, { ticket }, _, now) => [RefState.keepAlive(state, ticket, now), undefined],
         Leave: (state, { ticket }, _, now) => [RefState.leave(state, ticket, now), undefined],
         ...Turns.probeHandlers,
-        // The selector keeps changes to the wait queue from rerunning watches of the value.
+        // With a selector, watches of the value do not rerun when only the wait queue changes.
         Get: Replicated.select(({ value }) => value, (value) => value),
         Read: (state, { ticket }) => ({
           value: state.value,

@@ -62,7 +62,7 @@ export interface Options {
 const minInterval = 10
 const maxInterval = 1000
 
-/** The leader repeats a request after this many milliseconds if a member, which may be down, has not responded. */
+/** The leader repeats an unanswered request after this many milliseconds, because a member may have been down. */
 const responseTimeout = 10_000
 
 /** The backoff for checks after startup. Under write load, a new entry arrives before the first delay ends. */
