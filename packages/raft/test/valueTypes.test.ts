@@ -287,3 +287,18 @@ it("a result without a prototype, as from Object.groupBy, is copied", () => {
   assert.notStrictEqual(Object(copyOf(result)).item, result.item)
   assert.isNull(Object.getPrototypeOf(copyOf(result)))
 })
+
+it.effect.each(["HashMap", "HashSet", "Chunk"])(
+  "a record with the type ID of %s as a key is plain data",
+  (type) =>
+    Effect.gen(function*() {
+      const [schema, value] = [Schema.Record(Schema.String, Schema.Int), { [`~effect/${type}`]: 1 }]
+      const { abilities = [], agree, apply, restore, snapshot } = yield* machineOf(schema, value)
+      yield* agree?.(abilities) ?? Effect.void
+      const payload = serviceOf(schema).encodeCommand("Store", {})
+      const replies = yield* apply([1, 2].map((index) => ({ position: { term: 1, index }, payload })))
+      assert.deepStrictEqual(replies, [undefined, undefined])
+      yield* restore(yield* snapshot)
+      assert.strictEqual(yield* Stream.mkString(Stream.decodeText(yield* snapshot)), JSON.stringify({ all: [value] }))
+    })
+)
