@@ -4,6 +4,7 @@ import { Effect, Exit } from "effect"
 import { DatabaseSync } from "node:sqlite"
 import { largestRowId } from "../src/internal/database/catalog.ts"
 import { Executor } from "../src/internal/database/executor.ts"
+import { runTrial } from "../src/internal/database/trial.ts"
 import { encodeV2 } from "../src/internal/protocol/commandCodec.ts"
 import { command, OneDatabase, request, summarize } from "./OneDatabase.ts"
 import { startMember } from "./singleMember.ts"
@@ -97,10 +98,22 @@ it.live("a repeated statement that computes the last AUTOINCREMENT key does not 
     yield* insert(9)
   }).pipe(Effect.scoped))
 
-it("a full disk stays a node-local error in a statement that computes AUTOINCREMENT keys", () => {
+it.each([
+  "INSERT INTO t VALUES (1 << 3, 1), (NULL, zeroblob(1e6))",
+  `INSERT INTO t (n) VALUES (${largestRowId}), (zeroblob(1e6))`
+])("a full disk stays a node-local error in %s", (sql) => {
   const database = new DatabaseSync(":memory:")
   database.exec("CREATE TABLE t (id INTEGER PRIMARY KEY AUTOINCREMENT, n); PRAGMA max_page_count = 50")
-  const insert = command(request("INSERT INTO t VALUES (1 << 3, 1), (NULL, zeroblob(1e6))"))
+  const insert = command(request(sql))
   const entry = { command: insert, bytes: encodeV2(insert), term: 1, index: 1, now: 0 }
-  assert.throws(() => new Executor(database).apply([entry]), /disk is full/)
+  const executor = new Executor(database)
+  assert.throws(() => runTrial(executor, database, insert), /disk is full/)
+  assert.throws(() => executor.apply([entry]), /disk is full/)
+})
+
+it.each([`${largestRowId}`, "~(1 << 63)"])("a transaction does not report the key %s as a full disk", (key) => {
+  const one = new OneDatabase(undefined, 2)
+  one.run("CREATE TABLE t (id INTEGER PRIMARY KEY AUTOINCREMENT)")
+  assert.include(JSON.stringify(one.begin().execute(`INSERT INTO t VALUES (${key}), (5), (NULL)`)), "maximum row id")
+  assert.property(one.begin().execute(`INSERT INTO t VALUES (${key})`), "rows")
 })

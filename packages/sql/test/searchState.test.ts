@@ -1,14 +1,18 @@
 /** The per-connection state of FTS5 must not reach the log. */
 import { assert, it } from "@effect/vitest"
 import { Effect, Exit } from "effect"
+import { DatabaseSync } from "node:sqlite"
+import { Executor } from "../src/internal/database/executor.ts"
+import { OpenTransaction } from "../src/internal/database/openTransaction.ts"
 import { command, OneDatabase, request } from "./OneDatabase.ts"
 import { clientOf, serve, startMember } from "./singleMember.ts"
 import { temporaryDirectory } from "./temporaryDirectory.ts"
 
 const schema = [
   "CREATE TABLE o (x)",
+  "CREATE TABLE blocks (id INTEGER PRIMARY KEY, block BLOB)",
   "CREATE TABLE fires (x)",
-  "CREATE VIRTUAL TABLE n USING fts5(a)",
+  "CREATE VIRTUAL TABLE n USING fts5(a, locale=1)",
   "CREATE VIRTUAL TABLE old USING fts4(a)",
   "CREATE VIEW v AS SELECT n AS id, a FROM n",
   "CREATE TRIGGER copies AFTER INSERT ON fires BEGIN INSERT INTO o SELECT n FROM n; END",
@@ -33,6 +37,15 @@ it.each<[string, ...Array<string>]>([
   ["SELECT bm25(n) FROM n('*id')"],
   ["SELECT bm25(n) FROM n(?)", "*id"],
   ["INSERT INTO o SELECT block FROM n_data"],
+  ["INSERT INTO blocks SELECT * FROM n_data"],
+  ["SELECT count(*) FROM n_data NATURAL JOIN blocks"],
+  ["INSERT INTO n VALUES (hex(fts5_locale('en', 'a')))"],
+  ["INSERT INTO n VALUES (CAST(fts5_locale('en', 'a') AS TEXT))"],
+  ["INSERT INTO n VALUES (fts5_locale('en', 'a') || '')"],
+  ["INSERT INTO n VALUES (fts5_locale('en', 'a')) RETURNING a"],
+  ["INSERT INTO old VALUES (fts5_locale('en', 'a'))"],
+  ["SELECT rank FROM n('a', fts5_locale('en', 'a'))"],
+  ["CREATE TABLE c (x DEFAULT (fts5_locale('en', 'a')))"],
   ["INSERT INTO o VALUES (fts5_locale('en', 'a'))"]
 ])("rejects %s", (sql, ...params) => {
   assert.include(JSON.stringify(execute(sql, ...params)), "different on each node")
@@ -52,25 +65,41 @@ it.each([
   "DELETE FROM n WHERE n MATCH 'hello'",
   "INSERT INTO n (n) VALUES ('rebuild')",
   "SELECT old, offsets(old) FROM old",
+  "SELECT count(*), sum(length(block)) FROM n_data",
+  "INSERT INTO n VALUES (fts5_locale('en', 'a')), (fts5_locale('de', 'b'))",
+  "INSERT INTO n (rowid, a) SELECT rowid, fts5_locale('en', x) FROM o",
+  "INSERT INTO n (a, rowid) VALUES (fts5_locale('en', 'a'), 7), (fts5_locale('de', 'b'), 8)",
+  "UPDATE n SET a = fts5_locale('en', a)",
+  "SELECT a FROM n WHERE n MATCH fts5_locale('en', 'hello') ORDER BY rank",
+  "WITH hits AS MATERIALIZED (SELECT bm25(n) AS score FROM n('hello')) SELECT DISTINCT score FROM hits ORDER BY 1",
   "DROP TABLE n"
 ])("accepts %s", (sql) => assert.property(execute(sql), "rows"))
 
-it.live("neither a member nor a remote client can store a cursor ID", () =>
-  Effect.gen(function*() {
-    const member = yield* startMember({ file: `${yield* temporaryDirectory}/app.db` })
-    yield* member`PRAGMA trusted_schema = OFF`
-    yield* member.unsafe(schema.join(";"))
-    for (const sql of [member, yield* clientOf({ urls: [yield* serve(member)] })]) {
-      const write = sql`INSERT INTO o SELECT n FROM n`
-      const ignoring = Effect.andThen(Effect.ignore(write), sql`INSERT INTO o VALUES (1)`)
-      for (const each of [write, sql.withTransaction(write), sql.withTransaction(ignoring)]) {
-        assert.isTrue(Exit.isFailure(yield* Effect.exit(each)))
+it.live.each(["a file", ":memory:"])(
+  "neither a member nor a remote client can store a cursor ID in %s",
+  (file) =>
+    Effect.gen(function*() {
+      const member = yield* startMember({ file: file === ":memory:" ? file : `${yield* temporaryDirectory}/app.db` })
+      yield* member`PRAGMA trusted_schema = OFF`
+      yield* member.unsafe(schema.join(";"))
+      for (const sql of [member, yield* clientOf({ urls: [yield* serve(member)] })]) {
+        const write = sql`INSERT INTO o SELECT n FROM n`
+        const ignoring = Effect.andThen(Effect.ignore(write), sql`INSERT INTO o VALUES (1)`)
+        for (const each of [write, sql.withTransaction(write), sql.withTransaction(ignoring)]) {
+          assert.isTrue(Exit.isFailure(yield* Effect.exit(each)))
+        }
+        assert.isEmpty(yield* sql`SELECT * FROM o`)
       }
-      assert.isEmpty(yield* sql`SELECT * FROM o`)
-    }
-  }).pipe(Effect.scoped))
+    }).pipe(Effect.scoped)
+)
 
-it.each(["INSERT INTO o VALUES (changes())", "INSERT INTO o VALUES (total_changes())", "CREATE TABLE c AS SELECT 1"])(
+it.each([
+  "INSERT INTO blocks VALUES (1, 1), (1, 1)",
+  "SELECT json('x')",
+  "INSERT INTO o VALUES (changes())",
+  "INSERT INTO o VALUES (total_changes())",
+  "CREATE TABLE c AS SELECT 1"
+])(
   "the check of %s does not disturb changes()",
   (sql) => {
     const run = (...setup: ReadonlyArray<string>) => {
@@ -81,6 +110,29 @@ it.each(["INSERT INTO o VALUES (changes())", "INSERT INTO o VALUES (total_change
         transaction.execute(each)
       )
     }
-    assert.deepStrictEqual(run(...schema), run("CREATE TABLE o (x)"))
+    assert.deepStrictEqual(run(...schema), run(...schema.slice(0, 2)))
   }
 )
+
+it.each([
+  ["VIRTUAL TABLE n USING fts5(a, locale=1)", "rows"],
+  ["TABLE n (a)", "rejection"]
+])("a trigger that passes fts5_locale() to a %s gives %s", (table, expected) => {
+  const transaction = new OneDatabase(undefined, 2).begin()
+  const trigger = "TRIGGER copies AFTER INSERT ON o BEGIN INSERT INTO n VALUES (fts5_locale('en', new.x)); END"
+  for (const each of ["TABLE o (x)", table, trigger]) assert.property(transaction.execute(`CREATE ${each}`), "rows")
+  assert.property(transaction.execute("INSERT INTO o VALUES ('a')"), expected)
+})
+
+it("a constraint error does not make its transaction replay", () => {
+  const database = new DatabaseSync(":memory:")
+  let calls = 0
+  database.function("counted", () => ++calls)
+  database.exec(schema.join(";"))
+  const executor = new Executor(database)
+  const transaction = new OpenTransaction({ steps: [], base: 0, ignoresForeignKeys: false })
+  for (const value of ["counted()", "2", "3"]) {
+    executor.execute(transaction, request(`INSERT INTO blocks VALUES (1, ${value})`))
+  }
+  assert.strictEqual(calls, 1)
+})

@@ -262,6 +262,15 @@ export class Database {
     return runTrial(this.#executor, this.#database, command)
   }
 
+  /** Runs a trial only if the command has unchecked statements that could expose the per-connection state of FTS5. */
+  checkFts5(command: Pick<Command, "ignoresForeignKeys" | "steps">): Denied | undefined {
+    const needsTrial = command.steps.some(({ resultDigest, sql }) =>
+      resultDigest === undefined && (this.#executor.usesFts5 || /fts5/i.test(sql))
+    )
+    const result = needsTrial ? this.trial(command) : []
+    return "rejection" in result ? result : undefined
+  }
+
   /** Speculatively executes commands that are being replicated. Returns undefined if their outcome is uncertain. */
   speculate(packed: PackedCommands): Speculation | undefined {
     const commands: Array<EncodedCommand> = []

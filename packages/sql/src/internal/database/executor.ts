@@ -13,7 +13,7 @@
 import { Buffer } from "node:buffer"
 import type { DatabaseSync } from "node:sqlite"
 import { ownTable } from "../determinism/authorizer.ts"
-import { denied, isFull } from "../determinism/errorClassification.ts"
+import { denied, isConstraintError, isFull, noRowIdLeft } from "../determinism/errorClassification.ts"
 import { ContentSample } from "../divergence/contentSample.ts"
 import { OutcomeHash } from "../divergence/outcomeHash.ts"
 import { RowHash } from "../divergence/rowHash.ts"
@@ -72,7 +72,7 @@ export interface Executed {
   readonly replayCost: number
 }
 
-/** A statement that must not be logged. It has not run, and its transaction must end. */
+/** A statement that must not be logged. It has no effect, and its transaction must end. */
 export interface Denied {
   readonly rejection: Rejection
 }
@@ -165,6 +165,11 @@ export class Executor {
 
   get version(): FormatVersion {
     return this.#connection.version
+  }
+
+  /** Whether the schema has anything that `determinism/searchState.ts` checks. */
+  get usesFts5(): boolean {
+    return this.#connection.searchState.isInUse
   }
 
   get #isTransaction(): boolean {
@@ -270,6 +275,25 @@ export class Executor {
   /** Executes a statement in a transaction. Some statements, such as `INSERT OR ROLLBACK`, end the transaction. */
   execute(transaction: OpenTransaction, request: Request): Executed | Denied {
     this.resume(transaction)
+    try {
+      return this.#checkAndRun(transaction, request)
+    } catch (error) {
+      if (!isFull(error) || !this.#reachesRowIdLimit(transaction, request)) throw error
+      return { rejection: denied(noRowIdLeft) }
+    }
+  }
+
+  #reachesRowIdLimit(transaction: OpenTransaction, request: Request): boolean {
+    this.rollBack()
+    try {
+      this.resume(transaction)
+      return this.#isTransaction && reachesRowIdLimit(this.#connection, [request])
+    } finally {
+      this.rollBack()
+    }
+  }
+
+  #checkAndRun(transaction: OpenTransaction, request: Request): Executed | Denied {
     const denial = this.#connection.searchState.denialOf(request)
     if (denial !== undefined) return { rejection: denied(denial) }
     // A replay restores `changes()`. Only a write that reads the counter, or fails before setting it, needs one.
@@ -284,7 +308,7 @@ export class Executor {
     const resultDigest = this.#digest(outcome)
     transaction.steps.push({ ...request, resultDigest })
     const hasEnded = !this.#isTransaction
-    if (explained !== undefined && "rejection" in outcome) this.rollBack()
+    if (explained !== undefined && "rejection" in outcome && !isConstraintError(outcome.rejection)) this.rollBack()
     return { outcome, resultDigest, hasEnded, isFinal: this.#isFinal, replayCost }
   }
 

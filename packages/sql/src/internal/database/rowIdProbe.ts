@@ -1,4 +1,4 @@
-/** Finds out whether a command that failed with `SQLITE_FULL` has computed an `AUTOINCREMENT` key near the limit. */
+/** Finds out whether a command that failed with `SQLITE_FULL` has used an `AUTOINCREMENT` key near the limit. */
 import { ownTable } from "../determinism/authorizer.ts"
 import type { Step } from "../protocol/statement.ts"
 import { limitQueries, nearLimit } from "../semantics/autoincrement.ts"

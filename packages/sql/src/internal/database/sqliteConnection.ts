@@ -15,7 +15,6 @@ import { install } from "../determinism/sqlFunctions.ts"
 import { TimeAndSeed } from "../determinism/timeAndSeed.ts"
 import { kindAt, type StatementKind } from "../parsing/statementKind.ts"
 import type { FormatVersion, Outcome, Rejection, Request, Row, Value } from "../protocol/statement.ts"
-import { mentionsLimit } from "../semantics/autoincrement.ts"
 import { LoggedStatements } from "../semantics/loggedStatements.ts"
 import { OpenedIndexes } from "../semantics/openedIndexes.ts"
 import { SchemaCache } from "../semantics/schemaCache.ts"
@@ -319,8 +318,7 @@ export class SqliteConnection {
     if (prepared.kind === "change") {
       this.#hasSetOption ||= setsAutomerge(request)
       const counters = this.schema.nearRowIdLimit(prepared.access.inserted)
-      this.#isNearRowIdLimit = () =>
-        counters.some((isNear) => isNear || this.reachesRowIdLimit || mentionsLimit(request))
+      this.#isNearRowIdLimit = () => counters.some((isNear) => isNear || this.reachesRowIdLimit)
     }
     this.#running = prepared
     return prepared

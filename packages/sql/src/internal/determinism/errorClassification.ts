@@ -10,11 +10,15 @@ const [unauthorized, forbidden] = [23, 3] as const
 /** The error for a statement that must not be logged. */
 export const denied = (message: string): Rejection => ({ errcode: forbidden, message })
 
+export const isConstraintError = ({ errcode }: Rejection): boolean => (errcode & 0xff) === 19
+
 /** The codes of node-local errors, such as a full disk. */
 const localCodes = new Set([5, 6, 7, 8, 9, 10, 11, 13, 14, 15, 26])
 
 /** `SQLITE_FULL`, which means either a full disk or an `AUTOINCREMENT` table that is out of row IDs. */
 const full = 13
+
+export const noRowIdLeft = `an AUTOINCREMENT table has reached the maximum row id, ${largestRowId}`
 
 export const isFull = (error: unknown): boolean => errcodeOf(error) === full
 
@@ -65,7 +69,7 @@ export const rejectionOf = (error: unknown, database: DatabaseSync, context: Sta
   // SQLite reports a denied function as an ordinary error.
   if (message.startsWith("not authorized to use function")) return { errcode, message: context.denial ?? message }
   if (errcode === full && (context.isNearRowIdLimit() || hasNoRowIdLeft(database, context.changed))) {
-    return { errcode: 1, message: `an AUTOINCREMENT table has reached the maximum row id, ${largestRowId}` }
+    return { errcode: 1, message: noRowIdLeft }
   }
   if (errcode === missingIndexEntry && context.mayHaveIndexedClock()) return indexedClock
   if (localCodes.has(errcode & 0xff) && !virtualTableCodes.has(errcode)) throw error

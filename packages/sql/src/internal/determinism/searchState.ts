@@ -4,21 +4,20 @@
  */
 import type { DatabaseSync } from "node:sqlite"
 import { definitions, isFts5, quote } from "../database/catalog.ts"
-import { textOf, tokensOf, unquoted } from "../parsing/scanner.ts"
+import { textOf, tokensOf } from "../parsing/scanner.ts"
 import { kindOf } from "../parsing/statementKind.ts"
 import type { Request, Value } from "../protocol/statement.ts"
 import { isTableFromQuery } from "../semantics/dateExpressions.ts"
 import { mayBeLocal } from "./errorClassification.ts"
-
-type Bytecode = ReadonlyArray<Readonly<Record<string, Value>>>
+import { type Bytecode, callsLocale, exposesLocale, localeDenial, subprogramAt } from "./searchLocale.ts"
 
 interface Verdict {
   readonly denial?: string
   readonly callsAuxiliary?: boolean
 }
 
-/** The limits of the cached SQL strings: their number, and the length of each. */
-const [maxCached, maxCachedLength] = [500, 10_000] as const
+/** The limits of the cached SQL strings: their number, and their total length. */
+const [maxCached, maxCachedLength] = [500, 5_000_000] as const
 
 /** The functions that take a cursor ID as their first argument. */
 const auxiliary = /^(?:bm25|highlight|snippet|fts5_get_locale)\(/
@@ -27,11 +26,6 @@ const auxiliary = /^(?:bm25|highlight|snippet|fts5_get_locale)\(/
 const isDebugQuery = (value: Value | undefined): boolean =>
   typeof value === "string" && /^\* *(?:id|reads)(?: |$)/i.test(value)
 const debugDenial = "the full-text queries '*id' and '*reads' are different on each node"
-
-/** The result of `fts5_locale` starts with random bytes that identify the connection. */
-const callsLocale = (sql: string): boolean =>
-  /fts5_locale/i.test(sql) &&
-  tokensOf(sql).some((token, at, tokens) => unquoted(token) === "fts5_locale" && tokens[at + 1]?.word === "(")
 
 /** `OPFLAG_NOCHNG`: an `UPDATE` passes the column back to its table unchanged. */
 const unchanged = 1
@@ -55,12 +49,27 @@ const usesAsValue = (program: Bytecode, sample: Bytecode): boolean => {
   return pending.size > 0
 }
 
+/** `OPFLAG_LENGTHARG` and `OPFLAG_TYPEOFARG`: only the column's length or type is needed. */
+const withoutContent = 0xc0
+
+/** Whether the program reads the content of `block`, the second column of the `_data` table with this root page. */
+const readsBlocks = (program: Bytecode, root: Value | undefined): boolean =>
+  program.some((open, at) =>
+    open["opcode"] === "OpenRead" && open["p2"] === root &&
+    subprogramAt(program, at).some(({ opcode, p1, p2, p5 }) =>
+      p1 === open["p1"] && (opcode === "RowData" || opcode === "Column" && p2 === 1 && !(Number(p5) & withoutContent))
+    )
+  )
+
 export class SearchState {
-  /** Set if the last check has explained its statement. Explaining a write resets `changes()` to 0. */
+  /** Set if the last check has explained a write, which resets `changes()` to 0. */
   explained: { readonly callsChanges: boolean } | undefined
   readonly #database: DatabaseSync
   readonly #verdicts = new Map<string, Verdict>()
-  #tables: ReadonlyArray<string> | undefined
+  #cachedLength = 0
+  /** The root page of each FTS5 table's `_data` table. */
+  #tables: ReadonlyMap<string, Value | undefined> | undefined
+  #isInUse: boolean | undefined
 
   constructor(database: DatabaseSync) {
     this.#database = database
@@ -69,45 +78,61 @@ export class SearchState {
   /** Must be called whenever statements may compile differently. */
   clear(): void {
     this.#verdicts.clear()
-    this.#tables = undefined
+    this.#cachedLength = 0
+    this.#tables = this.#isInUse = undefined
+  }
+
+  /** Whether the schema may have an FTS5 table or a call to `fts5_locale`. */
+  get isInUse(): boolean {
+    const mentions = "SELECT 1 FROM sqlite_schema WHERE sql LIKE '%fts5%'"
+    return this.#isInUse ??= this.#database.prepare(mentions).get() !== undefined
   }
 
   /** Returns the reason to keep a statement out of the log, or undefined to allow it. */
   denialOf({ params, sql }: Request): string | undefined {
     this.explained = undefined
-    if (callsLocale(sql)) return "the result of fts5_locale() is different on each node"
-    this.#tables ??= this.#database.prepare(definitions).all()
-      .filter((table) => isFts5(String(table["sql"]))).map(({ name }) => String(name))
-    if (this.#tables.length === 0) return undefined
-    const verdict = this.#verdicts.get(sql) ?? this.#inspect(sql, this.#tables)
-    if (this.#verdicts.size >= maxCached) this.#verdicts.clear()
-    if (sql.length <= maxCachedLength) this.#verdicts.set(sql, verdict)
+    if (!this.isInUse && !callsLocale(sql)) return undefined
+    let verdict = this.#verdicts.get(sql)
+    if (verdict === undefined) {
+      verdict = this.#inspect(sql)
+      this.#verdicts.set(sql, verdict)
+      this.#cachedLength += sql.length
+      if (this.#verdicts.size > maxCached || this.#cachedLength > maxCachedLength) this.clear()
+    }
     return verdict.callsAuxiliary === true && params.some(isDebugQuery) ? debugDenial : verdict.denial
   }
 
-  #inspect(sql: string, tables: ReadonlyArray<string>): Verdict {
-    const all = tokensOf(sql)
-    const tokens = all.slice(all.findIndex(({ word }) => word !== ";"))
+  #readTables(): ReadonlyMap<string, Value | undefined> {
+    const rootOf = this.#database.prepare("SELECT rootpage FROM sqlite_schema WHERE type = 'table' AND name = ?")
+    const tables = this.#database.prepare(definitions).all().filter(({ sql }) => isFts5(String(sql)))
+    return new Map(tables.map(({ name }) => [String(name), rootOf.get(`${String(name)}_data`)?.["rootpage"]]))
+  }
+
+  #inspect(sql: string): Verdict {
+    const tokens = tokensOf(sql)
     const text = textOf(sql, tokens)
     // SQLite runs some pragmas while it compiles them.
-    if (tokens[0]?.word === "pragma" || kindOf(text) === "schema" && !isTableFromQuery(tokens)) return {}
+    if (tokens[0]?.word === "pragma" || kindOf(text) === "schema" && !isTableFromQuery(tokens)) {
+      // A trigger is checked as part of each statement that fires it.
+      return callsLocale(sql) && tokens[1]?.word !== "trigger" ? { denial: localeDenial } : {}
+    }
     const program = this.#explain(text)
-    this.explained = { callsChanges: program.some(({ p4 }) => p4 === "changes(0)") }
+    if (kindOf(text) !== "read") this.explained = { callsChanges: program.some(({ p4 }) => p4 === "changes(0)") }
+    const tables = this.#tables ??= this.#readTables()
+    const sampleOf = (name: string) => this.#explain(`SELECT ${quote(name)} FROM main.${quote(name)}`)
+    const isSearchTable = (table: unknown) => [...tables.keys()].flatMap(sampleOf).some(({ p4 }) => p4 === table)
+    if (exposesLocale(program, isSearchTable)) return { denial: localeDenial }
     const readsColumns = program.some(({ opcode }) => opcode === "VColumn")
-    const rootOf = this.#database.prepare("SELECT rootpage FROM sqlite_schema WHERE type = 'table' AND name = ?")
-    for (const name of tables) {
+    for (const [name, root] of tables) {
       // The hidden column that is named after the table holds a cursor ID.
-      if (readsColumns && usesAsValue(program, this.#explain(`SELECT ${quote(name)} FROM main.${quote(name)}`))) {
+      if (readsColumns && usesAsValue(program, sampleOf(name))) {
         return {
-          denial:
-            `the hidden column ${name} is different on each node: use it only with MATCH or a function such as bm25`
+          denial: `the hidden column ${name} is different on each node: use it only with MATCH, `
+            + "or with a function such as bm25 in a query without GROUP BY, DISTINCT or window functions"
         }
       }
       // After a `rebuild`, the stored index contains a configuration cookie that depends on the connection.
-      const root = rootOf.get(`${name}_data`)?.["rootpage"]
-      if (program.some(({ opcode, p2 }) => opcode === "OpenRead" && p2 === root)) {
-        return { denial: `the table ${name}_data is different on each node` }
-      }
+      if (readsBlocks(program, root)) return { denial: `the blocks of ${name}_data are different on each node` }
     }
     const callsAuxiliary = program.some(({ opcode, p4 }) => opcode === "Function" && auxiliary.test(String(p4)))
     return callsAuxiliary && program.some(({ p4 }) => isDebugQuery(p4)) ? { denial: debugDenial } : { callsAuxiliary }

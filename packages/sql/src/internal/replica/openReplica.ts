@@ -7,12 +7,14 @@ import type { Scope } from "effect/Scope"
 import { availableParallelism } from "node:os"
 import { resolve } from "node:path"
 import { DatabaseSync } from "node:sqlite"
+import type { Backend } from "../client/backend.ts"
 import { Database } from "../database/database.ts"
 import { targetOf } from "../database/fileStore.ts"
 import { MemoryStore } from "../database/memoryStore.ts"
 import { ReadConnections } from "../database/readConnections.ts"
 import * as InlineReads from "../inline/inlineReads.ts"
 import type { Request } from "../protocol/statement.ts"
+import { orBusy } from "../transactions/optimisticExecution.ts"
 import { inThread } from "../workers/calls.ts"
 import * as ReaderPool from "../workers/readerPool.ts"
 import * as WorkerProcess from "../workers/workerProcess.ts"
@@ -49,7 +51,15 @@ const openInMemory: Effect.Effect<Replica, never, Scope> = Effect.gen(function*(
       chunk: (request: Request, number?: number) => Effect.sync(() => queries.chunk(0, request, number))
     }
   })
-  return { call, readers: { read: (request) => call("read", request), view }, onReplaced: () => {} }
+  const guard = (backend: Backend): Backend => ({
+    ...backend,
+    commit: (command) =>
+      Effect.flatMap(
+        orBusy(call("checkFts5", command)),
+        (denied) => denied === undefined ? backend.commit(command) : Effect.succeed(denied)
+      )
+  })
+  return { call, guard, readers: { read: (request) => call("read", request), view }, onReplaced: () => {} }
 })
 
 // A file database has one writer process and a pool of reader processes.

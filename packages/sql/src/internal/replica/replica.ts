@@ -17,7 +17,7 @@ export interface Replica {
   readonly stuck?: StuckApply
   /** Whether a log entry has been running for longer than the caller is willing to wait. */
   readonly isOverdue?: Effect.Effect<boolean>
-  /** Adds dry runs of writes to a backend: see `workers/writeTrial.ts`. Absent if statements cannot be cancelled. */
+  /** Adds dry runs of writes to a backend: see `workers/writeTrial.ts`. In memory, they only check the use of FTS5. */
   readonly guard?: (backend: Backend) => Backend
   /** Captures the state for a snapshot. Absent if the database is in memory, as is `health`. */
   readonly image?: Effect.Effect<Image>
