@@ -16,6 +16,8 @@ import {
 } from "effect"
 import * as Replicated from "effect-raft/Replicated"
 import { CommandFailed } from "effect-raft/StateMachine"
+import { SessionTable } from "../src/internal/commands/sessions/sessionTable.ts"
+import * as SessionTableSnapshot from "../src/internal/commands/sessions/sessionTableSnapshot.ts"
 import * as LosslessCodec from "../src/internal/service/codec/losslessCodec.ts"
 import { copyOf } from "../src/internal/service/determinism/resultCopy.ts"
 import * as StateHash from "../src/internal/service/determinism/stateHash.ts"
@@ -242,6 +244,19 @@ describe("a snapshot that older versions restored", () => {
       assert.include(yield* Stream.mkString(Stream.decodeText(yield* snapshot)), `{"all":[{"a":7}]}`)
     }))
 })
+
+it.effect("a snapshot taken under exact-types is rejected if a struct of collections has an unknown field", () =>
+  Effect.gen(function*() {
+    const [machine, table] = [yield* machineOf(Schema.Int), new SessionTable()]
+    const written = new SessionTable()
+    written.restore({ ...written.save(), now: 1, agreed: ["effect-raft/exact-types"] })
+    const { head } = yield* SessionTableSnapshot.take(machine, written)
+    const snapshot = Stream.concat(Stream.make(head), bytesOf(`{"all":[1],"removed":[1]}`))
+    const defect = yield* Effect.catchDefect(SessionTableSnapshot.restore(machine, table, snapshot), Effect.succeed)
+    assert.match(Object(defect).detail, /unknown to this version.*"removed"/)
+    assert.isTrue(table.isEmpty)
+    assert.strictEqual(yield* Stream.mkString(Stream.decodeText(yield* machine.snapshot)), `{"all":[]}`)
+  }))
 
 it.effect("enabling exact-types replaces an accepted state with what its snapshot restores", () =>
   Effect.gen(function*() {

@@ -268,3 +268,17 @@ it.effect("a changed range of values stops the version with the smaller range", 
     assert.match(yield* messageOf(level(9), level(5)), /new version stops applying after\n\n {2}Set \{"level":6\}/)
   })
 })
+
+it.effect("removing a collection without a migration fails if the old version enabled exact-types", () => {
+  class User extends Schema.Class<User>("User")({ id: Int }) {}
+  const versionOf = (fields: Readonly<Record<string, Schema.Codec<unknown, unknown>>>) =>
+    Replicated.Service()("app/Shop", { state: Struct(fields), commands: { Order }, queries: {} }).toLayer(
+      Object.fromEntries(Object.keys(fields).map((name) => [name, []])),
+      { Order: (state, { euros }) => [{ ...state, orders: [euros] }, undefined] }
+    )
+  const orders = Schema.Array(Int)
+  return Effect.map(
+    messageOf(versionOf({ orders, users: Schema.Array(User) }), versionOf({ orders })),
+    (message) => assert.match(message, /unknown to this version.*"users"/)
+  )
+})

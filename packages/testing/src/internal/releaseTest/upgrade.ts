@@ -6,6 +6,7 @@
  * random numbers.
  */
 import type { Description } from "effect-raft/Replicated"
+import { SnapshotCapabilities } from "effect-raft/shared/SnapshotCapabilities"
 import * as Text from "effect-raft/shared/Text"
 import { CommandUnsupported, SnapshotUnsupported, type StateMachine } from "effect-raft/StateMachine"
 import * as Effect from "effect/Effect"
@@ -80,9 +81,11 @@ class Node {
     Effect.map((chunks) => chunks.map((chunk) => Text.decode(chunk)).join(""))
   )
 
-  /** Restores the state of another node. */
-  restore(state: string, steps: number): Effect.Effect<void, Failure> {
-    const restored = this.machine.restore(Stream.succeed(Text.encode(state)))
+  /** Restores the state of another node, which had enabled the capabilities `agreed`. */
+  restore(state: string, steps: number, agreed: ReadonlyArray<string>): Effect.Effect<void, Failure> {
+    const restored = this.machine.restore(Stream.succeed(Text.encode(state))).pipe(
+      Effect.provideService(SnapshotCapabilities, () => agreed)
+    )
     return Effect.catchDefect(
       NondeterministicPlatform.platform(this.seed + 10 * steps, restored),
       (defect) =>
@@ -123,7 +126,7 @@ export const compare = Effect.fnUntraced(
     /** Creates a node that is upgraded at this point, and compares it with the node that always ran the new version. */
     const upgrade = Effect.fnUntraced(function*(source: Node, expected: string, position: number) {
       const node = new Node(yield* after.machine, 3)
-      yield* node.restore(yield* source.state, position)
+      yield* node.restore(yield* source.state, position, capabilities.known ?? [])
       yield* expectSame(source === older ? "Upgraded" : "Alike", expected, yield* node.state, position)
       return node
     })

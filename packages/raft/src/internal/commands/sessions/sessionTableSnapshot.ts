@@ -7,6 +7,7 @@
  */
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
+import { SnapshotCapabilities } from "../../../shared/SnapshotCapabilities.ts"
 import * as Text from "../../../shared/Text.ts"
 import { SnapshotUnavailable, SnapshotUnsupported, type StateMachine } from "../../../StateMachine.ts"
 import { decode, type Saved, type SessionTable } from "./sessionTable.ts"
@@ -138,7 +139,9 @@ export const restore = <E>(
     )
     const isNonEmpty = (chunk: Uint8Array) => chunk.length > 0
     return Effect.map(
-      machine.restore(Stream.filter(state, isNonEmpty)),
+      machine.restore(Stream.filter(state, isNonEmpty)).pipe(
+        Effect.provideService(SnapshotCapabilities, () => splitter.sessionTable?.agreed ?? [])
+      ),
       () => sessionTable.restore(splitter.sessionTable)
     )
   })

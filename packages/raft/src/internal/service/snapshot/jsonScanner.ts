@@ -23,6 +23,8 @@ const malformed = (expected: string) => new SyntaxError(`the JSON of a snapshot 
 export class JsonScanner {
   /** Set by readers: the first content that they dropped. Older versions restored such a snapshot, so it is valid. */
   loss: string | undefined
+  /** Set by readers: the first unknown field that they dropped. */
+  unknownField: string | undefined
   private bytes = new Uint8Array(0)
   /** The bytes from here to `end` are buffered but not yet consumed. */
   private start = 0

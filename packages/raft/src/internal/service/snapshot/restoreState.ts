@@ -1,11 +1,13 @@
 /** Restores the state of a typed service from a stream of snapshot chunks. */
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
+import { SnapshotCapabilities } from "../../../shared/SnapshotCapabilities.ts"
 import * as SnapshotSections from "../../../shared/SnapshotSections.ts"
 import { SnapshotUnsupported } from "../../../StateMachine.ts"
 import { lineOf } from "../../primitives/defects.ts"
 import { Unsupported } from "../codec/codecs.ts"
 import { UnknownField } from "../codec/strictDecoder.ts"
+import { typeCapability } from "../determinism/stateRule.ts"
 import { isExhaustion } from "../resourceErrors.ts"
 import type { StateCodec } from "../upgrade/stateMigrations.ts"
 import { JsonScanner } from "./jsonScanner.ts"
@@ -72,6 +74,10 @@ const readChunks = Effect.fnUntraced(
     })
     yield* Stream.runForEach(chunks, proceed)
     const { value } = yield* proceed(undefined)
+    const capabilities = yield* SnapshotCapabilities
+    if (source.unknownField !== undefined && capabilities().includes(typeCapability)) {
+      return yield* Effect.die(new UnknownField(`unexpected key ${JSON.stringify(source.unknownField)}`))
+    }
     if (source.loss !== undefined) {
       yield* Effect.logWarning(`${id}: content of the snapshot was dropped: ${source.loss}`)
     }

@@ -143,6 +143,7 @@ function* readFields({ large, names, required, small }: Fields, source: JsonScan
       const plan = large.get(name)
       // If all fields are large, `small` is an empty struct, which accepts any field.
       if (plan === undefined && large.size === names.length) {
+        source.unknownField ??= name
         source.loss ??= `the field ${JSON.stringify(name)} is not in the state schema`
       }
       if (plan === undefined) smallFields.push([name, Json.parse(yield* source.value())])
