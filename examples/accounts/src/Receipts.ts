@@ -20,7 +20,7 @@ const start = Effect.gen(function*() {
   yield* Effect.forkScoped(Outbox.run("receipts", {
     next: sql.reactive(["outbox"], oldest).pipe(Stream.map(([row]) => row ?? null), Stream.changes),
     // The queue ignores an ID that it already has, so a row that is moved twice becomes one job.
-    work: ({ id, transfer }) => queue.offer(transfer, { id: String(id) }),
+    work: ({ transfer }) => queue.offer(transfer, { id: `receipt ${transfer}` }),
     done: ({ id }) => sql`DELETE FROM outbox WHERE id = ${id}`
   }))
 
