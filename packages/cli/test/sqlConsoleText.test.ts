@@ -78,3 +78,9 @@ it.each(["accounts", "\"accounts\"", "`accounts`", "[accounts]"])(
     assert.isTrue(matcher(`delete from ${name}`)({ sql: "DELETE FROM accounts", params: [] }))
   }
 )
+
+it("compare does not call the larger group correct, because it may consist of copies", () => {
+  const { text } = judge(7, [{ id: "n1", hash: "a" }, { id: "n2", hash: "b" }, { id: "n4", hash: "a" }])
+  assert.include(text, "The rows of n2 differ from those of n1, n4 at entry 7.")
+  assert.include(text, "before you replace a member")
+})

@@ -17,6 +17,10 @@ export interface MemberHash {
   readonly error?: string
 }
 
+const advice = "Run `effect-raft alarms`. A member that has diverged from a majority rebuilds its database, and keeps "
+  + "the old file.\nIf an alarm says that no majority agrees, nothing is rebuilt. Equal members may then have copied one "
+  + "wrong snapshot, so check the rows with `effect-raft sql --from ID` before you replace a member."
+
 /**
  * Compares the hashes. `differing` lists the members outside the majority. If the hashes differ and there is no
  * majority, it lists all members that have a hash. `unhashed` are the tables that the hashes omit.
@@ -27,13 +31,12 @@ export const judge = (index: number, members: ReadonlyArray<MemberHash>, unhashe
   const majority = groups.find((group) => group.length > members.length / 2)
   const differing = groups.length < 2 ? [] : hashed.filter((each) => !majority?.includes(each)).map(({ id }) => id)
   const missing = members.filter(({ hash }) => hash === undefined).map(({ id }) => id)
+  const agreeing = majority?.map(({ id }) => id).join(", ")
   const findings = differing.length === 0 ? [] : [
     majority === undefined
       ? `The rows of ${differing.join(", ")} differ at entry ${index}, and no hash has a majority.`
-      : `The rows of ${differing.join(", ")} differ from those of the majority at entry ${index}.`,
-    majority === undefined
-      ? "No member is rebuilt until a majority agrees. Run `effect-raft alarms`, and see \"State divergence\" in the guide."
-      : "Run `effect-raft alarms`: a member outside a majority rebuilds its database, and keeps the old file."
+      : `The rows of ${differing.join(", ")} differ from those of ${agreeing} at entry ${index}.`,
+    advice
   ]
   if (missing.length > 0) findings.push(`Not compared: ${missing.join(", ")}.`)
   const isEqual = findings.length === 0
