@@ -85,7 +85,7 @@ export interface Backend {
 }
 
 /**
- * The options of a read whose result is validated later or need only be recent. It requests no leader lease, which
- * would delay failover.
+ * The options of a read whose result is validated later or need only be recent. It does not request a leader lease,
+ * because a lease would delay failover.
  */
 export const optimisticRead: ReadOptions = { consistency: "lease", isOptimistic: true }

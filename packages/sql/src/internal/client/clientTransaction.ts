@@ -58,7 +58,7 @@ export class ClientTransaction {
 
   /**
    * Rolls back to or releases the savepoint of a nested transaction. If that fails, the outer transaction must not
-   * commit, so the error is reported by its next statement and its commit, where a caller cannot skip it.
+   * commit, so its next statement and its commit both fail with that error. A caller therefore cannot ignore it.
    */
   endSavepoint(request: Request): Effect.Effect<void> {
     return this.#permit.hold(Effect.catchCause(Effect.asVoid(this.#execute(request)), this.#abort))
@@ -68,7 +68,7 @@ export class ClientTransaction {
 
   /** Commits the transaction, or fails with a conflict if its results have changed. */
   commit(options: ReadOptions): Effect.Effect<void, SqlError.SqlError> {
-    // The error that prevents the commit may come from a stale state.
+    // Validate a failed transaction too: if a stale read caused its error, report a conflict instead.
     const checkFailure = Effect.suspend(() => {
       const { end, steps } = this.state
       const hasFailed = end === "rolled back" || end === "open" && this.#aborted !== undefined

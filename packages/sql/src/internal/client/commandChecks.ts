@@ -27,8 +27,8 @@ const usesReservedName = ({ sql }: Step): boolean =>
   })
 
 /**
- * Rejects the schema changes that could make a later apply fail on every member: a reserved name, as in a foreign key
- * to an internal table, and a default that corrupts indexes.
+ * Rejects two kinds of schema change that could make a later apply fail on every member: using a reserved name (as in a
+ * foreign key to an internal table), and adding a default that corrupts indexes.
  */
 export const rejectionOf = ({ steps }: Command): Rejection | undefined => {
   if (steps.some(usesReservedName)) return { errcode: forbidden, message: reservedDenial }
@@ -69,7 +69,10 @@ const plainInsertTarget = (sql: string): string | undefined => {
   return isPlain ? unquoted(table) : undefined
 }
 
-/** A condition: a plain insert into one of `tables` may change other rows, or the table matches `alternative`. */
+/**
+ * Builds a SQL condition. It is true if a plain insert into one of `tables` may change other rows, or if a
+ * `sqlite_schema` row of those tables satisfies `alternative`.
+ */
 const hasSideEffects = (
   tables: Iterable<string>,
   alternative = "0"
@@ -77,8 +80,10 @@ const hasSideEffects = (
     AND (type = 'trigger' OR sql LIKE '%CONFLICT%REPLACE%' OR ${alternative}))`
 
 /**
- * An unenforced write resets SQLite's count of deferred violations, so there must be none before it. `targets` is given
- * if the enforced writes were all plain inserts. If those cannot violate a deferred key, older orphans do not matter.
+ * Builds the assertion that no deferred foreign key is violated. It precedes an unenforced write (a write under
+ * `foreign_keys = OFF`), which resets SQLite's count of violations. If the earlier, enforced writes were all plain
+ * inserts, `targets` lists their tables. If those inserts cannot violate a deferred key, the assertion passes even if
+ * the database already had orphan rows.
  */
 const violations = (areAllDeferred: boolean, targets: Iterable<string> | undefined): string => {
   const isDeferred = `sql LIKE '${areAllDeferred ? "%REFERENCES%" : "%INITIALLY%DEFERRED%"}'`
@@ -90,13 +95,19 @@ const violations = (areAllDeferred: boolean, targets: Iterable<string> | undefin
 /** Whether the text has a letter that JavaScript converts to lower case and SQLite does not. */
 const hasCapital = (text: string): boolean => /(?![A-Z])\p{Changes_When_Lowercased}/u.test(text)
 
-/** All such letters, which take 4 KB, and a short superset for assertions that are repeated for each table. */
+/**
+ * The letters that `hasCapital` detects. They take 4 KB, so assertions that are repeated for each table use
+ * `capitalRanges`, a superset that is shorter to write.
+ */
 let capitals: string | undefined
 const allCapitals = (): string =>
   capitals ??= Array.from({ length: 0x20000 }, (_, code) => String.fromCodePoint(code)).filter(hasCapital).join("")
 const capitalRanges = "À-ÞĀ-ΫϏ-ЯѠ-ՖႠ-ჍᎠ-Ᏽ\u1c89-ⳲꙀ-\ua7f5Ａ-Ｚ\u{10400}-\u{1e921}"
 
-/** `semantics/foreignKeys.ts` does not recognize the cascading actions on tables with these letters. */
+/**
+ * `semantics/foreignKeys.ts` does not recognize the cascading actions on a table whose name contains one of these
+ * letters. This builds the assertion that there is no such action.
+ */
 const unrecognizedNames = (insertTarget: string | undefined): string =>
   insertTarget === undefined
     ? `${nameTag} ${cascades} AND child.name GLOB '*[${allCapitals()}]*' LIMIT 1`
@@ -107,13 +118,19 @@ class Enforcement {
   #isOff = false
   #wasOff = false
   #isDeferred = false
-  /** Whether an enforced write has run at all, under `defer_foreign_keys`, and since the last assertion. */
+  /**
+   * Whether an enforced write has run. The next two fields record whether one has run under `defer_foreign_keys`, and
+   * whether one has run since the last assertion.
+   */
   #hasWritten = false
   #hasDeferredAll = false
   #mayHaveViolation = false
   /** The tables of the enforced writes since the last assertion, if all were plain inserts. */
   #targets: Set<string> | undefined = new Set()
-  /** Whether the names have been checked for any write, and the tables for whose plain inserts they have been. */
+  /**
+   * Whether an `unrecognizedNames` assertion already covers all writes. Otherwise, only plain inserts into
+   * `#checkedTargets` are covered.
+   */
   #areNamesChecked = false
   readonly #checkedTargets = new Set<string>()
 
@@ -159,7 +176,7 @@ class Enforcement {
       this.#hasDeferredAll ||= this.#isDeferred
       this.#targets = target === undefined ? undefined : this.#targets?.add(target)
     } else if (this.#mayHaveViolation && hasWord(sql, "drop", "rename")) {
-      // The schema may no longer show what the inserts did.
+      // After a drop or a rename, the schema may lack the triggers and keys that applied to the earlier inserts.
       this.#targets = undefined
     }
     if (!changesRows) {

@@ -25,8 +25,8 @@ const savepoint = "rolled_back_by_script"
 const plain = (sql: string): Parsed => ({ sql, slots: [] })
 
 /**
- * A string is atomic anyway, so a `BEGIN` and its `COMMIT` are dropped, and a `BEGIN` and its `ROLLBACK` become a
- * savepoint. An unmatched `BEGIN` is left in place, and the member rejects it.
+ * The statements of one SQL string always run atomically, so a `BEGIN` and its `COMMIT` are dropped, and a `BEGIN` and
+ * its `ROLLBACK` become a savepoint. An unmatched `BEGIN` is left in place, and the member rejects it.
  */
 const withoutTransactions = (statements: ReadonlyArray<Parsed>): ReadonlyArray<Parsed> => {
   const replaced = new Map<Parsed, ReadonlyArray<string>>()

@@ -63,7 +63,7 @@ const isLinearizable = ({ consistency = "linearizable" }: ReadOptions): boolean 
 /**
  * A transaction's results, and errors derived from them, must not be older than its start. Validation at the end
  * guarantees that, so the start uses an optimistic read and saves a quorum round trip. An interactive transaction
- * cannot do that, because its rollback is not validated.
+ * cannot start optimistically, because its results are not validated if it rolls back.
  */
 const begin = (backend: Backend): Effect.Effect<void, SqlError.SqlError> =>
   Effect.flatMap(Connections.readOptions, (options) =>
@@ -116,7 +116,7 @@ export const make = Effect.fnUntraced(function*(backend: Backend, options: Optio
     const connection = connectTo(transaction)
     transactions.set(connection, { restore: attempt.restore, transaction })
     yield* Effect.addFinalizer(() => {
-      // Faster: a minor garbage collection keeps the values of a `WeakMap` alive.
+      // Faster: delete explicitly, because a minor garbage collection keeps the values of a `WeakMap` alive.
       transactions.delete(connection)
       return transaction.close()
     })

@@ -14,7 +14,10 @@ import type { Reply, Value } from "../protocol/statement.ts"
 
 const [commits, replies, horizons] = [`${ownTable}_commits`, `${ownTable}_replies`, `${ownTable}_horizons`]
 
-/** The `reply` of a commit is a short encoded reply, the `position` of a longer one, or null if it was too large. */
+/**
+ * A commit's `reply` column holds the encoded reply if it is short. For a longer reply it holds a `position` in the
+ * replies table, or null if the reply was too large to store.
+ */
 export const commitSchema: ReadonlyArray<string> = [
   `CREATE TABLE ${commits} (sequence INTEGER PRIMARY KEY, id TEXT NOT NULL, second INTEGER NOT NULL, reply)`,
   `CREATE UNIQUE INDEX ${commits}_by_id ON ${commits} (id)`,
@@ -32,7 +35,10 @@ export interface Retention {
   /** The size of one reply, and of all replies, in bytes. */
   readonly replyBytes: number
   readonly totalBytes: number
-  /** How many older clients have a separate horizon, so that one skewed clock does not affect other clients. */
+  /**
+   * The maximum number of clients with their own horizon. Clients of older versions date their commits by their own
+   * clocks, and separate horizons keep one skewed clock from affecting other clients.
+   */
   readonly clients: number
 }
 

@@ -92,7 +92,7 @@ const checkpointMillis = 1
 export class Database {
   readonly #supervision: Supervision
   readonly #store: Store
-  /** Opened on first use, so that a foreign file can be rejected untouched. */
+  /** Opened on first use, so that another application's file can be rejected without changing it. */
   #opened: { readonly database: DatabaseSync; readonly executor: Executor } | undefined
   #setAside: SetAside | undefined
   readonly #transactions = new Map<number, OpenTransaction>()
@@ -226,7 +226,7 @@ export class Database {
       const startedAt = now()
       this.#executor.onEntry = onEntry
       const applied = this.#executor.apply(some)
-      // A checkpoint changes the file's stamp. Refresh the stamp now, so that queries need not wait for the writer.
+      // A checkpoint changes the file's `Stamp`. Refresh the stamp now, so that queries need not wait for the writer.
       if (now() - startedAt >= checkpointMillis) this.#store.assertInPlace()
       return applied
     }
@@ -235,15 +235,15 @@ export class Database {
     if (entry === undefined) return apply(entries)
     const before = apply(entries.slice(0, at))
     onEntry?.(entry.index)
-    // A crash before the entry is recorded only repeats the work.
+    // If the process crashes before the entry is recorded, the vacuum runs again, which is harmless.
     const command = { kind: "vacuum", failure: this.#vacuum() } as const
     const parts = [before, apply([{ ...entry, command }]), this.#applyEntries(entries.slice(at + 1))]
     return { replies: parts.flatMap(({ replies }) => replies), tables: parts.flatMap(({ tables }) => tables) }
   }
 
   /**
-   * Rewrites the file, or returns the error message. Throwing would stop every member that lacks disk space, also after
-   * each restart. If the outcomes differ, the divergence check rebuilds the minority.
+   * Rewrites the file, or returns the error message. Throwing would stop every member that lacks disk space, and stop
+   * it again after each restart. If the rewrite fails on only some members, the divergence check rebuilds the minority.
    */
   #vacuum(): string | undefined {
     this.#store.assertInPlace()
@@ -392,7 +392,7 @@ export class Database {
     // SQLite checkpoints into a file when it closes it, unless the file has moved.
     if (damage === "corrupt") database.close()
     const found = damage === "corrupt" ? this.#store.inspect().found : undefined
-    // Any other file may be the only copy of some data.
+    // Unless the file was built entirely from the log, it may be the only copy of some data.
     const category = found?.kind === "replica" && !found.isAdopted ? "replaced" : "orphaned"
     const paths = this.#store.setAside(category)
     if (database.isOpen) database.close()

@@ -222,7 +222,7 @@ export class Executor {
     this.#connection.touched = new Set()
     this.appliedIndex.persist()
     this.outcomes.beginCommand()
-    // The results may come from a node that is ahead of this one.
+    // `base` can exceed the applied index, if the results came from a node that is ahead of this one.
     const isUnchanged = transaction.base >= this.#changed && transaction.base <= this.appliedIndex.index
     for (const step of transaction.steps) {
       if (isUnchanged && this.#connection.isSkippable(step.sql)) continue // Faster: the result is unchanged.
@@ -296,7 +296,8 @@ export class Executor {
   #checkAndRun(transaction: OpenTransaction, request: Request): Executed | Denied {
     const denial = this.#connection.searchState.denialOf(request)
     if (denial !== undefined) return { rejection: denied(denial) }
-    // A replay restores `changes()`. Only a write that reads the counter, or fails before setting it, needs one.
+    // The check above may have run `EXPLAIN` on a write, which resets `changes()`. Replaying the transaction restores
+    // that counter. A replay is needed only if the write reads the counter, or fails before setting it.
     const { explained } = this.#connection.searchState
     if (explained?.callsChanges === true) {
       this.rollBack()
@@ -435,7 +436,7 @@ export class Executor {
     return replies
   }
 
-  /** Whether the command is the first in version 2. */
+  /** Whether this is the first version 2 command, which upgrades the database. */
   #upgrades({ bytes }: EncodedCommand): boolean {
     return versionOf(bytes) > this.version
   }
@@ -463,13 +464,14 @@ export class Executor {
     if (ignoresForeignKeys) this.#connection.setForeignKeys("ON")
     if (rejected === undefined) this.outcomes.settle()
     else this.#persistRejection(entry.command, rejected)
-    // Faster: scanning 800 tables takes four times as long as an insert.
+    // Faster: scan the schema only after a change. Scanning 800 tables takes four times as long as an insert.
     if (hasChangedPlans) this.#defersWork = defersWork(this.#connection.database)
     return rejected ?? reply
   }
 
   /**
-   * Applies an entry in a new SQLite transaction. `SQLITE_FULL` is node-local unless a probe finds the row ID limit.
+   * Applies an entry in a new SQLite transaction. `SQLITE_FULL` is treated as a node-local error (a full disk), unless
+   * `rowIdProbe.ts` finds that a table has run out of row IDs.
    */
   #beginAndApply(entry: Entry): Reply {
     const rewind = this.appliedIndex.mark()
@@ -503,7 +505,8 @@ export class Executor {
   }
 
   #record({ id }: Command, reply: Reply): void {
-    // Speculation is valid only within the sampled second, so this time is the same on all members.
+    // The second of the latest content sample is the same on all members. That also holds for speculative work, which
+    // is discarded if its commands commit in a later second.
     if (id !== undefined) this.#commits.record(id, reply, this.appliedIndex.sampled.second)
   }
 

@@ -31,7 +31,10 @@ const version2Schema: ReadonlyArray<string> = [
 const callsChangedFunction = (sql: string): boolean =>
   tokensOf(sql).some((token, at, tokens) => tokens[at + 1]?.word === "(" && changedFunctions.includes(unquoted(token)))
 
-/** The tables whose indexes may contain the result of a changed function, also through a generated column. */
+/**
+ * The tables whose indexes may contain the result of one of the `changedFunctions`, directly or through a generated
+ * column.
+ */
 const tablesToReindex = (database: DatabaseSync): ReadonlySet<string> =>
   new Set(
     database.prepare("SELECT tbl_name, sql FROM sqlite_schema WHERE rootpage > 0 AND sql NOT NULL ORDER BY name").all()

@@ -43,7 +43,7 @@ export class MemoryStore implements Store {
   }
 
   compact(database: DatabaseSync): void {
-    // Connections of one process share a database of this VFS while one of them is open.
+    // With the `memdb` VFS, the connections of a process share the database, which lasts until the last one closes.
     const name = "file:/effect-raft-vacuum?vfs=memdb"
     const copy = new DatabaseSync(name)
     try {

@@ -21,9 +21,10 @@ export class OpenTransaction implements TransactionState {
   readonly ignoresForeignKeys: boolean
   base: number
   /**
-   * Whether a statement has read internal tables. Recording a conflict modifies these tables without counting as a data
-   * change, so only members that have restarted since would validate the result. The transaction's command therefore
-   * has base 0, which makes every member validate every result.
+   * Whether a statement has read internal tables. Recording a conflicted commit modifies these tables, but does not
+   * count as a data change. Members would then disagree: those that have restarted since would validate the statement's
+   * result, and the rest would skip validation. The transaction's command therefore has base 0, which makes every
+   * member validate every result.
    */
   readsInternals = false
 
@@ -33,7 +34,10 @@ export class OpenTransaction implements TransactionState {
     this.ignoresForeignKeys = ignoresForeignKeys
   }
 
-  /** Whether `command` is this transaction. `base` must match, or other nodes would validate the result digests. */
+  /**
+   * Whether `command` is this transaction. `base` must match too, because it determines whether other nodes validate
+   * the result digests.
+   */
   is({ base, ignoresForeignKeys, steps }: Command): boolean {
     const wasExecuted = (step: Step, offset: number) =>
       step.resultDigest !== undefined && isSame(step, this.steps[offset])

@@ -117,7 +117,8 @@ export class SqliteConnection {
     // FTS5 may also store an option during an internal statement, such as a savepoint.
     this.#hasSetOption ||= this.#compiling === undefined && storesOption(compiled)
     if (source === "node" || this.#running !== undefined && isModuleProbe(action, first)) return constants.SQLITE_OK
-    // A virtual table compiles its own writes once per connection, so denying them would fail a read on some nodes.
+    // A virtual table may compile its internal writes during a read, but only once per connection. Denying them would
+    // fail the read only on the nodes that have not compiled them yet.
     const isForModule = this.#version === 2 && source === "transactionRead" && this.#running !== undefined &&
       !this.#openedIndexes.has(first)
     if (action === constants.SQLITE_CREATE_TABLE && this.#running !== undefined) this.#openedIndexes.add(first)
@@ -149,12 +150,15 @@ export class SqliteConnection {
     return this.#version
   }
 
-  /** The kind with which this database applies a statement. */
+  /** Classifies a statement by the rules of this database's format version. */
   kindOf(sql: string): StatementKind {
     return kindAt(this.#version, sql)
   }
 
-  /** Whether later statements get the same results if this one is omitted. An `fts5vocab` query flushes an index. */
+  /**
+   * Whether later statements get the same results if this one is omitted. Not every read can be omitted: an `fts5vocab`
+   * query flushes a full-text index.
+   */
   isSkippable(sql: string): boolean {
     return this.kindOf(sql) === "read" && (this.#version === 1 || !this.schema.hasVocabularyTable)
   }
@@ -331,7 +335,8 @@ export class SqliteConnection {
       const execute = () => prepared.execute(request, false)
       return prepared.kind === "change" && prepared.hasColumns ? this.#returning(execute) : execute()
     })
-    // Older versions treat this error as fatal. No savepoint can undo the statement here.
+    // Older versions treat this error as fatal. The statement may have no savepoint, so roll back the whole
+    // transaction.
     if ("rejection" in outcome && outcome.rejection === indexedClock) this.control("ROLLBACK")
     return outcome
   }
@@ -352,7 +357,7 @@ export class SqliteConnection {
     const timeAndSeed = new TimeAndSeed(request)
     let rows: Iterator<Row> | undefined
     let isLast = false
-    // A chunk cannot be retried, because it has consumed rows.
+    // Connect the virtual tables in advance: a failed chunk cannot be retried, because it has consumed rows.
     this.#connectVirtualTables()
     return () => {
       // Other statements may run between chunks.

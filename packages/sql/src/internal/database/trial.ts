@@ -8,7 +8,7 @@ import { bytecodeOf, hasBoundedPlan } from "./boundedPlan.ts"
 import type { Denied, Executor } from "./executor.ts"
 import { OpenTransaction } from "./openTransaction.ts"
 
-/** The maximum duration of a proven statement, in nanoseconds. A slower statement gets a trial on every call. */
+/** A statement whose trial takes at least this many nanoseconds gets a trial on every call. */
 const maxProvenNanos = 100_000_000n
 
 const isExplainable = (sql: string): boolean =>

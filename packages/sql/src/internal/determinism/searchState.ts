@@ -1,6 +1,7 @@
 /**
- * Detects statements that expose the per-connection state of FTS5. The check precedes the log, so logged commands keep
- * their semantics. It reads the bytecode, which includes views and triggers and shows how a column is used.
+ * Detects statements that expose the per-connection state of FTS5. The check runs before a command is logged, so
+ * commands that are already in the log keep their semantics. The check reads the bytecode, which includes views and
+ * triggers and shows how a column is used.
  */
 import type { DatabaseSync } from "node:sqlite"
 import { definitions, isFts5, quote } from "../database/catalog.ts"
@@ -62,7 +63,7 @@ const readsBlocks = (program: Bytecode, root: Value | undefined): boolean =>
   )
 
 export class SearchState {
-  /** Set if the last check has explained a write, which resets `changes()` to 0. */
+  /** Set if the last check has run `EXPLAIN` on a write, which resets `changes()` to 0. */
   explained: { readonly callsChanges: boolean } | undefined
   readonly #database: DatabaseSync
   readonly #verdicts = new Map<string, Verdict>()

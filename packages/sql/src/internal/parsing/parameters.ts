@@ -8,7 +8,10 @@ export interface Slot {
   readonly name: string | undefined
 }
 
-/** Numbers the parameters of a SQL string across its statements, as SQLite does within one. `$2` is the second. */
+/**
+ * Numbers the parameters of a SQL string across its statements, as SQLite does within one statement. `$2` refers to the
+ * second parameter of the whole string.
+ */
 export class Numbering {
   readonly #named = new Map<string, number>()
   count = 0

@@ -30,7 +30,9 @@ const kinds: Readonly<Record<string, StatementKind>> = {
   rollback: "savepoint"
 }
 
-/** Classifies by the keyword after a `WITH` clause. It must follow `)`, because a CTE may be named `values`. */
+/**
+ * Classifies by the keyword after a `WITH` clause. The keyword must follow `)`, because a CTE may be named `values`.
+ */
 const afterWith = (tokens: Iterable<string>): StatementKind => {
   let depth = 0
   let before = ""
@@ -87,6 +89,6 @@ export const kindOf = memoize(find)
 
 const kindInVersion1 = memoize(findInVersion1)
 
-/** The kind with which a database of this version applies a statement. Version 1 misclassifies some syntax. */
+/** Classifies a statement by the rules of this format version. Version 1 misclassifies some syntax. */
 export const kindAt = (version: FormatVersion, sql: string): StatementKind =>
   version === 1 ? kindInVersion1(sql) : kindOf(sql)

@@ -1,7 +1,8 @@
 /**
  * The header of a snapshot: 24 bytes that precede the database file. It holds `RAFTSQL`, the format version, and the
- * term and index of the last applied command. The version is that of the database, so older members can restore a
- * snapshot until the database is upgraded.
+ * term and index of the last applied command. The header has the database's current format version, not the newest
+ * version that this member supports. Members that support only version 1 can therefore restore its snapshots until the
+ * database is upgraded.
  */
 import type { Position } from "../database/appliedIndex.ts"
 import type { FormatVersion } from "./statement.ts"

@@ -94,8 +94,8 @@ const maxReusedBytes = 64 * 1024
 let spare: Writer | undefined
 
 /**
- * Returns the bytes that `write` produces. The next call overwrites them, because allocating a buffer would take longer
- * than encoding a statement.
+ * Returns the bytes that `write` produces. The next call overwrites them: the buffer is reused, because allocating one
+ * would take longer than encoding a statement.
  */
 export const written = (write: (writer: Writer) => void): Uint8Array<ArrayBuffer> => {
   const writer = spare ?? new Writer()

@@ -38,8 +38,9 @@ export const memberOf = (
 const hasCode = (reply: Reply, code: number): boolean => "rejection" in reply && reply.rejection.errcode === code
 
 /**
- * Settles a commit that failed on this member, because an earlier copy of the request may have succeeded elsewhere. If
- * the commit was rejected before it reached the log, an empty command with the same ID makes the rejection final.
+ * Determines the final outcome of a commit that failed on this member. An earlier copy of the request may have
+ * succeeded elsewhere. If the commit was rejected before it reached the log, an empty command with the same ID makes
+ * the rejection final.
  */
 const settle = Effect.fnUntraced(function*({ backend, firstReply }: Member, id: string, rejected: Reply) {
   const recorded = yield* Effect.orElseSucceed(firstReply(id), () => undefined)

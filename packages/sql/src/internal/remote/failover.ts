@@ -117,8 +117,8 @@ interface Limits {
 }
 
 /**
- * Returns a function that makes one attempt. `wasAlive` is set if the member has sent any data, and `hasUncertainCopy`
- * if a copy of the request that was denied after a redirect may have been applied.
+ * Returns a function that makes one attempt. `wasAlive` is set if the member has sent any data. `hasUncertainCopy` is
+ * set if the request was denied after a redirect, and so may already have been applied.
  */
 const attemptWith = (headers: NonNullable<HttpClientOptions["headers"]>) =>
   Effect.fnUntraced(

@@ -36,14 +36,20 @@ const TransactionFields = {
 }
 
 const RequestHead = Union([
-  /** `needsSequence` requests the `sequence` of the commit table, and `changesAfter` the `changes` after a cursor. */
+  /**
+   * `needsSequence` requests the `sequence` of the commit table, and `changesAfter` requests the `changes` after a
+   * cursor.
+   */
   TaggedStruct("CatchUp", { options: Options, needsSequence: optional(Flag), changesAfter: optional(Text) }),
   TaggedStruct("Read", { options: Options }),
   /** Executes a statement in a transaction. */
   TaggedStruct("Next", TransactionFields),
   TaggedStruct("Check", { ...TransactionFields, options: Options }),
   TaggedStruct("Commit", TransactionFields),
-  /** A commit that the client may repeat. Older members would apply each repeat, so it has a tag that they reject. */
+  /**
+   * A commit that the client may repeat. It has its own tag so that older members reject it, because they would apply
+   * each repeat.
+   */
   TaggedStruct("CommitOnce", { ...TransactionFields, sequence: Schema.Natural }),
   TaggedStruct("Unreserve", { name: ReservationName }),
   /** Opens a named view, for the three requests below. */
@@ -68,7 +74,10 @@ const ResponseHead = Union([
   TaggedStruct("Done", {
     /** The `Rejection`, if the statement failed. */
     refusal: optional(Struct({ errcode: Int, message: Text })),
-    /** Set after a statement in a transaction. `saw` is the result digest, and `isOver` means that it rolled back. */
+    /**
+     * Set after a statement in a transaction. `saw` is the result digest, and `isOver` means that the transaction
+     * rolled back.
+     */
     next: optional(Struct({ known: Text, saw: Text, base: Int, isOver: Flag })),
     isLast: optional(Flag),
     /** Set instead of `next` if the statement was stopped, which rolls back its transaction. */

@@ -19,7 +19,10 @@ interface Done {
   readonly member: string
 }
 
-/** The protocol has no flag that requests a reservation. Members of every version grant one at this conflict count. */
+/**
+ * The protocol has no flag that requests a reservation. To request one, the client reports `conflictsToReserve`
+ * conflicts, the count at which members of every version grant it.
+ */
 const encodeContention = ({ conflicts, name, startsReserved }: Contention): TransactionRef["contention"] => ({
   name,
   conflicts: startsReserved === true ? conflictsToReserve : conflicts

@@ -95,7 +95,8 @@ export const guarded = <A>(connection: Connection, write: RowWrite<A>): A => {
     return { ...counters, effect: `${checksum} ${"error" in run ? String(run.error) : counters.lastRowId}` }
   }
   const expected = observe(first)
-  // If the largest row ID remains, version 2 rejects calls to the counters, and repeats other writes without a reset.
+  // If a table still contains the largest row ID, format version 2 rejects a write that calls `last_insert_rowid()` or
+  // `changes()`. Any other write then runs again without resetting these counters.
   const keepsLargest = !isUndone(first) && hasLargestRowId(connection, rowIds)
   const isDenied = keepsLargest && (functions.has("last_insert_rowid") || functions.has("changes"))
   if (isDenied || !keepsLargest) setCounters(connection, before)

@@ -1,10 +1,11 @@
 /**
  * Keeps the clock out of indexes, generated columns and `CHECK` constraints when a row contains a value such as `now`.
  *
- * SQLite rejects such a row, because its index entry could not be found later. It can do so only for its built-in date
- * functions: a replacement cannot see whether an index is calling it. If only these schema expressions call a function,
- * its clock access is therefore disabled for the whole statement. Otherwise temporary triggers evaluate the expressions
- * again for each written row, with clock access disabled.
+ * SQLite rejects such a row, because its index entry could not be found later. That check works only for SQLite's
+ * built-in date functions. Their deterministic replacements cannot see whether an index is calling them, so this module
+ * guards them in one of two ways. If a statement calls the functions only through these schema expressions, their clock
+ * access is disabled for the whole statement. Otherwise temporary triggers evaluate the expressions again for each
+ * written row, with clock access disabled.
  */
 import { quote } from "../database/catalog.ts"
 import { clockSwitch, ownTable } from "../determinism/authorizer.ts"

@@ -13,8 +13,8 @@ export const readCounters = ({ rows }: Internal): Counters => {
 }
 
 /**
- * Copies the internal table's only row, whose ID is 0, to `lastRowId`, once per change. Unless `lastRowId` is 0, the
- * caller must roll back the copy.
+ * Sets the counters with a dummy write: it copies the internal table's only row from row ID 0 to row ID `lastRowId`,
+ * `changes` times. Unless `lastRowId` is 0, the caller must roll back the copy.
  */
 export const setCounters = ({ exec, rows }: Internal, { changes, lastRowId }: Counters): void => {
   const columns = rows(`PRAGMA main.table_info(${ownTable})`)

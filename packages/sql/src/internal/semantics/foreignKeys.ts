@@ -2,9 +2,9 @@
  * Makes `PRAGMA foreign_keys = OFF` work inside a transaction, where SQLite ignores it.
  *
  * Generated migrations rebuild a table between `OFF` and `ON`, and a migrator wraps them in a transaction. If the
- * pragma were ignored, `DROP TABLE` would delete the rows of child tables. So while it is off, violations are deferred
- * and then discarded, and the authorizer makes each cascading action read its key as NULL, which matches no row.
- * `client/commandChecks.ts` rejects the commands for which that would go wrong.
+ * pragma were ignored, `DROP TABLE` would delete the rows of child tables. So while `foreign_keys` is off, violations
+ * are deferred and then discarded, and the authorizer makes each cascading action read its key as NULL, which matches
+ * no row. `client/commandChecks.ts` rejects the commands for which that would go wrong.
  */
 import { constants } from "node:sqlite"
 import { definitions } from "../database/catalog.ts"

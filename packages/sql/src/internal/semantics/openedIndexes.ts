@@ -1,7 +1,7 @@
 /**
- * Tracks the FTS5 indexes that the current SQLite transaction has created or reopened. Such an index has compiled the
- * same statements on every node, so format version 2 deterministically denies its first flush during a query. Logged
- * commands must keep that outcome.
+ * Tracks the FTS5 indexes that the current SQLite transaction has created or reopened. If a query causes the first
+ * flush of such an index, format version 2 denies the flush. That denial is deterministic, because the index has
+ * compiled the same internal statements on every node. Logged commands must keep that outcome.
  */
 import { tokensOf } from "../parsing/scanner.ts"
 

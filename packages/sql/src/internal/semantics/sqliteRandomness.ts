@@ -17,8 +17,8 @@ export const checksumOfRowIds = ({ rows }: Internal, tables: ReadonlyArray<RowId
 
 /**
  * Call this before a write. After the write, the returned function lists the tables that may have got a random row ID.
- * A write can insert the largest row ID and remove it again. The signs of that are a table's first large row ID, or the
- * limit in the request.
+ * A write can insert the largest row ID and remove it again. That is suspected if a table gets its first large row ID,
+ * or if it has a large row ID and the request contains a number near the largest one.
  */
 export const watchRowIds = (
   internal: Internal,

@@ -46,8 +46,9 @@ const backoff = (attempts: number) =>
     : Effect.flatMap(Random.next, (jitter) => Effect.sleep(jitter * Backoff.after(limits, attempts)))
 
 /**
- * Returns a function that retries a conflicted transaction up to `times` times. It retries whatever the failure was,
- * because the effect may have masked the conflict and its reads were invalid. `client` is a unique client ID.
+ * Returns a function that retries a conflicted transaction up to `times` times. After a conflict, it retries regardless
+ * of which error the effect failed with: the effect's reads were invalid, and it may have mapped the conflict to
+ * another error. `client` is a unique client ID.
  */
 export const make = (times: number, client: string, release?: Backend["release"]) => {
   let count = 0

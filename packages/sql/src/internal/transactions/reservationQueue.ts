@@ -1,8 +1,9 @@
 /**
  * A member's queue of reservations, in log order. See `reservations.ts`.
  *
- * The queue is not part of the replicated state. Each reservation expires one lease after its last entry: by the local
- * clock, or by cluster time, which drops the reservations that a restart replays.
+ * The queue is not part of the replicated state. A reservation expires one lease after its latest log entry, by the
+ * local clock or by cluster time, whichever comes first. Cluster time is needed to expire the old reservations that a
+ * member replays after a restart.
  */
 import * as Monotonic from "effect-raft/shared/Monotonic"
 import type * as Clock from "effect/Clock"
@@ -10,7 +11,7 @@ import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import type { ControlFields } from "../protocol/statement.ts"
 
-/** Further reservations are ignored. Their transactions continue optimistically. */
+/** Reservations beyond this number are ignored. Their transactions continue optimistically. */
 const maxReservations = 1000
 
 interface Reservation {

@@ -21,8 +21,8 @@ import { ReservationQueue } from "./reservationQueue.ts"
 export interface Options {
   /**
    * How long a transaction with a reservation may be idle between its statements. A transaction gets a reservation
-   * after three conflicts, or when replaying it becomes slow, and other writers then wait for it. If its process dies,
-   * they wait for this long. Default: 5 seconds.
+   * after three conflicts, or when replaying it becomes slow, and other writers then wait for it. If the transaction's
+   * process dies, the writers wait until the lease expires. Default: 5 seconds.
    */
   readonly reservationLease?: Duration.Input | undefined
 }
@@ -95,7 +95,10 @@ class Reserver {
     })
   }
 
-  /** Releases a reservation in the background. If `lease` is set, the reservation may not be in the queue yet. */
+  /**
+   * Releases a reservation in the background. If `contention.lease` is set, the release is sent even if the reservation
+   * has not reached this member's queue yet.
+   */
   release(contention: Contention): Effect.Effect<void> {
     return Effect.suspend(() => {
       if (contention.lease === undefined && !this.#queue.has(contention.name)) return Effect.void

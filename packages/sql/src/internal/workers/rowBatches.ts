@@ -11,7 +11,7 @@ export interface RowBatch {
   readonly rows: ReadonlyArray<Row>
 }
 
-/** A larger frame is sent in batches, in bytes. */
+/** A result whose frame exceeds this many bytes is sent in batches. */
 export const maxFrameBytes: number = 512 * 1024
 
 const isObject = (value: unknown): value is object => typeof value === "object" && value !== null

@@ -27,7 +27,7 @@ export interface Image extends Described {
 export interface Options {
   readonly start: (events: Events) => WorkerProcess
   readonly writer: Call<Database>
-  /** Returns the receiver of an integrity check's finding about the current file. */
+  /** Returns a callback for reporting that an integrity check has found the current file corrupt. */
   readonly corruptionReporter: () => (finding: string) => void
   /** Receives any other failure of a snapshot. */
   readonly onFailure: (cause: Cause.Cause<unknown>) => void
@@ -100,7 +100,7 @@ export class SnapshotProcesses {
     const isFrozen = this.#mayFreeze && (yield* writer("freeze", id))
     // Set again once a snapshot has succeeded.
     this.#mayFreeze = false
-    // The fiber ends with the process at the latest.
+    // The detached fiber cannot leak: it ends when the process exits, if not earlier.
     const opening = yield* Effect.forkDetach(Effect.exit(reader("open", isFrozen)))
     this.#opening = Fiber.await(opening)
     const open = Effect.flatMap(
@@ -116,7 +116,8 @@ export class SnapshotProcesses {
       undefined,
       () => Effect.map(reader("next"), (bytes) => [[bytes], bytes.length > 0 ? Option.some(undefined) : Option.none()])
     )
-    // The check comes last, because snapshot backpressure would block commands until the first bytes are written.
+    // The integrity check runs last. Running it first would delay the first bytes, and snapshot backpressure would
+    // block commands until they are written.
     const check = Effect.gen({ self: this }, function*() {
       const finding = yield* reader("check")
       if (isFrozen && !(yield* writer("thaw", id))) return yield* die("the writer was replaced during the snapshot")

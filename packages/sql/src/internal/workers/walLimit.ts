@@ -15,8 +15,8 @@ import type { Scope } from "effect/Scope"
 export const maxWalBytes = 32 * 1024 * 1024
 
 /**
- * `baseWait` is the maximum wait of a query, and of a view at `maxWalBytes`. A view waits longer for a larger WAL, up
- * to `maxWait`. In milliseconds.
+ * The maximum waits, in milliseconds. A query waits up to `baseWait`. For a view, the limit is `baseWait` when the WAL
+ * has `maxWalBytes`, and grows with the WAL up to `maxWait`.
  */
 const [baseWait, maxWait] = [3000, 30_000] as const
 

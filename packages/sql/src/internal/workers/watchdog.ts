@@ -25,8 +25,9 @@ const interval = 50
 const [idle, killed] = [0n, -1n] as const
 
 /**
- * The node sends one call ID per line, and the process is killed only if it is still in that call. A pause of the whole
- * process counts as at most one second. The source is a string, so that a bundle needs no further file.
+ * To request a kill, the node sends a line with a call ID. The process is killed only if it is still in that call. A
+ * pause of the whole process adds at most one second to a call's reported duration. The source is a string, so that a
+ * bundle needs no further file.
  */
 const source = `
 const state = require("node:worker_threads").workerData

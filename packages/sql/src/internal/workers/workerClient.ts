@@ -1,9 +1,9 @@
 /**
  * The node's client of a worker: sends method calls, matches their responses, and replaces the process when it exits.
  *
- * A call with a timeout is a statement, which changes nothing permanently. A statement that times out or is abandoned
- * is cancelled by killing the process. The other unanswered calls are sent to a new process, in their original order.
- * After a crash they are marked `isSuspect`, so that a second crash identifies the statement to fail.
+ * Here, a "statement" is a call that has a timeout. Such a call changes nothing permanently. A statement that times out
+ * or is abandoned is cancelled by killing the process. The other unanswered calls are sent to a new process, in their
+ * original order. After a crash they are marked `isSuspect`, so that a second crash identifies the statement to fail.
  */
 import * as Effect from "effect/Effect"
 import { crashed, StatementStopped, timedOut } from "./statementTimeout.ts"
@@ -155,7 +155,8 @@ export class WorkerClient {
     if (pending === undefined) return
     this.#pending.delete(response.id)
     const { resume } = pending
-    // Faster: a `Map` keeps deleted values reachable from its earlier hash tables until a major garbage collection.
+    // Faster: drop the callback, because a `Map` keeps deleted values reachable from its earlier hash tables until a
+    // major garbage collection.
     pending.resume = undefined
     resume?.(response)
   }

@@ -2,9 +2,9 @@
  * Runs a trial (a dry run) of each unproven write before it is logged. Every member must run a logged command to its
  * end, whereas a trial is local and can be cancelled.
  *
- * A SQL string is proven once a trial has shown that it is fast and has a bounded plan, until the schema changes. The
- * statements of a transaction that ran on this member need no trial either. A trial is no guarantee, because other
- * commands may precede this one in the log: see `stuckApply.ts`.
+ * A SQL string is proven once a trial has shown that it is fast and has a bounded plan. It stays proven until the
+ * schema changes. The statements of a transaction that ran on this member need no trial either. A trial is no
+ * guarantee, because other commands may precede this one in the log: see `stuckApply.ts`.
  */
 import { Busy } from "effect-raft/RaftError"
 import * as Effect from "effect/Effect"
@@ -21,7 +21,8 @@ export const withTrials = (backend: Backend, writer: Pick<Writer, "call" | "prov
     return command.steps.some((step) => !executed.has(step) && !writer.proven.has(step.sql))
   }
   const tryAndCommit = Effect.fnUntraced(function*(command: Command) {
-    // On a stale schema, the statement could fail immediately and still never terminate once it is logged.
+    // Catch up first. On a stale schema, the trial could fail immediately, although the logged statement would run
+    // forever on the current schema.
     yield* backend.catchUp(optimisticRead)
     const { ignoresForeignKeys, steps } = command
     const trial = Effect.map(

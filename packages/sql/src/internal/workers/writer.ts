@@ -46,7 +46,9 @@ export class Writer {
   readonly stuck: StuckApply
   /** The SQL strings that need no trial. See `writeTrial.ts`. */
   readonly proven = new Set<string>()
-  /** The SQL strings of stuck entries. They are never proven again, or a caller's retry would get stuck too. */
+  /**
+   * The SQL strings of stuck entries. They always get a trial, because otherwise a caller's retry would get stuck too.
+   */
   readonly #disproven = new Set<string>()
   /** Called after each batch that may have made queries more expensive, before its callers resume. */
   onChangedCosts: (() => void) | undefined
@@ -196,7 +198,7 @@ export class Writer {
       if (this.pipeline.failure === awaitsRestore) this.pipeline.reset()
     }
     if (name === "finishRestore" || name === "apply" && has(result, "hasChangedSchema")) this.proven.clear()
-    // A batch that was sent again reports only a schema change.
+    // Check both flags: a batch that was resent to a new process may report only `hasChangedSchema`.
     if (name === "apply" && (has(result, "hasChangedCosts") || has(result, "hasChangedSchema"))) this.onChangedCosts?.()
     if (name !== "trial" || !Array.isArray(result)) return
     for (const sql of result) {
