@@ -1,4 +1,4 @@
-/** A checksum that identifies a retry of a string that the cluster no longer stores. */
+/** A checksum of a string. It lets the cluster recognize a retry after the string itself has been deleted. */
 import { crc32 } from "effect-raft/shared/Checksum"
 import * as Text from "effect-raft/shared/Text"
 

@@ -320,8 +320,8 @@ export const split = ({ bytes, ends }: Rows): ReadonlyArray<Uint8Array> =>
   ends.map((end, i) => bytes.subarray(ends[i - 1] ?? 0, end))
 
 /**
- * Returns the entries with the cluster time added to the first, which may be a plain command or have metadata. If it
- * already has a time from an earlier attempt, it is left unchanged.
+ * Adds the cluster time to the first entry, which may be a plain command or have metadata, and returns all entries. An
+ * entry that already has a time from an earlier attempt is left unchanged.
  */
 export const stamp = (rows: Rows, time: number): Rows => {
   const { bytes, ends } = rows

@@ -27,8 +27,8 @@ export const replyOf = (outcome: Pair): unknown => {
 }
 
 /**
- * Returns the declared error from a result of the command `name` that is not a pair. If the result is not an error
- * either, throws a `TypeError` that explains what to return.
+ * Handles a result of the command `name` that is not a `Pair`, and returns its declared error. If the result is not an
+ * error either, throws a `TypeError` that explains what to return.
  */
 export const errorOf = (name: string, outcome: unknown): unknown => {
   if (Result.isResult(outcome) && Result.isFailure(outcome)) return outcome.failure

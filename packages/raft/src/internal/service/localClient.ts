@@ -18,7 +18,10 @@ import type { Change } from "./watch/changeStream.ts"
 export interface Propose {
   /** Calls `applied` before it completes, unless the node is a mock. */
   (command: string, applied?: CallSpans.Applied): Effect.Effect<unknown, RequestError>
-  /** The callback variant. It is a property of the function above so that a mock receives all commands. */
+  /**
+   * The callback variant. It is a property of the function above, so a mock that replaces that function also removes
+   * this variant, and receives all commands.
+   */
   readonly submit?: (command: string, resume: Resume, applied?: CallSpans.Applied) => void
 }
 

@@ -136,7 +136,7 @@ class States {
       const value = codecs.rules.normalize(undefined, initial, { invalid: undefined })
       return new States(new Map(this.cells).set(id, { value, revision, isInitial: true }))
     } catch (error) {
-      // The node has logged this at startup.
+      // The node already logged at startup that this initial state is invalid.
       if (Rejection.is(error)) return this
       throw error
     }
@@ -184,7 +184,7 @@ const nameIn = (parts: HostedServices): (name: string) => string => {
  * Throws unless every name in the log identifies one operation of one service.
  *
  * The commands of a retired service are no longer declared, so all names that start with its prefix are ignored. Logs
- * of released versions must replay that way, so no running service may have a command with that prefix.
+ * of released versions must replay that way. The commands of a running service therefore must not have that prefix.
  */
 export const checkNames = (parts: HostedServices): void => {
   const { first, others, retired } = parts

@@ -84,7 +84,10 @@ export interface Options {
   readonly stabilize?: (state: unknown, rule: StableRule) => unknown
   /** Whether a snapshot would not restore some service's initial state. */
   readonly hasLossyInitial?: boolean
-  /** Whether a union drops a field of some service's initial state. Existing clusters must still take snapshots. */
+  /**
+   * Whether a union drops a field of some service's initial state. If so, snapshots tolerate the loss, because existing
+   * clusters must still be able to take them.
+   */
   readonly losesInitialField?: boolean
   /** See `StateMachine`. */
   readonly abilities?: ReadonlyArray<string>
@@ -261,7 +264,8 @@ class Machine {
       const checksTypes = rule !== "legacy" && agreed.includes(typeCapability)
       if (stabilize !== undefined) {
         if (isStable && (isRestored || !this.isStable)) this.setState(stabilize(this.state, "normalize"))
-        // An initial state, or one that an earlier rule accepted, may have a member that its JSON does not identify.
+        // An initial state, or one that an earlier rule accepted, may contain a union member that cannot be identified
+        // from its JSON.
         if (rule === "tagged" && (isRestored || before !== rule)) this.setState(stabilize(this.state, rule))
         // Such a state may also have a value that `Schema.Void` drops from snapshots.
         if (checksTypes && (isRestored || this.findings.checksTypes !== true)) {

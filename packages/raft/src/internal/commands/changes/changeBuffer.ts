@@ -23,7 +23,7 @@ export interface Place extends LogPosition {
 
 interface Due {
   readonly now: number
-  /** The parts of the state that changed; undefined if the state has no parts. */
+  /** The IDs of the services that were due; undefined if the node runs a single service. */
   readonly parts: ReadonlyArray<string> | undefined
 }
 

@@ -1,4 +1,4 @@
-/** Separates the commands of typed services, which are JSON arrays, from those of parts. */
+/** Separates the commands of typed services, which are JSON arrays, from those of parts such as SQL. */
 import { PackedCommands } from "../../driver/packedCommands.ts"
 import type { AppliedEntries } from "./changeBuffer.ts"
 

@@ -171,7 +171,7 @@ export class CommandRouter implements CommandSource {
     return this.firstLeaderAt + this.options.limits.electionTimeout
   }
 
-  /** The cluster time to attach to commands. Undefined if this node cannot determine it, or the log already has it. */
+  /** The cluster time to attach to commands. Undefined if the time is unknown to this node, or is already logged. */
   stamp(now: number, state: State): number | undefined {
     const time = this.timeNow(now, state)
     return time !== undefined && time > this.options.sessionTable.now ? time : undefined
@@ -184,8 +184,9 @@ export class CommandRouter implements CommandSource {
   }
 
   /**
-   * Appends a command if this node is the leader, without a session, a time or a reply. Other commands wait until the
-   * leader has applied the first entry of its term, which a stuck entry prevents.
+   * Appends a command if this node is the leader, without a session, a time or a reply. Used to skip a stuck entry. An
+   * ordinary command would wait until the leader has applied the first entry of its term, and the stuck entry may
+   * prevent that.
    */
   appendNow(command: Uint8Array): void {
     const { bytes, ends } = Entries.commands(0, 0, [command])
@@ -318,7 +319,7 @@ export class CommandRouter implements CommandSource {
   applied({ commands, replies, sent }: AppliedCommands, last: LogPosition): void {
     this.options.proposals.applied(commands, replies, last)
     for (const series of sent) {
-      // The replies stop short at a command that this version cannot apply.
+      // If this version cannot apply a command, `replies` ends before that command.
       const seriesReplies = replies.slice(series.offset, series.offset + series.count)
       if (seriesReplies.length > 0) this.clients.applied(series, seriesReplies)
     }

@@ -6,7 +6,7 @@
  * resent with the same number to every new leader and whenever the leader does not respond, and is applied only once.
  *
  * A command whose caller has stopped waiting is no longer sent, and is soon dropped. The gap in the sequence would
- * block all later commands, so its number is cancelled along with the next command.
+ * block all later commands, so the message that carries the next command also cancels the dropped command's number.
  */
 import * as Exit from "effect/Exit"
 import type { Index, NodeId, Term } from "../../../engine/data/LogPosition.ts"
@@ -107,7 +107,7 @@ export class ForwardSender {
     return this.session
   }
 
-  /** Skips a sequence number. It is cancelled along with the next command. */
+  /** Skips a sequence number. Its cancellation is sent with the next command. */
   skip(): void {
     this.commands.push({ payload: undefined, receiver: undefined, isSent: true })
   }
@@ -144,7 +144,7 @@ export class ForwardSender {
   flush(now: number, target: Target | undefined): void {
     if (target?.term !== this.target?.term) this.switchLeader(target)
     this.dropAbandoned()
-    // Sequence numbers are cancelled only along with the next command.
+    // A cancellation is not sent until a command follows it.
     if (this.commands.length === 0 && !this.isOpening) this.retryAt = Number.POSITIVE_INFINITY
     else if (target !== undefined && this.isOpen(now, target)) this.send(now, target)
   }

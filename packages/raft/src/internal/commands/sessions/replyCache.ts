@@ -62,7 +62,10 @@ export class ReplyCache {
     this.evict()
   }
 
-  /** Replaces a placeholder with its reply, which only then has a size. The placeholder may retain a whole batch. */
+  /**
+   * Once a pending reply is available, caches it in place of its placeholder and records its size. The placeholder
+   * could otherwise keep a whole batch in memory.
+   */
   private replaceLater(session: Index, number: number, placeholder: PendingReply): void {
     Effect.runFork(placeholder.reply).addObserver((exit) => {
       const cached = this.sessions.get(session)

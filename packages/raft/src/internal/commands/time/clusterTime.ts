@@ -47,7 +47,8 @@ export class ClusterTime {
     if (term !== this.term) {
       this.term = term
       const atLastContact = this.last + Math.max(0, own - silence - this.lastAt)
-      // This node may have been the leader before. Any time that another leader has logged since is more recent.
+      // This node may have been the leader before. If another leader has logged a time since then, that time takes
+      // precedence.
       const atLastIssue = Math.min(this.issuedAt + this.offset, this.last + Math.max(0, this.issuedAt - this.lastAt))
       this.offset = Math.max(atLastContact, atLastIssue) - own
     }

@@ -148,7 +148,10 @@ const objectMembersOf = (types: ReadonlyArray<AST>, withInstances = false): Read
 const matchingOf = (members: ReadonlyArray<AST>, value: object, memo: Memo): ReadonlyArray<AST> =>
   members.length > 1 ? members.filter((type) => matches(type, value, memo)) : members
 
-/** Whether a union may drop fields of a value, given its types, their members, and the members that it matches. */
+/**
+ * Whether a union may drop fields of a value. `types` are the value's declared types, `members` are their union
+ * members, and `matching` are the members that the value matches.
+ */
 type IsAtRisk = (types: ReadonlyArray<AST>, members: ReadonlyArray<AST>, matching: ReadonlyArray<AST>) => boolean
 
 /** Returns the value to count in place of `value`, given the members that it matches. */
@@ -166,8 +169,9 @@ interface Counting {
 const typeMark = "\0"
 
 /**
- * Counts by path the fields of `root` that a matching union member declares, in the values that are at risk. The
- * elements of a map or set share one path, because their order may change. `ids` numbers the instance types.
+ * Counts the fields of `root` by path. A field counts only if its object is at risk (`IsAtRisk`) and a matching union
+ * member declares it. The elements of a map or set share one path, because their order may change. `ids` numbers the
+ * instance types.
  */
 const countFields = (ast: AST, root: unknown, counting: Counting, ids: Array<AST> = []): Map<string, number> => {
   const { countsTags, countsTypes = false, expected, isAtRisk } = counting
@@ -231,7 +235,10 @@ const mayChangeMember = (isSuspect: (ast: AST) => boolean): IsAtRisk => (types, 
   matching.length > 1 || (members.length > 1 && types.some(isSuspect))
   || members.some((member) => linksOf(member).some(isSuspect))
 
-/** If a value matches only one member, and that member is unambiguous, expects that member's own round trip of it. */
+/**
+ * If a value matches only one member, and that member is unambiguous, returns the value after a round trip through that
+ * member. Returns any other value unchanged.
+ */
 const asConverted = (isSuspect: (ast: AST) => boolean): Expected => ([only, ...others], value) => {
   if (only === undefined || others.length > 0 || isSuspect(only)) return value
   const codec = Schema.toCodecJson(Schema.make<Schema.Codec<unknown, unknown>>(only))
@@ -258,13 +265,14 @@ const lossFinderOf = (countsTypes: boolean): Finder => {
 export const findLostField = lossFinderOf(false)
 
 /**
- * Like `findLostField`, but also describes an instance that lost its type. Entries after `typeCapability` depend on it.
+ * Like `findLostField`, but also describes an instance that lost its type. Entries logged after `typeCapability` was
+ * enabled depend on this function's results.
  */
 export const findLostContent = lossFinderOf(true)
 
 /**
  * Like `findLostField`, but only in values that match several members. Normalization finds other losses by comparison.
- * Frozen, because logged entries depend on it.
+ * Its results must never change, because logged entries depend on them.
  */
 export const findShadowedField = finderOf({ isAtRisk: matchesSeveral, countsTags: false })
 

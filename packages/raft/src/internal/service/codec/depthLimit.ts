@@ -14,7 +14,7 @@ const maxLevels = 1000
 
 export const tooDeep = `it is nested more than ${maxLevels} levels deep, or contains itself`
 
-/** Whether `isFrozen` makes `isTooDeep` misjudge some values of a schema. */
+/** Whether the older depth test (`isTooDeep` with `isFrozen`) gives a wrong result for some values of a schema. */
 export const isMisjudged = (ast: SchemaAST.AST): boolean =>
   some(
     ast,
@@ -26,7 +26,8 @@ export const isMisjudged = (ast: SchemaAST.AST): boolean =>
 
 /**
  * Returns whether a value exceeds the depth limit. Iterative, so it cannot overflow the stack. `isFrozen` selects the
- * test for entries before `typeCapability`, which finds every `Chunk` cyclic and ignores the content of a `Redacted`.
+ * older test, for entries logged before `typeCapability` was enabled. That test treats every `Chunk` as cyclic and
+ * ignores the content of a `Redacted`.
  */
 export const isTooDeep = (value: unknown, isFrozen = false): boolean => {
   const path: Array<Iterator<unknown>> = []

@@ -27,8 +27,8 @@ interface Field {
 }
 
 /**
- * `head` is the JSON that precedes the payload. Returns undefined if the payload has other field types, differs from
- * its JSON encoding, or if code generation is forbidden.
+ * `head` is the JSON that precedes the payload. Returns undefined if a field is neither a number nor a boolean, if the
+ * payload differs from its JSON encoding, or if code generation is forbidden.
  */
 export const make = (head: string, schema: Schema.Codec<unknown, unknown>): FastCommandCodec | undefined => {
   const fields = isTrusted(schema.ast) ? fieldsOf(Schema.toEncoded(Schema.toCodecJson(schema)).ast) : undefined

@@ -97,7 +97,7 @@ export const checkedDecoder = (schema: AnySchema, codec: Codec): Convert => {
   const hasChoice = choiceTest(schema.ast, SchemaAST.toEncoded(json.ast))
   return (input) => {
     const value = decode(input)
-    // The comparison fails for an encoding that differs each time, such as one with a nonce.
+    // Compare only if several members match: an encoding that differs each time, as with a nonce, never compares equal.
     if (!hasChoice(input)) return value
     const texts = [attempt(textOf, value), attempt(() => textOf(decodeExactly(input)), input)]
     if (texts[0] === texts[1] || texts.includes(failed)) return value

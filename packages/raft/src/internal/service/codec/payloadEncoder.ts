@@ -1,9 +1,9 @@
 /**
  * Encodes payloads, and removes the fields of an empty payload.
  *
- * `Schema.Struct({})` passes all fields through, and is the payload of a command that declares none. A node could then
- * not distinguish a field that a newer version adds from a field that a caller passed by accident. Inside a payload, an
- * empty struct stands for any object, and keeps its fields.
+ * `Schema.Struct({})` passes all fields through, and is the payload of a command that declares none. If those fields
+ * were kept, a node could not distinguish a field that a newer version adds from a field that a caller passed by
+ * accident. Inside a payload, an empty struct stands for any object, and keeps its fields.
  */
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
@@ -37,13 +37,15 @@ const jsonAstOf = (payload: Codec): SchemaAST.AST => SchemaAST.toEncoded(Schema.
 
 const hasFields = (json: unknown): boolean => isObject(json) && Object.keys(json).length > 0
 
-/** Returns undefined unless the payload is an empty struct whenever it is an object. */
+/** Returns a `Prune` if the only object type that the payload allows is an empty struct, and otherwise undefined. */
 export const prunerOf = (payload: Codec): Prune | undefined => {
   const types = objectTypesOf(jsonAstOf(payload))
   return types.length > 0 && types.every(isEmptyStruct) ? (json) => hasFields(json) ? {} : json : undefined
 }
 
-/** `candidates` are the types that the JSON can have. It is an empty struct only if all of them are. */
+/**
+ * `candidates` are the types that the JSON can have. The JSON counts as an empty struct only if every candidate is one.
+ */
 const fillsEmptyStruct = (candidates: ReadonlyArray<SchemaAST.AST>, json: unknown): boolean => {
   const types = hasFields(json) ? candidates.flatMap(objectTypesOf) : []
   if (types.length === 0 || types.some(({ _tag }) => _tag !== "Objects" && _tag !== "Arrays")) return false

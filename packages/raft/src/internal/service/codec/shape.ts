@@ -140,8 +140,8 @@ const areDistinctInJson = (tags: ReadonlyArray<AST>): boolean => {
 }
 
 /**
- * Whether a union may select another member once checks are disabled. A snapshot disables them for all of an invalid
- * value that has an encoded tag (`partCodec.ts`).
+ * Whether a union may select another member once checks are disabled. If an invalid value has an encoded tag, the
+ * snapshot codec disables checks for the whole value (`partCodec.ts`).
  */
 const maySelectByChecks = (ast: AST): boolean => {
   const types = ast._tag === "Union" ? ast.types.filter(({ _tag }) => _tag !== "Null" && _tag !== "Undefined") : []

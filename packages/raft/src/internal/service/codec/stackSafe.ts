@@ -35,7 +35,10 @@ const maxLevel = 16_000
 /** Marks the result of a parser that did not change its input. Effect recognizes it only if it is returned directly. */
 const unchanged = Symbol.for("effect/schema/parser/missing")
 
-/** That result itself. Effect 4.1.0 does not mark it, and compares it by identity. The self-test sets it. */
+/**
+ * The result that a parser returns for an unchanged input, as captured by the self-test. Effect 4.1.0 does not mark
+ * this result, and compares it by identity.
+ */
 let unchangedResult: unknown
 
 const resolved = (result: ReturnType<Parser>, input: unknown): ReturnType<Parser> =>
@@ -55,7 +58,7 @@ const backtracks = (ast: AST): boolean => {
   return structs.length > 1 && tagOf(structs, false) === undefined
 }
 
-/** Replaces a repeated failure, because the error message would grow exponentially too. */
+/** Replaces a failure that recurs during backtracking. Otherwise the error message would grow exponentially. */
 const repeatedFailure = Effect.fail(new SchemaIssue.InvalidValue({ message: "Invalid value" }))
 
 const memoized = (ast: AST, parse: Parser): Parser => {

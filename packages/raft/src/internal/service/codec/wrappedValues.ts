@@ -1,4 +1,7 @@
-/** Reads the containers of Effect whose own fields hide their content, or include caches and cycles. */
+/**
+ * Reads the content of Effect containers that cannot be traversed field by field, because their fields hide the content
+ * or include caches and cycles.
+ */
 import * as Cause from "effect/Cause"
 import * as Chunk from "effect/Chunk"
 import * as Exit from "effect/Exit"

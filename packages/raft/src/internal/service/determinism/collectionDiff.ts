@@ -125,8 +125,8 @@ const collect = (before: unknown, after: unknown, found: Array<Leaf>): void => {
 }
 
 /**
- * Nearly all children are identical. Unlike `===`, `Object.is` then does not dereference them, which avoids a cache
- * miss for each.
+ * Nearly all children are identical. Unlike `===`, `Object.is` does not dereference identical objects, which avoids a
+ * cache miss per child.
  */
 const compare = (before: ReadonlyArray<unknown>, after: ReadonlyArray<unknown>, found: Array<Leaf>): void => {
   const { length } = after

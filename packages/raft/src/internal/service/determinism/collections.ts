@@ -82,7 +82,7 @@ const ofHashSet = (accept: Accept) => {
 
 type AnySortedMap = SortedMap<Sorted.Key, unknown>
 
-/** An array key is only validated: replacing it would double the cost of an insertion. */
+/** A key that is an array is validated but not copied: replacing it would double the cost of an insertion. */
 const ofSortedMap =
   (acceptKey: Accept, accept: Accept) => (before: unknown, after: AnySortedMap, findings: Findings) => {
     let kept = new SortedMap(after.root)

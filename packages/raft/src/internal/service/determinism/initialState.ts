@@ -16,7 +16,8 @@ export const findInitialLoss = (service: Service): string | undefined =>
   isAmbiguous(service.described.state.ast) ? findWith(findLostField, service) : undefined
 
 /**
- * Describes any other loss, such as that of a type. It must not prevent a bootstrap, because older versions allow it.
+ * Describes a loss that `findInitialLoss` does not report, such as a value that loses its type. Such a loss must not
+ * prevent a bootstrap, because older versions allow it.
  */
 export const findToleratedLoss = (service: Service): string | undefined =>
   mayLoseContent(service.described.state.ast) && findInitialLoss(service) === undefined

@@ -2,7 +2,7 @@
  * Normalizes a new state: replaces every part that a command changed with what a snapshot would restore.
  *
  * New parts are always copied. A normalized state therefore has its fields in schema order, has no undeclared fields,
- * and contains no object twice and none that a handler or caller also holds. Unchanged parts are already normalized, so
+ * contains no object twice, and shares no object with a handler or caller. Unchanged parts are already normalized, so
  * the cost depends on the size of the change.
  */
 import * as Option from "effect/Option"
@@ -176,8 +176,8 @@ const ofClass = (ast: SchemaAST.AST, accept: Accept): Accept => {
 }
 
 /**
- * Rejects an instance of a subclass if `kept`, which the base class rebuilt from it, lacks one of its declared fields.
- * Other properties are ignored, because a cache may be filled on only some members.
+ * Rejects an instance of a subclass if `kept`, the base class's copy of it, lacks a field that the subclass declares.
+ * Other properties are ignored, because a cache may be filled on only some nodes.
  */
 const checkSubclass = (instance: object, kept: object): void => {
   if (Object.getPrototypeOf(instance) === Object.getPrototypeOf(kept)) return
@@ -192,7 +192,7 @@ const ofUnion = ({ hasEncodedTag, indexOf, members }: Of<"Union">, acceptWhole: 
   const all = members.map(make)
   return (before, after, findings) => {
     const index = indexOf(after)
-    // If `before` is another member, a different schema normalized its parts, so they cannot be reused.
+    // If `before` is another union member, a different schema normalized its parts, so they cannot be reused.
     const kept = (all[index] ?? acceptWhole)(indexOf(before) === index ? before : undefined, after, findings)
     const mayChangeMember = (hasEncodedTag && findings.checksTags === true) ||
       (hasVoid && findings.checksTypes === true)

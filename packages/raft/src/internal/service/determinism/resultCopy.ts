@@ -2,7 +2,8 @@
  * Copies a result for a caller on the same node, so that mutating the result cannot change the node's state.
  *
  * `HashMap`, `HashSet` and `SortedMap` are returned as they are, because a query would otherwise take time linear in
- * their size. So are instances of classes other than `Schema.Class`, which cannot be copied from outside.
+ * their size. Instances of classes other than `Schema.Class` are also returned as they are, because there is no generic
+ * way to copy them.
  */
 import * as Equal from "effect/Equal"
 import * as Option from "effect/Option"

@@ -20,8 +20,9 @@ import { isExhaustion } from "../resourceErrors.ts"
 import { type Findings, Rejection } from "./stateRule.ts"
 
 /**
- * Returns why a value would not round-trip, or undefined if it does. Calls `onInvalid` if it round-trips but fails a
- * schema check, or with `hasUnknownField` if it would lose a field that the schema does not declare.
+ * Returns why a value would not round-trip, or undefined if it does. Calls `onInvalid` if the value round-trips but
+ * fails a schema check. Calls `onInvalid(hasUnknownField)` if the value would lose a field that the schema does not
+ * declare.
  */
 export type Test = (value: unknown, onInvalid: (reason: string) => void) => string | undefined
 

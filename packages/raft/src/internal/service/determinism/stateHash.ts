@@ -206,8 +206,8 @@ const ofCollection = (shape: Of<"Collection">): Visit => {
 const isHashed = (ast: SchemaAST.AST): boolean => kindOf(ast) === "HashMap" || kindOf(ast) === "HashSet"
 
 /**
- * Returns an encoder whose output does not depend on the iteration order of a hash collection, if there is one. A
- * custom type that wraps such a collection is encoded to that collection, not to JSON.
+ * Returns an encoder whose output does not depend on the iteration order of a hash collection, or undefined if no such
+ * encoder exists. A custom type that wraps a hash collection is encoded to that collection, not to JSON.
  */
 const encoderOf = (ast: SchemaAST.AST): ((value: unknown) => unknown) | undefined => {
   const schema = Schema.make<Schema.Codec<unknown, unknown>>(ast)

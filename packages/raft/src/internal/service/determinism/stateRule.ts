@@ -28,10 +28,10 @@ export const unionCapability = "effect-raft/union-fields"
 export const tagCapability = "effect-raft/encoded-tags"
 
 /**
- * Once this capability is enabled, a command fails if its state has a value that a union would convert to another type,
- * such as a date to an empty struct, or anything to `Schema.Void`. It also fails if the schema of a base class would
- * drop a field of a subclass. The capability also corrects the depth test (`depthLimit.ts`). Only a node whose state
- * schema is affected requests it.
+ * Once this capability is enabled, a command fails if a union would convert a value in its state to another type: for
+ * example, a date to an empty struct, or anything to `Schema.Void`. A command also fails if the schema of a base class
+ * would drop a field of a subclass. The capability also corrects the depth test (`depthLimit.ts`). Only a node whose
+ * state schema is affected requests it.
  */
 export const typeCapability = "effect-raft/exact-types"
 
@@ -67,7 +67,7 @@ export interface Rules {
   readonly normalize: Accept
   /** Like `normalize`, but rejects a state from which a union drops a declared field. */
   readonly lossless: Accept
-  /** Like `lossless`, but also rejects a union member that its JSON does not identify. */
+  /** Like `lossless`, but also rejects a union member that cannot be identified from its JSON. */
   readonly tagged: Accept
   readonly legacy: Accept
 }

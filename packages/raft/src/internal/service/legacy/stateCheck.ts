@@ -97,7 +97,8 @@ interface Field {
 
 /**
  * Fields that cannot grow and always round-trip are checked together. Every other field is checked only if it changed.
- * If such a field cannot grow, it is wrapped in a struct for the check, so that the reason includes its path.
+ * If one of these other fields cannot grow, it is wrapped in a struct for the check, so that the reason includes its
+ * path.
  */
 const ofStruct = ({ fields: propertySignatures }: Of<"Struct">): Check => {
   const isSimple = ({ type }: SchemaAST.PropertySignature) => RoundTripCheck.alwaysRoundTrips(type) && !canGrow(type)

@@ -21,7 +21,10 @@ const closes = (byte: number): boolean => byte === 0x5d || byte === 0x7d
 const malformed = (expected: string) => new SyntaxError(`the JSON of a snapshot is malformed: expected ${expected}`)
 
 export class JsonScanner {
-  /** Set by readers: the first content that they dropped. Older versions restored such a snapshot, so it is valid. */
+  /**
+   * Set by readers: the first content that they dropped. A loss is not an error, because older versions restored such
+   * snapshots.
+   */
   loss: string | undefined
   /** Set by readers: the first unknown field that they dropped. */
   unknownField: string | undefined
@@ -132,8 +135,8 @@ export class JsonScanner {
   }
 
   /**
-   * Scans the innermost open bracket until it closes, or up to the first comma after `minBytes`. With 0 it also stops
-   * at a colon. Returns false if more input is needed.
+   * Scans the innermost open bracket until it closes, or up to the first comma after `minBytes`. If `minBytes` is 0, it
+   * also stops at a colon. Returns false if more input is needed.
    */
   private scan(minBytes: number): boolean {
     const { bytes, end } = this

@@ -23,7 +23,7 @@ const schemaOf = (ast: AST) => Schema.make<Schema.Codec<unknown, unknown>>(ast)
  * The variants of the snapshot codec. A round trip through a snapshot is part of the meaning of some log entries, so
  * older variants remain.
  *
- * - `checked` keeps every field of a union, or throws. If the whole value would lose one, it converts part by part,
+ * - `checked` keeps every field of a union, or throws. If a field would be lost, it converts part by part,
  *   because an undeclared field in one part makes the unions in all parts select their first matching member.
  * - `frozen` is the variant that came with `unionCapability`. It may drop such a field.
  * - `original` precedes that capability. It never converts part by part, and passes a struct's large fields to the

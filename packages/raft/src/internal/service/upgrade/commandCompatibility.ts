@@ -181,7 +181,7 @@ const serviceOf = (name: string): string => name.slice(0, Math.max(0, name.lastI
 
 /**
  * Finds this node's commands and fields that a member does not support. Commands of the first service have no prefix.
- * If the member prefixes them, its services are in a different order, and it supports none of the commands.
+ * If the member prefixes them, the member's services are in a different order, and it supports none of the commands.
  */
 const gapsOf = ({ id, hasJsonNames, advertised }: Member, { commands, first, nameOf }: Options): ReadonlyArray<Gap> => {
   const isMisordered = Object.keys(advertised).some((name) => !commands.has(name) && serviceOf(name) === first)
@@ -278,7 +278,7 @@ export const make = (
       const [tag, json] = parse(typeof command === "string" ? command : Text.decode(command))
       const legacy = isLegacy ? options.commands.get(tag) : undefined
       if (legacy?.isInternal === true) {
-        // A restarted node may not have replayed the entry yet, although the cluster has enabled the capability.
+        // The cluster may have enabled the capability in an entry that this node has not replayed since its restart.
         return {
           reason: `${options.nameOf(tag)} is postponed until this node applies the entry enabling ${capability}`
         }

@@ -14,8 +14,8 @@ export type Path = ReadonlyArray<string>
 const wildcard = "*"
 
 /**
- * Returns the paths of all fields. Skips declarations, and expands a recursive schema only once. Without `ancestors`,
- * the enclosing schemas, it does not follow `Schema.suspend`.
+ * Returns the paths of all fields. Skips declarations, and expands a recursive schema only once. `ancestors` are the
+ * enclosing schemas. If they are omitted, `Schema.suspend` is not followed.
  */
 export const fieldsOf = (ast: SchemaAST.AST, ancestors?: ReadonlyArray<SchemaAST.AST>): ReadonlyArray<Path> => {
   if (ancestors?.includes(ast) === true) return []

@@ -41,8 +41,9 @@ export class WatchObserver {
 
   /**
    * Makes the watches that have been silent since `mark` emit their current result, unless their last result is null.
-   * `All` includes the watches whose last result the consumer has not received unchanged. That result may have been
-   * transformed, or still be in flight, in which case the consumer receives it twice.
+   * `Consumed` restarts a watch only if the consumer has received its last result unchanged. `All` also restarts a
+   * watch whose last result was transformed or is still in flight. The consumer then receives an in-flight result
+   * twice.
    */
   restartSilent(which: "Consumed" | "All"): void {
     for (const { hasEmitted, isConsumed, last, restart } of this.watches) {

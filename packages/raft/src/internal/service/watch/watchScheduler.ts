@@ -101,7 +101,10 @@ export class WatchScheduler {
   private readonly queries = MutableHashMap.empty<QueryRequest, Query>()
   /** The queries not yet run in this round. Empty between rounds. */
   private readonly remaining = new Set<Query>()
-  /** The change notifier's version at the start of the latest round, and before its queries last ran. */
+  /**
+   * The change notifier's version when the latest round started (`version`), and just before queries last ran
+   * (`lastRunVersion`).
+   */
   private version = -1
   private lastRunVersion = -1
   /** The number of queries to run before the next clock read. */

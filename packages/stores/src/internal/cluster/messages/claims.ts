@@ -35,7 +35,9 @@ export class Claims {
   /** The IDs of the claimed requests to each entity. */
   private readonly entities = new Map<string, Set<string>>()
   private readonly positions = new IndexSet()
-  /** Whether the runner has returned messages since its last read because it had no entities for them. */
+  /**
+   * Whether the runner has handed messages back since its last read. It does so when it has no entity to process them.
+   */
   hasReturnedMessages = false
 
   /** Drops expired claims and returns the positions of the messages that are still claimed. */

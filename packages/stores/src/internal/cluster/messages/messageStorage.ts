@@ -148,7 +148,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
   return MessageStorage.MessageStorage.of({
     ...storage,
     unprocessedMessages(shards, options) {
-      // Effect replies to a malformed message through `this`.
+      // Pass `this` on, because Effect uses it to store the reply to a malformed message.
       return releaseOnInterrupt(claims, storage.unprocessedMessages.call(this, shards, options))
     },
     registerReplyHandler: (message) => localReads.whileWaiting(message, storage.registerReplyHandler(message)),
@@ -165,8 +165,8 @@ export const make = Effect.fnUntraced(function*(options: Options) {
         const address = claims.find(String(requestId))?.address
         const saved = storage.saveReply(substitute)
         if (_tag === "WithExit" || address === undefined) return saved
-        // The stream waits for its chunk to be acknowledged and the entity waits for the stream to end, but the stream
-        // no longer has a consumer.
+        // Interrupt the handler, because its stream no longer has a consumer. Otherwise the stream would wait forever
+        // for its chunk to be acknowledged, and the entity would wait for the stream to end.
         return Effect.andThen(saved, Effect.asVoid(Effect.forkIn(localReads.interrupt(requestId, address), scope)))
       })
   })

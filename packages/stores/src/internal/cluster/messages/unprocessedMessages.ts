@@ -25,7 +25,7 @@ const Claimed = Context.Reference<Array<readonly [request: string, position: num
   { defaultValue: () => undefined }
 )
 
-/** Releases the claims of a read that is interrupted, also while Effect decodes its messages. */
+/** Releases the claims of an interrupted read, even if the interruption comes while Effect decodes the messages. */
 export const releaseOnInterrupt = <A, E>(claims: Claims, read: Effect.Effect<A, E>): Effect.Effect<A, E> =>
   Effect.suspend(() => {
     const claimed: Array<readonly [string, number]> = []
@@ -64,7 +64,7 @@ const unprocessedMessages = (options: Options): Encoded["unprocessedMessages"] =
     }
     localReads.markRead(found)
     // If the entities are at capacity, Effect keeps the IDs and reads more only at its next poll. Poll now so that
-    // other messages are not delayed, unless the runner returned messages, which a poll would only read again.
+    // other messages are not delayed, unless the runner has handed messages back: a poll would only read those again.
     const isFull = limit !== null && found.length >= limit && !claims.hasReturnedMessages
     claims.hasReturnedMessages = false
     if (hasMore || isFull) yield* localReads.readAgain

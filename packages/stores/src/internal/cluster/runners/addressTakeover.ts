@@ -28,8 +28,9 @@ export const make = (mailboxes: Mailboxes["Service"], self: LocalRunner["Service
   return Effect.fnUntraced(function*(address: string): Effect.fn.Return<void, PersistenceError> {
     for (const { left, name, until } of yield* call(mailboxes.Processes({ address }, leaseRead))) {
       if (name === nameOf(address)) continue
-      // A live runner renews its locks after a third of the expiration time. A process that has renewed them while
-      // this process ran may only be partitioned, and may use its locks until they expire.
+      // A live runner renews its locks after a third of the expiration time. If this process has ever seen the other
+      // process renew its locks, the other process may be partitioned rather than dead, and may use its locks until
+      // they expire.
       const wasAlive = seen.get(name) === Number.POSITIVE_INFINITY
       const isOverdue = left < (wasAlive ? 0 : lockExpiration / 2)
       if (!isOverdue && (memberStart === undefined || !hasExited(name, memberStart))) {

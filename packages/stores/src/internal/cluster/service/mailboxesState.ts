@@ -43,7 +43,10 @@ const Request = Schema.Struct({
   place: Schema.Int,
   replies: Schema.Array(Reply),
   notes: Schema.Array(Note),
-  /** Deduplication IDs of the previous run's last reply and `notes`, which may be retried: see `retry.ts`. */
+  /**
+   * Deduplication IDs of the previous run's last reply and `notes`. The commands that stored them may be retried: see
+   * `retry.ts`.
+   */
   earlier: Schema.optionalKey(Schema.Array(Schema.String)),
   /**
    * When a finished request of a workflow or cron job expires, in cluster time. 0 if another request of the same

@@ -53,7 +53,8 @@ const hasError = (request: Request): boolean => (errorsOf(request)?.length ?? 0)
 
 /**
  * The activity that probably made the workflow fail: the latest failure that is part of the workflow's error. If there
- * is none, a typed error is assumed to be mapped from the latest failure, and a defect to be a bug in the workflow.
+ * is none and the workflow failed with a typed error, the latest failure is assumed to be the cause. If the workflow
+ * failed with a defect instead, the bug is assumed to be in the workflow itself.
  */
 const causeOf = (run: Stored, activities: ReadonlyArray<Stored>): Stored | undefined => {
   const failures = activities.filter(hasError).sort((one, other) => Number(exitIdOf(one) - exitIdOf(other)))
