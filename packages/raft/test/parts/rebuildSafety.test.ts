@@ -104,7 +104,7 @@ it.effect("a leader's snapshot is never on disk without the mark that it is a co
     yield* eventually(Effect.sync(() => log.snapshot.length > 0))
     const stored = log.alarms ?? ""
     for (const id of disks.keys()) yield* stop(id)
-    assert.match(stored, /"copiedAt":[1-9]/)
+    assert.match(stored, /"copiedAt":\{[^}]*"test\/Words":[1-9]/)
   })))
 
 it.effect("a member is rebuilt after all members that outvoted it have been replaced", () =>

@@ -146,6 +146,7 @@ export class Applier {
       onHashRequested: this.tasks.start,
       onDiverged: this.onDiverged,
       repairs: options.rebuild !== undefined,
+      restoresOf: machine.parts?.restoresOf,
       machines: machine.parts?.queues
     }
     this.divergenceCheck = new DivergenceCheck({ ...others, ...events, clock, alarms, lastAtStart, keep: machine.keep })

@@ -83,6 +83,8 @@ export interface PartSet {
   readonly isDiverged: (id: string) => boolean
   /** Called once a snapshot has replaced the state. */
   readonly restored: () => void
+  /** How often a snapshot has started to replace a part's state since startup. Undefined for the typed services. */
+  readonly restoresOf: (id: string) => number | undefined
   readonly status: (applied: Index) => ReadonlyArray<PartStatus>
   /** The calls in flight. Excludes restores, and calls to parts that report stuck entries themselves. */
   readonly running: () => ReadonlyArray<RunningCall>

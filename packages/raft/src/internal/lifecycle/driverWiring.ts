@@ -92,7 +92,7 @@ const snapshotRetryDelay = 100
 /** Creates the applier, which applies entries and takes and restores snapshots. */
 const makeApplier = Effect.fnUntraced(
   function*(
-    { alarms, clock, config, current, inbox, record, spans, tail }: NodeContext,
+    { alarms, clock, config, current, forwards, inbox, record, spans, tail }: NodeContext,
     machine: ApplyTarget,
     notes: ReturnType<typeof share>,
     listeners: Pick<SaveAndRestore.Options, "onBackoff" | "onChunk">,
@@ -132,7 +132,7 @@ const makeApplier = Effect.fnUntraced(
       lastIterationAt: () => current.state.now,
       lastAtStart: current.state.log.last,
       onApplied: inbox.applied,
-      rebuild: repair && { repair, notes: notes("rebuilds"), current, record, ...forRebuild }
+      rebuild: repair && { repair, notes: notes("rebuilds"), current, forwards, record, ...forRebuild }
     })
     return applier
   }

@@ -45,6 +45,8 @@ export class HostedPart {
   onRequest: Connected<unknown>["onRequest"]
   /** See `PartSet.running`. */
   running: RunningCall | undefined
+  /** See `PartSet.restoresOf`. */
+  restores = 0
   readonly #prefix: Uint8Array
   readonly #report: Opened<unknown>["report"]
   /** The last command that was on the disk at startup, or after the last restore. */
@@ -184,8 +186,11 @@ export class HostedPart {
       yield* this.discardIfDiverged
       const isKept = disk !== undefined && last !== undefined && this.#trust === "Trusted" &&
         (yield* disk.position).index >= last
-      if (!isKept) yield* this.machine.restore(bytes)
-      if (!isKept && !this.isTrusted) this.#trust = "Replaced"
+      if (!isKept) {
+        this.restores++
+        yield* this.machine.restore(bytes)
+        if (!this.isTrusted) this.#trust = "Replaced"
+      }
       yield* this.#readPosition
       const position = this.#stored.index > 0 ? this.#stored : unknownLast
       this.last = last ?? position.index

@@ -66,6 +66,7 @@ export const make = (part: HostedPart): Machine => {
     markDiverged: (_id, isDeclared) => part.markDiverged(isDeclared),
     isDiverged: () => part.isDiverged,
     restored: () => part.markRestored(),
+    restoresOf: () => part.restores,
     status: (applied) => [{ id, applied, queued: 0, queuedBytes: 0, ...part.report }],
     running: () => part.running === undefined ? [] : [part.running],
     request: requestTo([part]),

@@ -69,7 +69,10 @@ const open = Effect.fnUntraced(function*(options: Options) {
   const monitor = yield* Monitor.make({ statements, file: health?.file, runningQueries }, options)
   const hashes = new RecentHashes()
   const vacuums = new Vacuum.SnapshotAfterVacuum()
-  const disk = new LogBinding(options.file, replica)
+  const binding = new LogBinding(options.file, replica)
+  // The node reads the position whenever the database may have changed without a command: at startup, and after a
+  // restore or a reset.
+  const disk = { bind: binding.bind, reset: binding.reset, position: Effect.tap(binding.position, database.loadSample) }
   const repair = new SelfRepair(call)
   const repaired = repair.extend(reservations.intercept(slowApply.observe(vacuums.observe(hashes.observe(database)))))
   const guarded = health?.extend(repaired) ?? repaired
@@ -84,7 +87,7 @@ const open = Effect.fnUntraced(function*(options: Options) {
     const propose = statements.trackProposals(slowApply.extend(raft.propose, config.requestTimeout, replica.isOverdue))
     // A scan of all rows may outlast the statement timeout, and a retry would repeat it.
     const untimed = { propose: slowApply.extend(raft.propose, config.requestTimeout) }
-    yield* Effect.forkScoped(repair.run(untimed, disk.hadContent))
+    yield* Effect.forkScoped(repair.run(untimed, binding.hadContent))
     const { awaitAgreement } = repair
     const isSuspect = health?.externalWrites.isSuspect
     const mixed = { raft, format, awaitAgreement, isSuspect, timeout: config.requestTimeout }

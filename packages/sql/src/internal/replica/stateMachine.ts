@@ -1,9 +1,9 @@
 /** Adapts a database to Raft's `StateMachine`. */
 import * as Text from "effect-raft/shared/Text"
-import { CommandFailed, CommandUnsupported, SnapshotUnsupported, StateMachine } from "effect-raft/StateMachine"
+import { CommandFailed, CommandUnsupported, SnapshotUnsupported, type StateMachine } from "effect-raft/StateMachine"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
-import { type Sampled, secondOf } from "../database/appliedIndex.ts"
+import { type Position, type Sampled, secondOf } from "../database/appliedIndex.ts"
 import { type Applied, batchOf, type Result } from "../database/database.ts"
 import { scrubImage } from "../files/scrub.ts"
 import { hasMagic, isSupported, isVacuum } from "../protocol/commandCodec.ts"
@@ -66,13 +66,29 @@ const receive = Effect.fnUntraced(function*<E>(call: Replica["call"], snapshot: 
 
 type Parts = Pick<Replica, "call" | "image" | "onReplaced" | "pipeline" | "stuck" | "untilImageOpen">
 
+/** Reads the stored sample of a database at `position`. Repeating the last index executes nothing, but reports it. */
+const storedSample = (call: Replica["call"], position: Position): Effect.Effect<Sampled | undefined> =>
+  position.index === 0
+    ? Effect.undefined
+    : call("apply", batchOf([{ position, payload: new Uint8Array(), now: 0 }])).pipe(
+      Effect.map(({ sampled }) => sampled),
+      // A writer that is damaged or waits for a restore rejects the call. That must not prevent the restore.
+      Effect.catchDefect(() => Effect.undefined)
+    )
+
+type Machine = StateMachine["Service"] & {
+  /** Lets `keep` report the stored sample until the next command, so that an idle database is compared too. */
+  readonly loadSample: (position: Position) => Effect.Effect<void>
+}
+
 /** `onChange` receives the names of the changed tables. */
 export const make = (
   { call, image, onReplaced, pipeline, stuck, untilImageOpen = Effect.void }: Parts,
   onChange: (tables: ReadonlyArray<string>) => void
-): StateMachine["Service"] => {
+): Machine => {
   /** The latest sample. Pipelined commands never take a new one. */
   let last: Sampled | undefined
+  let stored: Sampled | undefined
   /**
    * The index of the last command. A restore makes it stale, which is harmless: only pipelined batches use it, and the
    * first batch after a restore is not pipelined.
@@ -80,10 +96,13 @@ export const make = (
   let lastIndex: number | undefined
   const onApplied = ({ sampled, tables }: Applied) => {
     last = sampled
+    stored = undefined
     if (tables.length > 0) onChange(tables)
   }
-  return StateMachine.of({
+  return {
     stuck,
+    loadSample: (position) =>
+      last === undefined ? Effect.map(storedSample(call, position), (found) => void (stored = found)) : Effect.void,
     apply: (commands) =>
       Effect.suspend(() => {
         const batch = batchOf(commands)
@@ -112,9 +131,8 @@ export const make = (
       ),
     // The divergence check compares the members' latest samples.
     keep: () => {
-      if (last === undefined) return undefined
-      const { hash, second } = last
-      return { form: "sql-1", bytes: () => [Text.encode(`${second} ${hash}`)] }
+      const sample = last ?? stored
+      return sample && { form: "sql-1", bytes: () => [Text.encode(`${sample.second} ${sample.hash}`)] }
     },
     // Queries bypass the state machine. Clients use this no-op read only to wait until the node has caught up.
     read: () => Effect.void,
@@ -127,10 +145,10 @@ export const make = (
       Effect.flatMap(receive(call, snapshot), (isNeeded) => {
         if (!isNeeded) return Effect.void
         return Effect.map(call("finishRestore"), (tables) => {
-          last = undefined
+          last = stored = undefined
           onReplaced()
           onChange(tables)
         })
       })
-  })
+  }
 }

@@ -26,12 +26,13 @@ import type { EngineClock } from "../engineClock.ts"
 import type { ComparedMachines } from "../partSet.ts"
 import * as JsonChannel from "../peers/jsonChannel.ts"
 import type { Alarms } from "./alarms.ts"
+import { CopyMarks, type Options as MarkOptions } from "./copyMarks.ts"
 import { hashState, maxStepMillis, sleepFactor } from "./hashState.ts"
 import { type Hashes, type MachineDivergence as Divergence, MachineHashes, sole } from "./machineHashes.ts"
 import type { OperatorStore } from "./operatorStore.ts"
 import { membersOf } from "./stateHashes.ts"
 
-export interface Options {
+export interface Options extends MarkOptions {
   readonly id: NodeId
   readonly clock: EngineClock
   readonly alarms: Pick<Alarms, "all" | "has" | "raise" | "resolve">
@@ -84,9 +85,6 @@ const urgentTimeout = 250
  */
 const snapshotTimeout = 3000
 
-/** The index to pass to `markAsCopy` if no comparison may confirm the copy until `Repair.verify` has run. */
-export const unverified = Number.MAX_SAFE_INTEGER
-
 const never = Number.POSITIVE_INFINITY
 
 /**
@@ -94,7 +92,7 @@ const never = Number.POSITIVE_INFINITY
  *
  * - With `isUrgent`, it requests that the leader start a check immediately.
  * - With `state` or `parts`, it reports the hashes at index `after`. `took` is the hashing time in milliseconds, and
- *   `isCopy` means that the sender's state is an unconfirmed copy; see `stateHashes.ts`.
+ *   `isCopy` (for `state`) and `copies` (for `parts`) identify unconfirmed copies; see `stateHashes.ts`.
  * - Otherwise, it requests the hashes at index `after`.
  *
  * A node with several state machines reports their hashes in `parts`. Its `state` is then only for members that still
@@ -106,6 +104,7 @@ const Message = Schema.Struct({
   parts: Schema.optionalKey(Schema.Array(Schema.Tuple([Schema.String, Schema.String]))),
   took: Schema.optionalKey(Schema.Natural),
   isCopy: Schema.optionalKey(Schema.Boolean),
+  copies: Schema.optionalKey(Schema.Array(Schema.String)),
   isUrgent: Schema.optionalKey(Schema.Boolean)
 })
 const messages = JsonChannel.make<typeof Message.Type>(Message)
@@ -114,7 +113,6 @@ interface HashReport {
   readonly after: Index
   readonly hashes: Hashes
   readonly took?: number
-  readonly isCopy?: boolean
 }
 
 interface Captured {
@@ -170,7 +168,7 @@ export class DivergenceCheck {
    * true, applying a new entry on the leader wakes `run`.
    */
   private isIdle = true
-  /** When this node next requests the hashes at `lastAtStart`; undefined until it has applied that entry. */
+  /** When this node next requests hashes in `requestWhileIdle`; undefined until the first request is due. */
   private nextRequestAt: number | undefined
   private readonly startupBackoff = new Backoff(startupBackoffLimits)
   /** Counts the calls of `dropHashes`, which invalidate a hash in progress. */
@@ -192,8 +190,7 @@ export class DivergenceCheck {
   private ownDivergedAt: Index = 0
   /** Whether this node's state has differed from another member's, and has not matched a majority since. */
   private isUnconfirmed: boolean
-  /** The index passed to `markAsCopy`; 0 if this node's state is not an unconfirmed copy. */
-  private copiedAt: Index
+  private readonly marks: CopyMarks
   /** The last index at which this node has started to hash its state. */
   private lastHashed: Index = 0
   /** The last snapshot whose state has not been compared yet, and the deadline for that comparison. */
@@ -209,8 +206,7 @@ export class DivergenceCheck {
       () => [this.captureAt, this.captured?.after ?? 0, this.lastHashed]
     )
     this.isUnconfirmed = options.record?.read("isUnconfirmed") === true
-    const copiedAt = options.record?.read("copiedAt")
-    this.copiedAt = typeof copiedAt === "number" ? copiedAt : 0
+    this.marks = new CopyMarks(this.machines?.ids ?? [], options)
     options.notes.listen(this.receive)
   }
 
@@ -243,24 +239,25 @@ export class DivergenceCheck {
 
   /** Whether this node's state is a copy that no comparison can confirm before a `Repair.verify`. */
   get needsVerify(): boolean {
-    return this.copiedAt === unverified
+    return this.marks.needsVerify
   }
 
   /**
    * Must be called before this node restores another member's snapshot; see `stateHashes.ts` for the rule. Comparisons
-   * from `index` on can confirm the copy.
+   * from `index` on can confirm the copy. With `needsVerify`, they must also follow `onVerified`.
    */
-  markAsCopy(index: Index): void {
+  markAsCopy(index: Index, needsVerify = false): void {
     if (this.machines === undefined) return
     this.dropHashes()
-    this.setCopiedAt(index)
-    // An idle cluster starts no further comparison that could confirm the copy.
+    this.marks.mark(index, needsVerify)
+    // Join a comparison that the other members have already made at this index.
     if (this.hashes.hasQuorum(index, this.options.membership())) this.captureAt = index
+    this.wakeup.openUnsafe()
   }
 
-  /** Must be called once `Repair.verify` has covered this node's copy, with the last applied index. */
+  /** Must be called once `Repair.verify` has covered this node's copy, with an index at or after its command. */
   onVerified(index: Index): void {
-    this.setCopiedAt(index)
+    this.marks.onVerified(index)
     this.wakeup.openUnsafe()
   }
 
@@ -297,7 +294,7 @@ export class DivergenceCheck {
   reached(lastApplied: Index): void {
     const { lastApplied: before, isIdle, options: { clock, lastAtStart, leaderLastIndex }, captureAt } = this
     this.lastApplied = lastApplied
-    if (before < this.copiedAt && lastApplied >= this.copiedAt) this.wakeup.openUnsafe()
+    if (this.marks.hasMarkIn(before, lastApplied)) this.wakeup.openUnsafe()
     if (lastApplied > before && (lastApplied === lastAtStart || isIdle && leaderLastIndex() !== undefined)) {
       this.wakeup.openUnsafe()
     }
@@ -351,7 +348,7 @@ export class DivergenceCheck {
     const forWaiters = this.serveWaiters()
     const asLeader = this.requestAsLeader()
     this.isIdle = asLeader === never || this.options.leaderLastIndex() === this.lastRequest.after
-    const delay = Math.min(forWaiters, asLeader, this.requestAfterStartup())
+    const delay = Math.min(forWaiters, asLeader, this.requestWhileIdle())
     return this.renewAlarm().pipe(
       Effect.andThen(() => this.reportDivergences()),
       Effect.map(() => this.settleDispute()),
@@ -418,14 +415,13 @@ export class DivergenceCheck {
   }
 
   /**
-   * Requests the hashes of the state that this node replayed at startup, until a new entry follows or all members have
-   * responded. Returns the milliseconds until the next request.
+   * Requests the hashes of the state that this node replayed at startup or copied, until a new entry follows or all
+   * members have responded. Returns the milliseconds until the next request.
    */
-  private requestAfterStartup(): number {
-    const { clock, id, lastAtStart: after } = this.options
-    const isAtStartupIndex = this.machines !== undefined && after > 0 && this.lastApplied === after &&
-      this.members.includes(id)
-    if (!isAtStartupIndex || this.isComplete(after)) return never
+  private requestWhileIdle(): number {
+    const { lastApplied: after, machines, options: { clock, id, lastAtStart } } = this
+    const isDue = after > 0 && (after === lastAtStart || this.marks.hasMarkIn(after - 1, after))
+    if (!isDue || machines === undefined || !this.members.includes(id) || this.isComplete(after)) return never
     const now = clock.now()
     this.nextRequestAt ??= now + this.startupBackoff.failed(now)
     if (now < this.nextRequestAt) return this.nextRequestAt - now
@@ -462,16 +458,18 @@ export class DivergenceCheck {
     })
   }
 
-  private recordHash(id: NodeId, { after, hashes, isCopy = false, took = 0 }: HashReport): void {
+  private recordHash(id: NodeId, { after, hashes, took = 0 }: HashReport, copies: ReadonlyArray<string>): void {
     const now = this.options.clock.now()
-    this.hashes.add(after, id, hashes, now, isCopy)
+    this.hashes.add(after, id, hashes, now, copies)
     this.chargeBudget(after, took, now)
   }
 
   /** Records and broadcasts this node's hash. */
   private reportHash({ hashes, ...rest }: HashReport): void {
-    const report = { ...rest, ...(this.copiedAt > 0 && { isCopy: true }) }
-    this.recordHash(this.options.id, { ...report, hashes })
+    const { copies } = this.marks
+    this.recordHash(this.options.id, { ...rest, hashes }, copies)
+    const isCopy = copies.includes(this.machines?.original() ?? sole)
+    const report = { ...rest, ...(copies.length > 0 && { isCopy, copies }) }
     const state = hashes.find(([machine]) => machine === this.machines?.original())?.[1]
     this.send({ ...report, ...(state !== undefined && { state }), ...(this.options.machines && { parts: hashes }) })
   }
@@ -502,11 +500,12 @@ export class DivergenceCheck {
     const read = isClient ? Option.none() : messages.read(bytes)
     // Ignore non-members, which could use an unbounded number of IDs.
     if (Option.isNone(read) || !this.members.includes(from)) return
-    const { after, isCopy = false, isUrgent = false, parts, state, took = 0 } = read.value
+    const { after, copies = [], isCopy = false, isUrgent = false, parts, state, took = 0 } = read.value
     const original = state === undefined ? [] : [[this.machines?.original() ?? sole, state] as const]
     if (isUrgent) this.isUrgent = this.options.leaderLastIndex() !== undefined
     else if (state === undefined && parts === undefined) this.handleRequest(after)
-    else this.recordHash(from, { after, hashes: (this.options.machines && parts) ?? original, isCopy, took })
+    else if (this.options.machines && parts) this.recordHash(from, { after, hashes: parts, took }, copies)
+    else this.recordHash(from, { after, hashes: original, took }, isCopy ? original.map(([machine]) => machine) : [])
     this.wakeup.openUnsafe()
   }
 
@@ -536,19 +535,13 @@ export class DivergenceCheck {
    * own index counts only if this node's hash matches too, because the supplier's hash may predate the snapshot.
    */
   private confirmCopy(): void {
-    const { copiedAt, hashes, options: { id, membership } } = this
-    if (copiedAt === 0 || this.lastApplied < copiedAt) return
-    const { inUse } = this
-    if (!hashes.isDecided(inUse, copiedAt + 1, membership()) && !hashes.isDecided(inUse, copiedAt, membership(), id)) {
-      return
-    }
-    this.setCopiedAt(0)
-    if (this.lastHashed >= copiedAt) this.handleRequest(this.lastHashed)
-  }
-
-  private setCopiedAt(copiedAt: Index): void {
-    this.copiedAt = copiedAt
-    this.options.record?.write({ copiedAt })
+    const { hashes, options: { id, membership } } = this
+    const isDecided = (machine: string, index: Index) =>
+      hashes.isDecided([machine], index + 1, membership()) || hashes.isDecided([machine], index, membership(), id)
+    const confirmedFrom = this.marks.confirm((machine, index) =>
+      this.lastApplied >= index && (!this.inUse.includes(machine) || isDecided(machine, index))
+    )
+    if (this.lastHashed >= confirmedFrom) this.handleRequest(this.lastHashed)
   }
 
   private lastAgreement(ids: ReadonlyArray<NodeId>): Index {

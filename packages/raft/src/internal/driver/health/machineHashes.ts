@@ -29,8 +29,10 @@ export class MachineHashes {
   }
 
   /** Ignores the hashes of state machines that this node does not run. */
-  add(after: Index, id: NodeId, hashes: Hashes, now: number, isCopy: boolean): void {
-    for (const [machine, state] of hashes) this.byMachine.get(machine)?.add(after, id, state, now, isCopy)
+  add(after: Index, id: NodeId, hashes: Hashes, now: number, copies: ReadonlyArray<string>): void {
+    for (const [machine, state] of hashes) {
+      this.byMachine.get(machine)?.add(after, id, state, now, copies.includes(machine))
+    }
   }
 
   /** Returns the hashes that a member has reported. A part's hash is missing if its capture timed out. */

@@ -27,6 +27,13 @@ const Request = Schema.Struct({
 })
 type Wanted = Pick<typeof Request.Type, "atLeast" | "skipsVerify">
 
+/** Requests a `Repair.verify` after an index. The result is the member's applied index when that has finished. */
+const VerifyRequest = Schema.Struct({ id: Schema.Natural, verifyAfter: Schema.Natural })
+type AnyRequest = typeof Request.Type | typeof VerifyRequest.Type
+
+/** Starts a step in the background, unless another step is running. */
+type Prepare = (step: Effect.Effect<unknown>) => Effect.Effect<"pending">
+
 const Chunk = Schema.Struct({
   index: Schema.Natural,
   term: Schema.Natural,
@@ -41,11 +48,11 @@ type Chunk = typeof Chunk.Type
 /** `pending`: the member is taking or comparing a snapshot. `rejected`: its state is not known to be correct. */
 const Response = Schema.Struct({
   id: Schema.Natural,
-  result: Schema.Union([Chunk, Schema.Literals(["pending", "rejected"])])
+  result: Schema.Union([Chunk, Schema.Natural, Schema.Literals(["pending", "rejected"])])
 })
 type Result = typeof Response.Type["result"]
 
-const messages = JsonChannel.make<typeof Request.Type | typeof Response.Type>(Schema.Union([Request, Response]))
+const messages = JsonChannel.make<AnyRequest | typeof Response.Type>(Schema.Union([Request, VerifyRequest, Response]))
 
 /** A request is repeated after this many milliseconds, at most `maxRetries` times. Older versions never respond. */
 const [responseTimeout, maxRetries] = [1000, 4] as const
@@ -81,7 +88,7 @@ export interface Options {
 export class PeerSnapshots {
   private readonly options: Options
   /** The latest request of each member. */
-  private readonly requests = new Map<NodeId, typeof Request.Type>()
+  private readonly requests = new Map<NodeId, AnyRequest>()
   private readonly hasRequests = Latch.makeUnsafe()
   /**
    * The result of the last `verify`. `index` is the applied index when it finished. A request whose `atLeast` is at
@@ -89,7 +96,8 @@ export class PeerSnapshots {
    */
   private verified = { index: 0, covers: -1, isApplied: false }
   private lastId = 0
-  private awaited: { readonly from: NodeId; readonly id: number; readonly resume: (result: Result) => void } | undefined
+  /** The requests in flight, by ID: at most one of `fetch` and one of `verifyOn`. */
+  private readonly awaited = new Map<number, { readonly from: NodeId; readonly resume: (result: Result) => void }>()
 
   constructor(options: Options) {
     this.options = options
@@ -99,14 +107,16 @@ export class PeerSnapshots {
   /** Serves the other members' requests. */
   readonly run: Effect.Effect<never> = Effect.scoped(Effect.gen({ self: this }, function*() {
     const preparing = yield* FiberHandle.make()
-    const prepare = (step: Effect.Effect<unknown>) =>
+    const prepare: Prepare = (step) =>
       Effect.as(FiberHandle.run(preparing, step, { onlyIfMissing: true }), "pending" as const)
     while (true) {
       yield* this.hasRequests.await
       this.hasRequests.closeUnsafe()
       for (const [from, request] of this.requests) {
         this.requests.delete(from)
-        const result = yield* this.serve(from, request, prepare)
+        const result = yield* "verifyAfter" in request
+          ? this.serveVerify(from, request.verifyAfter, prepare)
+          : this.serve(from, request, prepare)
         this.options.notes.send(from, messages.write({ id: request.id, result }))
       }
     }
@@ -135,46 +145,72 @@ export class PeerSnapshots {
     })
   }
 
+  /** Sends a `VerifyRequest`, and waits for its result. Returns undefined if the request has failed. */
+  verifyOn(member: NodeId, verifyAfter: Index): Effect.Effect<Index | undefined> {
+    return Effect.suspend(() => this.request(member, { id: ++this.lastId, verifyAfter })).pipe(
+      Effect.delay(pollInterval),
+      Effect.repeat({ while: (result): boolean => result === "pending", times: maxPolls }),
+      Effect.map((result) => typeof result === "number" && result >= verifyAfter ? result : undefined),
+      Effect.orElseSucceed(() => undefined)
+    )
+  }
+
   private readonly chunkAt = Effect.fnUntraced({ self: this }, function*(from: NodeId, wanted: Wanted, offset: number) {
     const { atLeast } = wanted
     for (let polls = 0; polls < maxPolls; polls++) {
       const result = yield* this.request(from, { ...wanted, id: ++this.lastId, offset })
       if (result === "rejected") return yield* new FetchFailed({ message: `${from} has no snapshot to offer` })
       // A late response to a request from before a restart can have the same ID.
-      if (result !== "pending" && result.offset === offset && result.index >= atLeast) return result
+      if (typeof result === "object" && result.offset === offset && result.index >= atLeast) return result
       yield* Effect.sleep(pollInterval)
     }
     return yield* new FetchFailed({ message: `${from} has not taken a snapshot that includes entry ${atLeast}` })
   })
 
-  private request(from: NodeId, request: typeof Request.Type): Effect.Effect<Result, FetchFailed> {
+  private request(from: NodeId, request: AnyRequest): Effect.Effect<Result, FetchFailed> {
     return Effect.callback<Result>((resume) => {
-      this.awaited = { from, id: request.id, resume: (result) => resume(Effect.succeed(result)) }
+      this.awaited.set(request.id, { from, resume: (result) => resume(Effect.succeed(result)) })
       this.options.notes.send(from, messages.write(request))
     }).pipe(
+      Effect.ensuring(Effect.sync(() => this.awaited.delete(request.id))),
       Effect.timeout(responseTimeout),
       Effect.retry({ times: maxRetries }),
       Effect.mapError(() => new FetchFailed({ message: `${from} does not respond, or runs an older version` }))
     )
   }
 
+  /** Runs `verify` for the member `to`, and records the result. This node has applied the entries up to `covers`. */
+  private recordVerify(verify: Effect.Effect<boolean>, to: NodeId, covers: Index): Effect.Effect<void> {
+    return Effect.map(verify, (isApplied) => {
+      const index = this.options.trustedIndex(to)
+      if (index !== undefined) this.verified = { index, covers, isApplied }
+    })
+  }
+
+  private serveVerify(to: NodeId, after: Index, prepare: Prepare): Effect.Effect<Result> {
+    const [applied, verify] = [this.options.trustedIndex(to), this.options.verify()]
+    if (applied === undefined || verify === undefined) return Effect.succeed("rejected")
+    if (applied < after) return Effect.succeed("pending")
+    if (after > this.verified.covers) return prepare(this.recordVerify(verify, to, applied))
+    if (this.verified.isApplied) return Effect.succeed(this.verified.index)
+    // Report a failure only once, so that the requester's retry runs `verify` again.
+    this.verified = { ...this.verified, covers: after - 1 }
+    return Effect.succeed("rejected")
+  }
+
   private serve(
     to: NodeId,
     { atLeast, offset, skipsVerify = false }: typeof Request.Type,
-    prepare: (step: Effect.Effect<unknown>) => Effect.Effect<"pending">
+    prepare: Prepare
   ): Effect.Effect<Result> {
     const { awaitsComparison, exporter, snapshotIndex, takeSnapshot, trustedIndex } = this.options
     const applied = trustedIndex(to)
     if (applied === undefined) return Effect.succeed("rejected")
     if (applied < atLeast) return Effect.succeed("pending")
     const verify = offset === 0 && !skipsVerify && atLeast > this.verified.covers ? this.options.verify() : undefined
-    if (verify !== undefined) {
-      return prepare(Effect.map(verify, (isApplied) => {
-        // `verify` fails while the requester is the leader. The requester then verifies its copy itself.
-        const index = trustedIndex(to)
-        if (index !== undefined) this.verified = { index, covers: applied, isApplied }
-      }))
-    }
+    // `verify` fails while the requester is the leader, or if this node cannot forward commands. The requester then
+    // verifies its copy after the restore.
+    if (verify !== undefined) return prepare(this.recordVerify(verify, to, applied))
     if (offset === 0 && snapshotIndex() < Math.max(atLeast, this.verified.index)) return prepare(takeSnapshot)
     if (offset === 0 && awaitsComparison(to)) return Effect.succeed("pending")
     return Effect.match(exporter.read({ offset, length: Number.MAX_SAFE_INTEGER }), {
@@ -199,9 +235,7 @@ export class PeerSnapshots {
       this.requests.set(from, message)
       return void this.hasRequests.openUnsafe()
     }
-    const { awaited } = this
-    if (awaited?.from !== from || awaited.id !== message.id) return
-    this.awaited = undefined
-    awaited.resume(message.result)
+    const awaited = this.awaited.get(message.id)
+    if (awaited?.from === from) awaited.resume(message.result)
   }
 }

@@ -15,7 +15,7 @@ import { type Repair, SnapshotUnsupported } from "../../../StateMachine.ts"
 import type { Notes } from "../../../Transport.ts"
 import type { ApplyTarget } from "../applyTarget.ts"
 import type { EngineClock } from "../engineClock.ts"
-import { type DivergenceCheck, unverified } from "../health/divergenceCheck.ts"
+import type { DivergenceCheck } from "../health/divergenceCheck.ts"
 import type { OperatorStore } from "../health/operatorStore.ts"
 import type { SnapshotExport } from "../snapshots/snapshotExport.ts"
 import { FetchFailed, PeerSnapshots } from "./peerSnapshots.ts"
@@ -25,7 +25,9 @@ export interface Parts {
   readonly repair: Repair
   readonly notes: Notes
   readonly exporter: Pick<SnapshotExport, "read">
-  readonly current: { readonly state: Pick<State, "commit" | "id" | "snapshot"> }
+  readonly current: { readonly state: Pick<State, "commit" | "id" | "leader" | "snapshot"> }
+  /** Whether this node forwards commands to the leader. */
+  readonly forwards: boolean
   /** Persists `suspectUpTo` for a restart, and for point-in-time recovery, which may use older snapshots. */
   readonly record: Pick<OperatorStore, "flush" | "read" | "write">
   /** Requests a snapshot, and waits until it is durable or has failed. */
@@ -126,7 +128,7 @@ export class Rebuild {
 
   private markAsCopy(index: Index, verifies: boolean): void {
     const { check, repair } = this.options
-    check.markAsCopy(verifies && repair.verify !== undefined ? unverified : index)
+    check.markAsCopy(index, verifies && repair.verify !== undefined)
     this.hasCopied.openUnsafe()
   }
 
@@ -145,6 +147,17 @@ export class Rebuild {
     return verify && members().length > 2 ? Effect.catchDefect(verify, () => Effect.succeed(false)) : undefined
   }
 
+  /**
+   * Runs `verify`, on the leader if this node cannot propose commands. Returns an index at or after its command, or
+   * undefined if it has failed.
+   */
+  private runVerify(): Effect.Effect<Index | undefined> {
+    const { options: { applier, current: { state: { id, leader } }, forwards }, verify } = this
+    if (verify === undefined) return Effect.succeed(applier.lastApplied())
+    if (!forwards && leader !== undefined && leader !== id) return this.peers.verifyOn(leader, applier.lastApplied())
+    return Effect.map(verify, (isApplied) => isApplied ? applier.lastApplied() : undefined)
+  }
+
   /** Verifies a copied state if that is required, so that later comparisons can confirm it. */
   private readonly verifyCopy = Effect.gen({ self: this }, function*() {
     const { applier, check, clock, current, members } = this.options
@@ -156,13 +169,14 @@ export class Rebuild {
     if (check.needsVerify && !(isReady && members().includes(current.state.id))) return
     this.hasCopied.closeUnsafe()
     if (!check.needsVerify) return
-    if (!(yield* this.verify ?? Effect.succeed(true))) {
+    const verifiedAt = yield* this.runVerify()
+    if (verifiedAt === undefined) {
       // A scan that has timed out still runs on every member, so retries at a fixed rate could starve all commands.
       yield* Effect.timeoutOption(this.hasCopied.await, this.verifyBackoff.failed(clock.now()))
       return void this.hasCopied.openUnsafe()
     }
     this.verifyBackoff.succeeded()
-    if (check.needsVerify && !this.hasCopied.isOpen()) check.onVerified(applier.lastApplied())
+    if (check.needsVerify && !this.hasCopied.isOpen()) check.onVerified(verifiedAt)
   })
 
   /** Whether this node's snapshot may still contain the state from before the rebuild. */

@@ -1,0 +1,100 @@
+/** A healthy cluster confirms every copied state in bounded time. `rebuildSafety.test.ts` tests the opposite risk. */
+import { assert, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { TestClock } from "effect/testing"
+import { CopyMarks } from "../../src/internal/driver/health/copyMarks.ts"
+import { member, seeded } from "../TestNodes.ts"
+import * as FakePart from "./FakePart.ts"
+import * as MixedCluster from "./MixedCluster.ts"
+
+const { eventually, run } = MixedCluster
+
+const config = { entriesKept: 1, electionTimeout: 1000, heartbeatInterval: 250 }
+
+type Cluster = Effect.Success<ReturnType<typeof MixedCluster.make>>
+
+const isMarked = ({ disks }: Cluster, id: string) =>
+  /[1-9]/.test(JSON.stringify(JSON.parse(disks.get(id)!.log.alarms ?? "{}").copiedAt ?? 0))
+
+/** Makes a member miss three commands, and catch up through the leader's snapshot. */
+const install = Effect.fnUntraced(function*<A, E>(cluster: Cluster, id: string, write: Effect.Effect<A, E>) {
+  yield* cluster.stop(id)
+  yield* run(Effect.andThen(Effect.replicateEffect(write, 3), cluster.leader.raft.snapshot))
+  const { applied } = yield* cluster.leader.raft.status
+  const { raft } = yield* cluster.start(id)
+  yield* eventually(Effect.map(raft.status, (status) => status.applied >= applied))
+})
+
+const table = ["three voters", "two voters", "a witness", "a learner"].flatMap((shape) =>
+  // Two voters cannot commit while one is down.
+  (shape === "two voters" ? ["rebuild"] : ["rebuild", "install"]).flatMap((cause) =>
+    ["idle", "writes", "restart"].flatMap((next) =>
+      [
+        { isLone: false, isSampled: true, forwards: true },
+        { isLone: false, isSampled: true, forwards: false },
+        { isLone: true, isSampled: true, forwards: false },
+        { isLone: false, isSampled: false, forwards: false }
+      ].map((node) => ({ shape, cause, next, ...node }))
+    )
+  )
+)
+
+it.effect.each(table)(
+  "a copy is confirmed: %j",
+  ({ cause, forwards, isLone, isSampled, next, shape }) =>
+    seeded(Effect.gen(function*() {
+      const ids = shape === "two voters" ? ["n1", "n2"] : ["n1", "n2", "n3"]
+      const members = ids.map((id) => ({
+        ...member(id),
+        ...shape === "a witness" && id === "n3" ? { isWitness: true } : { priority: id === "n1" ? 1 : 0 }
+      }))
+      const node: MixedCluster.NodeOf = (disk, { id }) => {
+        const options = { id, forwards, bootstrap: { members } }
+        return isLone
+          ? FakePart.make(FakePart.Words, disk, { isSampled })(options)
+          : MixedCluster.mixed({ isSampled })(disk, options)
+      }
+      const cluster = yield* MixedCluster.make({ ids, config, node })
+      const [{ leader }, { disk, id }] = [cluster, cluster.get("n2")]
+      const write = leader.words.propose("a")
+      yield* run(write)
+      if (shape === "a learner") yield* run(leader.raft.changeMembership({ _tag: "Demote", id }))
+      if (cause === "install") yield* install(cluster, id, write)
+      else disk.control!.rebuild("the file is corrupt")
+      yield* eventually(Effect.sync(() => disk.restores === 1))
+      if (next === "restart") yield* cluster.restart(id)
+      assert.include(cluster.disks.get(id)!.log.alarms, "copiedAt")
+      for (let seconds = 0; seconds < 15 && isMarked(cluster, id); seconds++) {
+        if (next === "writes") yield* run(write)
+        yield* TestClock.adjust(1000)
+      }
+      assert.isFalse(isMarked(cluster, id))
+      if (isSampled && shape === "three voters") assert.strictEqual(disk.content.verified, "a")
+    }))
+)
+
+it.effect("a part that kept its disk during an install helps to outvote a wrong member", () =>
+  seeded(Effect.gen(function*() {
+    const cluster = yield* MixedCluster.make({ config, node: MixedCluster.mixed({ isSampled: true }) })
+    const { followers: [behind, wrong], leader } = cluster
+    yield* Effect.andThen(run(leader.words.propose("a")), TestClock.adjust(1000))
+    wrong!.disk.content.items[0] = "wrong"
+    yield* install(cluster, behind!.id, leader.counter.Add({ amount: 1 }))
+    yield* TestClock.adjust(10_000)
+    assert.strictEqual(behind!.disk.restores, 0)
+    assert.deepStrictEqual(wrong!.disk.content.items, ["a"])
+  })))
+
+it("a copied part stays an unverified copy when a large snapshot keeps its disk", () => {
+  const stored: Record<string, unknown> = {}
+  const record = { read: (key: string) => stored[key], write: (all: object) => void Object.assign(stored, all) }
+  let restores = 0
+  const marks = new CopyMarks(["part"], { record, restoresOf: () => restores })
+  marks.mark(5, true)
+  restores++
+  marks.mark(9, false)
+  for (const each of [marks, new CopyMarks(["part"], { record, restoresOf: () => 0 })]) {
+    assert.isTrue(each.needsVerify)
+    assert.deepStrictEqual(each.copies, ["part"])
+  }
+})
