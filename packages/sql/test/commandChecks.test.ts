@@ -122,6 +122,8 @@ it.live.each(
     ["c REAL DEFAULT -'9007199254740993x'", false],
     ["c REAL DEFAULT \"9007199254740993\"", false],
     ["c REAL DEFAULT (CAST(1.5 AS INTEGER))", true],
+    ["c REAL DEFAULT (CAST(9007199254740993 AS generated))", false],
+    ["c 'REAL' int CHECK (c > n) DEFAULT 9007199254740993", false],
     ["c REAL DEFAULT 9223372036854775807.0", true],
     ["c REAL DEFAULT 1 CHECK (c < 9223372036854775807)", true],
     ["real INTEGER DEFAULT 9223372036854775807", true]

@@ -281,6 +281,11 @@ it.effect("tables that are named like pragma functions are imported and exported
 it.effect.each([
   `CREATE TABLE t (a INT); CREATE INDEX i ON t (a); INSERT INTO t VALUES (1);
     PRAGMA writable_schema = ON; UPDATE sqlite_schema SET sql = 'CREATE TABLE t (a TEXT)' WHERE name = 't'`,
+  ...[["INT", "TEXT"], ["TEXT", "INT"]].map((
+    [before, after]
+  ) => `CREATE TABLE t (j, a ${before}); CREATE INDEX i ON t (a); INSERT INTO t VALUES ('', NULL), ('{}', 1);
+    ALTER TABLE t ADD g TEXT AS (j ->> 'a');
+    PRAGMA writable_schema = ON; UPDATE sqlite_schema SET sql = replace(sql, 'a ${before}', 'a ${after}')`),
   `CREATE VIRTUAL TABLE f USING fts5(a); INSERT INTO f VALUES ('hello world');
     UPDATE f_data SET block = x'ffffffffffffffff' WHERE id > 10`
 ])(
@@ -296,4 +301,10 @@ it.effect("an import accepts a REAL column whose default is a timestamp", () =>
   Effect.map(files, ({ imported, source }) => {
     exec(source, "CREATE TABLE t (at REAL DEFAULT (CAST(strftime('%s', 'now') AS INTEGER)))")
     assert.deepStrictEqual(imported(), { warnings: [] })
+  }))
+
+it.effect("an import accepts a contentless FTS4 table, which SQLite cannot check", () =>
+  Effect.map(files, ({ imported, source }) => {
+    exec(source, "CREATE VIRTUAL TABLE f USING fts4(a, content=''); INSERT INTO f (docid, a) VALUES (1, 'word')")
+    assert.match(JSON.stringify(imported()), /^\{"warnings".*unable to validate/)
   }))

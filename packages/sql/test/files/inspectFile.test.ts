@@ -7,20 +7,36 @@ import { inspectFile } from "../../src/internal/files/inspectFile.ts"
 import { startMember } from "../singleMember.ts"
 import { temporaryDirectory } from "../temporaryDirectory.ts"
 
-it.live("no bit flip in a header makes a database appear empty, or fails the inspection", () =>
-  Effect.gen(function*() {
-    const file = join(yield* temporaryDirectory, "app.db")
-    yield* Effect.scoped(Effect.flatMap(startMember({ file }), (sql) => sql`CREATE TABLE t AS SELECT 1`))
-    const intact = readFileSync(file)
-    const afterFlip = (at: number, bit: number) => {
-      writeFileSync(file, intact.with(at, intact.readUInt8(at) ^ 1 << bit), { flag: "r+" })
-      return inspectFile(file)
-    }
-    const range = (from: number, length: number) => Array.from({ length }, (_, at) => from + at)
-    // The row and the page header of the internal table, then the file header and the page header of the schema.
-    for (const at of [...range(4096 + intact.readUInt16BE(4096 + 8), 20), ...range(4096, 10), ...range(0, 110)]) {
-      for (const bit of range(0, 8)) assert.notStrictEqual(afterFlip(at, bit).kind, "nothing", `byte ${at}, bit ${bit}`)
-    }
-    // SQLite would open this file read-only.
-    assert.propertyVal(afterFlip(18, 2), "isUnreadable", true)
-  }), 60_000)
+it.live(
+  "no bit flip makes a database appear empty, changes its position, or fails the inspection",
+  () =>
+    Effect.gen(function*() {
+      const file = join(yield* temporaryDirectory, "app.db")
+      yield* Effect.scoped(Effect.flatMap(startMember({ file }), (sql) => sql`CREATE TABLE t AS SELECT 1`))
+      const intact = readFileSync(file)
+      const afterFlip = (at: number, bit: number) => {
+        writeFileSync(file, intact.with(at, intact.readUInt8(at) ^ 1 << bit), { flag: "r+" })
+        return inspectFile(file)
+      }
+      const range = (from: number, length: number) => Array.from({ length }, (_, at) => from + at)
+      // The row and the page header of the internal table, then the file header and the page header of the schema.
+      for (const at of [...range(4096 + intact.readUInt16BE(4096 + 8), 20), ...range(4096, 10), ...range(0, 110)]) {
+        for (const bit of range(0, 8)) {
+          assert.notStrictEqual(afterFlip(at, bit).kind, "nothing", `byte ${at}, bit ${bit}`)
+        }
+      }
+      writeFileSync(file, intact)
+      const original = inspectFile(file)
+      assert(original.kind === "replica")
+      // The term and the index are the first values after the cell's size, its row ID and the record header.
+      const header = 4096 + intact.readUInt16BE(4096 + 8) + 2
+      for (const at of range(header + intact.readUInt8(header), 3)) {
+        for (const found of range(0, 8).map((bit) => afterFlip(at, bit))) {
+          if (found.kind === "replica") assert.deepStrictEqual(found.position, original.position)
+        }
+      }
+      // SQLite would open this file read-only.
+      assert.propertyVal(afterFlip(18, 2), "isUnreadable", true)
+    }),
+  60_000
+)

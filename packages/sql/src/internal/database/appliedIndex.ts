@@ -19,6 +19,18 @@ export interface Sampled {
 /** Converts cluster time in milliseconds to whole seconds. */
 export const secondOf = (time: number): number => Math.floor(time / 1000)
 
+const checksumModulus = 1_000_000_007
+
+const checksumOf = ({ index, term }: Position): number => 2 + term % checksumModulus + index % checksumModulus
+
+/**
+ * Checks a stored position against the column `unverified`. A wrong position would repeat or skip commands. The column
+ * holds 1 for `isUnverified`, and otherwise a checksum, or 0 if an older version wrote the row. A column of its own
+ * would change `sqlite_schema`, which applications can read and which must be equal on members of all versions.
+ */
+export const isIntact = (position: Position, unverified: number): boolean =>
+  position.index >= 0 && (unverified === 0 || unverified === 1 || unverified === checksumOf(position))
+
 const into = `INSERT OR REPLACE INTO ${ownTable} (id, term, position, log, second, sample`
 const insertInVersion1 = `${into}) VALUES (0, ?, ?, ?, ?, ?)`
 const insert = `${into}, outcomes, unverified) VALUES (0, ?, ?, ?, ?, ?, ?, ?)`
@@ -97,6 +109,6 @@ export class AppliedIndex {
     const { hash, second } = this.#sampled
     const values = [term, index, this.#log, second, hash]
     if (this.#connection.version === 1) this.#connection.control(insertInVersion1, ...values)
-    else this.#connection.control(insert, ...values, this.outcomes, Number(this.isUnverified))
+    else this.#connection.control(insert, ...values, this.outcomes, this.isUnverified ? 1 : checksumOf(this.#now))
   }
 }

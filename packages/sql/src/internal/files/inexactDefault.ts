@@ -6,7 +6,7 @@
  * any member, and deleting the row fails with `SQLITE_CORRUPT_INDEX`.
  */
 import { DatabaseSync } from "node:sqlite"
-import { textOf, tokensOf } from "../parsing/scanner.ts"
+import { listAt, textOf, tokensOf } from "../parsing/scanner.ts"
 
 export const inexactDefaultDenial = "a REAL column cannot store this integer default exactly, which can make SQLite "
   + "corrupt the column's indexes: write the default with a decimal point"
@@ -14,14 +14,11 @@ export const inexactDefaultDenial = "a REAL column cannot store this integer def
 const hasRealAffinity = (type: string): boolean =>
   /real|floa|doub/i.test(type) && !/int|char|clob|text|blob/i.test(type)
 
-/** The value that existing rows get from a default, before it is rounded. Undefined if it is not a constant. */
-const constantOf = (expression: string): unknown => {
+/** Runs `work` on an empty database. Returns undefined if SQLite rejects a statement. */
+const inScratch = <A>(work: (database: DatabaseSync) => A): A | undefined => {
   const database = new DatabaseSync(":memory:", { readBigInts: true })
   try {
-    database.exec("CREATE TABLE t AS SELECT 1")
-    // Unlike `exec`, this runs only one statement. SQLite calls no function for the default of an added column.
-    database.prepare(`ALTER TABLE t ADD c NUMERIC DEFAULT ${expression}`).run()
-    return database.prepare("SELECT c FROM t").get()?.["c"]
+    return work(database)
   } catch {
     return undefined
   } finally {
@@ -29,27 +26,40 @@ const constantOf = (expression: string): unknown => {
   }
 }
 
+/** The value that existing rows get from a default, before it is rounded. Undefined if it is not a constant. */
+const constantOf = (expression: string): unknown =>
+  inScratch((database) => {
+    database.exec("CREATE TABLE t AS SELECT 1")
+    // Unlike `exec`, this runs only one statement. SQLite calls no function for the default of an added column.
+    database.prepare(`ALTER TABLE t ADD c NUMERIC DEFAULT ${expression}`).run()
+    return database.prepare("SELECT c FROM t").get()?.["c"]
+  })
+
 /** `type` is the column's declared type, and `expression` is the SQL of its default, with or without parentheses. */
 const isInexactDefault = (type: string, expression: string): boolean => {
   const value = hasRealAffinity(type) ? constantOf(`(${expression}\n)`) ?? constantOf(expression) : undefined
   return typeof value === "bigint" && BigInt(Number(value)) !== value
 }
 
-/** The words that start a column constraint, and so end the type or the default before it. */
-const constraints = new Set("check collate constraint default generated not null references".split(" "))
-
 /** Whether a statement is an `ALTER TABLE … ADD COLUMN` that adds a `REAL` column with an inexact default. */
 export const addsInexactColumn = (sql: string): boolean => {
   const tokens = tokensOf(sql)
   const add = tokens[0]?.word === "alter" ? tokens.findIndex(({ word }) => word === "add") : -1
   if (add < 0) return false
-  const clauseFrom = (start: number): string => {
-    const rest = tokens.slice(start)
-    const end = rest.findIndex(({ word }) => constraints.has(word))
-    return textOf(sql, end < 0 ? rest : rest.slice(0, end))
+  // A `CHECK` may refer to other columns, which the scratch table lacks.
+  let definition = ""
+  let start = add + (tokens[add + 1]?.word === "column" ? 3 : 2)
+  for (let at = start; at < tokens.length; at++) {
+    if (tokens[at]?.word !== "check") continue
+    definition += `${textOf(sql, tokens.slice(start, at))} CHECK (1) `
+    at = listAt(tokens, at + 1).close
+    start = at + 1
   }
-  const type = clauseFrom(add + (tokens[add + 1]?.word === "column" ? 3 : 2))
-  return tokens.some(({ word }, at) => word === "default" && isInexactDefault(type, clauseFrom(at + 1)))
+  return inScratch((database) => {
+    database.exec("CREATE TABLE t (a)")
+    database.prepare(`ALTER TABLE t ADD c ${definition}${textOf(sql, tokens.slice(start))}`).run()
+    return inexactColumns(database).length > 0
+  }) === true
 }
 
 const defaults = `SELECT t.name AS owner, c.name, c.type, c.dflt_value AS expression

@@ -2,7 +2,7 @@
 import { closeSync, existsSync, openSync, readSync, statSync } from "node:fs"
 import { DatabaseSync } from "node:sqlite"
 import { pathToFileURL } from "node:url"
-import type { Position } from "../database/appliedIndex.ts"
+import { isIntact, type Position } from "../database/appliedIndex.ts"
 import { ownTable } from "../determinism/authorizer.ts"
 import { findCorruption, isCorruption } from "./integrity.ts"
 import { headerBytes } from "./scrub.ts"
@@ -85,10 +85,12 @@ const read = (file: string, isCorrupt: boolean): Found => {
     if (!["term", "position", "log"].every((name) => columns.includes(name))) {
       return { kind: "foreign", what: "a SQLite database that effect-raft did not create" }
     }
+    const unverified = columns.includes("unverified") ? "unverified" : "0"
     // The casts keep a corrupt integer from exceeding JavaScript's range.
     const row = database.prepare(`SELECT CAST(term AS REAL) AS term, CAST(position AS REAL) AS position,
-      CAST(log AS REAL) AS log FROM ${ownTable} WHERE id = 0`).get()
+      CAST(log AS REAL) AS log, CAST(${unverified} AS REAL) AS unverified FROM ${ownTable} WHERE id = 0`).get()
     const position = { term: Number(row?.["term"] ?? 0), index: Number(row?.["position"] ?? 0) }
+    if (!isIntact(position, Number(row?.["unverified"] ?? 0))) return unknownOwner
     const log = typeof row?.["log"] === "number" ? row["log"] : null
     const hasTables = database.prepare("SELECT 1 FROM sqlite_schema LIMIT 1 OFFSET 1").get() !== undefined
     // At index 0 no command has been applied, so any tables predate this package.

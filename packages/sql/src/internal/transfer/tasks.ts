@@ -12,6 +12,7 @@ import { addInternalTables, markAsReplicated, removeInternalTables } from "./int
 import { isCausedByContent, listOf, maxListed, messageOf, type Reason, Rejection } from "./rejection.ts"
 import { checkSchema } from "./schemaCheck.ts"
 import { withSource } from "./sourceFile.ts"
+import { findWrongTypes } from "./wrongTypes.ts"
 
 export type TaskResult =
   | { readonly warnings: ReadonlyArray<string> }
@@ -94,6 +95,9 @@ const problemsIn = (database: DatabaseSync, check: Check): ReadonlyArray<string>
 const isWarning = (problem: string): boolean =>
   /inverted index|^fts5: |^\S+ value in /.test(problem) || problem.startsWith(uncheckedTable)
 
+/** A stale full-text index, or one that SQLite cannot check because its table stores no content. */
+const harmlessIndex = /^(?:malformed|unable to validate the) inverted index/
+
 /** Throws a `Rejection` if the check finds corruption. Returns the other findings. */
 const assertIntact = (database: DatabaseSync, check: Check): ReadonlyArray<string> => {
   const findings = problemsIn(database, check)
@@ -117,7 +121,7 @@ const assertPagesIntact = (database: DatabaseSync): void => void assertIntact(da
  */
 const assertImportable = (database: DatabaseSync): ReadonlyArray<string> => {
   const findings = assertIntact(database, "integrity_check")
-  const problems = findings.filter((finding) => !finding.startsWith("malformed inverted index"))
+  const problems = [...findings.filter((finding) => !harmlessIndex.test(finding)), ...findWrongTypes(database)]
   if (problems.length === 0) return findings
   throw new Rejection(
     "Corrupt",

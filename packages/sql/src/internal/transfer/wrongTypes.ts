@@ -1,0 +1,26 @@
+/**
+ * Finds values that do not match their column's affinity, in tables with a virtual column. SQLite's integrity check
+ * reports such values too, but skips the rest of a table once a virtual column has failed for one row.
+ */
+import type { DatabaseSync } from "node:sqlite"
+import { quote } from "../database/catalog.ts"
+
+const storedColumns = `SELECT t.name AS owner, c.name, c.type
+  FROM sqlite_schema AS t, temp.pragma_table_xinfo(t.name) AS c
+  WHERE t.type = 'table' AND t.rootpage > 0 AND c.hidden <> 2
+    AND EXISTS (SELECT 1 FROM temp.pragma_table_xinfo(t.name) WHERE hidden = 2)
+    AND NOT (c.type = 'ANY' AND (SELECT strict FROM temp.pragma_table_list(t.name)))`
+
+/** The condition for a value that SQLite would convert when storing it. See https://sqlite.org/datatype3.html. */
+const isWrong = (column: string, type: string): string => {
+  const isNumericText = `typeof(${column}) = 'text' AND CAST(${column} AS NUMERIC) = +${column}`
+  if (/int/i.test(type)) return isNumericText
+  if (/char|clob|text/i.test(type)) return `typeof(${column}) IN ('integer', 'real')`
+  return /blob|^$/i.test(type) ? "0" : isNumericText
+}
+
+export const findWrongTypes = (database: DatabaseSync): ReadonlyArray<string> =>
+  database.prepare(storedColumns).all().flatMap(({ name, owner, type }) => {
+    const query = `SELECT 1 FROM main.${quote(String(owner))} WHERE ${isWrong(quote(String(name)), String(type))}`
+    return database.prepare(query).get() === undefined ? [] : [`a value of the wrong type in ${owner}.${name}`]
+  })
