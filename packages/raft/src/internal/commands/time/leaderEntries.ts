@@ -27,7 +27,7 @@ export class LeaderEntries {
   private readonly options: Options
   /** The cluster time of the next time-driven state change. */
   due = never
-  /** When this node applied the last time in the log. */
+  /** The local time at which this node last applied an entry that advanced the cluster time. */
   advancedAt = Number.NEGATIVE_INFINITY
   /** Whether a tick is requested although no change is due. */
   isTickRequested = false

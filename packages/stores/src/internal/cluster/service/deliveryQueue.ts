@@ -62,7 +62,7 @@ export const deliveryQueueOf = ({ requests }: MailboxesState): DeliveryQueue => 
   return queue
 }
 
-/** Updates the queue for one changed request, and moves it to the next version of the requests. */
+/** Updates the cached queue for one changed request, and caches the queue under `next` instead of `last`. */
 export const updateDeliveryQueue = (
   last: MailboxesState["requests"],
   next: MailboxesState["requests"],
