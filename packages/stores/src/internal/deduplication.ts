@@ -3,7 +3,8 @@
  * response is lost, and by then its request may have been deleted or its value overwritten. The IDs keep the retry from
  * being applied again.
  *
- * The state gains this field with the first command that uses it. Older versions do not support such commands.
+ * The state gains the field for these IDs (`spent`) with the first command that uses it. Older versions do not support
+ * such commands.
  */
 import * as HashSet from "effect/HashSet"
 import * as Schema from "effect/Schema"

@@ -15,8 +15,8 @@ export interface Options {
    */
   readonly lockExpiration?: Duration.Input | undefined
   /**
-   * How long an unresponsive worker keeps a queue element. It must outlast an election, or the element is redelivered
-   * to another worker. Default: 90 seconds.
+   * How long an unresponsive worker keeps a queue element. The lease must outlast an election, or the element is
+   * redelivered to another worker. Default: 90 seconds.
    */
   readonly lease?: Duration.Input | undefined
   /**

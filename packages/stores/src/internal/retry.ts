@@ -48,7 +48,7 @@ export const withRetries = <A, E, R>(
 /** Whether a request was rejected because some member runs a version that does not support it. */
 const isUnsupported = (error: unknown): boolean => error instanceof Busy && error.kind === "Unsupported"
 
-/** Sends `request`, and runs `fallback` instead if it is rejected because a member runs an older version. */
+/** Sends `request`, and runs `fallback` instead if the request is rejected because a member runs an older version. */
 export const orFallback = <A, E, R, A2, E2, R2>(
   request: Effect.Effect<A, E, R>,
   fallback: Effect.Effect<A2, E2, R2>

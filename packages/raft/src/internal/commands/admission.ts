@@ -2,8 +2,8 @@
  * The admission check: decides whether a command may be appended to the log.
  *
  * It covers every command: those from local callers, those from remote clients and, on the leader, those that other
- * nodes forward. A logged command that some member cannot apply would block that member, and one that is too large for
- * a disk or a message would block the cluster.
+ * nodes forward. A logged command that some member cannot apply would block that member, and a command that is too
+ * large for a disk or a message would block the cluster.
  */
 import { Busy } from "../../RaftError.ts"
 import type { CommandCheck, OtherMember, StateMachine } from "../../StateMachine.ts"

@@ -15,7 +15,7 @@
  */
 export type CommandOutcome = "DidNotHappen" | "MayHaveHappened" | "Happened"
 
-/** A command happened if any attempt happened. Otherwise it may have happened if any attempt may have. */
+/** Combines the outcomes of two attempts. `Happened` overrides `MayHaveHappened`, which overrides `DidNotHappen`. */
 export const join = (left: CommandOutcome, right: CommandOutcome): CommandOutcome => {
   if (left === "Happened" || right === "Happened") return "Happened"
   return left === "DidNotHappen" ? right : left

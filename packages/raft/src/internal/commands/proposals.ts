@@ -2,9 +2,9 @@
  * Proposals: the commands of local callers, from submission to reply.
  *
  * A command is queued until its route is known. On the leader it is appended to the local log, and its log position
- * identifies its reply. On other nodes, the node's session forwards it to the leader. If a later leader overwrites its
- * entry, the command did not happen and is requeued ahead of newer commands. Interrupting a caller does not cancel its
- * command, which may still be applied.
+ * identifies its reply. On other nodes, the node's session forwards it to the leader. If a later leader overwrites the
+ * command's entry, the command did not happen and is requeued ahead of newer commands. Interrupting a caller does not
+ * cancel its command, which may still be applied.
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"

@@ -88,7 +88,10 @@ export class SerialTasks<E> {
     }
   }
 
-  /** Returns whether the task has already succeeded. Otherwise schedules the next task for when it succeeds. */
+  /**
+   * Returns whether the task has already succeeded. If not, arranges for the next task to start once this task
+   * succeeds.
+   */
   private observe(fiber: Fiber.Fiber<void, E>): boolean {
     const exit = fiber.pollUnsafe()
     if (exit !== undefined && Exit.isSuccess(exit)) return true

@@ -3,7 +3,7 @@
  *
  * An application may seed its random number generator, so that two runs produce the same numbers. Each ID therefore
  * also depends on the time, a caller-supplied label, and a counter per clock. In a simulation, all of these derive from
- * its seed, so runs stay deterministic.
+ * the simulation's seed, so runs stay deterministic.
  */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"

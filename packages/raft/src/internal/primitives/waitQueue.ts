@@ -9,7 +9,7 @@ export interface Waiting {
 
 const never = Number.POSITIVE_INFINITY
 
-/** `add` removes completed callers once they outnumber the waiting ones by more than this. */
+/** `add` removes completed callers once they outnumber the waiting callers by more than this margin. */
 const maxCompleted = 64
 
 const isOpen = ({ answer }: Waiting): boolean => answer !== undefined

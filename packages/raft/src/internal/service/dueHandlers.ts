@@ -1,8 +1,8 @@
 /**
- * Runs a service's `due` and `onDue` functions and contains their errors.
+ * Runs a service's `due` and `onDue` functions and catches their errors.
  *
- * Both are deterministic, so a bug in them occurs on every node at the same entry, and again after each restart. It
- * must not stop the nodes. If `due` fails, nothing is due; if `onDue` fails, the state is unchanged.
+ * Both are deterministic, so a bug in them occurs on every node at the same entry, and again after each restart. Such a
+ * bug must not stop the nodes. If `due` fails, nothing is due; if `onDue` fails, the state is unchanged.
  */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"

@@ -16,7 +16,7 @@ import { isWithoutEffect, replyOf } from "./stateMachine.ts"
 import type { Change } from "./watch/changeStream.ts"
 
 export interface Propose {
-  /** Calls `applied` before it completes, unless the node is a mock. */
+  /** Calls `applied` before the effect completes, unless the node is a mock. */
   (command: string, applied?: CallSpans.Applied): Effect.Effect<unknown, RequestError>
   /**
    * The callback variant. It is a property of the function above, so a mock that replaces that function also removes

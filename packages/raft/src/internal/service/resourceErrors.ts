@@ -14,7 +14,7 @@ export const isExhaustion = (error: unknown): boolean => {
   try {
     return hasExhaustionCause(error)
   } catch {
-    // Its fields cannot be read, so it is not a platform error.
+    // The error's fields cannot be read, so it is not a platform error.
     return false
   }
 }

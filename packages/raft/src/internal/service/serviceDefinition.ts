@@ -211,9 +211,9 @@ export type ClusterTime = number & { readonly "no date"?: never }
  * The handlers that `toLayer` accepts: `Handlers`, extended with the cluster time and declared errors.
  *
  * The fourth argument is the cluster time. A command receives the time recorded with it, which is the same on all
- * nodes. For queries the time also advances between commands, and is monotonic on each node. A restarted node advances
- * the last logged time only by the time since its restart, until the next command supplies the current time. A command
- * with an `error` schema may return `Result.fail(error)` instead of a new state.
+ * nodes. For queries the time also advances between commands, and is monotonic on each node. After a restart, queries
+ * see the latest timestamp in the log plus the time since the restart, until the next command supplies the current
+ * time. A command with an `error` schema may return `Result.fail(error)` instead of a new state.
  *
  * @category models
  * @since 0.1.0

@@ -82,7 +82,7 @@ export interface Options {
   readonly normalizeOmitted?: (state: unknown) => unknown
   /** See `stabilize.ts`. */
   readonly stabilize?: (state: unknown, rule: StableRule) => unknown
-  /** Whether a snapshot would not restore some service's initial state. */
+  /** Whether some service's initial state fails to round-trip through a snapshot. */
   readonly hasLossyInitial?: boolean
   /**
    * Whether a union drops a field of some service's initial state. If so, snapshots tolerate the loss, because existing

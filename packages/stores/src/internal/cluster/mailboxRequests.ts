@@ -1,4 +1,4 @@
-/** Retry policy for `Mailboxes` requests. An outage shorter than the lock expiration only delays them. */
+/** Retry policy for `Mailboxes` requests. An outage shorter than the lock expiration only delays the requests. */
 import { PersistenceError } from "effect/cluster/ClusterError"
 import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"

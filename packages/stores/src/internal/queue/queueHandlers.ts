@@ -45,7 +45,7 @@ export const offer = (state: QueuesState, request: Payload<"Offer">, now: number
  */
 const deduplicationWindow = 60_000
 
-/** Records the offer of an element that is being removed, so that a retry cannot add it again. */
+/** Records the offer of an element that is being removed, so that a retry cannot add the element again. */
 const recordOffer = (state: QueuesState, element: Element | undefined): QueuesState =>
   element?.offer === undefined ? state : Deduplication.add(state, element.offer)
 

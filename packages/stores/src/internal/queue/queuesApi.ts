@@ -30,7 +30,7 @@ export const commands = {
     success: Void
   }),
   /**
-   * Adds an element with a generated ID, which is deleted shortly after it is done. Returns false if a different
+   * Adds an element with a generated ID. The element is deleted shortly after it is done. Returns false if a different
    * element has the ID.
    */
   Add: Replicated.command({ payload: { queue: Text, id: Text, text: Text, delay: Finite }, success: Flag }),

@@ -25,20 +25,20 @@ const Element = Schema.Struct({
   attempts: Int,
   maxAttempts: Int,
   status: Status,
-  /** Its position in the queue while it is ready. */
+  /** The element's position in the queue while it is ready. */
   place: Int,
   /**
-   * When its delay ends (`resting`), its lease expires (`taken`) or it is deleted (`over`). For `done` and `failed`,
-   * when it finished.
+   * Depends on the status: the end of the delay (`resting`), the lease expiry (`taken`), the time of deletion (`over`),
+   * or the time at which the element finished (`done` and `failed`).
    */
   time: Finite,
-  /** The ticket of the worker that took it. */
+  /** The ticket of the worker that took the element. */
   ticket: Text,
-  /** Whether its ID was generated. */
+  /** Whether the element's ID was generated. */
   isSingle: optionalKey(Flag),
-  /** The ticket of the offer that added it, if it has a custom ID. */
+  /** The ticket of the offer that added the element, if the element has a custom ID. */
   offer: optionalKey(Text),
-  /** The reason for its last failure. */
+  /** The reason for the element's last failure. */
   failure: optionalKey(Text)
 })
 export type Element = typeof Element.Type

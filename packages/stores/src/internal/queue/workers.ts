@@ -91,7 +91,7 @@ export class Workers {
     const taken = Effect.map(queues.Next(request), (element) => ({ element, isWaiting: true }))
     const fallback = Effect.map(queues.Take(request), (element) => ({ element, isWaiting: false }))
     let attempt = orFallback(taken, fallback)
-    // A grant must leave time for the first renewal, which starts a third of the lease later.
+    // A grant must leave time for the first renewal, which starts after a third of the lease duration.
     const send = LeaseRequests.make({ barrier: queues.IsReady({ queue: name }), maxAge: lease / 2 })
     while (true) {
       const granted = send(attempt, ({ element }) => element !== null)

@@ -119,7 +119,7 @@ const toBuffered = (
   replyBytes
 })
 
-/** The commands of a batch from offset `from` up to `to`, each with the entries that precede it. */
+/** The commands of a batch from offset `from` up to `to`, each with the non-command entries that precede it. */
 const sliceOf = (batch: AppliedEntries, from: number, to: number): AppliedEntries => {
   const commands = batch.commands.slice(from, to)
   const endOf = (i: number) => i === 0 ? batch.first - 1 : batch.commands.indexOf(i - 1)

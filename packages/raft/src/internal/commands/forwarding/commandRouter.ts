@@ -96,9 +96,9 @@ export class CommandRouter implements CommandSource {
   private collectedIn: Term | undefined
   private readonly leaderEntries: LeaderEntries
   private lastHandle: Handle = 0
-  /** The last batch of local callers' commands that was proposed to the engine. */
+  /** The most recent batch of local commands proposed to the engine. */
   private own: (Rows & { readonly handle: Handle }) | undefined
-  /** The last command of `appendNow`. */
+  /** The last command passed to `appendNow`. */
   private urgent: (Rows & { readonly handle: Handle; isProposed: boolean }) | undefined
 
   constructor(options: Options) {

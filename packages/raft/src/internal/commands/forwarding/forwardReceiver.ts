@@ -110,8 +110,8 @@ export class ForwardReceiver {
   }
 
   /**
-   * Returns the proposal for the queued commands and the leader's metadata entries. Messages stay queued while a leader
-   * has no `term` yet, and are dropped if this node is not the leader.
+   * Returns the proposal for the queued commands and the leader's metadata entries. Messages stay queued until a new
+   * leader has applied the first entry of its term. They are dropped if this node is not the leader.
    */
   collect(now: number, { isLeader, metadata = none, term, time }: IterationState): Input | undefined {
     this.batch = undefined

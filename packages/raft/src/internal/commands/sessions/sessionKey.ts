@@ -9,7 +9,7 @@ export const fromHex = (hex: string): Uint8Array =>
 
 /**
  * A key generator for clients and operators, which have no ID yet. It is seeded with the ID of an otherwise unused
- * fiber, which is unique in the process. The first byte is never 0, which is reserved for nodes.
+ * fiber, which is unique in the process. A key's first byte is never 0, which is reserved for nodes.
  */
 export const clientKeyGenerator = Effect.gen(function*() {
   const { id } = yield* Effect.forkChild(Effect.void)

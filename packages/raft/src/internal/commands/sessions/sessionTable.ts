@@ -87,7 +87,7 @@ export class SessionTable {
   private sessions = new Map<Index, Session>()
   private idsByKey = new Map<string, Index>()
   readonly cancellations = new Cancellations()
-  /** The candidates for `evictOldest`: copies of the sessions when the list was built, least recently used last. */
+  /** The candidates for `evictOldest`: copies of the sessions, ordered from most to least recently used. */
   private oldest: Array<Session & { readonly id: Index }> = []
 
   /** The cluster time in milliseconds, as of the last entry that carried it. */

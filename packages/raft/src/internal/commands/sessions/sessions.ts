@@ -42,7 +42,7 @@ export interface CommandRequest {
 export type Outcome = Parameters<Receiver>[0] | undefined
 
 /**
- * The first byte of a node's session key. Replies for these sessions are never requested from another member, so they
+ * The first byte of a node's session key. Replies in a node's session are never requested from another member, so they
  * are not cached.
  */
 export const nodeKeyPrefix = 0

@@ -1,9 +1,9 @@
 /**
- * The cluster clock, which leases use. The leader attaches its time to commands, so all nodes agree on it.
+ * The cluster clock, which leases use. The leader attaches a timestamp to commands, so all nodes agree on the time.
  *
- * A new leader continues from the last time in the log. It excludes the period without a leader, because no client
- * could renew a lease then. The clock never runs faster than real time, so a lease never expires early. A lease may
- * expire late: by the time without a leader, plus milliseconds per change of leader.
+ * A new leader continues from the latest timestamp in the log. The clock excludes the period without a leader, because
+ * no client could renew a lease then. The clock never runs faster than real time, so a lease never expires early. A
+ * lease may expire late: by the time without a leader, plus milliseconds per change of leader.
  *
  * Only monotonic clocks are used, because setting a machine's wall clock must not expire a lease.
  */
@@ -20,13 +20,13 @@ export interface Leadership {
 
 export class ClusterTime {
   private readonly clock: Clock.Clock
-  /** The last time in the log, and when this node applied it. */
+  /** The latest timestamp in the log, and the local time at which this node applied its entry. */
   private last = 0
   private lastAt: number
   private term: number | undefined
   /** The offset that this node adds to its monotonic clock while it is the leader. */
   private offset = 0
-  /** When this node last issued a time as the leader. */
+  /** When this node last issued a timestamp as the leader. */
   private issuedAt = Number.NEGATIVE_INFINITY
 
   constructor(clock: Clock.Clock) {
@@ -47,8 +47,8 @@ export class ClusterTime {
     if (term !== this.term) {
       this.term = term
       const atLastContact = this.last + Math.max(0, own - silence - this.lastAt)
-      // This node may have been the leader before. If another leader has logged a time since then, that time takes
-      // precedence.
+      // This node may have been the leader before. If another leader has logged a timestamp since then, that timestamp
+      // takes precedence.
       const atLastIssue = Math.min(this.issuedAt + this.offset, this.last + Math.max(0, this.issuedAt - this.lastAt))
       this.offset = Math.max(atLastContact, atLastIssue) - own
     }

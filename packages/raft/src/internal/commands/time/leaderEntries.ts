@@ -1,6 +1,6 @@
 /**
- * Schedules the leader's metadata-only entries: ticks of the cluster time while a time-driven change is pending, and
- * the capabilities that all members share.
+ * Schedules the leader's metadata-only entries. Ticks advance the cluster time while a time-driven change is pending.
+ * Other entries record the capabilities that all members share.
  */
 import type { EntryMetadata } from "../entryFormat.ts"
 import type { SessionTable } from "../sessions/sessionTable.ts"
@@ -72,7 +72,10 @@ export class LeaderEntries {
     return undefined
   }
 
-  /** When a single-member leader must next try to log its capabilities. Other leaders are woken by heartbeats. */
+  /**
+   * When the leader of a one-node cluster must next try to log its capabilities. In larger clusters, heartbeats wake
+   * the leader.
+   */
   singleMemberDeadline(now: number): number {
     if (this.changedCapabilities() === undefined) return never
     return Math.max(this.nextAgreementAt, now + this.options.limits.heartbeatInterval)
@@ -82,7 +85,7 @@ export class LeaderEntries {
   tickAt(now: number, time: number): number {
     if (this.due === never) return never
     const wanted = Math.min(now + this.due - time, this.advancedAt + maxTickInterval)
-    // The leader writes a time only if it is later than the last one in the log.
+    // The leader logs a timestamp only if it exceeds the latest timestamp in the log.
     return Math.max(this.tickedAt + minTickInterval, now + this.options.sessionTable.now + 1 - time, wanted)
   }
 }

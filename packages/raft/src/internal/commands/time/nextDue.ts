@@ -26,12 +26,12 @@ export class NextDue {
    */
   after(now: number, hasJustRun: boolean, scan: () => number): number {
     const start = this.clock.now()
-    // The node scans again once the leader has logged that time.
+    // The node scans again once the leader has logged a tick at the end of the cooldown.
     if (start < this.cooldownUntil) return now + Math.ceil(this.cooldownUntil - start)
     const due = scan()
     const end = this.clock.now()
     this.cooldownUntil = end + Math.min(cooldown.maxMillis, cooldown.factor * (end - start))
-    // A state machine that returns a past time again would otherwise cause an endless loop.
+    // A state machine that keeps returning a due time in the past would otherwise cause an endless loop.
     return hasJustRun && due <= now ? now + overdueDelay : due
   }
 }

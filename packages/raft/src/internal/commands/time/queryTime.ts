@@ -1,10 +1,10 @@
 /**
  * The cluster time that queries see on this node.
  *
- * Commands see the time that the leader attached to them. A query sees the last such time plus the local time elapsed
- * since, excluding periods without a leader, as the cluster clock does.
+ * Commands see the timestamp that the leader attached to them. A query sees the latest such timestamp plus the local
+ * time elapsed since. As in the cluster clock, periods without a leader do not count.
  *
- * It is monotonic on each node, and stops short of the next time-driven change, so no query sees expired data.
+ * Query time is monotonic on each node, and stops short of the next time-driven change, so no query sees expired data.
  */
 import type * as Clock from "effect/Clock"
 import type { State } from "../../../engine/data/State.ts"
@@ -19,7 +19,7 @@ export class QueryTime {
   private earlierLeaderMillis = 0
   /** When the current period with a known leader started; undefined if there is no leader. */
   private leaderSince: number | undefined
-  /** The total time with a known leader when the cluster time last advanced. */
+  /** The total time spent with a known leader, as of the last advance of the cluster time. */
   private leaderMillisAtAdvance = 0
   /** Whether all members run versions with a cluster clock, which starts at 0. */
   private hasStarted = false

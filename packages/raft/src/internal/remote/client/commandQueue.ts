@@ -33,7 +33,7 @@ const hasSequenceNumber = ({ outcome }: PendingCalls.Caller): boolean => outcome
 /** Whether the command must stay in the queue. */
 const mustKeep = (caller: PendingCalls.Caller): boolean => hasSequenceNumber(caller) || PendingCalls.isWaiting(caller)
 
-/** Classifies a member's outcome for a command. `ifRejected` is the result to use if the member rejected it. */
+/** Classifies a member's outcome for a command. `ifRejected` is the result if the member rejected the command. */
 const classify = (outcome: Outcome, ifRejected: CommandOutcome): CommandOutcome => {
   if ("lost" in outcome) return "MayHaveHappened"
   if (!("busy" in outcome) && !("absent" in outcome)) return "Happened"
@@ -134,7 +134,7 @@ class CommandQueue {
 
   /**
    * Opens the session. A command sent without a session could be applied twice, if the session expired before the
-   * client received its ID.
+   * client received the session ID.
    */
   private readonly open = Effect.fnUntraced({ self: this }, function*(timeLeft: number) {
     const result = yield* this.failover.request(this.request([]), timeLeft, { attempts: this.attempts })
@@ -183,7 +183,7 @@ class CommandQueue {
       const combined = classify(outcome, join(before[index] ?? "DidNotHappen", this.failover.ifRejected))
       if (combined !== "MayHaveHappened") return this.callers.settle(caller, resultOfCommand(caller, outcome))
       // Either the command was applied and this member does not have the reply, or this member rejected a command that
-      // another may have accepted.
+      // another member may have accepted.
       caller.excluded = new Set([...caller.excluded, member])
       if (caller.excluded.size >= this.failover.size()) this.callers.settle(caller, inDoubt(outcome))
     })
@@ -197,7 +197,10 @@ class CommandQueue {
     return isNew
   }
 
-  /** Starts a new session, because the members no longer have the old session. Its commands may have been applied. */
+  /**
+   * Starts a new session, because the members no longer have the old session. The old session's commands may have been
+   * applied.
+   */
   private resetSession(): void {
     for (const each of this.queue) if (hasSequenceNumber(each)) this.callers.settle(each, PendingCalls.unknown)
     this.key = SessionKey.toHex(this.generateKey())

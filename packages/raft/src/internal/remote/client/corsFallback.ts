@@ -1,9 +1,10 @@
 /**
  * CORS fallback for cross-origin requests from a browser.
  *
- * Before sending JSON cross-origin, a browser sends a preflight request. `ClientRoute` handles it, but a custom route
- * that only handles `POST` does not. Plain text needs no preflight, so the client falls back to that content type.
- * A failed preflight is indistinguishable from a lost response, so the server may receive both copies of a request.
+ * Before sending JSON cross-origin, a browser sends a preflight request. `ClientRoute` handles preflights, but a custom
+ * route that only handles `POST` does not. Plain text needs no preflight, so the client falls back to that content
+ * type. A failed preflight is indistinguishable from a lost response, so the server may receive both copies of a
+ * request.
  */
 
 const types = ["application/json", "text/plain"] as const

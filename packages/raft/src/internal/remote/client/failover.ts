@@ -90,8 +90,8 @@ export interface Options {
   /** Called just before the request is sent. From then on it may arrive. */
   readonly onSend?: (member: string) => void
   /**
-   * Called before the backoff with the overall outcome of the request's commands. Per-command outcomes in the response
-   * are more specific.
+   * Receives the overall outcome of the request's commands, before the client backs off. Per-command outcomes in the
+   * response are more specific.
    */
   readonly onEnd?: (outcome: CommandOutcome) => void
 }
@@ -333,7 +333,7 @@ class Members implements Failover {
   /** Records the leader that a member reported. */
   private prefer(leader: string, member: string): void {
     const isHealthy = this.memberCache.isHealthy(leader)
-    // A leader that responded to a probe is not the current member, so the client must switch to it.
+    // The client keeps using another member while it probes the leader, so it must switch once the leader responds.
     if (leader !== member || leader === this.unreachableLeader) this.preferred = isHealthy ? leader : undefined
     this.unreachableLeader = isHealthy ? undefined : leader
   }

@@ -68,8 +68,8 @@ class LongPoll {
   private readonly batches = new BatchSize()
   private readonly now: () => number
   /**
-   * The deadline for the member's response. Each new stream cancels the open request, so the deadline carries over
-   * until a response arrives. Otherwise an unresponsive member could be polled forever.
+   * The deadline for the member's response. The deadline carries over from one request to the next until a response
+   * arrives. Each new stream replaces the open request, so a deadline per request might never expire.
    */
   private responseDeadline = never
 

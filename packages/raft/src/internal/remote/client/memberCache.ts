@@ -2,8 +2,8 @@
 import type { Unreachable } from "../../../RaftError.ts"
 
 /**
- * The maximum number of distinct failure messages logged until a member responds. A limit is needed because messages
- * may differ only in a number.
+ * The maximum number of distinct failure messages logged for a member between two of its responses. A limit is needed
+ * because messages may differ only in a number.
  */
 const maxReasons = 64
 

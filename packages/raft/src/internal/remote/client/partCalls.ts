@@ -186,7 +186,7 @@ class PartCalls {
     }
   })
 
-  /** Stops the call on the member that may still run it. If this request is lost, the call expires there. */
+  /** Cancels the call on the member that may still run it. If the cancellation is lost, the call expires there. */
   #cancel(call: Call): void {
     if (call.running === undefined) return
     const { head, member: only } = call.running

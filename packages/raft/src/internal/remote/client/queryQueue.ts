@@ -27,8 +27,9 @@ interface Group {
 const maxRequestsPerGroup = 4
 
 /**
- * The minimum batch size when the pending queries are split in half. Splitting pipelines the work: callers resumed
- * together call again together, so the member processes one half while the client processes the other half.
+ * The minimum batch size when the pending queries are split in half. Splitting pipelines the work: the member processes
+ * one half while the client processes the other. The halves stay separate, because callers that get their results
+ * together also send their next queries together.
  */
 const minSplitSize = 64
 

@@ -21,7 +21,10 @@ type Operate = (payload?: unknown, options?: Options) => Effect.Effect<unknown, 
 
 type Connect = (failover: Failover.Failover, requestTimeout: number) => Effect.Effect<unknown, never, Scope>
 
-/** The client constructor attached to each `Part.remote` key, so that a client without parts does not load it. */
+/**
+ * The client constructor attached to each `Part.remote` key, so that a client without parts does not load the
+ * constructor's code.
+ */
 export const parts = Attachment.make<Connect>("RemotePart")
 
 /** The interval between refreshes of the member list, in milliseconds. */

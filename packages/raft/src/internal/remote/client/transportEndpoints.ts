@@ -14,7 +14,7 @@ const checkInterval = 500
 /** A request that waits for its response. */
 interface InFlight {
   readonly settle: (response: string) => void
-  /** Fails the request if its connection is lost, and returns whether it did. */
+  /** Fails the request if its connection is lost, and returns true in that case. */
   readonly failIfDisconnected: () => boolean
 }
 

@@ -73,7 +73,7 @@ export class NodeConnections {
     this.#ids = members.map(({ id }) => id)
   }
 
-  /** Connects to a node if necessary, and returns its ID. `name` is its ID or address. */
+  /** Connects to a node if necessary, and returns its ID. `name` is the node's ID or address. */
   reach(name: string): Effect.Effect<NodeId, Unreachable> {
     const connect = Effect.suspend(() => {
       const id = this.idOf(name)

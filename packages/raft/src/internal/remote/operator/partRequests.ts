@@ -22,7 +22,9 @@ import type { Remote } from "./operatorClient.ts"
 /** The maximum number of open responses on a node. */
 export const maxOpen = 16
 
-/** The idle timeout in milliseconds. An unread response is closed after one to two such timeouts. */
+/**
+ * The idle timeout in milliseconds. A response is closed after going unread for between one and two times this long.
+ */
 export const idleTimeout = 60_000
 
 /** A read returns an empty chunk after this many milliseconds, so that the operator does not time out. */

@@ -19,8 +19,8 @@ export type Call = typeof Call.Type
 export const maxCalls = 256
 
 /**
- * A member responds to a poll immediately if its `wait` is at most this, in milliseconds. Older members wait the full
- * time.
+ * A member responds to a poll immediately if the poll's `wait` is at most this many milliseconds. Older members wait
+ * the full time.
  */
 export const shortWait = 500
 
@@ -41,8 +41,8 @@ const Knows = Schema.optionalKey(Natural)
 /**
  * Commands of one session; see `Sessions.submit`. The member responds within `wait` milliseconds.
  *
- * With `speaks` and no commands, the request opens the session, and the response contains its ID. Older members respond
- * without an ID, and open the session with the first command.
+ * With `speaks` and no commands, the request opens the session, and the response contains the session ID. Older members
+ * respond without an ID, and open the session with the first command.
  */
 const RunCommands = Schema.Struct({
   do: Schema.Array(Call).check(Schema.isMaxLength(maxCalls)),
@@ -51,9 +51,9 @@ const RunCommands = Schema.Struct({
   first: Natural.check(Schema.isGreaterThan(0)),
   wait: Natural,
   /**
-   * Set if another member may have accepted some of the commands. A member that rejects such a command cancels its
-   * sequence number. It responds once the log shows which came first, the command or the cancellation. Older members
-   * ignore this field.
+   * Set if another member may have accepted some of the commands. A member that rejects such a command cancels the
+   * command's sequence number. The member responds once the log shows which came first, the command or the
+   * cancellation. Older members ignore this field.
    */
   isInDoubt: Schema.optionalKey(Schema.Literal(true)),
   speaks: Speaks,
@@ -155,7 +155,7 @@ export type Outcome =
   | { readonly open: true }
   /**
    * This member rejected the command. `busy` is the retry delay in milliseconds. `isWithdrawn` means that no other
-   * member has accepted it or ever will.
+   * member has accepted the command or ever will.
    */
   | { readonly busy: number; readonly reason: string; readonly isWithdrawn?: true }
   /** This member does not support the command or query, or a field of its payload. Another member may. */

@@ -21,7 +21,10 @@ export const callOf = (part: string, command: Uint8Array): Call => [
 /** Decodes the payload of `callOf`. Throws if it is invalid. */
 export const commandOf: (payload: unknown) => Uint8Array = Schema.decodeUnknownSync(Base64)
 
-/** Encodes a query, a result or a reply as JSON. The empty string stands for undefined. Throws if it is not JSON. */
+/**
+ * Encodes a query, a result or a reply as JSON. The empty string stands for undefined. Throws if JSON cannot represent
+ * the value.
+ */
 export const encodeValue = (value: unknown): string => JSON.stringify(value) ?? ""
 
 export const decodeValue = (text: string): unknown => text === "" ? undefined : Json.parse(text)

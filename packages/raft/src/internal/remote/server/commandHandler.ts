@@ -35,7 +35,7 @@ export interface Options {
   readonly applied: () => Index
   readonly state: () => State
   readonly nameOf: (key: string) => Index | undefined
-  /** The index of a session's last entry that this member has read. The state machine may still be applying it. */
+  /** The index of a session's latest entry in this member's session table. That entry may not be applied yet. */
   readonly lastOf: (session: Index) => Index
   readonly services: ReadonlyMap<string, ServedService>
   readonly parts?: ServedParts

@@ -31,8 +31,8 @@ const putHeader = (response: unknown, name: string, value: string): void => {
 }
 
 /**
- * Allows a page to read the response if its origin has the same host as the request, on any port. A header set by the
- * route overrides this one.
+ * Allows a page to read the response if the page's origin has the same host as the request, on any port. A header set
+ * by the route overrides this one.
  */
 const allowPage = (response: unknown): void => {
   const origin = fieldOf(response, "req", "headers", "origin")
@@ -45,9 +45,9 @@ const allowPage = (response: unknown): void => {
 }
 
 /**
- * Runs `work` with a function that reports whether the request's server is closing. If the server is closing, this
- * closes the connection after the response. Otherwise the client would reuse the connection, and the server would wait
- * for that request too.
+ * Runs `work` with a function that reports whether the request's server is closing. If the server is closing, the
+ * connection is closed after the response. If it stayed open, the client would send another request on it, and the
+ * server would wait for that request too.
  */
 export const during = <A>(work: (isClosing: () => boolean) => Effect.Effect<A>): Effect.Effect<A> =>
   Effect.contextWith((context: Context.Context<never>) => {

@@ -1,7 +1,7 @@
 /**
  * Strips undeclared fields from the payloads of older clients. For a payload that is declared empty, such a client
- * sends whatever object its caller passed. A member would assume that the fields belong to a newer version of the
- * service, and reject the command permanently.
+ * sends whatever object its caller passed. Without stripping, a member would assume that the fields belong to a newer
+ * version of the service, and reject the command permanently.
  */
 import type { Call, RunCommands } from "../protocol/clientMessages.ts"
 import type { ServedService } from "./queryHandler.ts"

@@ -3,8 +3,8 @@
  *
  * A call may take longer than a member holds a request, and its result may exceed the transport's message size. Each
  * call therefore runs in its own fiber, and the client polls for the result, chunk by chunk. A call is interrupted when
- * its client cancels it or stops polling. A transport may duplicate a request, so a call that has ended is not started
- * again.
+ * its client cancels it or stops polling. A transport may duplicate a request, so the member remembers recent call IDs
+ * and does not restart a call that has ended.
  */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"

@@ -21,7 +21,7 @@ export const sizeOf = (outcome: Outcome): number => weightOf("ok" in outcome ? o
 export const fitting = <A>(items: ReadonlyArray<A>, size: (item: A) => number = weightOf): ReadonlyArray<A> =>
   BatchLimits.fitting(items, limits, size)
 
-/** Creates a function that returns whether the leading known outcomes fill a response. */
+/** Creates a function that returns whether the outcomes available so far, up to the first gap, fill a response. */
 export const fillsWith = (outcomes: ReadonlyArray<Outcome | undefined>): () => boolean => {
   let bytes = 0
   let index = 0

@@ -74,7 +74,7 @@ export const isAmbiguous = cached((ast) => {
     || hasAmbiguousUnion(SchemaAST.toEncoded(Schema.toCodecJson(schema).ast))
 })
 
-/** Whether a type's values are instances, such as dates, maps or those of a class. */
+/** Whether a type's values are instances, such as dates, maps or objects of a custom class. */
 const isInstanceType = (ast: AST): boolean => ast._tag === "Declaration" && !isOpen(ast)
 
 /** Conservative: whether an instance of one member, or its JSON, may match another member, or vice versa. */
@@ -108,7 +108,9 @@ const validators = new WeakMap<AST, (value: unknown, options: Options) => unknow
 
 type Memo = NonNullable<Options["memo"]>
 
-/** Whether a value matches a type. Ignores checks: to TypeScript, a field is declared even if its value fails one. */
+/**
+ * Whether a value matches a type. Ignores checks: to TypeScript, a field is declared even if its value fails a check.
+ */
 const matches = (ast: AST, value: unknown, memo: Memo): boolean => {
   const validate = validators.get(ast)
     ?? parserOf(SchemaAST.toType(ast))
@@ -272,11 +274,11 @@ export const findLostContent = lossFinderOf(true)
 
 /**
  * Like `findLostField`, but only in values that match several members. Normalization finds other losses by comparison.
- * Its results must never change, because logged entries depend on them.
+ * This function's results must never change, because logged entries depend on them.
  */
 export const findShadowedField = finderOf({ isAtRisk: matchesSeveral, countsTags: false })
 
-/** Creates a conservative test that several members of a union match some part of a schema's JSON. */
+/** Creates a conservative test for whether several members of a union match some part of a schema's JSON. */
 export const choiceTest = (ast: AST, jsonAst: AST): (json: unknown) => boolean => {
   // A transformation may hide a union, for example inside a JSON string.
   if (some(ast, (each) => linksOf(each).length > 0 && isAmbiguous(each))) return () => true
@@ -304,5 +306,5 @@ const strip = (types: ReadonlyArray<AST>, value: unknown, memo: Memo): unknown =
   return Object.create(Object.getPrototypeOf(value), Object.fromEntries(fields))
 }
 
-/** Copies a value without the fields that no matching union member declares. */
+/** Copies a value, keeping only the fields that a matching union member declares. */
 export const withoutUndeclared = (ast: AST, value: unknown): unknown => strip([ast], value, new Map())

@@ -104,7 +104,8 @@ interface Definition {
 export interface Codecs {
   readonly encodeCommand: (tag: string, payload: unknown) => string
   /**
-   * With `isStrict`, a field of an empty payload is an unknown field. Older versions logged such fields by accident.
+   * With `isStrict`, any field in a payload that is declared empty counts as unknown. Older versions logged such fields
+   * by accident.
    */
   readonly decodeCommand: (text: string, isStrict?: boolean) => readonly [tag: string, payload: unknown]
   /**

@@ -2,8 +2,9 @@
  * Compiles schemas into plain decode and encode functions.
  *
  * Every node decodes every command, so decoding is a large part of a command's cost. Effect's schema compiler is marked
- * unstable, so this module loads it at run time. Until it has loaded, or if it is missing or code generation is
- * forbidden, Effect interprets the schemas. Results and errors are the same, only slower.
+ * unstable, so this module loads it at run time. Effect interprets the schemas until the compiler has loaded, and also
+ * if the compiler is missing or code generation is forbidden. Interpreting is slower, but gives the same results and
+ * errors.
  */
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"

@@ -1,9 +1,9 @@
 /**
  * Limits the nesting depth of values.
  *
- * Comparing, hashing and serializing use stack space for each level. Stack size differs between nodes, so they would
- * overflow on different commands. This limit fits Node's default stack, and is the same on every node. Parsers would
- * need more; see `stackSafe.ts`.
+ * Comparing, hashing and serializing use stack space for each level. Stack size differs between nodes, so without a
+ * limit the nodes would overflow on different commands. This limit fits Node's default stack, and is the same on every
+ * node. Parsers would need a larger stack; see `stackSafe.ts`.
  */
 import type * as SchemaAST from "effect/SchemaAST"
 import { isCollection } from "./isCollection.ts"

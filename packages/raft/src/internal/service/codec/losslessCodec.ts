@@ -84,9 +84,9 @@ export const checked = (
 }
 
 /**
- * Like `checked`, for the log's decoder, which takes the first matching member. That member's transformation can hide a
- * lost field in a default, a scalar or a class instance, so the result must also have the same JSON as the result of a
- * strict decode.
+ * Like `checked`, for the log's decoder, which takes the first matching union member. That member's transformation can
+ * hide a lost field in a default, a scalar or a class instance, so the result must also have the same JSON as the
+ * result of a strict decode.
  */
 export const checkedDecoder = (schema: AnySchema, codec: Codec): Convert => {
   if (!isAmbiguous(schema.ast)) return codec.decode

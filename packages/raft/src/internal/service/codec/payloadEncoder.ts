@@ -1,8 +1,8 @@
 /**
- * Encodes payloads, and removes the fields of an empty payload.
+ * Encodes payloads, and removes any fields from a payload that is declared empty.
  *
- * `Schema.Struct({})` passes all fields through, and is the payload of a command that declares none. If those fields
- * were kept, a node could not distinguish a field that a newer version adds from a field that a caller passed by
+ * `Schema.Struct({})` passes all fields through, and is the schema of a command that declares no payload. If those
+ * fields were kept, a node could not distinguish a field that a newer version adds from a field that a caller passed by
  * accident. Inside a payload, an empty struct stands for any object, and keeps its fields.
  */
 import * as Schema from "effect/Schema"
@@ -44,7 +44,8 @@ export const prunerOf = (payload: Codec): Prune | undefined => {
 }
 
 /**
- * `candidates` are the types that the JSON can have. The JSON counts as an empty struct only if every candidate is one.
+ * `candidates` are the types that the JSON can have. The JSON counts as an empty struct only if all candidates are
+ * empty structs.
  */
 const fillsEmptyStruct = (candidates: ReadonlyArray<SchemaAST.AST>, json: unknown): boolean => {
   const types = hasFields(json) ? candidates.flatMap(objectTypesOf) : []
@@ -55,7 +56,10 @@ const fillsEmptyStruct = (candidates: ReadonlyArray<SchemaAST.AST>, json: unknow
     )
 }
 
-/** Creates a test that a payload's JSON has fields in a nested empty struct. Undefined if the schema has none. */
+/**
+ * Creates a test for whether a payload's JSON has fields where the schema declares a nested empty struct. Returns
+ * undefined if the schema has no such struct.
+ */
 export const nestedFieldsTest = (payload: Codec): ((json: unknown) => boolean) | undefined => {
   const ast = jsonAstOf(payload)
   if (prunerOf(payload) !== undefined || !some(ast, isEmptyStruct)) return undefined

@@ -162,7 +162,7 @@ export const hasOverlap = (schema: Schema.Codec<unknown, unknown>): boolean =>
     return objects.length > 1 && tagOf(objects) === undefined
   })
 
-/** Whether a schema has a record whose keys have a check. Effect's codecs drop the keys that fail it. */
+/** Whether a schema has a record whose keys have a check. Effect's codecs drop the keys that fail the check. */
 export const hasCheckedKeys = (ast: SchemaAST.AST): boolean =>
   some(ast, (each) =>
     each._tag === "Objects"

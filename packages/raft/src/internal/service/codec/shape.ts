@@ -149,7 +149,7 @@ const maySelectByChecks = (ast: AST): boolean => {
     && tagOf(types.map((type) => type._tag === "Objects" ? type : structOf(type)), false) === undefined
 }
 
-/** Whether a schema has a union whose members a snapshot may not restore, because of an encoded discriminant. */
+/** Whether a schema has a union with an encoded discriminant, for which a snapshot might restore the wrong member. */
 export const hasEncodedTag = (ast: AST): boolean =>
   some(ast, (each) => {
     const shape = each._tag === "Union" ? shapeOf(each) : opaque

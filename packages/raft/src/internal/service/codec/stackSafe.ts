@@ -1,9 +1,10 @@
 /**
  * Trampolines the parsers of recursive schemas, so that their stack use does not grow with the depth of a value.
  *
- * Effect's parsers recurse on the call stack, by a dozen frames per level in an untagged union, and would overflow it
- * within the depth limit. This module copies a schema and wraps the parser of each `Schema.suspend`. That parser is not
- * part of Effect's public API. If another Effect version changes it, a self-test disables the wrapper.
+ * Effect's parsers recurse on the call stack, by a dozen frames per level in an untagged union, and would overflow the
+ * stack even on values within the depth limit. This module copies a schema and wraps the parser of each
+ * `Schema.suspend`. That parser is not part of Effect's public API. If another Effect version changes it, a self-test
+ * disables the wrapper.
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -32,7 +33,10 @@ const levelsPerStep = 32
 /** Ends the parsing of a cyclic value. One level of a value can take several recursions. */
 const maxLevel = 16_000
 
-/** Marks the result of a parser that did not change its input. Effect recognizes it only if it is returned directly. */
+/**
+ * Marks the result of a parser that did not change its input. Effect recognizes such a result only if it is returned
+ * directly.
+ */
 const unchanged = Symbol.for("effect/schema/parser/missing")
 
 /**

@@ -2,8 +2,9 @@
  * Finds the elements of a collection that were not in its previous version.
  *
  * `HashMap` has no diff function, and comparing all elements on every command is too slow. Two versions of a map share
- * their unchanged tree nodes, so this module compares tree nodes. Those are not part of Effect's public API. If another
- * Effect version changes them, this module reports every element as new. `changes.test.ts` detects that.
+ * their unchanged tree nodes, so this module compares tree nodes. The tree nodes are not part of Effect's public API.
+ * If another Effect version changes them, this module reports every element as new. `changes.test.ts` detects such a
+ * change.
  */
 import * as HashMap from "effect/HashMap"
 import * as HashSet from "effect/HashSet"

@@ -176,8 +176,8 @@ const ofClass = (ast: SchemaAST.AST, accept: Accept): Accept => {
 }
 
 /**
- * Rejects an instance of a subclass if `kept`, the base class's copy of it, lacks a field that the subclass declares.
- * Other properties are ignored, because a cache may be filled on only some nodes.
+ * Rejects an instance of a subclass if `kept` lacks a field that the subclass declares. `kept` is the instance as
+ * rebuilt by the base class. Other properties are ignored, because a cache may be filled on only some nodes.
  */
 const checkSubclass = (instance: object, kept: object): void => {
   if (Object.getPrototypeOf(instance) === Object.getPrototypeOf(kept)) return

@@ -1,9 +1,9 @@
 /**
  * Rejects a lossy state schema. Snapshots are JSON, and in some unions two different values have the same JSON.
  *
- * In `Union([String, Date])` a date is encoded as a string and decoded as one; in `optional(NullOr(…))` undefined
- * becomes null. A node would then diverge after a restart. This module round-trips sample values through each union
- * member.
+ * In `Union([String, Date])` a date is encoded as a string and stays a string when decoded; in `optional(NullOr(…))`
+ * undefined becomes null. A node would then diverge after a restart. This module round-trips sample values through each
+ * union member.
  */
 import * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
@@ -85,7 +85,7 @@ const tryMembers = (union: SchemaAST.Union, values: ReadonlyArray<unknown>): str
 
 /**
  * Values whose JSON may collide with that of another type. `NaN` is omitted because unions of numbers and strings are
- * common; a command that stores `NaN` in one is rejected.
+ * common; a command that stores `NaN` in such a union is rejected.
  */
 const examples: ReadonlyArray<unknown> = [
   undefined,

@@ -117,7 +117,7 @@ function* fields(value: object, names: ReadonlyArray<string>, visitOf: (name: st
 const declaredIn = (instance: object, names: ReadonlyArray<string>): ReadonlyArray<string> =>
   names.filter((name) => Object.hasOwn(instance, name))
 
-/** Returns the content of a built-in object if its enumerable fields or `toJSON` would omit some of it. */
+/** Returns the content of a built-in object if its enumerable fields or `toJSON` would omit part of that content. */
 const contentOfBuiltIn = (value: object): ReadonlyArray<unknown> | undefined => {
   if (value instanceof Error) return [value.name, value.message, value.cause, { ...value }]
   if (DateTime.isDateTime(value) && DateTime.isZoned(value)) {

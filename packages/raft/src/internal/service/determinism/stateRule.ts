@@ -1,6 +1,6 @@
 /**
- * The rule for states: after every command, the live state is the state that a snapshot of it restores, or the command
- * fails. `normalize.ts` implements it.
+ * The rule for states: after every command, taking a snapshot and restoring it must reproduce the live state. Otherwise
+ * the command fails. `normalize.ts` implements the rule.
  *
  * Which commands fail is part of the meaning of the log. The rule therefore applies from the entry at which all members
  * agree on `capability`. Earlier entries are applied by the rule in `legacy`.
@@ -11,27 +11,27 @@ export const capability = "effect-raft/normalized-states"
 
 /**
  * Once this capability is enabled, members replace lossy states; see `stabilize.ts`. Only a node with a lossy initial
- * state requests it, so that other clusters can still roll back to a version without it.
+ * state requests the capability, so that other clusters can still roll back to a version that lacks it.
  */
 export const stableCapability = "effect-raft/stable-states"
 
 /**
  * Once this capability is enabled, a command fails if its state would lose a field to a union; see
- * `ambiguousUnions.ts`. Only a node whose state schema has such a union requests it.
+ * `ambiguousUnions.ts`. Only a node whose state schema has such a union requests the capability.
  */
 export const unionCapability = "effect-raft/union-fields"
 
 /**
  * Once this capability is enabled, a command fails if its state would be restored as another union member, because the
- * tag is not in the JSON. Only a node whose state schema has such a tag requests it.
+ * tag is not in the JSON. Only a node whose state schema has such a tag requests the capability.
  */
 export const tagCapability = "effect-raft/encoded-tags"
 
 /**
  * Once this capability is enabled, a command fails if a union would convert a value in its state to another type: for
  * example, a date to an empty struct, or anything to `Schema.Void`. A command also fails if the schema of a base class
- * would drop a field of a subclass. The capability also corrects the depth test (`depthLimit.ts`). Only a node whose
- * state schema is affected requests it.
+ * would drop a field of a subclass. The capability also corrects the depth test (`depthLimit.ts`). A node requests the
+ * capability only if its state schema is affected.
  */
 export const typeCapability = "effect-raft/exact-types"
 

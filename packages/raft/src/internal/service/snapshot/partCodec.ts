@@ -26,7 +26,7 @@ const schemaOf = (ast: AST) => Schema.make<Schema.Codec<unknown, unknown>>(ast)
  * - `checked` keeps every field of a union, or throws. If a field would be lost, it converts part by part,
  *   because an undeclared field in one part makes the unions in all parts select their first matching member.
  * - `frozen` is the variant that came with `unionCapability`. It may drop such a field.
- * - `original` precedes that capability. It never converts part by part, and passes a struct's large fields to the
+ * - `original` predates that capability. It never converts part by part, and passes a struct's large fields to the
  *   codec for its small fields.
  */
 export type Conversion = "checked" | "frozen" | "original"
@@ -92,7 +92,7 @@ const ofStruct = ({ fields }: Of<"Struct">, direction: Direction): Convert => {
   }
 }
 
-/** Converts one field of a struct to an entry, or to none. */
+/** Converts one field of a struct to a key-value pair, unless the field is omitted. */
 type Field = (struct: ReadonlyMap<string, unknown>) => ReadonlyArray<readonly [string, unknown]>
 
 const ofField = (field: SchemaAST.PropertySignature, direction: Direction): Field => {

@@ -2,9 +2,9 @@
  * Rejects commands that some member does not support, during a rolling upgrade of a service.
  *
  * Such a command in the log would stall every node on the older version until it is upgraded (`strictDecoder.ts`). So
- * each node advertises its commands and their fields in its peer metadata. This is best effort: a member that has not
- * connected to this node, or has no space for the attribute, is assumed to support everything, and stalls if it does
- * not.
+ * each node advertises its commands and their fields in its peer metadata. This is best effort: a member is assumed to
+ * support everything if it has not connected to this node or has no space for the attribute. If that assumption is
+ * wrong, the member stalls.
  *
  * Fields are identified by their JSON names. Older library versions know only the names used in code. So nodes
  * advertise both, plus a marker, and check a renamed field only against members that sent the marker.
@@ -48,7 +48,7 @@ export type Commands = ReadonlyMap<string, Command>
 /** The commands that a member advertises. Null means all fields: there was no space for their names. */
 type Advertised = Readonly<Record<string, ReadonlyArray<string> | null>>
 
-/** Payloads of a command that a member does not support. */
+/** Describes which of a command's payloads a member does not support. */
 interface Gap {
   readonly tag: string
   readonly includes: (json: unknown) => boolean

@@ -2,10 +2,10 @@
  * Command digests: a compact form of a node's commands and payload fields, for its peer metadata.
  *
  * The list of names (`commandCompatibility.ts`) does not fit for a large service, and cannot distinguish fields with
- * one name in different members of a tagged union. A command's digest is a hash of its name, followed by a hash of
+ * the same name in different members of a tagged union. A command's digest is a hash of its name, followed by a hash of
  * each struct and field in its payload. A field is compared only if both nodes have a struct at that position, so
- * changing the type that encloses a field causes no command to be rejected. A hash collision can hide a difference
- * between two versions, but equal versions never appear to differ.
+ * changing the type that encloses a field does not cause any rejections. A hash collision can hide a difference between
+ * two versions, but equal versions never appear to differ.
  */
 import { crc32 } from "../../../shared/Checksum.ts"
 import * as Text from "../../../shared/Text.ts"

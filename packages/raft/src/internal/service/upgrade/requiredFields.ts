@@ -1,5 +1,6 @@
 /**
- * Lists the fields of a payload schema at any depth with their presence, and tests whether a payload omits one.
+ * Lists the fields of a payload schema at any depth and whether each is required. Also tests whether a payload omits a
+ * required field.
  *
  * A version that makes a field optional, or removes it, can encode a payload that another version cannot decode.
  */

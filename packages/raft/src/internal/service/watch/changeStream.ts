@@ -36,7 +36,7 @@ export interface Source {
 }
 
 /**
- * Waits for changes of the service after a position. Calls `onProgress` with each position reached without a change.
+ * Waits for changes of the service after a position. Calls `onProgress` whenever it advances without finding a change.
  */
 export const next = (
   source: Source,

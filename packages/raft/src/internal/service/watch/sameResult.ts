@@ -1,6 +1,6 @@
 /**
- * Decides whether a watch can skip a result. `Equal.equals` alone would skip a `Map`, `Set` or record whose order
- * changed, and a changed instance of a `Schema.Class` whose custom equality compares only an ID.
+ * Decides whether a watch can skip a result. `Equal.equals` alone would miss a change in the order of a `Map`, `Set` or
+ * record. It would also miss a changed instance of a `Schema.Class` whose custom equality compares only an ID.
  */
 import * as Equal from "effect/Equal"
 import * as HashMap from "effect/HashMap"

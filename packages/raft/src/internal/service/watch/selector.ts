@@ -1,4 +1,4 @@
-/** Selectors: a watch does not re-run a query while the part of the state that it selects is unchanged. */
+/** Selectors: a watch does not re-run a query while the selected part of the state is unchanged. */
 import * as Option from "effect/Option"
 import * as Attachment from "../../primitives/attachment.ts"
 

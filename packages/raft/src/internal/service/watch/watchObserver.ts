@@ -2,8 +2,8 @@
  * Lets the consumer of a stream control the watches that the stream is built from, through any stream operators.
  *
  * A watch emits only results that differ from its previous one. A consumer that removes each result from the state,
- * like `Outbox`, would therefore miss an equal result that follows. It cannot restart its whole stream instead, because
- * other sources would repeat or lose elements.
+ * like `Outbox`, would therefore miss an equal result that follows. The consumer cannot restart its whole stream
+ * instead, because other sources would repeat or lose elements.
  */
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"

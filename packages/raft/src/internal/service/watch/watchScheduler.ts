@@ -125,7 +125,8 @@ export class WatchScheduler {
 
   /**
    * Returns the first result, with the consistency in `options`. All callers between two applied batches share one run
-   * of the query. It runs again after the next batch, even on the same state, because it may use the cluster time.
+   * of the query. The query runs again after the next batch, even on the same state, because it may use the cluster
+   * time.
    */
   first(request: QueryRequest, options: Options): Effect.Effect<VersionedResult, RequestError> {
     const { feed } = this.node
@@ -187,7 +188,7 @@ export class WatchScheduler {
     )
   }
 
-  /** Waits for an update, acting as the worker if there is none. */
+  /** Waits for an update, and becomes the worker if no other watcher has that role. */
   private wait(watcher: Watcher): Effect.Effect<VersionedResult, RequestError> {
     return Effect.suspend(() => {
       this.worker ??= watcher
@@ -272,7 +273,7 @@ export class WatchScheduler {
     }
   }
 
-  /** Records a result, and notifies the query's watchers if it changed. */
+  /** Records a result, and notifies the query's watchers if the result changed. */
   private record(query: Query, now: VersionedResult): void {
     const { value } = query.last
     if (isSameResult(now.value, value)) {

@@ -30,7 +30,7 @@ interface Claim {
 }
 
 export class Claims {
-  /** Keyed by request ID, with the most recently read last. */
+  /** Keyed by request ID, with the most recently read request at the end. */
   private readonly requests = new Map<string, Claim>()
   /** The IDs of the claimed requests to each entity. */
   private readonly entities = new Map<string, Set<string>>()

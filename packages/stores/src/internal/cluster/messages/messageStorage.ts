@@ -129,7 +129,8 @@ const makeEncoded = Effect.fnUntraced(function*(options: Options, localReads: Lo
     clearReplies: Effect.fnUntraced(function*(id, { expectedReplyId } = {}) {
       const request = String(id)
       const last = expectedReplyId ?? (yield* pagination.replies([request], true, leaseRead)).at(-1)?.id
-      // The request may run again before a lost response is retried. The retry must not clear the new reply.
+      // The request may run again before this command is retried after a lost response. The retry must not clear the
+      // new reply.
       if (last !== undefined) yield* call(ClearMessages.runAgain(mailboxes, { request, expected: String(last) }))
       claims.release(request)
     }),
@@ -138,7 +139,9 @@ const makeEncoded = Effect.fnUntraced(function*(options: Options, localReads: Lo
   return encoded
 })
 
-/** Creates the storage. An unstorable reply is replaced by a defect, or its caller would wait forever. */
+/**
+ * Creates the storage. An unstorable reply is replaced by a defect, because its caller would otherwise wait forever.
+ */
 export const make = Effect.fnUntraced(function*(options: Options) {
   const mailboxes = yield* Mailboxes
   const self = yield* LocalRunner

@@ -14,7 +14,7 @@ import type { LocalRunner } from "./localRunner.ts"
 
 export const make = (mailboxes: Mailboxes["Service"], self: LocalRunner["Service"]) => {
   const { requests: { call }, memberStart, lockExpiration, nameOf } = self
-  /** Each other process's lock expiry when it was first seen; infinity once the conflict has been logged. */
+  /** The first lock expiry observed for each of the other processes; infinity once the conflict has been logged. */
   const seen = new Map<string, number>()
   const warnIfAlive = Effect.fnUntraced(function*(address: string, name: string, until: number) {
     const first = seen.get(name) ?? until
@@ -28,16 +28,16 @@ export const make = (mailboxes: Mailboxes["Service"], self: LocalRunner["Service
   return Effect.fnUntraced(function*(address: string): Effect.fn.Return<void, PersistenceError> {
     for (const { left, name, until } of yield* call(mailboxes.Processes({ address }, leaseRead))) {
       if (name === nameOf(address)) continue
-      // A live runner renews its locks after a third of the expiration time. If this process has ever seen the other
-      // process renew its locks, the other process may be partitioned rather than dead, and may use its locks until
-      // they expire.
+      // A live runner renews its locks after a third of the expiration time. A process that was ever seen to renew may
+      // be partitioned rather than dead, and may use its locks until they expire.
       const wasAlive = seen.get(name) === Number.POSITIVE_INFINITY
       const isOverdue = left < (wasAlive ? 0 : lockExpiration / 2)
       if (!isOverdue && (memberStart === undefined || !hasExited(name, memberStart))) {
         yield* warnIfAlive(address, name, until)
         continue
       }
-      // `Evict` is conditional because the other process may return before a lost response is retried.
+      // `Evict` is conditional because it is retried if its response is lost, and the other process may be back by
+      // then.
       const fallback = Effect.andThen(
         mailboxes.Release({ address: name, shard: null }),
         mailboxes.Unregister({ address: name })

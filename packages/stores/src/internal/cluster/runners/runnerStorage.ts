@@ -40,8 +40,8 @@ const renewalInterval = (lockExpiration: number) =>
  * Confirms locks from local state while the cluster does not respond. No other runner can acquire a lock before it
  * expires. Confirmation ends early enough for the runner to stop its entities before the expiry.
  *
- * Effect also checks a single shard's lock before each reply. That check needs no safety margin, because the command
- * that stores the reply rejects it if the lock is lost.
+ * Effect also checks a single shard's lock before each reply. That check needs no safety margin, because the cluster
+ * rejects the reply if the lock is lost.
  */
 const fromMemory = Effect.fnUntraced(
   function*(self: LocalRunner["Service"], address: string, shards: ReadonlyArray<string>) {
@@ -79,7 +79,7 @@ const locking = (mailboxes: Mailboxes["Service"], self: LocalRunner["Service"]) 
   }
   return {
     acquire: lease("Acquire"),
-    // Effect checks a shard's lock before each reply. The command that stores the reply rejects it if the lock is lost,
+    // Effect checks a shard's lock before each reply. The cluster rejects the reply anyway if the lock is lost,
     // so the check is served locally until the lock is due for renewal.
     refresh: Effect.fnUntraced(function*(address, shards) {
       if (shards.length === 1 && (yield* holdsLocks(self, nameOf(address), shards))) return shards

@@ -27,7 +27,7 @@ export class ShardLeases {
   }
 
   /**
-   * Whether the lock was requested within the last `age` milliseconds and granted. Overestimating its age costs a
+   * Whether the lock was granted to a request sent in the last `age` milliseconds. Overestimating its age costs a
    * request; underestimating it allows two owners.
    */
   has(runner: string, shard: string, now: ElapsedTime, age: number): boolean {

@@ -2,7 +2,7 @@
  * The messages awaiting delivery to a runner, in delivery order.
  *
  * The queue is derived from the requests. It is cached separately from the replicated state because older versions must
- * be able to read the snapshots. A node builds it when a runner first reads messages from that node.
+ * be able to read the snapshots. A node builds the queue when a runner first reads messages from that node.
  */
 import { DerivedCache } from "effect-raft/shared/DerivedCache"
 import * as SortedMap from "effect-raft/SortedMap"
@@ -49,7 +49,7 @@ const remove = (queue: DeliveryQueue, message: Waiting): void => {
   else queue.ready.delete(place)
 }
 
-/** Caches the queue for the latest version of the requests. A query on an older version builds its own queue. */
+/** Caches the queue for the latest `requests` map. A query on an older map builds its own queue. */
 const queues = new DerivedCache<DeliveryQueue>()
 
 export const deliveryQueueOf = ({ requests }: MailboxesState): DeliveryQueue => {

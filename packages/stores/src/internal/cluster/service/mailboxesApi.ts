@@ -75,7 +75,7 @@ export const commands = {
     success: NullOr(Saved),
     error: Schema.Union([Full, IdTaken])
   }),
-  /** Stores requests in order, and returns the `Save` result for each. Older versions do not support it. */
+  /** Stores requests in order, and returns the `Save` result for each. Older versions do not support this command. */
   SaveAll: Replicated.command({
     payload: { requests: List(Struct(NewRequest)) },
     success: List(Schema.Union([Schema.Null, Saved, Full, IdTaken]))
@@ -102,7 +102,7 @@ export const commands = {
   }),
   /** Makes a request run again, if `expected` is its last reply. */
   RunAgain: Replicated.command({ payload: { request: Text, expected: Text }, success: Void }),
-  /** The fallback for `RunAgain` on older versions. If `expected` is null, it is unconditional. */
+  /** The fallback for `RunAgain` on older versions. If `expected` is null, the command is unconditional. */
   ClearReplies: Replicated.command({ payload: { request: Text, expected: NullOr(Text) }, success: Void }),
   /** Deletes an entity's requests up to and including position `last`, or all of them without `last`. */
   ClearAddress: Replicated.command({
@@ -172,8 +172,8 @@ export const queries = {
     success: List(Struct({ name: Text, until: Finite, left: Finite }))
   }),
   /**
-   * Counts the waiting, running, failed and done requests of each type. A workflow counts as one. `time` is wall clock
-   * time. `next` is the cursor, or null on the final page.
+   * Counts the waiting, running, failed and done requests of each type. A whole workflow counts as one request. `time`
+   * is wall clock time. `next` is the cursor, or null on the final page.
    */
   Count: Replicated.query({
     payload: { after: NullOr(Tuple([Text, Text, Text])), time: Finite },

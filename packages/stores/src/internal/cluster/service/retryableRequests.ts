@@ -1,10 +1,10 @@
 /**
  * Selects the requests that run again when an operator retries failed work.
  *
- * A retried workflow replays the stored results of its activities, so the activity that made it fail must run again. An
- * activity whose failure the workflow caught must not: it could succeed in addition to its fallback. Effect does not
- * record which failures were caught, so this is inferred from the order of the requests and from their errors,
- * unless the operator names the activities.
+ * A retried workflow replays the stored results of its activities, so the activity that made it fail must run again. If
+ * the workflow caught an activity's failure, that activity must not run again: it could succeed in addition to its
+ * fallback. Effect does not record which failures were caught, so this is inferred from the order of the requests and
+ * from their errors, unless the operator names the activities.
  */
 import * as Json from "effect-raft/shared/Json"
 import * as Option from "effect/Option"
@@ -66,7 +66,8 @@ const causeOf = (run: Stored, activities: ReadonlyArray<Stored>): Stored | undef
 /** The failed activities after which the workflow started no further activity, except to clean up after the cause. */
 const uncaught = (run: Stored, activities: ReadonlyArray<Stored>): ReadonlyArray<Stored> => {
   const cause = causeOf(run, activities)
-  // A later activity without a result is not a cleanup. It may be the real cause, which an interrupted retry has reset.
+  // A later activity without a result is not a cleanup. It may be the real cause, if an interrupted retry cleared its
+  // result.
   const isCleanup = (each: Stored) =>
     cause !== undefined && each !== cause && startedAfter(each, cause) && hasResult(each)
   const steps = activities.filter((each) => !isCleanup(each))

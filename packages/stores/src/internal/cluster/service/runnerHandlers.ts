@@ -13,7 +13,10 @@ import { addressOf } from "./processNames.ts"
 /** Effect's message IDs contain a 10-bit machine ID. */
 const machines = 1024
 
-/** How long an unresponsive runner keeps its machine ID, in milliseconds. It may be paused and later generate IDs. */
+/**
+ * How long an unresponsive runner keeps its machine ID, in milliseconds. The runner may only be paused, and generate
+ * message IDs when it resumes.
+ */
 const machineIdRetention = 86_400_000
 
 export const ownerOf = (state: MailboxesState, shard: string, now: number): string | undefined =>
@@ -28,8 +31,9 @@ const freeMachine = (runners: MailboxesState["runners"]): number => {
 }
 
 /**
- * Returns the first unused machine ID after `last`. A runner still generates IDs after it has unregistered or been
- * evicted, so its machine ID is reused as late as possible. If no ID is unused, returns an expired runner's ID.
+ * Returns the first unused machine ID after `last`. A runner still generates message IDs after it has unregistered or
+ * been evicted, so its machine ID is reused as late as possible. If all machine IDs are in use, returns an expired
+ * runner's ID.
  */
 const nextMachine = (runners: MailboxesState["runners"], last: number, now: number): number => {
   const expiries = new Map<number, number>()
