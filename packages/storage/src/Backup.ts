@@ -67,8 +67,8 @@ export interface Options {
   /** A log index that the backup must include, such as the result of `Raft.snapshot`. Default: 0. */
   readonly atLeast?: number | undefined
   /**
-   * Allows a backup of a possibly diverged state: the node has a divergence alarm and no majority confirms its state,
-   * or its snapshot predates a state rebuild. Default: `false`.
+   * Allows a backup of a possibly diverged state. A state is suspect if the node has a divergence alarm and no majority
+   * confirms its state. It is also suspect if the snapshot predates a state rebuild. Default: `false`.
    */
   readonly allowsDiverged?: boolean | undefined
 }
@@ -207,8 +207,8 @@ const assertNew = Effect.fnUntraced(function*(path: string) {
 })
 
 /**
- * Backs up a node's current snapshot to a new file. Fails like `read`, or if the file exists. The file appears only
- * when it is complete and durable.
+ * Backs up a node's current snapshot to a new file. Fails if the file exists, and in the same cases as `read`. The file
+ * appears only when it is complete and durable.
  *
  * @category constructors
  * @since 0.1.0

@@ -45,9 +45,9 @@ export interface Options {
    */
   readonly scanBytes?: number | undefined
   /**
-   * The size in bytes at which a new WAL segment starts. A segment exceeds it by at most one batch. Only whole segments
-   * are deleted, so the directory needs up to this much space beyond the entries. Default: 64 MiB. Range: 64 KiB to 1
-   * GiB.
+   * The size in bytes at which a new WAL segment starts. A segment exceeds this size by at most one batch. Only whole
+   * segments are deleted, so the directory needs up to this much space beyond the entries. Default: 64 MiB. Range: 64
+   * KiB to 1 GiB.
    */
   readonly segmentBytes?: number | undefined
   /**

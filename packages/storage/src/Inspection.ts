@@ -56,7 +56,7 @@ export interface LogFile {
  * - `Lost`: the log is lost from `offset` up to a known entry. The node starts, and does not vote until a leader has
  *   resent the lost entries.
  * - `Refused`: the node does not start.
- * - `Snapshot`: part of the snapshot is lost. The node stops when it reads that part, which it does at its next start.
+ * - `Snapshot`: part of the snapshot is lost. The node reads that part at its next start, and then stops.
  * - `Hidden`: the corruption is in database pages that are not read at startup. The node stops when it reads them.
  *
  * @category models

@@ -152,8 +152,8 @@ const finish = Effect.fnUntraced(function*({ snapshot }: Plan) {
 })
 
 /**
- * Applies the plan to a new storage, which must be closed afterwards. If this is interrupted, a node started on that
- * storage waits for a leader.
+ * Applies the plan to a new storage, which must be closed afterwards. If the restore is interrupted, a node started on
+ * that storage waits for a leader.
  *
  * @category combinators
  * @since 0.1.0

@@ -25,7 +25,8 @@ import * as SqliteStorage from "./SqliteStorage.ts"
 
 /**
  * Summarizes the term, log and membership of a stopped survivor. `commit` is the snapshot's index, because a storage
- * does not record later commits. Fails if the storage is corrupt; if a node can still start on it, use `Raft.summary`.
+ * does not record later commits. Fails if the storage is corrupt. If the node can still start despite the corruption,
+ * use `Raft.summary` instead.
  *
  * @category constructors
  * @since 0.1.0
@@ -65,7 +66,7 @@ const limits = {
   electionTimeout: 100,
   heartbeatInterval: 20,
   requestTimeout: 30_000,
-  // The node's application may run an older version than this tool.
+  // Do not upgrade the log format, because the node's application may run an older version than this tool.
   maxLogFormat: 0
 }
 

@@ -35,7 +35,10 @@ export const contentOf = (batch: State.Handle, offset: number): string => `#${ba
 
 const epochOf = ({ state: { log } }: Observed): number => LogPosition.epochOf(Log.lastTerm(log))
 
-/** Starts a new epoch when the first log enters it. Drops the committed entries that this log lacks. */
+/**
+ * Advances the history's epoch if this node's log is the first to reach a newer epoch (a forced reconfiguration). Drops
+ * the committed entries that this log lacks.
+ */
 const advanceEpoch = (history: History, node: Observed): void => {
   const epoch = epochOf(node)
   if (epoch <= history.epoch) return

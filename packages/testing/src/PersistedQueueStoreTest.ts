@@ -30,7 +30,7 @@ const make = (
 
 type Queue = Effect.Success<ReturnType<typeof make>>
 
-/** Takes a number, or returns none after four seconds. */
+/** Takes the next item from the queue, or returns `None` after four seconds. */
 const takeNow = (queue: Queue) => Effect.timeoutOption(queue.take(Effect.succeed), "4 seconds")
 const takeAll = Effect.fnUntraced(function*(queue: Queue) {
   const found: Array<number> = []

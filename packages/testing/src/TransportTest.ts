@@ -2,7 +2,7 @@
  * Conformance suite for implementations of `Transport`, with one case per guarantee of the contract.
  *
  * A transport may drop any message, so the cases resend a message until it arrives. To show that a message is not
- * delivered, they wait for an accompanying control message.
+ * delivered, they also send a message that should be delivered, and wait for that second message.
  *
  * @since 0.1.0
  */

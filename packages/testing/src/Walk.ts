@@ -80,7 +80,9 @@ interface Walker extends RandomAdminRequests.Chooser {
   readonly members: ReadonlyArray<Membership.Member>
   nodes: ReadonlyArray<EngineCluster.Node>
   readonly hasOperator: boolean
-  /** The node that never starts an election, if any. With two such nodes, no leader might be electable. */
+  /**
+   * The node that never starts an election, if any. With two such nodes, the cluster might be unable to elect a leader.
+   */
   readonly nonCandidate: string | undefined
   rates: FaultRates
   crashes: number
@@ -187,7 +189,10 @@ const areDisksKnown = ({ nodes }: Walker): boolean =>
     return members.length > 0 && members.every(({ incarnation }) => incarnation !== undefined)
   })
 
-/** Whether a node may lose its disk. To preserve the quorum, only one may, and only with a fixed membership. */
+/**
+ * Whether a node may lose its disk. To preserve the quorum, a walk loses at most one disk, and only if the membership
+ * is fixed.
+ */
 const mayWipe = (walker: Walker): boolean =>
   !walker.hasOperator && walker.nodes.length > 2 && walker.cluster.history.wiped.size === 0
   && walker.nonCandidate === undefined && areDisksKnown(walker)

@@ -4,7 +4,7 @@
  * The dialling node sends its hello first. The accepting node validates it and replies with its own. A hello contains
  * the cluster name, the sender's ID and the ID of the node it expects to reach. A wrong address, a copied configuration
  * or a port reused by another cluster is therefore detected before it can affect the log. A node that rejects a peer
- * sends the reason before closing the connection. `Introduction` authenticates the IDs.
+ * sends the reason before closing the connection. The handshake state machine (`Introduction`) authenticates the IDs.
  *
  * Any two versions must be able to decode each other's hellos and rejections, so existing fields never change. Newer
  * versions append fields, which older versions ignore. The format of all later frames depends on the protocol version:

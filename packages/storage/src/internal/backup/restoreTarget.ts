@@ -29,8 +29,8 @@ const filePatterns = {
 }
 
 /**
- * Returns the first file name that an interrupted restore cannot have left. All files must belong to one storage
- * backend.
+ * Returns the name of the first file that cannot be a leftover of an interrupted restore. All files must belong to one
+ * storage backend.
  */
 export const strayAmong = (names: ReadonlyArray<string>): string | undefined => {
   const ownPattern = Object.values(filePatterns).find((pattern) => names.some((name) => pattern.test(name)))

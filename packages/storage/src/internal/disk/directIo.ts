@@ -55,8 +55,8 @@ export class DirectIo {
   }
 
   /**
-   * Prepares a write at `position`, after which the file must contain only zeros. Returns false if the caller must use
-   * a buffered write.
+   * Prepares a write at `position`. The file must contain only zeros from that offset on. Returns false if the caller
+   * must use a buffered write.
    */
   prepare({ needed, buffers, size }: Append, position: number): boolean {
     const offset = position % block

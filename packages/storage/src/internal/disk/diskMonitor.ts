@@ -1,9 +1,9 @@
 /**
  * Monitors a node's data file and free disk space between writes.
  *
- * Writes to a deleted file still succeed, but are lost. This happens after `rm -rf`, after a move, or when another
- * volume is mounted over the directory, and the monitor then stops the node. The monitor also warns of low disk space
- * before writes start to fail.
+ * Writes to a deleted file still succeed, but are lost. The monitor therefore stops the node if the file disappears:
+ * after `rm -rf`, after a move, or when another volume is mounted over the directory. The monitor also warns of low
+ * disk space before writes start to fail.
  *
  * Files are identified by device and inode. A file that never existed, as on a simulated disk, is not reported missing.
  */
@@ -22,7 +22,10 @@ const maxMisses = 2
 const reserve = 64 * 1024 * 1024
 
 export interface Watched {
-  /** The file currently being written. A different object means a different file. */
+  /**
+   * The file currently being written. When this returns a different object, the monitor assumes that the storage has
+   * switched files.
+   */
   readonly file: () => { readonly path: string } | undefined
   /** The size of the node's data in bytes. */
   readonly size: () => number
@@ -59,7 +62,7 @@ export const run = (
     while (true) {
       const current = file()
       const actualId = current && (yield* fileIdOf(current.path))
-      // After an error in the first check, the next check that finds the file identifies it.
+      // If the first check could not read the file's ID, take the ID from the next check that finds the file.
       if (current !== watched || (expectedId === "unknown" && actualId !== undefined)) {
         watched = current
         expectedId = actualId

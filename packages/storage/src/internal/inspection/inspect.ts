@@ -1,9 +1,9 @@
 /**
  * Read-only inspection of a storage, without taking its lock.
  *
- * If the node is running, one pass can observe a state that never existed, such as half of one write and all of the
- * next, or a log that references a snapshot that has since been replaced. Such states are transient, so corruption is
- * reported only if two consecutive passes agree on it.
+ * If the node is running, one pass can observe a state that never existed. For example, the pass may see half of one
+ * write and all of the next. It may also see a log that references a snapshot that has since been replaced. Such states
+ * are transient, so corruption is reported only if two consecutive passes agree on it.
  */
 import type { StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"

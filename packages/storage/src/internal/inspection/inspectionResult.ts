@@ -81,7 +81,8 @@ export const emptyResult: InspectionResult = {
 }
 
 /**
- * Whether the error indicates corruption, including an unreadable disk. Other errors concern the inspecting process.
+ * Whether the error indicates corruption, including an unreadable disk. Any other error is a failure of the inspection,
+ * not of the stored data.
  */
 export const isDamage = ({ reason }: StorageError): boolean =>
   reason._tag === "Corrupt" || reason._tag === "Foreign" || (reason._tag === "Failed" && reason.operation === "read")

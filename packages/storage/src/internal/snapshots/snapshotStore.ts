@@ -2,9 +2,9 @@
  * The snapshot files in a node's directory: the current snapshot and the candidates to replace it.
  *
  * A snapshot is taken or received into a temporary file, which is renamed once it is complete and durable. It becomes
- * current when a WAL record references it. The previous snapshot is then deleted, unless `snapshotsKept` retains it. A
- * newer snapshot never replaces a snapshot that an in-flight WAL record references. After a crash, `open` deletes all
- * snapshots that never became current.
+ * current when a WAL record references it. The previous snapshot is then deleted, unless `snapshotsKept` retains it.
+ * While an in-flight WAL record references a snapshot, no newer snapshot replaces that snapshot. After a crash, `open`
+ * deletes all snapshots that never became current.
  */
 import { Log, type LogPosition } from "effect-raft/engine"
 import type { RetainedSnapshot, SnapshotChunk, SnapshotTaken, Storage, StorageError } from "effect-raft/Storage"

@@ -42,8 +42,8 @@ export const findCorruptPages = (database: DatabaseSync, path: string, limit: nu
       }
     }
   } catch (cause) {
-    // The check aborted at a corrupt page that links to other pages. If nothing was reported yet, it was the first
-    // page.
+    // The check aborted at a corrupt page that links to other pages. If the check has reported nothing yet, the corrupt
+    // page is the first page of the database.
     if (found.length === 0) found.push({ path, offset: 0, detail: String(cause) })
   }
   // Some messages only describe consequences and have no page number.

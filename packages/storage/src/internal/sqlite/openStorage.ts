@@ -178,7 +178,8 @@ const read = Effect.fnUntraced(function*(storage: OpenStorage, from: Index, to: 
   const { boundary, last } = state.recovered.log
   const unavailable = failed("read", database.path, new Error(`entries ${from} to ${to} are not all in the log`))
   if (from <= boundary.index || from > to || to > last) return yield* unavailable
-  // Truncated entries count towards the limit, so more rows may be needed.
+  // A row may still store entries that were truncated from the log. Their bytes count towards the limit, so the read
+  // may have to be repeated with a higher limit.
   for (let limit = maxBytes, before = 0;; limit = 2 * limit + Tables.slabBytes) {
     const [rows = []] = yield* database.run("read", [Tables.findEntries(from, to, limit)])
     const entries = entriesOf(rows, from, to)

@@ -74,8 +74,8 @@ const fingerprintOf = (path: string): string =>
 
 /**
  * Opens a database that no node has open, without creating or changing the shared-memory file for the WAL index. If the
- * WAL has no transactions, `immutable` achieves this. Otherwise exclusive locking mode keeps the index in private
- * memory, and the `unix-none` VFS ensures that no lock is actually taken.
+ * WAL has no transactions, SQLite's `immutable` option is enough. Otherwise exclusive locking mode keeps the index in
+ * private memory, and the `unix-none` VFS ensures that no lock is actually taken.
  */
 const openIdle = (path: string): DatabaseSync => {
   const urlWith = (parameter: string) => new URL(`?${parameter}`, pathToFileURL(path))

@@ -13,7 +13,7 @@ export type Rows = ReadonlyArray<Row>
 export interface Statement {
   readonly sql: string
   readonly values: ReadonlyArray<Value>
-  /** Stops reading once the `bytes` of all rows except the first exceed this size. */
+  /** Reading stops once the total size of the `bytes` column exceeds this limit. The first row does not count. */
   readonly maxBytes?: number | undefined
 }
 

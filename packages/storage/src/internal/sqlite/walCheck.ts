@@ -7,7 +7,7 @@
  * the bad frame was durable and is therefore corrupt.
  *
  *     header   magic 4 │ version 4 │ page size 4 │ sequence 4 │ salt 8 │ checksum 8
- *     frame    page 4 │ pages after a commit, or 0 4 │ salt 8 │ cumulative checksum 8 │ page
+ *     frame    page number 4 │ page count (0 unless a commit) 4 │ salt 8 │ cumulative checksum 8 │ page
  *
  * Corruption of the last transaction or of the header cannot be detected.
  */

@@ -128,7 +128,7 @@ const isSame = (left: State.Recovered, right: State.Recovered): boolean =>
   && left.log.boundary.index === right.log.boundary.index && left.snapshot?.index === right.snapshot?.index
 
 /**
- * Determines the extent of the loss from the records after the corruption and from an earlier corruption marker. Fails
+ * Determines how much was lost, using the records after the corruption and any earlier corruption marker. Fails
  * if the extent is unknown.
  */
 export const damageIn = Effect.fnUntraced(function*(

@@ -2,7 +2,8 @@
  * Preallocates WAL space by writing zeros after the records. Overwriting them neither grows the file nor allocates
  * blocks, so `fdatasync` has no metadata to write.
  *
- * When the preallocated space runs out, more zeros are written with the next batch. They need no cleanup after a crash.
+ * When the preallocated space runs out, more zeros are written with the next batch. The zeros need no cleanup after a
+ * crash.
  */
 
 export interface Allocation {
@@ -21,7 +22,7 @@ const maxBatchBytes = maxBytes / 2
 const block = 4096
 const zeros = Buffer.alloc(maxBytes)
 
-/** Returns the zeros to write after a batch of `size` bytes. Short logs get fewer. */
+/** Returns the zeros to write after a batch of `size` bytes. A short segment gets fewer zeros. */
 export const padding = ({ end, options, reserved }: Allocation, size: number): Uint8Array => {
   const after = end + size
   if (after <= reserved || size > maxBatchBytes) return none

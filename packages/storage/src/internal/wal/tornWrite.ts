@@ -59,7 +59,7 @@ export const isPlausibleStart = Effect.fnUntraced(function*(window: BufferedRead
 
 /**
  * Returns the term and log position after the last batch, if the whole batch reached the disk. The batch spans from
- * `offset`, where record `sequence` was expected, to `end`, after which there are only zeros.
+ * `offset` to `end`. Record `sequence` was expected at `offset`, and only zeros follow `end`.
  */
 export const reachIfComplete = Effect.fnUntraced(function*(
   window: BufferedReader,
@@ -72,7 +72,7 @@ export const reachIfComplete = Effect.fnUntraced(function*(
   if (start < offset) return undefined
   const trailer = WalRecord.decodeTrailer(seed, yield* window.at(start, WalRecord.trailerSize))
   if (trailer === undefined || trailer.sequence < sequence) return undefined
-  // The bytes in the trailer's sector were written atomically with it.
+  // The trailer's own sector needs no check, because a sector is written atomically.
   const shared = Math.floor(start / sector) * sector
   for (let from = offset; from < shared;) {
     const next = Math.min(shared, (Math.floor(from / step) + 1) * step)

@@ -232,8 +232,8 @@ const appendBatch = (
   const batch = WriteBatch.encode(wal, segment, writes)
   if (batch instanceof StorageError) return Effect.fail(batch)
   if (batch.version > segment.header.version) {
-    // Switch the segment format, so that older versions reject the log unchanged. They cannot decode a membership's
-    // `format`.
+    // Switch the segment format, because older versions cannot decode a membership's `format`. They then reject the log
+    // without modifying it.
     const rotate = Effect.provideService(
       rotateSegment(wal, wal.recovered, batch.version),
       Disk,

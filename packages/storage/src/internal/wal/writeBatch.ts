@@ -22,7 +22,10 @@ export interface Tail {
   nextSequence: number
 }
 
-/** An encoded batch. Its buffers are the records, which must be written, and optional preallocation zeros. */
+/**
+ * An encoded batch. Its buffers hold the records, followed by any preallocation zeros. Only the records must be
+ * written.
+ */
 export interface WriteBatch extends Append {
   /** The size of each record in bytes. */
   readonly sizes: ReadonlyArray<number>

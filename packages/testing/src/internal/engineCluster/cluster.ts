@@ -74,7 +74,7 @@ export const copy = (cluster: Cluster, moving?: LogPosition.NodeId, observe = cl
   const nodes = new Map(cluster.nodes)
   const introductions = cluster.introductions && Handshakes.copy(cluster.introductions)
   for (const [id, node] of cluster.nodes) {
-    // A handshake changes both nodes.
+    // If handshakes are enabled, copy every node, because a handshake also changes the peer.
     if (moving !== undefined && id !== moving && introductions === undefined) continue
     nodes.set(id, { ...node, payloads: new Map(node.payloads), covered: new Map(node.covered) })
   }

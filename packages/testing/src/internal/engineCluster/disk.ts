@@ -126,7 +126,10 @@ const adopt = (
   throw new Error(`write ${write} references a snapshot at index ${index} that does not exist`)
 }
 
-/** Returns the entries after compaction to `boundary`. A shorter log is replaced by the snapshot's entries. */
+/**
+ * Returns the entries after compaction to `boundary`. A log that ends before `boundary` is replaced by the snapshot's
+ * entries.
+ */
 export const beginAt = (
   entries: ReadonlyArray<Entry>,
   boundary: LogPosition.LogPosition | undefined,

@@ -155,7 +155,7 @@ export const answered = (
   }
 }
 
-/** The votes and acknowledgements that a node has counted for another node. */
+/** The votes and acknowledgements from peer `id` that this node has counted. */
 const creditOf = ({ role }: State.State, id: LogPosition.NodeId): string => {
   if (role._tag === "Follower") return ""
   if (role._tag !== "Leader") return `${role.granted.includes(id)}`

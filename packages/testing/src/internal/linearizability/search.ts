@@ -7,13 +7,13 @@
  * prune the search without changing the verdict:
  *
  * - A read is linearized as soon as its result matches, because it does not change the state.
- * - A *blind* call, such as a write, ignores the previous state. It may have overwritten other open blind calls
- *   unobserved, which makes them *free*: linearizing them visibly is optional. A call of unknown outcome is always
- *   free.
+ * - A *blind* call, such as a write, ignores the previous state. It may have overwritten other open blind calls before
+ *   any call observed them. Those calls become *free*: the search may linearize them *visibly* (apply them to the
+ *   state), but need not. A call of unknown outcome is always free.
  * - A blind call that is not due is linearized only if the next call observes it, which any non-blind call can do.
  *   Otherwise the blind call can be deferred.
- * - A position is skipped if a visited position *covers* it: same stage and state, a superset of `settled`, and a
- *   subset of `used`.
+ * - A search position (`Position`) is skipped if a visited position *covers* it. The visited position must have the
+ *   same stage and state, a superset of the `settled` calls, and a subset of the `used` calls.
  * - Calls of unknown outcome that no later call can distinguish are interchangeable, so only one of them is tried.
  *
  * If there are several linearizations, the first one found need not be the real order.

@@ -175,7 +175,7 @@ export const movesOf = (limits: Limits, world: World): ReadonlyArray<Move> => {
     }
     if (leftOf(world, isLeader(node) ? "heartbeats" : "timeouts") > 0) moves.push({ _tag: "Timeout", node })
     const { leader } = node.state
-    // The engine ignores reports about other peers.
+    // Report only the leader as down, because the engine ignores reports about other peers.
     if (leftOf(world, "hints") > 0 && leader !== undefined && leader !== node.id) {
       moves.push({ _tag: "Hint", node, peer: leader })
     }

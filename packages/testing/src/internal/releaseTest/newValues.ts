@@ -1,5 +1,5 @@
 /**
- * Finds payloads of the new version that would block the nodes on the old version.
+ * Finds payloads that the new version allows but that would block nodes still running the old version.
  *
  * Members advertise their commands and fields, but not the values that a field allows. The admission check therefore
  * lets a new value into the log.

@@ -28,7 +28,7 @@ export interface Step {
   readonly isShared: boolean
 }
 
-/** Encodes commands as members of one version do. */
+/** Encodes commands in the same way as a member that runs the given version. */
 export class Writer {
   readonly names: ReadonlyArray<string>
   private readonly version: Replicated.Description

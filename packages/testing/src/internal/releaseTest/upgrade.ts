@@ -115,7 +115,7 @@ const capabilitiesOf = Effect.fnUntraced(function*({ after, before }: Versions, 
 
 /**
  * Runs the comparison and fails at the first difference. Returns whether the commands changed the state.
- * `target` names `after` in messages.
+ * `target` is the word that failure messages use for the version `after`.
  */
 export const compare = Effect.fnUntraced(
   function*(versions: Versions, steps: ReadonlyArray<Step>, target: "new" | "older" = "new") {

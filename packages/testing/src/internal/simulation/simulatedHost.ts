@@ -111,7 +111,8 @@ export class SimulatedHost {
   readonly resume: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     const { pausedAt, process } = this
     if (process === undefined || pausedAt === undefined) return
-    // Two faults may end concurrently, and the scheduler can switch between them at each `yield*`.
+    // Clear `pausedAt` before yielding: two faults may end concurrently, and the scheduler can switch between them at
+    // each `yield*`.
     this.pausedAt = undefined
     if (this.isSuspended) this.clock.suspended((yield* Clock.currentTimeMillis) - pausedAt)
     yield* process.resume

@@ -27,7 +27,10 @@ export class StallDetector {
     return this.isBlockedForever() ? "the program has been blocked for hours, and nothing can wake it" : undefined
   }
 
-  /** Whether the program has been idle past the timeout, and every timer set in that period has fired too. */
+  /**
+   * Whether the program has been idle past the timeout, and all timers that were pending when the timeout expired have
+   * since fired.
+   */
   private isBlockedForever(): boolean {
     const { scheduler: { time }, main } = this
     const since = main.ranAt ?? 0

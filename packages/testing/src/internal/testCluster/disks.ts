@@ -80,7 +80,10 @@ export class Disks {
     return this.successors.size === 0 && this.view.ids.every((id) => this.disks.get(id)?.damaged === undefined)
   }
 
-  /** The members if all disks are intact and all nodes are voters with the same leader, otherwise an empty list. */
+  /**
+   * Returns the members if the cluster is stable: all disks are intact, and all nodes are voters with the same leader.
+   * Otherwise returns an empty list.
+   */
   private readonly stableMembers = Effect.gen({ self: this }, function*() {
     const { ids, leader, nodes } = this.view
     const leading = yield* leader

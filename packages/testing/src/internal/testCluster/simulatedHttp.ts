@@ -29,7 +29,7 @@ export const noFaults: ProxyFaults = { cut: 0, double: 0, refuse: 0, delay: [0, 
 
 /** The proxies' view of the cluster. */
 interface ClusterView {
-  /** The node in each slot, running or not. */
+  /** The IDs of all nodes, running or not. A position in this list is a slot, and each slot has its own URL. */
   readonly ids: ReadonlyArray<string>
   readonly nodes: ReadonlyMap<
     string,

@@ -1,11 +1,11 @@
 /**
  * A node's connection pool: at most one connection per peer, plus the metadata of previously connected peers.
  *
- * Each node dials all members that it lists, so even a node with no membership gets connected. If two nodes dial each
- * other simultaneously, the connection dialled by the lower node ID is kept. Both nodes see the same pair, so they keep
- * the same connection. If one node dialled both, the newer is kept, because a node redials only after losing its
- * connection. A connection from a restarted peer has a new session and always replaces the old connection, which may
- * still appear alive.
+ * Each node dials all members that it lists, so a node with no membership yet is dialled by its peers. If two nodes
+ * dial each other simultaneously, the connection dialled by the lower node ID is kept. Both nodes apply this rule, so
+ * they keep the same connection. If the same node dialled both connections, the newer is kept, because a node redials
+ * only after losing its connection. A connection from a restarted peer has a new session and always replaces the old
+ * connection, which may still appear alive.
  *
  * @since 0.1.0
  */

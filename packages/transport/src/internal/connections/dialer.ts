@@ -76,7 +76,7 @@ export const dial = (
       yield* isDown ? Effect.raceFirst(backOff, Effect.andThen(Effect.sleep(backoffMin), inbound)) : backOff
     }
   })
-  // A successful connection resets the backoff. If it was short-lived, the redial is delayed.
+  // A successful connection resets the backoff. If the connection was short-lived, the redial is delayed.
   const delay = Effect.flatMap(Random.next, (jitter) => Effect.sleep(backoffMin * (0.8 + 0.4 * jitter)))
   return Effect.forever(
     Effect.flatMap(untilClosed, (dialledAt) => context.now() - dialledAt < backoffMin ? delay : Effect.void)
@@ -110,8 +110,8 @@ const unreachable = ({ address, id }: Contact, closeReason: Ending): Unreachable
 }
 
 /**
- * Adds any validation error of the local certificate, because a rejecting peer only disconnects or sends a TLS alert
- * code.
+ * If this node's certificate is invalid, adds the validation error to the close reason. A peer that rejects the
+ * certificate gives no details: it only disconnects or sends a TLS alert code.
  */
 const withCertificateError = ({ credentials }: NodeContext, closeReason: Ending): Ending => {
   if (credentials === undefined || (closeReason._tag === "Refusal" && closeReason.code !== "Certificate")) {
@@ -227,9 +227,9 @@ const open = (
   const options = {
     ...location,
     secureContext,
-    // The default depends on the NODE_TLS_REJECT_UNAUTHORIZED environment variable.
+    // Set explicitly, because the default depends on the NODE_TLS_REJECT_UNAUTHORIZED environment variable.
     rejectUnauthorized: true,
-    // The certificate identifies the node, not its host. `Introduction` verifies it.
+    // The certificate identifies the node, not its host. The handshake (`Introduction`) checks the node ID.
     checkServerIdentity: () => undefined,
     // Sending any SNI name makes the peer select its latest TLS context, which also trusts intermediate CAs.
     servername: "effect-raft"

@@ -63,7 +63,7 @@ export interface HandshakeResult {
   readonly hello: Handshake.Hello
   /** The negotiated protocol version. */
   readonly protocol: number
-  /** The frame to send to the peer once it is accepted, if any. */
+  /** The frame, if any, to send once the peer has been accepted. */
   readonly welcome: ReadonlyArray<Uint8Array> | undefined
 }
 

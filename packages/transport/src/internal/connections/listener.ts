@@ -215,7 +215,8 @@ const listening = new Set<Net.Server>()
 const isWildcardHost = (host: string | undefined): boolean => host === "0.0.0.0" || host === "::"
 
 /**
- * Whether a node in this process listens on the address. Host names are not resolved, so only their port is compared.
+ * Whether a node in this process listens on the address. Host names are not resolved: if the address has a host name,
+ * only the port is compared.
  */
 const isOwn = (location: Address | { readonly path: string }): boolean =>
   [...listening].some((server) => {

@@ -3,8 +3,8 @@ import type { X509Certificate } from "node:crypto"
 
 /**
  * Whether a certificate identifies a node: by a DNS subject alternative name or, if it has no alternative names, by its
- * common name. The match must be exact. OpenSSL ignores case and accepts subdomains, so the name that it returns is
- * compared again.
+ * common name. The match must be exact. OpenSSL ignores case and accepts subdomains, so the name that OpenSSL matched
+ * is also compared with the node ID.
  */
 export const isFor = (certificate: X509Certificate, node: string): boolean => {
   if (node.includes("\0")) return false

@@ -1,9 +1,10 @@
 /**
  * A node's TLS certificates and private key, from files or from bytes.
  *
- * The files are reread for each new connection, which is a rare event whose TLS handshake costs more than the read. The
- * files can therefore be rotated at any time, on any file system, without a signal. If the new files are invalid or
- * other nodes would reject them, the error is logged once and the previous credentials stay in use.
+ * The files are reread for each new connection. This is cheap: new connections are rare, and the TLS handshake costs
+ * more than the read. Rereading lets the files be rotated at any time, on any file system, without a signal. If the new
+ * files are invalid or other nodes would reject them, the error is logged once and the previous credentials stay in
+ * use.
  *
  * @since 0.1.0
  */

@@ -23,7 +23,7 @@ export const u32At = (bytes: Uint8Array, offset: number): number =>
   (bytes[offset] ?? 0) * 0x100_0000
   + (((bytes[offset + 1] ?? 0) << 16) | ((bytes[offset + 2] ?? 0) << 8) | (bytes[offset + 3] ?? 0))
 
-/** From this many values, a `DataView` is faster. */
+/** A `DataView` is faster when at least this many values are read. */
 const dataViewThreshold = 100
 
 /**

@@ -6,7 +6,7 @@
  *
  * Entries and chunks come last and are not copied, except for very small entries. Derivable data is not sent: the
  * entries' first index and terms come from the message, and memberships are decoded from the entries. A snapshot's
- * membership has no entry, so it is sent in the encoding of a membership entry.
+ * membership cannot be derived from entries, so it is sent explicitly, encoded like a membership entry.
  *
  * The receiver validates every message: no position has a later term than the message, runs increase, the entries fill
  * their bytes, a chunk lies within its snapshot, and memberships are well formed. Every length is checked against the

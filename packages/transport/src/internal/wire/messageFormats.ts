@@ -31,8 +31,8 @@ interface Format<M extends Message.Message> {
   /** The frame kind. */
   readonly kind: number
   /**
-   * An optional flag, encoded as a second frame kind with the same payload. Protocols before `flagsProtocol` drop it,
-   * so its absence must be safe.
+   * An optional flag, encoded as a second frame kind with the same payload. Protocols before `flagsProtocol` drop the
+   * flag, so the message must be safe without it.
    */
   readonly flag?: { readonly kind: number; readonly isSet: (message: M) => boolean }
   /** Whether the message may overtake entries sent earlier. Called only for messages without entries or a chunk. */

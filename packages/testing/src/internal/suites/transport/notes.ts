@@ -62,7 +62,7 @@ export const notes = (on: Declare): void => {
         assert.isBelow(sent, 100_000)
         return a.send("b", vote("a", 2))
       })
-      // On a busy machine this can take so long that the transport considers b disconnected.
+      // Retry, because on a busy machine `flood` can take so long that the transport considers b disconnected.
       assert.isTrue(yield* Effect.repeat(flood, { until: (hasCapacity) => hasCapacity, times: 5 }))
       yield* carry(a, b, vote("a", 3))
     })
