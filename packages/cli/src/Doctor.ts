@@ -14,7 +14,7 @@ import { existsSync, realpathSync, statSync } from "node:fs"
 import * as Paths from "./internal/flags/paths.ts"
 import * as CorruptionAdvice from "./internal/recovery/corruptionAdvice.ts"
 import * as Examine from "./internal/sql/examine.ts"
-import { Failure } from "./internal/terminal/failure.ts"
+import { Failure, type OfBackup } from "./internal/terminal/failure.ts"
 import * as FormatUnits from "./internal/terminal/formatUnits.ts"
 import * as Output from "./internal/terminal/output.ts"
 import * as Progress from "./internal/terminal/progress.ts"
@@ -43,9 +43,12 @@ export const command = Command.make(
       Effect.succeed(`verifying checksums in ${directory}`)
     )
     const found = Result.getOrUndefined(inspected)
-    const alone = found?.owner === undefined ? yield* databaseInsteadOfLog(directory, found) : undefined
+    const alone = found?.owner === undefined ? yield* databaseInsteadOfLog(directory, inspected) : undefined
     if (alone !== undefined) {
-      const text = [...Examine.print(alone), "The log was not checked: pass the node's data directory for that."]
+      const text = [
+        ...Examine.print(alone, !alone.isReplica),
+        "The log was not checked: pass the node's data directory for that."
+      ]
       yield* Output.print(json, text.join("\n"), { isSound: alone.state === "intact", databases: [alone] })
       return yield* exitFor(true, [alone])
     }
@@ -70,22 +73,27 @@ export const command = Command.make(
   ])
 )
 
-const isIntact = ({ damage, isRestorationInterrupted }: Inspection.Report): boolean =>
-  damage.length === 0 && !isRestorationInterrupted
+const isIntact = ({ damage, isRestorationInterrupted, olderSnapshotDamage }: Inspection.Report): boolean =>
+  damage.length === 0 && olderSnapshotDamage === undefined && !isRestorationInterrupted
 
 const examine = (path: string, disk: number | undefined) =>
   Progress.during(Examine.examine(path, disk), Effect.succeed(`checking the database ${path}`))
 
 const isFile = (path: string): boolean => existsSync(path) && statSync(path).isFile()
 
+const hasLock = (file: string): boolean => existsSync(`${realpathSync(file)}-lock`)
+
 /**
  * Detects a path that names a SQL database or its directory, which would otherwise be reported as a corrupt
  * `SqliteStorage`.
  */
-const databaseInsteadOfLog = (path: string, report: Inspection.Report | undefined) => {
-  const file = report?.damage[0]?.path ?? path
-  return isFile(path) || isFile(file) && existsSync(`${realpathSync(file)}-lock`)
-    ? Effect.map(examine(file, undefined), (examined) => examined.isReplica ? examined : undefined)
+const databaseInsteadOfLog = (path: string, inspected: Result.Result<Inspection.Report, OfBackup>) => {
+  const file = Result.getOrUndefined(inspected)?.damage[0]?.path ?? path
+  const hasNoLog = Result.isFailure(inspected) && inspected.failure._tag === "NotAStorage"
+  const isDatabase = ({ isReplica, state }: Examine.Examined) =>
+    isReplica || hasNoLog && state === "corrupt" && (hasLock(file) || Examine.hasLostHeader(file))
+  return isFile(path) || isFile(file) && hasLock(file)
+    ? Effect.map(examine(file, undefined), (examined) => isDatabase(examined) ? examined : undefined)
     : Effect.undefined
 }
 
@@ -114,7 +122,7 @@ const format = (report: Inspection.Report, databases: ReadonlyArray<Examine.Exam
     ...isIntact(report) && databases.some(({ state }) => state === "corrupt")
       ? ["The log and the snapshot have valid checksums."]
       : verdict(report),
-    ...databases.flatMap(Examine.print)
+    ...databases.flatMap((database) => Examine.print(database))
   ].join("\n")
 
 const headline = ({ directory, owner }: Inspection.Report): ReadonlyArray<string> => [
@@ -158,7 +166,7 @@ const fileRow = ({ bytes, entries, format, name }: Inspection.LogFile): Row => [
 ]
 
 const verdict = (report: Inspection.Report): ReadonlyArray<string> => {
-  const { damage, isUnfinished } = report
+  const { damage, isUnfinished, olderSnapshotDamage = [] } = report
   const tornWrite = "The log ends with a torn write. This is normal after a crash, and no data is lost; "
     + "if there was no crash, check the disk."
   const warnings = isUnfinished ? [tornWrite] : []
@@ -170,7 +178,9 @@ const verdict = (report: Inspection.Report): ReadonlyArray<string> => {
   const { meaning, steps } = advice
   return [
     ...warnings,
-    ...damage.flatMap(({ detail, offset, path }) => [`CORRUPT at byte ${offset} of ${path}`, `  ${detail}`]),
+    ...[...damage, ...olderSnapshotDamage].flatMap((
+      { detail, offset, path }
+    ) => [`CORRUPT at byte ${offset} of ${path}`, `  ${detail}`]),
     "",
     "Impact",
     `  ${meaning}`,

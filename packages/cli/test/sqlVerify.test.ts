@@ -6,6 +6,7 @@ import { Membership } from "effect-raft/engine"
 import { existsSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs"
 import { crc32 } from "node:zlib"
 import { corruptLeaf, createDocs, leafIn } from "../../sql/test/files/corruption.ts"
+import { corrupt } from "./Directory.ts"
 import * as SqlNodes from "./SqlNodes.ts"
 
 it.live.each(["file", "sqlite"] as const)(
@@ -29,12 +30,45 @@ it.live.each(["file", "sqlite"] as const)(
       assert.include((yield* run("doctor", path("moved"))).out, "CORRUPT database")
       writeFileSync(file, "")
       assert.include((yield* run("doctor", directory)).out, "CORRUPT database")
+      writeFileSync(path("copy.db"), Buffer.alloc(8192))
+      for (const target of [file, path("copy.db")]) {
+        const { code, out } = yield* run("doctor", target)
+        assert.strictEqual(code, 1)
+        assert.match(out, /CORRUPT database .* file of a SqliteStorage.* 2\. Move/s)
+      }
+      writeFileSync(path("notes.txt"), "not a database")
+      assert.strictEqual((yield* run("doctor", path("notes.txt"))).code, 2)
       writeFileSync(file, Buffer.alloc(8192))
       assert.include((yield* run("doctor", file)).out, "1. If this file is the database of @effect-raft/sql")
       rmSync(file)
       assert.include(yield* succeed("doctor", directory), "is missing")
       const restarted = yield* start("app", { storage })
       assert.deepStrictEqual(yield* restarted.sql`SELECT count(body) AS n FROM docs`, [{ n: 1200 }])
+    }),
+  60_000
+)
+
+it.live(
+  "doctor and sql recover report a corrupt older snapshot, and name the alternatives",
+  () =>
+    Effect.gen(function*() {
+      const { path, run, start, succeed } = yield* SqlNodes.make
+      const { directory, raft, sql } = yield* start("app", { snapshotsKept: 3 })
+      yield* sql.unsafe(createDocs)
+      const base = yield* raft.snapshot
+      yield* sql`DELETE FROM docs`
+      yield* raft.snapshot
+      assert.include(yield* succeed("doctor", directory), "OK")
+
+      const name = corrupt(directory, ".snapshot", 5000)
+      const { code, out } = yield* run("doctor", directory)
+      assert.strictEqual(code, 1)
+      assert.match(out, new RegExp(`CORRUPT at byte .*${name}.*Only point-in-time recovery`, "s"))
+      assert.notMatch(out, /OK:|replace|cannot start/i)
+      assert.isFalse(JSON.parse((yield* run("doctor", directory, "--json")).out).isSound)
+      const recovery = yield* run("sql", "recover", directory, path("before.db"), "--before", `${base + 1}`)
+      assert.strictEqual(recovery.code, 1)
+      assert.match(recovery.err, /is damaged.*another node.*--backup/)
     }),
   60_000
 )

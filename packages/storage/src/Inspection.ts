@@ -106,7 +106,12 @@ export interface Report {
   readonly isRestorationInterrupted?: boolean
   /** The files in which the node's state machine keeps its state, such as a SQL database. They are not inspected. */
   readonly stateFiles?: ReadonlyArray<string>
-  /** The corruption found. Empty if everything is intact. */
+  /**
+   * The first corruption in each older snapshot that `snapshotsKept` retains. Absent if all are intact. Only
+   * point-in-time recovery reads these snapshots.
+   */
+  readonly olderSnapshotDamage?: ReadonlyArray<Pick<Damage, "path" | "offset" | "detail">>
+  /** The corruption that affects the node. Empty if the log and the current snapshot are intact. */
   readonly damage: ReadonlyArray<Damage>
 }
 
@@ -126,6 +131,7 @@ export const inspect = (directory: string): Effect.Effect<Report, NotAStorage | 
     const { files, hidden, isUnfinished, owner, recovered, snapshots } = found
     const { log, snapshot } = recovered
     const inSnapshot = yield* snapshotDamage(found)
+    const olderSnapshotDamage = (yield* found.verifyOlderSnapshots).map(locationOf)
     const stateFiles = StateFiles.pathsIn(found.alarms)
     const report: Report = {
       directory: path,
@@ -142,6 +148,7 @@ export const inspect = (directory: string): Effect.Effect<Report, NotAStorage | 
       isUnfinished,
       isRestorationInterrupted: InterruptedRestore.matches(recovered),
       ...stateFiles.length > 0 && { stateFiles },
+      ...olderSnapshotDamage.length > 0 && { olderSnapshotDamage },
       damage: [
         ...logDamage(found),
         ...inSnapshot,

@@ -1,13 +1,14 @@
-import { FileStorage, RetainedLog } from "@effect-raft/storage"
+import { FileStorage, Inspection, RetainedLog } from "@effect-raft/storage"
 import * as SqliteStorage from "@effect-raft/storage/SqliteStorage"
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Layer, Stream } from "effect"
 import { Membership } from "effect-raft/engine"
 import * as Entries from "effect-raft/Entries"
 import { Storage } from "effect-raft/Storage"
-import { mkdtempSync, rmSync } from "node:fs"
+import { mkdtempSync, readdirSync, rmSync, truncateSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { Disk } from "../src/internal/disk/disk.ts"
 
 const temporary = Effect.acquireRelease(
   Effect.sync(() => mkdtempSync(join(tmpdir(), "retained-"))),
@@ -65,3 +66,22 @@ describe.each(backends)("the retained log of a running %s", (_, layerIn, expecte
       assert.isTrue(commands.every(({ payload, position }) => payloadOf(position.index).equals(payload)))
     }))
 })
+
+it.live("an inspection reports a truncated older snapshot, but not one that is deleted meanwhile", () =>
+  Effect.gen(function*() {
+    const directory = yield* temporary
+    const { advance } = yield* start(FileStorage.layer({ directory, snapshotsKept: 4 }))
+    for (let index = 1; index <= 4; index++) yield* advance(index, 4)
+    const [beforeOpen, afterOpen, truncated = ""] = readdirSync(directory).filter((name) => name.endsWith(".snapshot"))
+      .sort().map((name) => join(directory, name))
+    truncateSync(truncated, 10)
+    const disk = yield* Disk
+    const open: Disk["open"] = Effect.fnUntraced(function*(path, mode) {
+      if (path === beforeOpen) rmSync(path)
+      const file = yield* disk.open(path, mode)
+      if (path === afterOpen) rmSync(path)
+      return file
+    })
+    const report = yield* Effect.provideService(Inspection.inspect(directory), Disk, { ...disk, open })
+    assert.deepStrictEqual([report.damage, report.olderSnapshotDamage?.map(({ path }) => path)], [[], [truncated]])
+  }))

@@ -28,10 +28,20 @@ export interface Advice {
  */
 export const of = (report: Report): Advice | undefined => {
   const worst = report.damage.find(({ _tag }) => _tag !== "Lost") ?? report.damage[0]
-  if (worst === undefined) return undefined
+  if (worst === undefined) return report.olderSnapshotDamage === undefined ? undefined : olderSnapshot
   const others = othersOf(report)
   if (worst._tag === "Lost") return repairable(worst, others)
   return others === undefined ? soleVoter(worst, report) : unrepairable(worst, report, others)
+}
+
+const olderSnapshot: Advice = {
+  meaning: "Only point-in-time recovery from a corrupt older snapshot is affected. The node does not read older "
+    + "snapshots, and its log and current snapshot are intact.",
+  steps: [
+    "The snapshot needs no repair. The node deletes it once it has `snapshotsKept` newer snapshots.",
+    "If `effect-raft sql recover` needs the snapshot, run it on another node, or pass an older backup with --backup.",
+    "Check the disk. It may lose data again."
+  ]
 }
 
 /** The other voters as a phrase. Undefined if this node is the only voter in the readable part of the log. */

@@ -1,6 +1,6 @@
 /** The part of `effect-raft doctor` that examines a node's SQL database file. */
 import * as Effect from "effect/Effect"
-import { existsSync } from "node:fs"
+import { closeSync, existsSync, openSync, readSync } from "node:fs"
 import * as FormatUnits from "../terminal/formatUnits.ts"
 import { load } from "./load.ts"
 
@@ -31,7 +31,26 @@ export const examine = (path: string, disk: number | undefined): Effect.Effect<E
   )
 }
 
-export const print = ({ detail, path, state }: Examined): ReadonlyArray<string> => {
+const magic = Buffer.from("SQLite format 3\0")
+
+/** Whether the file is named like a SQLite database, but does not start with SQLite's header. */
+export const hasLostHeader = (path: string): boolean => {
+  if (!/\.(?:db|sqlite3?)$/.test(path)) return false
+  const start = Buffer.alloc(magic.length)
+  const descriptor = openSync(path, "r")
+  try {
+    readSync(descriptor, start)
+    return !start.equals(magic)
+  } finally {
+    closeSync(descriptor)
+  }
+}
+
+const unlessLog = "  These steps do not apply to the file of a SqliteStorage, which is the log itself. "
+  + "In that case, replace the member or restore a backup."
+
+/** `mayBeLog` means that the file is too corrupt to distinguish it from the file of a `SqliteStorage`. */
+export const print = ({ detail, path, state }: Examined, mayBeLog = false): ReadonlyArray<string> => {
   switch (state) {
     case "intact":
       return [`Database ${path} is intact: ${detail}.`]
@@ -45,6 +64,7 @@ export const print = ({ detail, path, state }: Examined): ReadonlyArray<string> 
         `  ${detail}`,
         "",
         "Recovery steps for the database",
+        ...mayBeLog ? [unlessLog] : [],
         "  1. Stop the node, and run `effect-raft doctor` on its data directory. Repair any corruption there first.",
         "  2. Move the database and its -wal file to another directory.",
         "  3. Start the node. It rebuilds the database from its snapshot and its log.",

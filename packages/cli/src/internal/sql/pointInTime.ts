@@ -12,7 +12,7 @@ import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import * as HelpText from "../flags/helpText.ts"
 import * as Paths from "../flags/paths.ts"
-import { Failure } from "../terminal/failure.ts"
+import { Failure, type OfBackup } from "../terminal/failure.ts"
 import * as FormatUnits from "../terminal/formatUnits.ts"
 import * as Output from "../terminal/output.ts"
 import * as Progress from "../terminal/progress.ts"
@@ -105,6 +105,15 @@ export const logCommand = Command.make(
   }])
 )
 
+const withNextStep = (error: OfBackup): OfBackup =>
+  error._tag === "StorageError" && error.reason._tag === "Corrupt"
+    ? new Failure({
+      code: 1,
+      sentence: `${error.reason.message}. Run this command on another node, or pass --backup with an intact backup `
+        + "from before that entry or time"
+    })
+    : error
+
 export const recoverCommand = Command.make(
   "recover",
   {
@@ -126,7 +135,7 @@ export const recoverCommand = Command.make(
     const { before, size } = yield* createFile(
       file,
       (target) => recover(retained, { ...target, before: point, backup })
-    )
+    ).pipe(Effect.mapError(withNextStep))
     const end = before > retained.log.last ? " The node's log has no later entry." : ""
     yield* Output.say(
       `Wrote the database as it was before entry ${before} to ${file} (${FormatUnits.bytes(size)}).${end} `

@@ -77,6 +77,7 @@ const read = Effect.fnUntraced(function*(directory: string) {
     snapshots,
     takenAt: snapshots?.retained().at(-1)?.takenAt,
     olderSnapshots: OlderSnapshots.open(yield* Disk, directory, seed, recovered.snapshot?.index ?? 0),
+    verifyOlderSnapshots: OlderSnapshots.verify(yield* Disk, directory, seed, recovered.snapshot?.index ?? 0),
     read: log && readerOf({ index: log.index, segments }, directory),
     blockSize,
     startupErrors

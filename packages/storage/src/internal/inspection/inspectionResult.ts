@@ -53,6 +53,8 @@ export interface InspectionResult {
   readonly takenAt?: number | undefined
   /** Opens the retained snapshots that are older than the current snapshot, oldest first. */
   readonly olderSnapshots: Effect.Effect<ReadonlyArray<OlderSnapshot>, StorageError, Scope>
+  /** Reads the older snapshots, and returns the first corruption in each. */
+  readonly verifyOlderSnapshots: Effect.Effect<ReadonlyArray<StorageError>, StorageError>
   /** Reads entries from the intact part of the log. Undefined if no part could be recovered. */
   readonly read: Storage["Service"]["read"] | undefined
   /** The number of snapshot bytes that one checksum covers. Corruption invalidates a whole block. */
@@ -74,6 +76,7 @@ export const emptyResult: InspectionResult = {
   isUnfinished: false,
   snapshots: undefined,
   olderSnapshots: Effect.succeed([]),
+  verifyOlderSnapshots: Effect.succeed([]),
   read: undefined,
   blockSize: 1,
   startupErrors: [],
