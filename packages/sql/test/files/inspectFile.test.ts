@@ -3,7 +3,10 @@ import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { Database } from "../../src/internal/database/database.ts"
+import { FileStore } from "../../src/internal/database/fileStore.ts"
 import { inspectFile } from "../../src/internal/files/inspectFile.ts"
+import { exec } from "../plainFiles.ts"
 import { startMember } from "../singleMember.ts"
 import { temporaryDirectory } from "../temporaryDirectory.ts"
 
@@ -40,3 +43,25 @@ it.live(
     }),
   60_000
 )
+
+it.live.each([
+  "position = position + 2",
+  // A flip in the record header can shift the values, so that the checksum appears absent.
+  "position = position + 2, format = outcomes, outcomes = unverified, unverified = NULL"
+])("the inspection and a restarted writer reject a corrupt position: %s", (change) =>
+  Effect.gen(function*() {
+    const file = join(yield* temporaryDirectory, "app.db")
+    yield* Effect.scoped(Effect.flatMap(startMember({ file }), (sql) => sql`CREATE TABLE t AS SELECT 1`))
+    const restartWriter = () => {
+      const database = new Database(new FileStore(file))
+      try {
+        database.assertApplied(1)
+      } finally {
+        database.close()
+      }
+    }
+    restartWriter()
+    exec(file, `UPDATE effect_raft SET ${change}`)
+    assert.throws(restartWriter, /is corrupt/)
+    assert.propertyVal(inspectFile(file), "isUnreadable", true)
+  }), 60_000)

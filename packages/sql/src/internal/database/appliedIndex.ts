@@ -27,9 +27,14 @@ const checksumOf = ({ index, term }: Position): number => 2 + term % checksumMod
  * Checks a stored position against the column `unverified`. A wrong position would repeat or skip commands. The column
  * holds 1 for `isUnverified`, and otherwise a checksum, or 0 if an older version wrote the row. A column of its own
  * would change `sqlite_schema`, which applications can read and which must be equal on members of all versions.
+ *
+ * The column `format`, if it exists, always holds 2. Another value means that a corrupt record header has shifted the
+ * columns, which can make the checksum appear absent.
  */
-export const isIntact = (position: Position, unverified: number): boolean =>
-  position.index >= 0 && (unverified === 0 || unverified === 1 || unverified === checksumOf(position))
+export const isIntact = (position: Position, row: Readonly<Record<string, unknown>> = {}): boolean => {
+  const { format = 2, unverified } = row
+  return position.index >= 0 && format === 2 && [0, 1, checksumOf(position)].includes(Number(unverified ?? 0))
+}
 
 const into = `INSERT OR REPLACE INTO ${ownTable} (id, term, position, log, second, sample`
 const insertInVersion1 = `${into}) VALUES (0, ?, ?, ?, ?, ?)`
@@ -45,6 +50,8 @@ export class AppliedIndex {
   outcomes: string
   /** Whether a checked command has been applied since the last `verify`. See `divergence/mixedVersions.ts`. */
   isUnverified: boolean
+  /** Whether the stored position passed `isIntact` when the database was opened. */
+  readonly wasIntact: boolean
 
   constructor(connection: SqliteConnection) {
     this.#connection = connection
@@ -56,6 +63,7 @@ export class AppliedIndex {
     this.#sampled = { second: Number(row?.["second"] ?? 0), hash: String(row?.["sample"] ?? "") }
     this.outcomes = String(row?.["outcomes"] ?? "")
     this.isUnverified = row?.["unverified"] === 1
+    this.wasIntact = isIntact(this.#now, row)
   }
 
   /** Returns a function that restores the position and the sample, for use after a rollback. */

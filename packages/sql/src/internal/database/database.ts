@@ -150,7 +150,10 @@ export class Database {
 
   /** Throws unless the database has applied `index`. A restarted writer receives only the commands after `index`. */
   assertApplied(index: number): void {
-    if (index === 0 || this.#executor.appliedIndex.index >= index) return
+    if (index === 0) return
+    const { appliedIndex } = this.#executor
+    if (!appliedIndex.wasIntact) throw new Error("the applied index in the database file is corrupt. Restart the node")
+    if (appliedIndex.index >= index) return
     throw new Error(
       `the database had applied entry ${index}, but now has entry ${this.applied}: its file or its -wal file was `
         + "deleted or replaced while the node was running. Restart the node"

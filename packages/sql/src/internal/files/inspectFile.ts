@@ -86,11 +86,13 @@ const read = (file: string, isCorrupt: boolean): Found => {
       return { kind: "foreign", what: "a SQLite database that effect-raft did not create" }
     }
     const unverified = columns.includes("unverified") ? "unverified" : "0"
+    const format = columns.includes("format") ? "format" : "2"
     // The casts keep a corrupt integer from exceeding JavaScript's range.
     const row = database.prepare(`SELECT CAST(term AS REAL) AS term, CAST(position AS REAL) AS position,
-      CAST(log AS REAL) AS log, CAST(${unverified} AS REAL) AS unverified FROM ${ownTable} WHERE id = 0`).get()
+      CAST(log AS REAL) AS log, CAST(${unverified} AS REAL) AS unverified, CAST(${format} AS REAL) AS format
+      FROM ${ownTable} WHERE id = 0`).get()
     const position = { term: Number(row?.["term"] ?? 0), index: Number(row?.["position"] ?? 0) }
-    if (!isIntact(position, Number(row?.["unverified"] ?? 0))) return unknownOwner
+    if (!isIntact(position, row)) return unknownOwner
     const log = typeof row?.["log"] === "number" ? row["log"] : null
     const hasTables = database.prepare("SELECT 1 FROM sqlite_schema LIMIT 1 OFFSET 1").get() !== undefined
     // At index 0 no command has been applied, so any tables predate this package.
