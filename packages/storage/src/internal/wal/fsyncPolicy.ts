@@ -30,7 +30,10 @@ const stallMillis = 10
 /** Larger batches always go to the pool, because copying them is slow. */
 const maxBlockingBytes = 512 * 1024
 
-/** Background batches up to this size also use blocking calls, which cost no more than a round trip to the pool. */
+/**
+ * With direct I/O, a background batch up to this size is treated like a batch on the critical path, because a blocking
+ * write this small costs no more than a round trip to the pool.
+ */
 const maxBlockingBackgroundBytes = 4096
 
 /** An exponential moving average of the latency of one kind of call. */

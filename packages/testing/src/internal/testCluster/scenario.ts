@@ -63,8 +63,8 @@ export interface ScenarioOptions<Config extends RaftConfig.Input = Partial<RaftC
   /** Determines the order of concurrent events. Default: 1. */
   readonly seed?: number
   /**
-   * Overrides for the nodes' limits and timeouts. By default an election takes 2.5 to 5 seconds instead of half a
-   * second, so that an hour needs few heartbeats.
+   * Overrides for the nodes' limits and timeouts. By default, `electionTimeout` is 2.5 s and `heartbeatInterval` is 1.2
+   * s. Both are longer than in production, so that long spans of virtual time simulate quickly.
    */
   readonly config?: Config
 }
