@@ -13,8 +13,8 @@ import * as Load from "./Load.ts"
 /** The number of calls per measurement, by number of callers. */
 const loads = [[256, 15_000], [1, 2000]] as const
 
-/** V8 optimizes a function after a few thousand calls. */
-const warmUp = 15
+/** V8 optimizes in background threads. On a busy machine, the cost keeps falling for about this many rounds. */
+const warmUp = 75
 const rounds = 25
 
 const node = Counter.layer({ id: "n1", bootstrap: { members: [{ id: "n1", address: "" }] } }).pipe(
@@ -34,14 +34,19 @@ const wait = Effect.callback<void>((resume) => {
   if (waiting.push(resume) === 1) setImmediate(resumeAll)
 })
 
+/** The main thread's CPU time so far, in microseconds. */
+const threadTime = (): number => {
+  // Linux updates a thread's time only once per tick, which is as long as a measurement. This call forces an update.
+  process.cpuUsage()
+  const { system, user } = process.threadCpuUsage()
+  return system + user
+}
+
 /** The main thread's CPU time for `count` calls, in microseconds. */
 const costOf = <E>(count: number, callers: number, call: Effect.Effect<unknown, E>) =>
   Effect.suspend(() => {
-    const before = process.threadCpuUsage()
-    return Effect.map(Load.times(count, callers, call), () => {
-      const { system, user } = process.threadCpuUsage(before)
-      return system + user
-    })
+    const before = threadTime()
+    return Effect.map(Load.times(count, callers, call), () => threadTime() - before)
   })
 
 const program = Effect.gen(function*() {
