@@ -149,6 +149,14 @@ describe("an import", () => {
       "CREATE TABLE u (a COLLATE RTRIM); UPDATE sqlite_schema SET sql = replace(sql, 'RTRIM', 'ICU')",
       "table u: no such collation sequence: ICU"
     ],
+    [
+      `CREATE VIRTUAL TABLE f USING fts5(a, tokenize=porter);
+        UPDATE sqlite_schema SET sql = replace(sql, 'porter', 'custom')`,
+      "no such tokenizer"
+    ],
+    ["CREATE VIRTUAL TABLE f USING fts4(a, compress=custom, uncompress=custom)", "table f"],
+    ["CREATE VIRTUAL TABLE f USING fts4(a); DROP TABLE f_segdir", "table f"],
+    ["CREATE VIRTUAL TABLE f USING fts4(a, content=''); DROP TABLE f_segdir", "table f"],
     ["INSERT INTO sqlite_schema VALUES ('table', 'v', 'v', 0, 'CREATE VIRTUAL TABLE v USING vec0(a)')", "module: vec0"]
   ])("rejects a schema that members cannot run: %s", ([sql, message]) =>
     Effect.map(files, ({ imported, source }) => {
@@ -286,6 +294,8 @@ it.effect.each([
   ) => `CREATE TABLE t (j, a ${before}); CREATE INDEX i ON t (a); INSERT INTO t VALUES ('', NULL), ('{}', 1);
     ALTER TABLE t ADD g TEXT AS (j ->> 'a');
     PRAGMA writable_schema = ON; UPDATE sqlite_schema SET sql = replace(sql, 'a ${before}', 'a ${after}')`),
+  `CREATE TABLE t (j, a INT); INSERT INTO t VALUES ('', 1), ('{}', NULL); ALTER TABLE t ADD g TEXT AS (j ->> 'a');
+    PRAGMA writable_schema = ON; UPDATE sqlite_schema SET sql = replace(sql, 'a INT', 'a INT NOT NULL')`,
   `CREATE VIRTUAL TABLE f USING fts5(a); INSERT INTO f VALUES ('hello world');
     UPDATE f_data SET block = x'ffffffffffffffff' WHERE id > 10`
 ])(

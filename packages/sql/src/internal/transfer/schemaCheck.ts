@@ -31,12 +31,27 @@ const definitionsIn = (database: DatabaseSync): ReadonlyArray<Definition> => {
     .filter(({ name }) => !name.startsWith("sqlite_") && !(hasInternalTables && isInternal(name)))
 }
 
-/** The reason why members would reject this definition, if any. */
-const denialOf = ({ isVirtual, name, sql }: Definition): string | undefined => {
-  if (isInternal(name)) return `names that start with ${ownTable} are reserved`
+/** The lowercased module name of a virtual table, or "" for any other definition. */
+const moduleOf = ({ isVirtual, sql }: Definition): string => {
   const tokens = isVirtual ? tokensOf(sql) : []
-  const moduleName = unquoted(tokens[tokens.findIndex(({ word }) => word === "using") + 1])
-  return tableDenial(moduleName) ?? schemaDenial(sql)
+  return unquoted(tokens[tokens.findIndex(({ word }) => word === "using") + 1])
+}
+
+const isContentless = (definition: Definition): boolean =>
+  moduleOf(definition) === "fts4" &&
+  tokensOf(definition.sql).some(({ word }, at, tokens) =>
+    word === "content" && tokens[at + 1]?.word === "=" && /^[,)]?$/.test(unquoted(tokens[at + 2]))
+  )
+
+/** The names of the FTS4 tables whose `content` option is empty. */
+export const contentlessTables = (database: DatabaseSync): ReadonlyArray<string> =>
+  definitionsIn(database).filter(isContentless).map(({ name }) => name)
+
+/** The reason why members would reject this definition, if any. */
+const denialOf = (definition: Definition): string | undefined => {
+  const { name, sql } = definition
+  if (isInternal(name)) return `names that start with ${ownTable} are reserved`
+  return tableDenial(moduleOf(definition)) ?? schemaDenial(sql)
 }
 
 /** DML for a table. Compiling it also compiles the table's defaults, checks, indexes, triggers and foreign keys. */
@@ -47,12 +62,22 @@ const writesTo = (database: DatabaseSync, table: string): ReadonlyArray<string> 
   return [`INSERT INTO ${name} DEFAULT VALUES`, `UPDATE ${name} SET ${assignments.join()}`, `DELETE FROM ${name}`]
 }
 
+/** Queries for a full-text table, which loads its tokenizer, functions and shadow tables only when a query runs. */
+const fullTextQueries = (definition: Definition): ReadonlyArray<string> => {
+  if (!/^fts[345]$/.test(moduleOf(definition))) return []
+  const name = quote(definition.name)
+  const search = `SELECT 1 FROM ${name} WHERE ${name} MATCH 'word' LIMIT 1`
+  return isContentless(definition) ? [search] : [search, `SELECT * FROM ${name} LIMIT 1`]
+}
+
 /** Detects dependencies that members lack, such as user-defined functions, collations and extensions. */
-const compileErrorOf = (database: DatabaseSync, { isVirtual, name, type }: Definition): string | undefined => {
+const compileErrorOf = (database: DatabaseSync, definition: Definition): string | undefined => {
+  const { isVirtual, name, type } = definition
   if (type !== "table" && type !== "view") return undefined
   try {
     const writes = type === "table" && !isVirtual ? writesTo(database, name) : []
     for (const sql of [`SELECT * FROM ${quote(name)}`, ...writes]) database.prepare(sql)
+    for (const sql of fullTextQueries(definition)) database.exec(sql)
     return undefined
   } catch (error) {
     if (!isCausedByContent(error)) throw error

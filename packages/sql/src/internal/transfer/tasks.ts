@@ -10,7 +10,7 @@ import { inexactIndexes } from "../files/inexactDefault.ts"
 import { type Check, findCorruption, findingsOf, isCorruption, uncheckedTable } from "../files/integrity.ts"
 import { addInternalTables, markAsReplicated, removeInternalTables } from "./internalTables.ts"
 import { isCausedByContent, listOf, maxListed, messageOf, type Reason, Rejection } from "./rejection.ts"
-import { checkSchema } from "./schemaCheck.ts"
+import { checkSchema, contentlessTables } from "./schemaCheck.ts"
 import { withSource } from "./sourceFile.ts"
 import { findWrongTypes } from "./wrongTypes.ts"
 
@@ -96,7 +96,11 @@ const isWarning = (problem: string): boolean =>
   /inverted index|^fts5: |^\S+ value in /.test(problem) || problem.startsWith(uncheckedTable)
 
 /** A stale full-text index, or one that SQLite cannot check because its table stores no content. */
-const harmlessIndex = /^(?:malformed|unable to validate the) inverted index/
+const isHarmlessIndex = (finding: string, contentless: ReadonlyArray<string>): boolean =>
+  finding.startsWith("malformed inverted index")
+  || contentless.some((name) =>
+    finding.startsWith(`unable to validate the inverted index for FTS4 table main.${name}: `)
+  )
 
 /** Throws a `Rejection` if the check finds corruption. Returns the other findings. */
 const assertIntact = (database: DatabaseSync, check: Check): ReadonlyArray<string> => {
@@ -121,7 +125,11 @@ const assertPagesIntact = (database: DatabaseSync): void => void assertIntact(da
  */
 const assertImportable = (database: DatabaseSync): ReadonlyArray<string> => {
   const findings = assertIntact(database, "integrity_check")
-  const problems = [...findings.filter((finding) => !harmlessIndex.test(finding)), ...findWrongTypes(database)]
+  const contentless = contentlessTables(database)
+  const problems = [
+    ...findings.filter((finding) => !isHarmlessIndex(finding, contentless)),
+    ...findWrongTypes(database)
+  ]
   if (problems.length === 0) return findings
   throw new Rejection(
     "Corrupt",
