@@ -85,6 +85,27 @@ it.effect("a part that kept its disk during an install helps to outvote a wrong 
     assert.deepStrictEqual(wrong!.disk.content.items, ["a"])
   })))
 
+it.effect.each([false, true])(
+  "a snapshot from an outvoted leader is replaced although a part kept its disk: restart %s",
+  (restarts) =>
+    seeded(Effect.gen(function*() {
+      const cluster = yield* MixedCluster.make({ config, node: MixedCluster.mixed({ isSampled: true }) })
+      const { followers: [behind], leader } = cluster
+      const { disk, id } = behind!
+      const snapshotIndex = Effect.suspend(() => Effect.map(cluster.get(id).raft.status, ({ snapshot }) => snapshot))
+      yield* Effect.andThen(run(leader.words.propose("a")), TestClock.adjust(1000))
+      leader.disk.content.items[0] = "wrong"
+      yield* install(cluster, id, leader.counter.Add({ amount: 1 }))
+      const installed = yield* snapshotIndex
+      if (restarts) yield* cluster.restart(id)
+      yield* TestClock.adjust(10_000)
+      assert.strictEqual(disk.restores, 0)
+      assert.isAbove(yield* snapshotIndex, installed)
+      assert.strictEqual(JSON.parse(cluster.disks.get(id)!.log.alarms!).suspectUpTo, installed)
+      if (!restarts) assert.deepStrictEqual(leader.disk.content.items, ["a"])
+    }))
+)
+
 it("a copied part stays an unverified copy when a large snapshot keeps its disk", () => {
   const stored: Record<string, unknown> = {}
   const record = { read: (key: string) => stored[key], write: (all: object) => void Object.assign(stored, all) }

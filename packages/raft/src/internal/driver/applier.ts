@@ -145,6 +145,7 @@ export class Applier {
     const events = {
       onHashRequested: this.tasks.start,
       onDiverged: this.onDiverged,
+      onPeerDiverged: (id: string) => this.rebuild?.onPeerDiverged(id),
       repairs: options.rebuild !== undefined,
       restoresOf: machine.parts?.restoresOf,
       machines: machine.parts?.queues

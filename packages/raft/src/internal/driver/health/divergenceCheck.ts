@@ -52,6 +52,8 @@ export interface Options extends MarkOptions {
   readonly onHashRequested: () => void
   /** Called when this node's state has diverged from the majority. */
   readonly onDiverged: (message: string, majority: ReadonlyArray<NodeId>, machine: string) => void
+  /** Called when another member is outvoted, or when the states differ and there is no majority. */
+  readonly onPeerDiverged?: (machine: string) => void
   /** Whether diverged members rebuild their state by themselves. */
   readonly repairs: boolean
 }
@@ -560,6 +562,7 @@ export class DivergenceCheck {
     const line = `${message}. ${repairs && majority !== undefined ? repairAdvice : advice}`
     if (majority !== undefined && members.includes(id)) onDiverged(line, majority, machine)
     else if (after <= this.resolvedAt) return Effect.void
+    if (members.some((member) => member !== id)) this.options.onPeerDiverged?.(machine)
     this.divergedAt = Math.max(this.divergedAt, after)
     const isOwn = members.includes(id)
     if (isOwn) {

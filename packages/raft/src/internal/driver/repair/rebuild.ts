@@ -28,7 +28,7 @@ export interface Parts {
   readonly current: { readonly state: Pick<State, "commit" | "id" | "leader" | "snapshot"> }
   /** Whether this node forwards commands to the leader. */
   readonly forwards: boolean
-  /** Persists `suspectUpTo` for a restart, and for point-in-time recovery, which may use older snapshots. */
+  /** Persists `installedAt` and `suspectUpTo`. Point-in-time recovery reads `suspectUpTo` for older snapshots. */
   readonly record: Pick<OperatorStore, "flush" | "read" | "write">
   /** Requests a snapshot, and waits until it is durable or has failed. */
   readonly takeSnapshot: Effect.Effect<unknown>
@@ -78,6 +78,8 @@ export class Rebuild {
   private readonly options: Options
   private readonly peers: PeerSnapshots
   private readonly isWanted = Latch.makeUnsafe()
+  /** Opened when an installed snapshot becomes suspect. */
+  private readonly hasNewSuspect = Latch.makeUnsafe()
   /** Opened for each snapshot that this node copies, and at startup. */
   private readonly hasCopied = Latch.makeUnsafe(true)
   private readonly backoff = new Backoff(backoffLimits)
@@ -90,6 +92,8 @@ export class Rebuild {
   private sources: ReadonlyArray<NodeId> | undefined
   /** A snapshot of this node up to this index may contain the diverged state. */
   private suspectUpTo: Index = -1
+  /** The index of the last snapshot from a leader; 0 if there is none. */
+  private installedAt: Index
   /** The index of the last fetched snapshot. A restore that fails halfway leaves some state machines at this index. */
   private fetchedUpTo: Index = 0
 
@@ -99,6 +103,9 @@ export class Rebuild {
     const [stored, { index }] = [record.read("suspectUpTo"), current.state.snapshot]
     // The restart has replaced the discarded state, so only the existing snapshot is suspect.
     if (typeof stored === "number" && index > 0 && index <= stored) this.suspectUpTo = index
+    const installedAt = record.read("installedAt")
+    // A crash may have prevented the install.
+    this.installedAt = typeof installedAt === "number" ? Math.min(installedAt, index) : 0
     this.peers = new PeerSnapshots({
       ...options,
       isMember: (id) => members().includes(id),
@@ -123,7 +130,24 @@ export class Rebuild {
 
   /** Must be called when a snapshot from the leader arrives. */
   onInstall({ index, size }: Snapshot): void {
+    this.installedAt = index
+    this.options.record.write({ installedAt: index })
     this.markAsCopy(index, size <= maxVerifiedBytes)
+  }
+
+  /**
+   * Must be called when another member's state machine `id` may have diverged. That member may have written the
+   * snapshot that this node installed. A part can keep its disk during an install, so the part's section of the
+   * snapshot can be wrong although this node's state is correct.
+   */
+  onPeerDiverged(id: string): void {
+    const { installedAt, options: { machine, record } } = this
+    const isPart = machine.parts?.restoresOf(id) !== undefined
+    if (!isPart || installedAt <= Math.max(0, this.suspectUpTo)) return
+    this.suspectUpTo = installedAt
+    const stored = record.read("suspectUpTo")
+    if (typeof stored !== "number" || stored < installedAt) record.write({ suspectUpTo: installedAt })
+    this.hasNewSuspect.openUnsafe()
   }
 
   private markAsCopy(index: Index, verifies: boolean): void {
@@ -179,18 +203,22 @@ export class Rebuild {
     if (check.needsVerify && !this.hasCopied.isOpen()) check.onVerified(verifiedAt)
   })
 
-  /** Whether this node's snapshot may still contain the state from before the rebuild. */
+  /** Whether this node's snapshot may still contain a diverged state. */
   get hasSuspectSnapshot(): boolean {
     return this.options.current.state.snapshot.index <= this.suspectUpTo
   }
 
   private readonly rebuild = Effect.gen({ self: this }, function*() {
     const { applier, clock, record, repair } = this.options
-    yield* this.isWanted.await
+    yield* Effect.raceFirst(this.isWanted.await, this.hasNewSuspect.await)
+    this.hasNewSuspect.closeUnsafe()
+    if (!this.isWanted.isOpen()) return
     this.isWanted.closeUnsafe()
     yield* applier.exclusively(Effect.suspend(() => {
       // A snapshot from the leader may have repaired the state already.
       if (!applier.isDiverged()) return Effect.void
+      // A suspect snapshot that waits to be restored is ahead of the applied index.
+      if (this.suspectUpTo > applier.lastApplied()) return repair.discard
       this.suspectUpTo = applier.lastApplied()
       record.write({ suspectUpTo: this.suspectUpTo })
       return repair.discard
