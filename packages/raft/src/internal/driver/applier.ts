@@ -158,6 +158,7 @@ export class Applier {
 
   private readonly controlOf = (machine: string): RepairControl => ({
     rebuild: (reason) => this.onDiverged(reason, undefined, machine),
+    verifyOnLeader: this.rebuild?.verifyOnLeader,
     awaitAgreement: Effect.suspend(() =>
       this.isDiverged
         ? Effect.succeed(false)

@@ -25,6 +25,12 @@ const withOutcomes = ({ bytes, form }: KeptState, call: Replica["call"]): KeptSt
   return { form, ready: Fiber.join(reading), bytes: () => [...bytes(), Text.encode(outcomes)] }
 }
 
+/**
+ * A scan of all rows replaces a sample only up to this database size, in bytes, because restarts are routine and the
+ * scan delays all writes. The next write samples a larger database.
+ */
+const maxScannedBytes = 16 * 1024 * 1024
+
 export class SelfRepair {
   readonly #call: Replica["call"]
   readonly #needsSample = Latch.makeUnsafe()
@@ -49,6 +55,26 @@ export class SelfRepair {
     if ((yield* this.#call("format")).version === 2) yield* verify(raft)
   }).pipe(Effect.isSuccess)
 
+  /**
+   * Wraps `propose` for commands that only start a comparison. A follower with `forwards: false` cannot propose them,
+   * so the leader compares all rows instead, if `isAffordable` allows that scan.
+   */
+  orVerifyOnLeader(
+    { propose }: Pick<Raft["Service"], "propose">,
+    isAffordable = () => true
+  ): Pick<Raft["Service"], "propose"> {
+    return {
+      propose: (command) =>
+        Effect.catchTag(propose(command), "NotLeader", (error) => {
+          const verify = isAffordable() ? this.#control?.verifyOnLeader : undefined
+          return Effect.flatMap(
+            verify ?? Effect.succeed(false),
+            (isApplied) => isApplied ? Effect.void : Effect.fail(error)
+          )
+        })
+    }
+  }
+
   extend(machine: StateMachine["Service"]): StateMachine["Service"] {
     const call = this.#call
     const report = Effect.flatMap(
@@ -71,10 +97,11 @@ export class SelfRepair {
   }
 
   /** Triggers a comparison after each rebuild, and at startup if the file `hadContent`. */
-  run(raft: Pick<Raft["Service"], "propose">, hadContent: boolean): Effect.Effect<never> {
+  run(raft: Pick<Raft["Service"], "propose">, hadContent: boolean, diskBytes: () => number): Effect.Effect<never> {
     Deferred.doneUnsafe(this.#raft, Effect.succeed(raft))
     if (hadContent) this.#needsSample.openUnsafe()
     const next = Effect.andThen(this.#needsSample.await, this.#needsSample.close)
-    return Effect.forever(Effect.andThen(next, StartupSample.request(raft)))
+    const sampler = this.orVerifyOnLeader(raft, () => diskBytes() <= maxScannedBytes)
+    return Effect.forever(Effect.andThen(next, StartupSample.request(sampler)))
   }
 }

@@ -87,11 +87,13 @@ const open = Effect.fnUntraced(function*(options: Options) {
     const propose = statements.trackProposals(slowApply.extend(raft.propose, config.requestTimeout, replica.isOverdue))
     // A scan of all rows may outlast the statement timeout, and a retry would repeat it.
     const untimed = { propose: slowApply.extend(raft.propose, config.requestTimeout) }
-    yield* Effect.forkScoped(repair.run(untimed, binding.hadContent))
+    yield* Effect.forkScoped(repair.run(untimed, binding.hadContent, () => health?.diskBytes ?? Infinity))
     const { awaitAgreement } = repair
     const isSuspect = health?.externalWrites.isSuspect
     const mixed = { raft, format, awaitAgreement, isSuspect, timeout: config.requestTimeout }
-    if (health !== undefined) yield* Effect.forkScoped(health.externalWrites.run({ propose }, mixed))
+    if (health !== undefined) {
+      yield* Effect.forkScoped(health.externalWrites.run(repair.orVerifyOnLeader({ propose }), mixed))
+    }
     const unchecked = LocalBackend.make({ ...raft, propose }, call, readers, config, format)
     const local = MixedVersions.checkWrites(unchecked, mixed)
     yield* Effect.forkScoped(MixedVersions.verifyWhenEqual({ ...raft, propose }, call))

@@ -82,6 +82,8 @@ export interface Options {
   readonly awaitsComparison: (to: NodeId) => boolean
   /** Returns `Repair.verify`, if it must run before a snapshot is served. */
   readonly verify: () => Effect.Effect<boolean> | undefined
+  /** `Repair.verify`, for a `VerifyRequest`. */
+  readonly verifyOnRequest: Effect.Effect<boolean> | undefined
   readonly takeSnapshot: Effect.Effect<unknown>
 }
 
@@ -96,7 +98,7 @@ export class PeerSnapshots {
    */
   private verified = { index: 0, covers: -1, isApplied: false }
   private lastId = 0
-  /** The requests in flight, by ID: at most one of `fetch` and one of `verifyOn`. */
+  /** The requests in flight, by ID: at most one for each call of `fetch` or `verifyOn`. */
   private readonly awaited = new Map<number, { readonly from: NodeId; readonly resume: (result: Result) => void }>()
 
   constructor(options: Options) {
@@ -188,7 +190,7 @@ export class PeerSnapshots {
   }
 
   private serveVerify(to: NodeId, after: Index, prepare: Prepare): Effect.Effect<Result> {
-    const [applied, verify] = [this.options.trustedIndex(to), this.options.verify()]
+    const [applied, verify] = [this.options.trustedIndex(to), this.options.verifyOnRequest]
     if (applied === undefined || verify === undefined) return Effect.succeed("rejected")
     if (applied < after) return Effect.succeed("pending")
     if (after > this.verified.covers) return prepare(this.recordVerify(verify, to, applied))

@@ -74,6 +74,9 @@ const maxVerifiedBytes = 16 * 1024 * 1024
 /** The delay before each attempt to verify a copied state, in milliseconds. */
 const verifyDelay = 1000
 
+/** `Repair.verify`, with a defect reported as a failure. */
+const verifyOf = ({ verify }: Repair) => verify && Effect.catchDefect(verify, () => Effect.succeed(false))
+
 export class Rebuild {
   private readonly options: Options
   private readonly peers: PeerSnapshots
@@ -111,6 +114,7 @@ export class Rebuild {
       isMember: (id) => members().includes(id),
       snapshotIndex: () => current.state.snapshot.index,
       verify: () => this.verify,
+      verifyOnRequest: verifyOf(options.repair),
       trustedIndex: (to) =>
         applier.isDiverged() || this.hasSuspectSnapshot || check.isDisputedWithout(to)
           ? undefined
@@ -167,18 +171,34 @@ export class Rebuild {
 
   /** `Repair.verify`. Undefined if there is no third member that could contradict the source of a snapshot. */
   private get verify(): Effect.Effect<boolean> | undefined {
-    const { members, repair: { verify } } = this.options
-    return verify && members().length > 2 ? Effect.catchDefect(verify, () => Effect.succeed(false)) : undefined
+    const { members, repair } = this.options
+    return members().length > 2 ? verifyOf(repair) : undefined
   }
+
+  /** The leader, if this node is a follower that cannot propose commands. */
+  private get delegate(): NodeId | undefined {
+    const { current: { state: { id, leader } }, forwards } = this.options
+    return forwards || leader === id ? undefined : leader
+  }
+
+  /** See `RepairControl`. */
+  readonly verifyOnLeader: Effect.Effect<boolean> = Effect.gen({ self: this }, function*() {
+    const { delegate, options: { applier, current } } = this
+    // Pass the commit index, because an earlier `verify` command may already be scanning this node's state.
+    const index = delegate === undefined ? undefined : yield* this.peers.verifyOn(delegate, current.state.commit)
+    if (index === undefined) return false
+    while (applier.lastApplied() < index) yield* Effect.sleep(pollInterval)
+    return true
+  })
 
   /**
    * Runs `verify`, on the leader if this node cannot propose commands. Returns an index at or after its command, or
    * undefined if it has failed.
    */
   private runVerify(): Effect.Effect<Index | undefined> {
-    const { options: { applier, current: { state: { id, leader } }, forwards }, verify } = this
+    const { delegate, options: { applier }, verify } = this
     if (verify === undefined) return Effect.succeed(applier.lastApplied())
-    if (!forwards && leader !== undefined && leader !== id) return this.peers.verifyOn(leader, applier.lastApplied())
+    if (delegate !== undefined) return this.peers.verifyOn(delegate, applier.lastApplied())
     return Effect.map(verify, (isApplied) => isApplied ? applier.lastApplied() : undefined)
   }
 
