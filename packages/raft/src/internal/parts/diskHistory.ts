@@ -3,12 +3,13 @@
  *
  * A part can be ahead of its log: a leader applies entries that only its followers have fsynced, and a disk can lose
  * the end of its log. Usually the same entries arrive again, but after a disaster recovery new entries take their
- * indexes.
+ * indexes. A disaster recovery on another node can also overwrite entries that this node's log still has at startup.
  */
 import * as Effect from "effect/Effect"
 import * as Log from "../../engine/data/Log.ts"
-import { epochOf, type LogPosition } from "../../engine/data/LogPosition.ts"
+import { epochOf, type LogPosition, type Term } from "../../engine/data/LogPosition.ts"
 import type { Raft } from "../../Raft.ts"
+import type { Entry } from "../../shared/SnapshotSections.ts"
 
 /** The interval at which the log is checked for the part's last command, in milliseconds. */
 const pollInterval = 20
@@ -17,6 +18,21 @@ const pollInterval = 20
 export const isInLog = (log: Log.Log, position: LogPosition): boolean =>
   position.index === 0 || Log.holds(log, position) ||
   position.index < log.boundary.index && epochOf(position.term) === epochOf(log.boundary.term)
+
+/** Whether the last command of a snapshot's section proves that a disaster recovery has dropped `position`. */
+export const contradicts = (entry: Entry | undefined, position: LogPosition): boolean =>
+  entry?.term !== undefined && entry.last <= position.index && epochOf(entry.term) > epochOf(position.term)
+
+/**
+ * Whether a position that was in the log at startup is not yet known to be committed, and the node has seen no disaster
+ * recovery since. `lastTerm` is the log's last term at startup.
+ */
+export const isPending = (raft: Raft["Service"], position: LogPosition, lastTerm: Term): Effect.Effect<boolean> =>
+  Effect.zipWith(
+    raft.outcomeOf(position),
+    raft.summary,
+    (outcome, { term }) => outcome === "InProgress" && epochOf(term) === epochOf(lastTerm)
+  )
 
 /**
  * Whether the committed log contains a position. `Compacted` means that only the snapshot can show whether the entry

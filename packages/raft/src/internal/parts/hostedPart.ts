@@ -5,6 +5,7 @@
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as Stream from "effect/Stream"
+import { lastTerm } from "../../engine/data/Log.ts"
 import type { Index, LogPosition, Term } from "../../engine/data/LogPosition.ts"
 import type { Raft } from "../../Raft.ts"
 import type { Entry } from "../../shared/SnapshotSections.ts"
@@ -51,14 +52,22 @@ export class HostedPart {
   readonly #report: Opened<unknown>["report"]
   /** The last command that was on the disk at startup, or after the last restore. */
   #stored: LogPosition = { term: 0, index: 0 }
-  /** Closed until `#unconfirmed` is either committed or can no longer commit. */
+  /** Closed until `#unconfirmed` is either committed or can no longer commit, or until `#presumed` can be checked. */
   readonly #isConfirmed = Latch.makeUnsafe(true)
   #unconfirmed: LogPosition | undefined
   /**
-   * The disk's last command, if only a snapshot can confirm it. The next call resets the state, unless that call
+   * The disk's last command, if the log had it at startup, until it commits or is lost. Calls proceed meanwhile, so
+   * that stale reads need no quorum. `hasSkipped` is set once the part may have skipped a command or a snapshot.
+   */
+  #presumed: { readonly position: LogPosition; readonly lastTerm: Term; hasSkipped: boolean } | undefined
+  #raft: Raft["Service"] | undefined
+  /** Whether the reset of a lost history also drops skipped commands. Only a restore or a restart recovers them. */
+  #needsRestore = false
+  /**
+   * The disk's last command, if the log cannot confirm it. The next call resets the state, unless that call
    * restores a snapshot that confirms the command.
    */
-  #compacted: LogPosition | undefined
+  #suspect: LogPosition | undefined
   /** `Replaced`: the part has restored its section, but the node is still restoring the rest of the snapshot. */
   #trust: "Trusted" | "Diverged" | "Discarded" | "Replaced" = "Trusted"
 
@@ -102,15 +111,22 @@ export class HostedPart {
     yield* disk.bind(log)
     const position = yield* disk.position
     this.#stored = { ...position }
-    if (DiskHistory.isInLog(log.loaded.log, position)) return
-    this.#unconfirmed = position
+    const own = log.loaded.log
+    if (!DiskHistory.isInLog(own, position)) this.#unconfirmed = position
+    else if (position.index <= own.boundary.index) return
+    else this.#presumed = { position: this.#stored, lastTerm: lastTerm(own), hasSkipped: false }
     this.#isConfirmed.closeUnsafe()
   })
 
   /** Must run once the node has started. Resets a state whose last command the log has lost. */
   confirm(raft: Raft["Service"]): Effect.Effect<void> {
     const position = this.#unconfirmed
-    if (position === undefined) return Effect.void
+    if (position === undefined) {
+      return Effect.sync(() => {
+        this.#raft = raft
+        this.#isConfirmed.openUnsafe()
+      })
+    }
     const reset = Effect.tapDefect(
       this.#reset,
       (defect) => Effect.logError(`the state of ${this.id} cannot be set aside: restart this node`, defect)
@@ -118,7 +134,7 @@ export class HostedPart {
     return Effect.logInfo(`${this.id} has applied entry ${position.index}, and waits until the log confirms it`).pipe(
       Effect.andThen(DiskHistory.outcomeOf(raft, position)),
       Effect.flatMap((outcome) => {
-        if (outcome === "Compacted") this.#compacted = position
+        if (outcome === "Compacted") this.#suspect = position
         return outcome === "Lost" ? reset : Effect.void
       }),
       Effect.map(() => void this.#isConfirmed.openUnsafe())
@@ -128,6 +144,10 @@ export class HostedPart {
   /** Calls the state machine. `commands` are those that the call applies. */
   call<A, E>(use: (machine: Machine) => Effect.Effect<A, E>, commands?: ReadonlyArray<Command>): Effect.Effect<A, E> {
     return this.#whenConfirmed((machine) => {
+      if (this.#needsRestore) {
+        const reason = `the state of ${this.id} was set aside, because a disaster recovery dropped its last commands`
+        return Effect.die(new Error(`${reason}: restart this node to rebuild the state`))
+      }
       const call = use(machine)
       if (machine.stuck !== undefined || Eager.hasSucceeded(call)) return call
       this.running = { part: this.id, work: commands === undefined ? "a query or another call" : describe(commands) }
@@ -138,16 +158,29 @@ export class HostedPart {
   /** Calls the state machine once the log, or this `entry` of a snapshot, has confirmed the history on the disk. */
   #whenConfirmed<A, E>(use: (machine: Machine) => Effect.Effect<A, E>, entry?: Entry): Effect.Effect<A, E> {
     const run = Effect.suspend(() => {
-      const position = this.#compacted
+      const position = this.#suspect
       if (position === undefined) return use(this.machine)
       const isConfirmed = position.index === entry?.last && position.term === entry.term
       return Effect.flatMap(isConfirmed ? Effect.void : this.#reset, () => {
-        this.#compacted = undefined
+        this.#suspect = undefined
         return use(this.machine)
       })
     })
-    return this.#isConfirmed.isOpen() ? run : this.#isConfirmed.whenOpen(run)
+    const checked = this.#presumed === undefined ? run : Effect.andThen(this.#checkPresumed(), run)
+    return this.#isConfirmed.isOpen() ? checked : this.#isConfirmed.whenOpen(checked)
   }
+
+  /** Compares `#presumed` with the log. After a disaster recovery, waits until that command is committed or lost. */
+  readonly #checkPresumed = Effect.fnUntraced({ self: this }, function*(): Effect.fn.Return<void> {
+    const [presumed, raft] = [this.#presumed, this.#raft]
+    if (presumed === undefined || raft === undefined) return
+    if (yield* DiskHistory.isPending(raft, presumed.position, presumed.lastTerm)) return
+    const outcome = yield* DiskHistory.outcomeOf(raft, presumed.position)
+    this.#presumed = undefined
+    if (outcome === "Committed") return
+    this.#suspect = presumed.position
+    this.#needsRestore = presumed.hasSkipped
+  })
 
   isAhead(applied: Index): boolean {
     return this.#stored.index > applied || !this.#isConfirmed.isOpen()
@@ -158,7 +191,7 @@ export class HostedPart {
    * confirmed.
    */
   get storedIndex(): Index {
-    return this.#isConfirmed.isOpen() && this.#compacted === undefined ? this.#stored.index : 0
+    return this.#isConfirmed.isOpen() && this.#suspect === undefined ? this.#stored.index : 0
   }
 
   /** Applies the commands that the disk does not contain yet. */
@@ -166,6 +199,7 @@ export class HostedPart {
     return this.call((machine) => {
       const known = commands.findIndex(({ position }) => position.index > this.#stored.index)
       if (known === 0) return machine.apply(commands)
+      if (this.#presumed !== undefined) this.#presumed.hasSkipped = true
       if (known < 0) return Effect.succeed(commands.map(() => lostReply))
       return Effect.map(machine.apply(commands.slice(known)), (replies) => [
         ...commands.slice(0, known).map(() => lostReply),
@@ -183,6 +217,9 @@ export class HostedPart {
     const known = entry === undefined || isUnknown(entry) ? undefined : entry
     const last = known?.last
     const restore = Effect.fnUntraced({ self: this }, function*({ disk }: Machine) {
+      if (disk !== undefined && this.isTrusted && DiskHistory.contradicts(known, yield* disk.position)) {
+        yield* this.#reset
+      }
       yield* this.discardIfDiverged
       const isKept = disk !== undefined && last !== undefined && this.#trust === "Trusted" &&
         (yield* disk.position).index >= last
@@ -192,6 +229,9 @@ export class HostedPart {
         if (!this.isTrusted) this.#trust = "Replaced"
       }
       yield* this.#readPosition
+      this.#needsRestore = false
+      if (this.#presumed?.position.index === this.#stored.index) this.#presumed.hasSkipped = true
+      else this.#presumed = undefined
       const position = this.#stored.index > 0 ? this.#stored : unknownLast
       this.last = last ?? position.index
       this.#lastTerm = known === undefined ? position.term : known.term
