@@ -16,6 +16,9 @@ const gates: ReadonlyArray<readonly [name: string, command: string, ...args: Rea
   ["types", "tsc", "-b"]
 ]
 
+/** This test runs alone, because concurrent tests raise the CPU time that it measures by a tenth or more. */
+const cpuBudget = "test/bench/budget.test.ts"
+
 const results = "node_modules/.cache/vitest.json"
 
 /** The part of Vitest's JSON report that is counted here. */
@@ -86,9 +89,9 @@ const runTests = (filters: ReadonlyArray<string>): Tally => {
 
 const filters = process.argv.slice(2)
 const gated = filters.length > 0 ? [] : await Promise.all(gates.map(runGate))
-const tests = runTests(filters)
-const passed = tests.passed + gated.filter((ok) => ok).length
-const failed = tests.failed + gated.filter((ok) => !ok).length
+const runs = (filters.length > 0 ? [filters] : [[`--exclude=${cpuBudget}`], [cpuBudget]]).map(runTests)
+const passed = runs.reduce((sum, run) => sum + run.passed, gated.filter((ok) => ok).length)
+const failed = runs.reduce((sum, run) => sum + run.failed, gated.filter((ok) => !ok).length)
 
 process.exitCode = failed === 0 ? 0 : 1
 console.log(`${passed} passed, ${failed} failed`)

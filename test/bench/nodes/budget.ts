@@ -2,8 +2,8 @@
  * Measures the CPU cost of a command on an in-memory node, as a multiple of the cost of suspending and resuming a
  * fiber, the minimum for any asynchronous effect.
  *
- * Wall time is unreliable on a shared machine. The CPU time ratio of two interleaved loads stays within 10%, even under
- * contention. Prints one JSON line per number of callers.
+ * Wall time is unreliable on a shared machine. The CPU time ratio of two interleaved loads varies by only about
+ * 10%. Prints one JSON line per number of callers.
  */
 import { Effect, Exit, Layer, Schedule } from "effect"
 import { MemoryNetwork, MemoryStorage } from "effect-raft"
