@@ -462,6 +462,7 @@ export class Applier {
   /** Restores the snapshot. If a newer snapshot arrives in the meantime, it is restored next. */
   private readonly restoreSnapshot = Effect.fnUntraced({ self: this }, function*(output: RestoreSnapshot) {
     const { snapshots } = this.options
+    this.parts?.beforeRestore(output.snapshot.term)
     const isDone = yield* snapshots.restore(output.snapshot, () => this.restoring === output)
     if (this.restoring !== output || isDone === false) return
     if (isDone !== true) {

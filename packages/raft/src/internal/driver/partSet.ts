@@ -2,7 +2,7 @@
 import type * as Effect from "effect/Effect"
 import type * as Schema from "effect/Schema"
 import type * as Stream from "effect/Stream"
-import type { Index } from "../../engine/data/LogPosition.ts"
+import type { Index, Term } from "../../engine/data/LogPosition.ts"
 import type { CommandFailed, KeptState, RepairControl } from "../../StateMachine.ts"
 import * as Attachment from "../primitives/attachment.ts"
 
@@ -81,6 +81,8 @@ export interface PartSet {
    * that part.
    */
   readonly isDiverged: (id: string) => boolean
+  /** Called before the node restores its own snapshot or a leader's, with the term of the snapshot's last entry. */
+  readonly beforeRestore: (term: Term) => void
   /** Called once a snapshot has replaced the state. */
   readonly restored: () => void
   /** How often a snapshot has started to replace a part's state since startup. Undefined for the typed services. */

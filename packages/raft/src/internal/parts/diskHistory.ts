@@ -19,9 +19,14 @@ export const isInLog = (log: Log.Log, position: LogPosition): boolean =>
   position.index === 0 || Log.holds(log, position) ||
   position.index < log.boundary.index && epochOf(position.term) === epochOf(log.boundary.term)
 
-/** Whether the last command of a snapshot's section proves that a disaster recovery has dropped `position`. */
-export const contradicts = (entry: Entry | undefined, position: LogPosition): boolean =>
-  entry?.term !== undefined && entry.last <= position.index && epochOf(entry.term) > epochOf(position.term)
+/**
+ * Whether a disk at `position` may keep dropped commands when it receives a snapshot of `epoch`. The snapshot contains
+ * every surviving command of earlier epochs. `entry` is the part's last command in the snapshot, if known. A disk that
+ * is behind `entry` keeps nothing, because the snapshot replaces its state.
+ */
+export const mayKeepDropped = (position: LogPosition, epoch: number, entry: Entry | undefined): boolean =>
+  position.index > 0 && epochOf(position.term) < epoch &&
+  (entry === undefined || position.index > entry.last || position.index === entry.last && position.term !== entry.term)
 
 /**
  * Whether a position that was in the log at startup is not yet known to be committed, and the node has seen no disaster

@@ -6,7 +6,7 @@ import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as Stream from "effect/Stream"
 import { lastTerm } from "../../engine/data/Log.ts"
-import type { Index, LogPosition, Term } from "../../engine/data/LogPosition.ts"
+import { epochOf, type Index, type LogPosition, type Term } from "../../engine/data/LogPosition.ts"
 import type { Raft } from "../../Raft.ts"
 import type { Entry } from "../../shared/SnapshotSections.ts"
 import * as Text from "../../shared/Text.ts"
@@ -68,6 +68,8 @@ export class HostedPart {
    * restores a snapshot that confirms the command.
    */
   #suspect: LogPosition | undefined
+  /** The epoch of the node's snapshot at startup, and of the latest snapshot that it has started to restore. */
+  readonly #epochs = { atStartup: 0, latest: 0 }
   /** `Replaced`: the part has restored its section, but the node is still restoring the rest of the snapshot. */
   #trust: "Trusted" | "Diverged" | "Discarded" | "Replaced" = "Trusted"
 
@@ -111,6 +113,7 @@ export class HostedPart {
     yield* disk.bind(log)
     const position = yield* disk.position
     this.#stored = { ...position }
+    this.#epochs.atStartup = epochOf(log.loaded.snapshot?.term ?? 0)
     const own = log.loaded.log
     if (!DiskHistory.isInLog(own, position)) this.#unconfirmed = position
     else if (position.index <= own.boundary.index) return
@@ -208,6 +211,21 @@ export class HostedPart {
     }, commands)
   }
 
+  /** See `PartSet.beforeRestore`. */
+  beforeRestore(term: Term): void {
+    this.#epochs.latest = epochOf(term)
+  }
+
+  /** Resets a disk that a leader's snapshot does not confirm. `bind` checks the disk against the node's own history. */
+  #resetIfDropped(entry: Entry | undefined): Effect.Effect<void> {
+    const [{ disk }, { atStartup, latest }] = [this.machine, this.#epochs]
+    if (disk === undefined || !this.isTrusted || latest <= atStartup) return Effect.void
+    return Effect.flatMap(
+      disk.position,
+      (position) => DiskHistory.mayKeepDropped(position, latest, entry) ? this.#reset : Effect.void
+    )
+  }
+
   /**
    * Restores a section of a snapshot, unless the disk already contains the section's last command (`entry.last`).
    * Comparing with the snapshot's index instead would copy the state on every restart, because commands of other
@@ -217,9 +235,7 @@ export class HostedPart {
     const known = entry === undefined || isUnknown(entry) ? undefined : entry
     const last = known?.last
     const restore = Effect.fnUntraced({ self: this }, function*({ disk }: Machine) {
-      if (disk !== undefined && this.isTrusted && DiskHistory.contradicts(known, yield* disk.position)) {
-        yield* this.#reset
-      }
+      yield* this.#resetIfDropped(known)
       yield* this.discardIfDiverged
       const isKept = disk !== undefined && last !== undefined && this.#trust === "Trusted" &&
         (yield* disk.position).index >= last
@@ -245,7 +261,17 @@ export class HostedPart {
    */
   get restoreEmpty(): Effect.Effect<void> {
     const reset = Effect.map(this.#reset, () => void (this.#trust = "Discarded"))
-    return Effect.suspend(() => this.call(() => this.isTrusted ? Effect.void : reset))
+    const restore = Effect.fnUntraced({ self: this }, function*({ disk }: Machine) {
+      if (disk === undefined && this.last > 0 && epochOf(this.#lastTerm ?? 0) < this.#epochs.latest) {
+        const reason = `a disaster recovery dropped all commands of ${this.id}`
+        return yield* Effect.die(new Error(`${reason}: restart this node to rebuild the state`))
+      }
+      yield* this.isTrusted ? this.#resetIfDropped(undefined) : reset
+      this.#needsRestore = false
+      this.last = 0
+      this.#lastTerm = undefined
+    })
+    return Effect.suspend(() => this.#whenConfirmed(restore))
   }
 
   get isTrusted(): boolean {

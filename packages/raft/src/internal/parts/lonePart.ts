@@ -65,6 +65,7 @@ export const make = (part: HostedPart): Machine => {
     isAhead: (applied) => part.isAhead(applied),
     markDiverged: (_id, isDeclared) => part.markDiverged(isDeclared),
     isDiverged: () => part.isDiverged,
+    beforeRestore: (term) => part.beforeRestore(term),
     restored: () => part.markRestored(),
     restoresOf: () => part.restores,
     status: (applied) => [{ id, applied, queued: 0, queuedBytes: 0, ...part.report }],

@@ -214,6 +214,9 @@ export const make = (options: Options): Machine => {
     isAhead: (applied) => parts.some((part) => part.isAhead(applied)),
     markDiverged: (id, isDeclared) => router.queueOf(id)?.part.markDiverged(isDeclared),
     isDiverged: (id) => router.queueOf(id)?.part.isDiverged === true,
+    beforeRestore: (term) => {
+      for (const part of parts) part.beforeRestore(term)
+    },
     restored: () => {
       for (const part of parts) part.markRestored()
     },
