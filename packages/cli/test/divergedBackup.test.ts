@@ -87,6 +87,6 @@ it.live("a snapshot from before a rebuild is backed up only on request, although
     const file = join(root, "older.backup")
     const { code, err } = yield* effectRaft("backup", directory, file)
     assert.deepStrictEqual([code, existsSync(file)], [2, false])
-    assert.match(err, /rebuilt its state after entry 4.*--allow-diverged/s)
+    assert.match(err, /may affect snapshots up to entry 4.*--allow-diverged/s)
     assert.strictEqual((yield* effectRaft("backup", directory, file, "--allow-diverged")).code, 0)
   }).pipe(Effect.provide(TestConsole.layer)))

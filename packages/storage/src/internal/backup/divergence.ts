@@ -7,7 +7,7 @@ const decode = Schema.decodeUnknownOption(Schema.fromJsonString(Schema.Struct({
   alarms: Schema.Array(Schema.Struct({ kind: Schema.String, about: Schema.String, message: Schema.String })),
   /** False once a majority has confirmed the node's state. Older versions do not store it. */
   isUnconfirmed: Schema.optionalKey(Schema.Boolean),
-  /** The last entry that the node had applied when it last rebuilt its state. */
+  /** The applied index at the last rebuild, or the index of a snapshot installed before a peer diverged. */
   suspectUpTo: Schema.optionalKey(Schema.Number)
 })))
 
@@ -37,5 +37,5 @@ export const whySuspect = (
 ): string | undefined => {
   const upTo = suspectUpTo(node, stored, log)
   return index > upTo ? undefined : alarmAbout(node, stored, log) ??
-    `the node rebuilt its state after entry ${upTo}, and has no later snapshot yet`
+    `a divergence on this node or a peer may affect snapshots up to entry ${upTo}, and there is no later snapshot yet`
 }
