@@ -3,7 +3,7 @@ import * as Durability from "../../data/Durability.ts"
 import * as FollowerStatus from "../../data/FollowerStatus.ts"
 import type { Receive } from "../../data/Input.ts"
 import * as Log from "../../data/Log.ts"
-import type { Index } from "../../data/LogPosition.ts"
+import { epochOf, type Index, type LogPosition } from "../../data/LogPosition.ts"
 import type { AppendEntries, AppendReply, InstallSnapshot } from "../../data/Message.ts"
 import { halt, type Next, next, send, write } from "../../data/Next.ts"
 import type { Output } from "../../data/Output.ts"
@@ -34,6 +34,10 @@ export const acceptReply = (state: State, message: AppendEntries | InstallSnapsh
   return appendReply(state, message, reply, Durability.writeCovering(state.durability, match))
 }
 
+/** Whether a leader's entry shows that a disaster recovery has replaced entries that this node has compacted. */
+export const replacesCompacted = ({ log: { boundary } }: State, { index, term }: LogPosition): boolean =>
+  index < boundary.index && epochOf(term) > epochOf(boundary.term)
+
 /** Rejects entries that fail the consistency check, with a conflict hint for the leader. */
 const rejectEntries = (state: State, message: AppendEntries): Next => {
   const { index } = message.previous
@@ -49,6 +53,7 @@ const rejectEntries = (state: State, message: AppendEntries): Next => {
  */
 export const onAppendEntries = (state: State, message: AppendEntries, received: Receive): Next => {
   const following = Roles.followLeader(state, message, StaleReads.leaderCommitOf(state, message))
+  if (replacesCompacted(following, message.previous)) return rejectEntries(following, message)
   const { boundary } = following.log
   // Compacted entries (up to `boundary`) are committed and must match, so only later ones are compared.
   const isConsistent = message.previous.index < boundary.index || Log.holds(following.log, message.previous)

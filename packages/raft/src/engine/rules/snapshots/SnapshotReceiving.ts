@@ -39,9 +39,9 @@ export const onInstallSnapshot = (state: State, message: InstallSnapshot, { batc
 }
 
 /** Whether the snapshot's term conflicts with a locally committed entry, which must never happen. */
-const contradicts = ({ log }: State, { index, term }: Log.Snapshot): boolean => {
-  const own = Log.termAt(log, index)
-  return typeof own === "number" && own !== term
+const contradicts = (state: State, snapshot: Log.Snapshot): boolean => {
+  const own = Log.termAt(state.log, snapshot.index)
+  return typeof own === "number" ? own !== snapshot.term : FollowerAppend.replacesCompacted(state, snapshot)
 }
 
 /** Skips a snapshot whose entries are already in the log, so that the leader can continue with entries. */
