@@ -194,16 +194,12 @@ export const queries = {
   }),
   /**
    * An entity's failed requests with their last reply IDs, in the order in which to retry them. For a workflow this
-   * includes the activities that made it fail.
+   * includes the activities that made it fail, or those named in `activities`. `isSelected` confirms that the member
+   * supports `activities`.
    */
   Failed: Replicated.query({
-    payload: { type: Text, entity: Text },
-    success: List(Struct({ request: Text, expected: Text }))
-  }),
-  /** Like `Failed`, but the caller names the activities to retry. */
-  FailedAmong: Replicated.query({
-    payload: { type: Text, entity: Text, activities: List(Text) },
-    success: List(Struct({ request: Text, expected: Text }))
+    payload: { type: Text, entity: Text, activities: optionalKey(List(Text)) },
+    success: List(Struct({ request: Text, expected: Text, isSelected: optionalKey(Flag) }))
   }),
   /** The number of stored requests. */
   Size: Replicated.query({ success: Int }),

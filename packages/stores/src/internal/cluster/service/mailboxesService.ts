@@ -47,7 +47,6 @@ export class Mailboxes extends Replicated.Service<Mailboxes>()("effect-raft/stor
       Count: (state, request, _, now) => OverviewQueries.count(state, request, now),
       Failures: OverviewQueries.failures,
       Failed: RetryableRequests.failed,
-      FailedAmong: RetryableRequests.failed,
       Size: ({ requests }) => HashMap.size(requests),
       Waiting: ReadHandlers.waiting,
       WaitingById: ReadHandlers.waitingById,

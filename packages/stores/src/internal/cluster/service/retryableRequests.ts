@@ -89,15 +89,16 @@ const ofWorkflow = (requests: ReadonlyArray<Stored>, names?: ReadonlyArray<strin
   return [...selected, ...interrupted, ...others, run]
 }
 
-export const failed = (state: MailboxesState, query: Payload<"Failed"> | Payload<"FailedAmong">) => {
-  const { entity, type } = query
+export const failed = (state: MailboxesState, { activities, entity, type }: Payload<"Failed">) => {
   const isWorkflow = isOfWorkflow({ type })
   const requests = idsOf(state, entity, isWorkflow ? "Workflow/" : type, isWorkflow).flatMap((id) => {
     const request = find(state, id)
     return request === undefined ? [] : [{ ...request, id }]
   })
-  return (isWorkflow ? ofWorkflow(requests, "activities" in query ? query.activities : undefined) : requests).filter(
-    hasFailed
-  )
-    .map(({ id, replies }) => ({ request: id, expected: replies.at(-1)?.id ?? "" }))
+  return (isWorkflow ? ofWorkflow(requests, activities) : requests).filter(hasFailed)
+    .map(({ id, replies }) => ({
+      request: id,
+      expected: replies.at(-1)?.id ?? "",
+      ...activities && { isSelected: true }
+    }))
 }
