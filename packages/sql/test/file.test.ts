@@ -101,11 +101,15 @@ it.live("serves writes and queries during a slow query", () =>
   withNotes(Effect.gen(function*() {
     const raft = yield* Raft.Raft
     const before = yield* raft.status
-    const slowly = yield* Effect.forkChild(slow)
+    // An endless query, because a busy machine may finish `slow` before the writes.
+    const slowly = yield* Effect.forkChild(
+      sql((sql) => sql`WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT count(*) FROM n`)
+    )
     for (let n = 0; n < 50; n++) yield* insert("quick")
     assert.strictEqual((yield* allNotes).length, 50)
     assert.isUndefined(slowly.pollUnsafe())
-    assert.deepStrictEqual(yield* Fiber.join(slowly), [{ n: 8_000_000 }])
+    yield* Fiber.interrupt(slowly)
+    assert.deepStrictEqual(yield* slow, [{ n: 8_000_000 }])
     assert.strictEqual((yield* raft.status).term, before.term)
   })))
 
