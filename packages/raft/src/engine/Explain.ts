@@ -180,7 +180,7 @@ const uncommitted = (state: State<Leader>, index: Index): ReadonlyArray<string> 
   ]
 }
 
-/** Why a state machine is blocked. It mentions a rebuild, because divergence and corruption also block it. */
+/** Why a state machine is blocked. "A rebuild" covers the cases of divergence and corruption. */
 const blockedReason = "its state machine needs a different application version or a rebuild"
 
 /** The reason for an automatic leadership transfer, as a clause to follow "because". */
@@ -189,7 +189,9 @@ export const whyHandsOver = ({ isBlocked, isStalled }: State): string => {
   return isBlocked === true ? blockedReason : "it is still applying its log"
 }
 
-/** Whether the uncommitted entries are ordinary traffic: this term has a commit, and every voter responds. */
+/**
+ * Whether the uncommitted entries are ordinary traffic: an entry of this term is committed, and every voter responds.
+ */
 const isReplicating = ({ commit, isStalled, log, now, role, settings }: State<Leader>): boolean =>
   commit < log.last && commit >= role.since && !isStalled &&
   role.progress.every(({ acknowledged, heardAt, id }) =>
@@ -234,7 +236,6 @@ const blockedMembers = ({ role }: State<Leader>): ReadonlyArray<string> =>
     `different application version or its state has diverged. Query ${id} for the cause`
   )
 
-/** Members whose disks have lost acknowledged entries. */
 const losses = (state: State): ReadonlyArray<string> =>
   LogRepair.lossesOfMembers(state).map(({ at, id, index }) => {
     const when = `${ago(state, at)} ms ago`

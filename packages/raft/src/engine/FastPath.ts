@@ -3,8 +3,8 @@
  *
  * To understand the protocol, read the rules instead: the fast path computes the same result with fewer state copies.
  * It handles three cases: a leader receives commands, a follower receives entries that extend its log, and a leader
- * receives a follower's acknowledgement. Otherwise it returns `undefined` and `Step` runs the rules. A test compares
- * both paths on more than 200,000 steps.
+ * receives a follower's acknowledgement. Otherwise the fast path returns `undefined` and `Step` runs the rules. A test
+ * compares both paths on more than 200,000 steps.
  *
  * In ten paired benchmark runs, removing the fast path reduced write throughput by 7 to 9 % with 16 clients and by 1 %
  * with one client.
@@ -108,7 +108,6 @@ const continueLog = (
   return true
 }
 
-/** Issues the write for new entries. */
 const write = (draft: Mutable<State>, append: Append, outputs: Array<Output>): void => {
   draft.durability = Durability.issue(draft.durability, {
     last: append.to,
@@ -164,7 +163,7 @@ const recordAcceptance = (draft: Leading, receive: Receive, reply: AppendReply):
   return true
 }
 
-/** Appends commands to the leader's log. Returns `false` at capacity, so that the rules reject them. */
+/** Appends commands to the leader's log. Returns `false` at capacity, so that the rules reject the commands. */
 const appendCommands = (draft: Leading, propose: Propose, outputs: Array<Output>): boolean => {
   const { batch, bytes = 0, count, isAwaited, now } = propose
   const { log, term, waiters } = draft

@@ -43,8 +43,8 @@ const infinite = (_: string, value: unknown): unknown =>
   value === largest ? Number.POSITIVE_INFINITY : value === -largest ? Number.NEGATIVE_INFINITY : value
 
 /**
- * Writes one line, given without a newline. Returns `false` if the line was dropped; the next line then includes the
- * state.
+ * Writes one line, which has no trailing newline. Returns `false` if the line was dropped; the next line then includes
+ * the state.
  */
 export type Write = (line: string) => boolean
 
@@ -119,7 +119,7 @@ export const replay = (journal: string, maxTurns: number): Replay => {
     const line = parse(text)
     const before = line?.before ?? turns.at(-1)?.after
     if (line === undefined) parseError ??= `line ${i + 1} is incomplete or not a journal line`
-    // The head was truncated, possibly mid-line. Start at the next line that has a full state.
+    // The start of the journal was cut off, possibly mid-line. Start at the next line that has a full state.
     if (before === undefined) continue
     if (line === undefined) return end(parseError)
     if (!follows(line, last)) return end(`lines are missing before line ${i + 1}`)

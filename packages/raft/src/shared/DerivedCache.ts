@@ -1,8 +1,8 @@
 /**
  * A cache of data derived from a map or set in a replicated state, such as an index that snapshots must not contain.
  *
- * A `WeakMap` is not enough: normalization replaces the collection that a handler returns with an equal collection.
- * This cache moves its values to the replacement.
+ * A `WeakMap` is not enough: after a handler returns, state normalization replaces the collection with an equal copy.
+ * This cache moves its values to the copy.
  *
  * @since 0.1.0
  */
@@ -11,7 +11,7 @@
 const derived = new WeakMap<object, Map<object, unknown>>()
 
 /**
- * A cache with one value per collection, which is released with the collection.
+ * A cache with one value per collection. The value is garbage-collected with its collection.
  *
  * @category models
  * @since 0.1.0

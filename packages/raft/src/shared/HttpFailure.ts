@@ -19,7 +19,7 @@ export interface HttpFailure {
 }
 
 /**
- * Statuses which mean that the request was rejected before it reached a member. Other statuses, such as 408, 425 and
+ * These statuses mean that the request was rejected before it reached a member. Other statuses, such as 408, 425 and
  * 429, do not guarantee that.
  */
 const rejections = [400, 401, 403, 404, 405, 411, 413, 414, 415, 421, 431]
@@ -55,7 +55,7 @@ const untrusted = /CERT|CRL_|^UNABLE_TO_|INVALID_(?:CA|PURPOSE)|PATH_LENGTH_EXCE
 /** Codes for a TLS handshake that the server rejected. Other TLS errors can also occur after the request was sent. */
 const rejectedHandshake = /_ALERT_(?:HANDSHAKE_FAILURE|PROTOCOL_VERSION|UNKNOWN_CA|UNRECOGNIZED_NAME)$/
 
-/** Whether an error proves that nothing was sent. Browsers hide the cause, so their errors never do. */
+/** Whether an error proves that nothing was sent. Browsers hide the cause, so their errors prove nothing. */
 const isUnsent = (error: unknown): boolean => {
   if (!(error instanceof Error)) return false
   // Node reports one error for each address of a host.

@@ -1,10 +1,10 @@
 /**
- * Internal commands: commands of a built-in service that its public type omits.
+ * Internal commands: commands of a built-in service that are omitted from the service's public type.
  *
  * Adding a command to the public type would break applications that implement the service's client, for example as a
  * test double. An internal command has no payload, and a client may lack it. The library sends internal commands
  * automatically, so they must never block a member or prevent a rollback. The admission check therefore rejects them
- * until the cluster has enabled state normalization, which no older version supports.
+ * until the cluster has enabled state normalization, a feature that no older version supports.
  *
  * @since 0.1.0
  */

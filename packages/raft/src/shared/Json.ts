@@ -11,7 +11,10 @@
 
 const backslash = 0x5c
 
-/** The first character of a placeholder. A key that starts with it is replaced too, so placeholders are unique. */
+/**
+ * The first character of a placeholder. A key that starts with this character is replaced too, so placeholders are
+ * unique.
+ */
 const marker = "\ue000"
 
 /** Returns the index of the quote that closes the string opened at `start`, or -1. */

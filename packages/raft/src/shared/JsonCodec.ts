@@ -7,7 +7,7 @@ import type * as Schema from "effect/Schema"
 import { toSchema } from "../internal/service/codec/losslessCodec.ts"
 
 /**
- * Like `Schema.toCodecJson`, but fails rather than drop a field that a matching union member declares.
+ * Like `Schema.toCodecJson`, but fails if it would drop a field that is declared by a matching member of a union.
  *
  * @category constructors
  * @since 0.1.0

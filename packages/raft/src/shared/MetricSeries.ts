@@ -1,5 +1,5 @@
 /**
- * Time series whose values are computed on collection, so they cost nothing in between. They are registered in Effect's
+ * Time series whose values are computed only when metrics are collected. The series are registered in Effect's
  * metric registry, where any exporter can read them.
  *
  * @since 0.1.0
@@ -81,8 +81,8 @@ export const seconds = (
 })
 
 /**
- * Registers series with the labels of their node, until the scope closes. Returns a function that registers a further
- * series. Call that function's result to unregister the series.
+ * Registers series with the labels of their node, until the scope closes. Returns a function that registers one more
+ * series and returns a callback to unregister it.
  *
  * @category constructors
  * @since 0.1.0

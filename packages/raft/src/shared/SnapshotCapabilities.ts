@@ -6,7 +6,7 @@
 import * as Context from "effect/Context"
 
 /**
- * Call the function after reading the snapshot's stream. Before that, it may return an empty list.
+ * A function that returns the capabilities. Until the snapshot's stream has been read, the list may be empty.
  *
  * @category references
  * @since 0.1.0

@@ -1,6 +1,6 @@
 /**
- * The snapshot format of a node with several state machines. The data follows the session table, and is streamed. Each
- * number below is a field's width in bytes.
+ * The snapshot format of a node with several state machines. The data is streamed after the session table. The number
+ * after each field is its width in bytes, so `0 4` is a four-byte zero.
  *
  *     0xFF "parts" │ version 1 │ size 4 │ table of contents as JSON │ for each section: (size 4 │ bytes)* │ 0 4
  *

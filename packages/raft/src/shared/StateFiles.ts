@@ -1,4 +1,4 @@
-/** The paths of a state machine's own files, which a node records in the string that `Storage.keepAlarms` stores. */
+/** The paths of a state machine's own files. A node stores them with its alarms (`Storage.keepAlarms`). */
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 
@@ -9,6 +9,8 @@ const decode = Schema.decodeUnknownOption(
   Schema.fromJsonString(Schema.Struct({ [section]: Schema.Array(Schema.String) }))
 )
 
-/** Returns the paths in a stored string, or none if the string is corrupt or was written only by older versions. */
+/**
+ * Returns the paths in a stored string, or none if the string is corrupt or an older version wrote it without paths.
+ */
 export const pathsIn = (stored: string | undefined): ReadonlyArray<string> =>
   Option.match(decode(stored), { onNone: () => [], onSome: (sections) => sections[section] })

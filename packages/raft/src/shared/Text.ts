@@ -74,7 +74,7 @@ const writeAscii = (text: string, memory: Uint8Array, start: number): boolean =>
 }
 
 /**
- * Encodes several strings as UTF-8. If all are ASCII, it needs only one encoder call, which is much faster.
+ * Encodes several strings as UTF-8. If all are ASCII, one encoder call is enough, which is much faster.
  *
  * @category conversions
  * @since 0.1.0
@@ -96,8 +96,8 @@ export const encodeAll = (strings: ReadonlyArray<string>): ReadonlyArray<Uint8Ar
 export const decode = (bytes: Uint8Array): string => decoder.decode(bytes)
 
 /**
- * Decodes several UTF-8 strings. If all are ASCII and adjacent in memory, as commands in the log are, it needs only one
- * decoder call, which is much faster.
+ * Decodes several UTF-8 strings. If all are ASCII and adjacent in memory, as commands in the log are, one decoder call
+ * is enough, which is much faster.
  *
  * @category conversions
  * @since 0.1.0

@@ -6,11 +6,11 @@
  * retries with its ticket and is served. Each waiter costs one log entry to join and one to be served.
  *
  * A woken waiter that does not retry in time has crashed or given up, and is removed. All other waiters of its queue
- * are then probed: each must retry to keep its position, so any number of dead waiters expire together.
+ * are then probed: each is woken and must retry to keep its position. Dead waiters thus expire together.
  *
- * Older versions have no probes. After a missed wake-up, they double the number of woken waiters instead, and serve
- * whichever retries first. That rule applies until the log contains the service's `EnableProbes` command, so that older
- * entries replay unchanged.
+ * Older versions have no probes. When a woken waiter fails to retry (a missed wake-up), they double the number of woken
+ * waiters instead, and serve whichever retries first. That rule applies until the log contains the service's
+ * `EnableProbes` command, so that older entries replay unchanged.
  *
  * The queue operations are pure, and `now` is the cluster time that a service's handlers receive.
  *
@@ -80,7 +80,7 @@ export const empty: Turns = {
 /**
  * Timeouts in milliseconds.
  *
- * - `woken`: how long a woken waiter has to retry. It may need to fail over to another member first.
+ * - `woken`: the time within which a woken waiter must retry. The waiter may need to fail over to another member first.
  * - `idle`: how long any other waiter keeps its position without retrying.
  */
 const timeouts = { woken: 3000, idle: 86_400_000 }

@@ -12,7 +12,7 @@ import type { Index } from "./LogPosition.ts"
  */
 export type Obstacle = "Work" | "Release"
 
-/** An obstacle is encoded as its index here. Newer versions may only append. */
+/** An obstacle is encoded as its index here. Newer versions may only append to this list. */
 const obstacles: ReadonlyArray<Obstacle | undefined> = [undefined, "Work", "Release"]
 
 /** The number of codes reserved for obstacles. Must never change. */

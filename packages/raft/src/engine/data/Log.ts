@@ -1,9 +1,9 @@
 /**
  * The log's metadata, without payloads.
  *
- * Raft only needs each entry's term and whether it is a membership. The log therefore stores one run per term plus the
- * memberships: a few numbers for millions of entries. Entries up to `boundary` are compacted into a snapshot; only the
- * term and membership at the boundary remain.
+ * Raft only needs each entry's term and whether it is a membership. The log therefore stores the memberships and one
+ * run (a range of entries) per term: a few numbers for millions of entries. Entries up to `boundary` are compacted into
+ * a snapshot; only the term and membership at the boundary remain.
  *
  * `last` includes entries whose writes are in flight. `Durability` tracks which are durable.
  */
@@ -206,8 +206,8 @@ export const membershipIndex = (log: Log): Index => Sizes.newest(log.memberships
 
 /**
  * Whether a membership entry is an operator's change. Leaders also append memberships that only record disk IDs or set
- * the cluster ID. A node that was not configured with the initial members receives them in the entry that sets the
- * cluster ID.
+ * the cluster ID. The entry that sets the cluster ID is never a change, even on a node that gets the initial members
+ * from it.
  */
 const isChange = (log: Log, { index, membership }: MembershipEntry): boolean => {
   const before = membershipAt(log, index - 1)

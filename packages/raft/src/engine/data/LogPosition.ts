@@ -2,8 +2,8 @@
  * Log positions: an entry's term and index.
  *
  * Two entries with the same position are identical, and so are all entries before them (log matching, §3.5). Of two
- * logs, the more up to date has the higher last term, or is longer if the terms are equal (§3.6.1). Comparing only
- * lengths would lose committed entries.
+ * logs, the one with the higher last term is more up to date. If the terms are equal, the longer log wins (§3.6.1).
+ * Comparing only lengths would lose committed entries.
  */
 
 /** A node's ID. Never reused, not even for the same machine with a new disk. */

@@ -103,7 +103,7 @@ export const send = (state: State, to: NodeId, message: Message, after: Durabili
 /** The `cause` of an error that a restart would not fix. */
 export const lasting = "the node would stop again after a restart"
 
-/** Throws because continuing could lose acknowledged data. The driver stops the node with `Fatal`. */
+/** Throws, for use where continuing could lose acknowledged data. The driver stops the node with `Fatal`. */
 export const halt = (reason: string, cause?: typeof lasting): never => {
   throw new Error(`raft: ${reason}`, cause && { cause })
 }

@@ -1,6 +1,6 @@
 /**
- * The actions that the engine requests from its driver. Writes form a single queue. An output that depends on a write
- * references it in `after`.
+ * The actions that the engine requests from its driver. Writes form a single queue. An output names the write that it
+ * depends on in `after`.
  */
 import type { WriteId } from "./Durability.ts"
 import type { Boundary, MembershipEntry, Run, Snapshot } from "./Log.ts"
@@ -100,8 +100,9 @@ export interface Indeterminate {
 }
 
 /**
- * The read may be served once `index` is applied, and before `validUntil` on the input clock (infinity: no deadline).
- * The driver must read the state first and then check the clock, because the process may be suspended in between.
+ * The read may be served once `index` is applied, and before `validUntil` (comparable to an input's `now`; infinity: no
+ * deadline). The driver must read the state first and then check the clock, because the process may be suspended in
+ * between.
  */
 export interface ReadReady {
   readonly _tag: "ReadReady"
@@ -169,7 +170,7 @@ export interface ChangeRefused {
  */
 export type ChangeRefusal = "NotLeader" | "Pending" | "Stale" | "Invalid"
 
-/** This node can no longer observe the outcome of a membership change. It may or may not take effect. */
+/** This node can no longer observe the outcome of a membership change. The change may still take effect. */
 export interface ChangeUnknown {
   readonly _tag: "ChangeUnknown"
   readonly request: Handle

@@ -2,13 +2,13 @@
  * Peer metadata and cluster identity, as exchanged in handshakes and tracked by each node.
  *
  * Logs are compared only by index and term, so the logs of two clusters can look identical. Each cluster therefore has
- * a cluster ID (`origin`): a random number from 2 to 2⁵³ − 1 that its first leader writes into a membership entry.
+ * a cluster ID (`origin`): a random number from 2 to 2⁵³ − 1 that the first leader writes into a membership entry.
  */
 import type { NodeId } from "./LogPosition.ts"
 
 /** The cluster identity that a node advertises. */
 export interface Past {
-  /** The confirmed cluster ID. 1 for a log without one, as written by older versions; 0 for an empty log. */
+  /** The confirmed cluster ID, or 1 if the log has no ID (as in older versions), or 0 if the log is empty. */
   readonly origin: number
   /** A checksum of the configured initial members while the log is empty, otherwise 0. */
   readonly founders: number
@@ -19,11 +19,11 @@ export interface Peer {
   readonly id: NodeId
   /** The peer's disk ID. */
   readonly incarnation: number
-  /** `undefined` if the peer's version does not send it. */
+  /** `undefined` if the peer's version sends no cluster identity. */
   readonly past?: Past | undefined
 }
 
-/** Why this node rejects a peer, or why the two cannot bootstrap a cluster together. */
+/** Why this node rejects a peer, or why the two nodes cannot bootstrap a cluster together. */
 export interface Objection {
   readonly id: NodeId
   readonly sentence: string

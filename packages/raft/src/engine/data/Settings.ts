@@ -31,13 +31,18 @@ export interface Settings {
   readonly maxEntriesPerMessage: number
   /** The maximum number of unacknowledged entries per follower. Default: 8,192. */
   readonly maxEntriesInFlight: number
-  /** The maximum bytes of unacknowledged entries per follower. A larger entry is sent alone. Default: 32 MiB. */
+  /**
+   * The maximum bytes of unacknowledged entries per follower. An entry over the limit is sent alone. Default: 32 MiB.
+   */
   readonly maxBytesInFlight: number
   /**
    * The maximum number of accepted but unapplied entries. Further proposals are rejected with `Busy`. Default: 16,384.
    */
   readonly maxEntriesOutstanding: number
-  /** The maximum bytes of accepted but unapplied entries. A larger batch is accepted alone. Default: 64 MiB. */
+  /**
+   * The maximum bytes of accepted but unapplied entries. A batch over the limit is accepted only if no other is
+   * outstanding. Default: 64 MiB.
+   */
   readonly maxBytesOutstanding: number
   /** The maximum number of entries dispatched to the state machine but not yet applied. Default: 4,096. */
   readonly maxEntriesApplying: number

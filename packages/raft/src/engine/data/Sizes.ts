@@ -100,7 +100,7 @@ export const add = (sizes: Sizes, last: Index, to: Index, bytes: number): Sizes 
   return thin([...base, ...start, mark])
 }
 
-/** Drops every other mark in the older half when there are too many. */
+/** Drops every other mark in the older half once the list exceeds `maxMarks`. */
 const thin = (sizes: Sizes): Sizes =>
   sizes.length <= maxMarks
     ? sizes

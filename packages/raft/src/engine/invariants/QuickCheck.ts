@@ -2,7 +2,7 @@
  * A cheap sufficient condition for all invariants.
  *
  * Nearly every step only appends entries, serves reads or advances a few indexes. For such a step, these comparisons
- * imply every invariant. They are not a necessary condition: a step that fails them gets the full check.
+ * imply every invariant. The converse does not hold, so a step that fails the comparisons gets the full check.
  */
 import type { Durability } from "../data/Durability.ts"
 import * as Log from "../data/Log.ts"

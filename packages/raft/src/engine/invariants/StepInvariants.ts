@@ -38,13 +38,11 @@ type Of<T extends Tag> = Extract<Output, { readonly _tag: T }>
 
 const isOf = <T extends Tag>(output: Output, tag: T): output is Of<T> => output._tag === tag
 
-/** Whether a predicate holds for all outputs with this tag. */
 const all = <T extends Tag>({ outputs }: Step, tag: T, holds: (output: Of<T>) => boolean): boolean => {
   for (const output of outputs) if (isOf(output, tag) && !holds(output)) return false
   return true
 }
 
-/** The last output with this tag that matches a predicate. */
 const last = <T extends Tag>({ outputs }: Step, tag: T, predicate: (output: Of<T>) => boolean): Of<T> | undefined => {
   for (let i = outputs.length - 1; i >= 0; i--) {
     const output = outputs[i]
@@ -202,7 +200,7 @@ export const ofStep: InvariantSet<Step> = {
   ) => {
     if (!isLeader(after) || after.commit === before.commit) return true
     const { durability, id, log, role } = after
-    // Use the old membership. A membership appended in this step either follows the commit, or needs more votes.
+    // Use the old membership. A membership appended in this step either came after the commit or needs a larger quorum.
     const held = Quorum.reached(
       Log.membership(before.log),
       (voter) => voter === id ? durability.durable : Progress.find(role.progress, voter)?.match ?? 0

@@ -17,8 +17,9 @@ export const Member = Schema.Struct({
   /** Application-defined metadata, such as a zone, replicated to all nodes. Raft does not interpret it. */
   metadata: Schema.optionalKey(Schema.Record(Schema.String, Schema.String)),
   /**
-   * The election priority. The highest-priority node starts an election first, and each lower rank waits one more
-   * election timeout. A node with priority 0 never starts an election by itself. Default: 1.
+   * The election priority. The highest-priority node starts an election first, and a node waits one more election
+   * timeout for each distinct voter priority above its own. A node with priority 0 never starts an election by itself.
+   * Default: 1.
    */
   priority: Schema.optionalKey(Schema.Natural),
   /** A witness votes and stores the log's terms and memberships, but no payloads, so it never leads or serves reads. */

@@ -10,7 +10,7 @@ import { Member } from "./Member.ts"
 /** The maximum length of a node ID on the wire, in UTF-8 bytes. */
 export const maxIdBytes = 255
 
-/** The maximum JSON size of a member's metadata. Every node holds it in memory and in each membership. */
+/** The maximum JSON size of a member's metadata. Every node holds a copy in each membership, in memory. */
 export const maxMetadataBytes = 4096
 
 const maxAddressBytes = 1024
@@ -26,7 +26,7 @@ const utf8Length = (text: string): number => {
 
 const quote = (text: string): string => JSON.stringify(text.length > 40 ? `${text.slice(0, 40)}…` : text)
 
-/** Returns the validation error for a node ID, or `undefined` if it is valid. */
+/** The validation error for a node ID, or `undefined` if it is valid. */
 export const ofId = (id: string): string | undefined => {
   if (id === "") return "a member has an empty id"
   if (utf8Length(id) > maxIdBytes) return `the id ${quote(id)} is longer than ${maxIdBytes} bytes`
@@ -41,7 +41,7 @@ const endpoint = /^(?:\[([^\]]*)\]|([^:/]*)):(\d+)$/
 const wildcardHost = /^(?:\*|(?:::ffff:)?(?:0x0+|[0:.])+)$/i
 
 /**
- * Returns the validation error for an address, or `undefined` if it is valid. Addresses are transport-specific, so only
+ * The validation error for an address, or `undefined` if it is valid. Addresses are transport-specific, so only
  * the `host:port` form is checked in detail.
  */
 export const ofAddress = (address: string): string | undefined => {
@@ -64,7 +64,7 @@ export const ofAddress = (address: string): string | undefined => {
 
 const matchesSchema: (member: unknown) => boolean = Schema.is(Member)
 
-/** Returns the validation error for a member, or `undefined` if it is valid. */
+/** The validation error for a member, or `undefined` if it is valid. */
 export const ofMember = (member: Member): string | undefined => {
   if (member.id === "") return "a member has an empty id"
   const { priority = 1 } = member
@@ -79,7 +79,7 @@ export const ofMember = (member: Member): string | undefined => {
     : undefined
 }
 
-/** Returns the first validation error for the `named` members, given `all` members of the resulting cluster. */
+/** Validates the new or changed members (`named`) against `all` resulting members. Returns the first error. */
 export const ofMembers = (named: ReadonlyArray<Member>, all: ReadonlyArray<Member>): string | undefined => {
   for (const member of named) {
     const error = ofMember(member)

@@ -28,7 +28,7 @@ export interface Membership {
   readonly outgoing: ReadonlyArray<NodeId>
   /** The members of a joint configuration that are being removed. */
   readonly departing: ReadonlyArray<Member>
-  /** Learners to promote once they have caught up, by the current leader or a later one. */
+  /** Learners that the current leader, or a later one, promotes once they have caught up. */
   readonly promoting: ReadonlyArray<NodeId>
   /**
    * The target of a pending `Replace`. It takes effect once all promoting learners have caught up. A leader on an older
@@ -44,7 +44,7 @@ export interface Membership {
   readonly origin?: number
   /**
    * The agreed election timeout: the minimum of the members' settings. A node with this membership waits at least this
-   * long before voting for another leader, even after restarting with a shorter setting. Leases rely on it.
+   * long before voting for another leader, even after restarting with a shorter setting. Leases rely on that wait.
    */
   readonly electionTimeout?: number
   /**
@@ -94,7 +94,7 @@ export const find = ({ departing, members }: Membership, id: NodeId): Member | u
 /** Whether `id` is a witness, which stores no payloads. */
 export const isWitness = (membership: Membership, id: NodeId): boolean => find(membership, id)?.isWitness === true
 
-/** Whether `id` has a priority above 0, which it needs to start an election by itself. */
+/** Whether `id` may start an election by itself, which requires a priority above 0. */
 export const mayLead = (membership: Membership, id: NodeId): boolean => priority(membership, id) > 0
 
 /** The effective election priority of `id`. */

@@ -1,10 +1,10 @@
 /**
  * Membership transitions (chapter 4).
  *
- * `begin` returns the first membership that the leader appends for a change. If the voters change, it is a joint
- * configuration, and `leave` returns the final one (§4.3). New nodes always catch up before they vote. `AddVoter` and
- * `Promote` wait for one learner (`promote`). `Replace` waits for all new voters and promotes them together
- * (`takeOver`).
+ * `begin` returns the first membership that the leader appends for a change. If the voters change, that membership is a
+ * joint configuration, and `leave` returns the final membership (§4.3). New nodes always catch up before they vote.
+ * `AddVoter` and `Promote` wait for one learner (`promote`). `Replace` waits for all new voters and promotes them
+ * together (`takeOver`).
  */
 import type { NodeId } from "../LogPosition.ts"
 import { isSameDescription, type Member, priorityOf, sortById } from "./Member.ts"
@@ -188,5 +188,5 @@ export const forced = (current: Membership, leader: NodeId, survivors: ReadonlyA
 /** Leaves a joint configuration, keeping only the new voters (§4.3). */
 export const leave = (joint: Membership): Membership => ({ ...joint, outgoing: [], departing: [] })
 
-// `effect-raft/engine` exports both files as one `Membership` module.
+// `effect-raft/engine` exports this file and `Membership.ts` as one `Membership` module.
 export * from "./Membership.ts"

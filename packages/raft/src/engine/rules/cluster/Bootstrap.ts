@@ -35,13 +35,13 @@ export const waitsToBeAdded = (state: State): boolean => {
 }
 
 /**
- * Whether the bootstrap rules allow this node to vote for a candidate. If both logs are empty, they forbid the vote
+ * Whether the bootstrap rules allow this node to vote for a candidate. If both logs are empty, the vote is forbidden
  * when a cluster already exists or the initial members differ.
  */
 export const allowsBootstrap = (state: State, last: LogPosition, { past }: Receive): boolean =>
   last.index > 0 || !isEmpty(state) || (!belongsElsewhere(state) && !hasOtherInitialMembers(state, past?.founders ?? 0))
 
-/** Whether both nodes have empty logs and different initial members. */
+/** Whether this node and a peer have empty logs and different initial members. */
 export const hasOtherInitialMembers = (state: State, founders: number): boolean => {
   const own = isEmpty(state) ? identityOf(state).founders : 0
   return own !== 0 && founders !== 0 && founders !== own

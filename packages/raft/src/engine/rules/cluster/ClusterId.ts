@@ -21,7 +21,6 @@ import type { State } from "../../data/State.ts"
 /** The value advertised for a non-empty log without a cluster ID. */
 export const unknownOrigin = 1
 
-/** The node's in-memory identity state. */
 export const identityOf = ({ identity = unidentified }: State): Identity => identity
 
 export const update = (state: State, change: Partial<Identity>): State => ({
@@ -59,7 +58,6 @@ export const isConfirmationDue = (state: State): boolean => {
   return entry !== undefined && (entry.index <= commit || entry.membership.origin === identity?.told)
 }
 
-/** Rewrites the log boundary with a different membership. */
 export const rewriteBoundary = (state: State, membership: Membership.Membership): Next => {
   const boundary = { ...state.log.boundary, membership }
   const [rewritten, written] = write({ ...state, log: { ...state.log, boundary } }, { boundary })
@@ -108,7 +106,8 @@ const fromLeadersAndCandidates: ReadonlyArray<Message["_tag"]> = [
 
 /**
  * Whether a message passes the cluster ID check. A node with a confirmed ID ignores other clusters, and ignores leaders
- * and candidates that have not confirmed the same ID. An initial member that lost the first election can still respond.
+ * and candidates that have not confirmed the same ID. Other messages need no confirmed ID, so an initial member that
+ * lost the first election can still respond.
  */
 export const isAccepted = ({ log }: State, { message, past }: Receive): boolean => {
   const origin = confirmedOrigin(log)

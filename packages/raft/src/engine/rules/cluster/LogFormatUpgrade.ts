@@ -23,8 +23,8 @@ const diskOf = (state: State, member: Membership.Member): number | undefined => 
 }
 
 /**
- * The members not known to support format 1. A member with no known disk ID has never participated and is excluded;
- * otherwise one missing node would block the upgrade of a new cluster.
+ * The members not known to support format 1. A member with no known format or disk ID has never participated and is
+ * excluded; otherwise one missing node would block the upgrade of a new cluster.
  */
 export const cannotReadFormat = (state: State): ReadonlyArray<NodeId> => {
   const { readers } = identityOf(state)
@@ -38,7 +38,7 @@ export const cannotReadFormat = (state: State): ReadonlyArray<NodeId> => {
 
 /**
  * Whether the leader expects a connected member's disk ID soon. The upgrade entry records the disk IDs of all members
- * with a log, because afterwards a log without a cluster ID is accepted only from those disks.
+ * with a log, because afterwards a peer whose log has no cluster ID is accepted only if its disk ID is recorded.
  */
 const isDiskExpected = (state: State): boolean =>
   state.role._tag === "Leader" && state.incarnation !== undefined
@@ -95,7 +95,6 @@ export const upgradedMembership = (state: State): Membership.Membership => {
   return { ...Membership.record(membership, (id) => disks.get(id)), format: 1, origin, electionTimeout }
 }
 
-/** Records the log formats supported by this node and its peers. */
 export const learnFormats = (state: State, readers: ReadonlyArray<Reader>): State => {
   const known = new Map(identityOf(state).readers.map((reader) => [reader.id, reader]))
   const isKnown = ({ electionTimeout, format, id }: Reader) => {

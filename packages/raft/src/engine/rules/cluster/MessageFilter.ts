@@ -3,7 +3,7 @@
  *
  * A member is identified by its node ID and disk ID. A node that uses a member's ID with a different disk has lost that
  * member's votes and acknowledged entries, and must not be counted as that member (openraft#2002). A node removed by a
- * forced membership (`LastResort`) may not have received its removal, so it is notified.
+ * forced membership (`LastResort`) may be unaware of the removal, so the leader notifies it.
  */
 import type { Receive } from "../../data/Input.ts"
 import * as Log from "../../data/Log.ts"
@@ -28,7 +28,6 @@ export const rejectMessage = (state: State, receive: Receive): Next | undefined 
   return ClusterId.isAccepted(state, receive) ? undefined : next(state)
 }
 
-/** Whether the sender's disk ID differs from the recorded one. */
 export const hasDiskMismatch = (state: State, { incarnation, message: { from } }: Receive): boolean =>
   incarnation !== undefined && hasOtherDisk(state, from, incarnation)
 
@@ -70,8 +69,8 @@ export const recordDisk = (state: State, { incarnation, message: { from } }: Rec
 
 /**
  * Handles a notice that this node no longer belongs to the cluster. On a disk ID mismatch the node stops, because it
- * lacks the old disk's votes and acknowledged entries. After a forced removal it has already adopted the message's
- * term, which fences it (`Roles.isFenced`).
+ * lacks the old disk's votes and acknowledged entries. After a forced removal the node has already adopted the
+ * message's term, which fences it (`Roles.isFenced`).
  */
 export const onDisowned = (state: State, { from, incarnation, reason }: Disowned): Next => {
   const isForThisDisk = reason === "Incarnation" && incarnation !== undefined && incarnation === state.incarnation

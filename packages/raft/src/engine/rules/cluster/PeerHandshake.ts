@@ -11,7 +11,7 @@ type Handshake = Pick<Peer, "id" | "incarnation" | "past">
 
 /**
  * Returns the reason for rejecting a peer, with advice for the operator, or `undefined` to accept it. An inbound
- * connection from a member with a replaced disk is accepted, so that the leader can instruct it to stop.
+ * connection from a member with a replaced disk is accepted, so that the leader can instruct that member to stop.
  */
 export const validatePeer = (
   { id: own, log }: State,
@@ -35,7 +35,7 @@ export const validatePeer = (
     : undefined
 }
 
-/** Why this node rejects the peer, or why the two cannot bootstrap a cluster together. */
+/** Why this node rejects the peer, or why the two nodes cannot bootstrap a cluster together. */
 const conflictWith = (state: State, peer: Handshake, isDialled: boolean): string | undefined =>
   validatePeer(state, peer, isDialled) ?? (Bootstrap.hasOtherInitialMembers(state, peer.past?.founders ?? 0)
     ? `${peer.id} has different initial members than ${state.id}. Give every initial member exactly the same list.`
@@ -69,8 +69,8 @@ export const recordPeer = (state: State, peer: Peer, isDialled: boolean): State 
 }
 
 /**
- * Stores the disk ID of a member that runs an older version. Once the cluster has an ID, a log without that ID is
- * accepted only from a disk recorded in the membership.
+ * Stores the disk ID of a member that runs an older version. Once the cluster has an ID, a peer whose log lacks that ID
+ * is accepted only if the membership records its disk ID.
  */
 const rememberDisk = (state: State, { id, incarnation, past }: Peer): State => {
   const { disks = [] } = identityOf(state)

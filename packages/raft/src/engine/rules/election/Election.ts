@@ -65,7 +65,7 @@ export const onFollowerTimer = (state: State<Follower>, { peerDown }: Timer): Ne
 
 /**
  * Starts a pre-vote, counting this node's own vote. A node that was notified of its removal also sends the request to
- * the current members, so that their leader sends it the rest of the log.
+ * the current members, to get the rest of the log from their leader.
  */
 const startPreVote = (state: State): Next => {
   const preCandidate = becomePreCandidate(state)
@@ -95,8 +95,8 @@ const becomePreCandidate = (state: State): State<PreCandidate> => {
 }
 
 /**
- * Ends a bootstrap pre-vote after waiting for unresponsive members. If any member rejected it, the node waits for a
- * leader and retries.
+ * Ends a bootstrap pre-vote after waiting for unresponsive members. If any member rejected the pre-vote, the node waits
+ * for a leader and retries.
  */
 const endBootstrapPreVote = (state: State): Next =>
   isUnopposed(state) ? startElection(state, false) : next({ ...state, role: Roles.follower })
@@ -168,9 +168,11 @@ const startElection = (state: State, isTransfer: boolean): Next => {
 
 /**
  * Handles a leadership transfer to this node (§3.10). The node skips the pre-vote, which voters with an active leader
- * would reject. A delayed request has no effect, because the term or last entry has changed. A busy node ignores the
- * request, and the old leader continues. A node that needs a different application version accepts, so that it can
- * transfer leadership to a better target. A leader on an older version cannot select that target itself.
+ * would reject. A delayed request has no effect, because the term or last entry has changed.
+ *
+ * A busy node (obstacle `Work`) ignores the request, so the old leader stays. A node that needs a different application
+ * version cannot serve either, but accepts and then passes leadership on. The reason is that a leader on an older
+ * version cannot select a better target itself.
  */
 export const onTimeoutNow = (state: State, { from, last }: TimeoutNow): Next =>
   Membership.isVoter(Log.membership(state.log), state.id) && Roles.mayStartElection(state)
@@ -212,8 +214,8 @@ export const countVotes = (state: State): Next | undefined => {
 
 /**
  * Appends the first entry of the leader's term. Until that entry commits, the leader's commit index may be stale
- * (§3.6.2, §6.4). In a new cluster the entry holds the membership and cluster ID, if all initial members support the
- * format.
+ * (§3.6.2, §6.4). In a new cluster the entry holds the membership and cluster ID, if all initial members support log
+ * format 1.
  */
 const openTerm = (state: State): Next => {
   const membership = Bootstrap.isBootstrapping(state) && LogFormatUpgrade.isUpgradeDue(state)

@@ -6,7 +6,7 @@
  * own pre-vote. The hint may be wrong, so a quorum must suspect the leader before any term changes.
  *
  * The followers receive the hint at the same time. To avoid a split vote, each starts its pre-vote in its own time
- * slot, ordered by priority and then by ID. A follower with a shorter log only wastes its slot.
+ * slot, ordered by priority and then by ID. If a follower's log is too short to win, only its slot is lost.
  */
 import * as Log from "../../data/Log.ts"
 import type { NodeId } from "../../data/LogPosition.ts"
@@ -69,7 +69,7 @@ export const awaitNextSlot = (state: State): State =>
   usesSlots(state) ? { ...state, electionDeadline: state.now + contenders(state).length * slotLength(state) } : state
 
 /**
- * Delays this node's next slot after it granted a pre-vote, because the requester must fsync before it requests votes.
+ * Delays this node's next slot after granting a pre-vote, to give the requester time to fsync and request votes.
  * If two nodes run pre-votes concurrently, a node with a shorter log or a later slot abandons its attempt.
  */
 export const yieldTo = (state: State, { from, last }: RequestPreVote): State => {

@@ -21,7 +21,7 @@ export const confirmedRound = (state: State<Leader>): number =>
   Quorum.reachedByOthers(state, state.role.sequence, (progress) => progress?.acknowledged ?? 0)
 
 /**
- * The start time of the oldest round that no quorum has acknowledged, or the current time if there is no such round.
+ * The start time of the oldest round that no quorum has acknowledged, or `now` if there is no such round.
  */
 const oldestUnconfirmedAt = (state: State<Leader>): number => {
   const confirmed = confirmedRound(state)
@@ -31,8 +31,8 @@ const oldestUnconfirmedAt = (state: State<Leader>): number => {
 /**
  * The check-quorum deadline: the leader steps down one election timeout after its last contact with a quorum (§6.2).
  *
- * A paused leader sent no heartbeats for members to acknowledge. In that case the timeout starts one heartbeat interval
- * before the first unacknowledged round.
+ * While the leader's process is paused, members get no heartbeats to acknowledge. The timeout therefore starts no
+ * earlier than one heartbeat interval before the first unacknowledged round.
  */
 export const quorumDeadline = (state: State<Leader>): number => {
   const { electionTimeout, heartbeatInterval } = state.settings

@@ -2,7 +2,7 @@
  * Leadership transfer (§3.10).
  *
  * The leader replicates its log to the target, stops accepting commands once the target has nearly caught up, and sends
- * `TimeoutNow`. Delivery is not acknowledged, so only a leader in a later term proves success. If no such leader
+ * `TimeoutNow`. That message is not acknowledged, so only a leader in a later term proves success. If no such leader
  * appears within an election timeout, the old leader resumes.
  */
 import type { TransferLeadership } from "../../data/Input.ts"
@@ -21,7 +21,6 @@ const transferFailed = (request: number, reason: TransferRefusal): Output => ({
   reason
 })
 
-/** Rejects a transfer on a non-leader. */
 export const rejectTransfer = (state: State, { request }: TransferLeadership): Next =>
   next(state, transferFailed(request, "NotLeader"))
 
@@ -82,7 +81,7 @@ const prepare = (state: State<Leader>, transfer: Transfer): Next | undefined => 
     return next({ ...state, transfer: { ...transfer, waitsUntil: now + electionTimeout } })
   }
   const last = Log.lastPosition(log)
-  // Suspend the lease: a delayed `TimeoutNow` can elect the target until an entry that the target lacks is committed.
+  // Suspend the lease: a delayed `TimeoutNow` can still elect the target, until a newer entry commits.
   const lease = { ...role.lease, index: log.last + 1 }
   const sent = { ...transfer, leadsUntil: Math.min(deadline, now + electionTimeout), isAsked: true }
   const transferring = { ...state, transfer: sent, role: { ...role, lease } }

@@ -22,8 +22,8 @@ export const awaitLeader = <R extends Role>(state: State<R>): State<R> => {
 }
 
 /**
- * The effective election timeout. Leases rely on the agreed timeout in the log, so it overrides a shorter local
- * setting.
+ * The effective election timeout. The agreed timeout in the log overrides a shorter local setting, because leases rely
+ * on the agreed timeout.
  */
 export const electionTimeoutOf = ({ log, settings }: State): number =>
   Math.max(settings.electionTimeout, Log.membership(log).electionTimeout ?? 0)
@@ -35,7 +35,6 @@ export const randomElectionDeadline = (state: State): readonly [number, Chance.S
   return [now + wait + Membership.rank(Log.membership(log), id) * electionTimeout, next]
 }
 
-/** Updates the leader's progress for one member. */
 export const updateMember = (
   state: State<Leader>,
   id: NodeId,
@@ -58,7 +57,6 @@ export const failPendingRequests = ({ role }: State): ReadonlyArray<Output> => {
   return reads
 }
 
-/** Rejects a membership change on a non-leader. */
 export const changeNeedsLeader = (request: Handle): Output => ({
   _tag: "ChangeRefused",
   request,
@@ -67,9 +65,9 @@ export const changeNeedsLeader = (request: Handle): Output => ({
 })
 
 /**
- * Whether this node's term is in a newer epoch than its log, so that it lacks a forced membership (`LastResort`). That
- * membership may exclude this node, so the node stays out of elections until a leader of the new epoch has updated its
- * log. A new node without any membership is not fenced.
+ * Whether this node's term is in a newer epoch than its log, which means that the log lacks a forced membership
+ * (`LastResort`). That membership may exclude this node, so the node stays out of elections until a leader of the new
+ * epoch has updated its log. A new node without any membership is not fenced.
  */
 export const isFenced = ({ log, term }: State): boolean =>
   epochOf(term) > epochOf(Log.lastTerm(log)) && Log.membership(log).members.length > 0
@@ -92,11 +90,11 @@ export const mayStartElection = (state: State): boolean => {
 }
 
 /**
- * Whether the state machine is still restoring a snapshot. Until then, this node could not serve requests as leader.
+ * Whether the state machine is still restoring a snapshot. Meanwhile, this node could not serve requests as leader.
  */
 export const isRestoring = ({ applied, snapshot }: State): boolean => applied < snapshot.index
 
-/** Converts this node to a follower. A former leader first waits a full election timeout. */
+/** Converts this node to a follower. A former leader restarts its election timer. */
 const becomeFollower = (state: State): State<Follower> => {
   const steppedDown: State<Follower> = { ...state, role: follower, leader: undefined }
   return state.role._tag === "Leader" ? awaitLeader(steppedDown) : steppedDown
@@ -111,14 +109,14 @@ export const adoptTerm = (state: State, term: Term): Next => {
 /** Steps down within the current term, keeping the vote. */
 export const stepDown = (state: State): Next => next(becomeFollower(state), ...failPendingRequests(state))
 
-/** When this node last promised to reject candidates for an election timeout. A lease may rely on it (§6.4.1). */
+/** When this node last promised to reject candidates for an election timeout. Leases rely on the promise (§6.4.1). */
 export const promisedAt = (state: State): number => state.promisedAt ?? state.heardLeaderAt
 
 /** `promisedAt` after a message from the leader. A message that waives the lease does not revoke an earlier promise. */
 export const promisedAfter = (state: State, message: AppendEntries | InstallSnapshot): number =>
   message._tag === "AppendEntries" && message.waivesLease === true ? promisedAt(state) : state.now
 
-/** Follows the leader of the current term. A candidate has lost the election, and keeps its vote. */
+/** Follows the leader of the current term. A candidate thereby concedes the election, but keeps its vote. */
 export const followLeader = (
   state: State,
   message: AppendEntries | InstallSnapshot,

@@ -30,7 +30,7 @@ const maxBacklog = 1000
 
 /**
  * Whether this node has a large apply backlog. After a restart the commit index is unknown, so the whole log counts.
- * Later, the node is behind if it has not applied a commit index received an election timeout ago.
+ * Later, the node is behind if it takes an election timeout or more to apply up to a commit index that it received.
  */
 const isBehind = (state: State): boolean => {
   const { applied, commit, freshAt, heardLeaderAt, log, now, settings, tidings } = state
@@ -40,7 +40,7 @@ const isBehind = (state: State): boolean => {
 }
 
 /**
- * Whether an obstacle delays the election of this node. The delay lets voters of every priority go first.
+ * Whether an obstacle makes this node delay its election, so that voters of every priority go first.
  */
 export const defersElection = (state: State): boolean => {
   const { heardLeaderAt, id, log, now } = state
@@ -97,9 +97,9 @@ export const successorOf = (state: State<Leader>): NodeId | undefined => {
 }
 
 /**
- * The target of an automatic transfer, needed when the leader is blocked or its disk has stalled. A leader that is
- * still applying earlier terms also transfers to a member with a higher applied index. Such a leader won only because
- * no better node could win.
+ * The target of an automatic transfer, needed when the leader's state machine is blocked or its disk has stalled. A
+ * leader that is slow to apply entries of earlier terms also transfers, if the target has a higher applied index. Such
+ * a leader was elected only because no better node could win.
  */
 export const automaticTransferTarget = (state: State<Leader>): NodeId | undefined => {
   const isUnfit = state.isStalled || state.isBlocked === true
@@ -120,8 +120,8 @@ const isLate = ({ applied, now, role, settings, tidings }: State<Leader>): boole
 const maxCooldown = 32
 
 /**
- * Starts the cooldown of a member that ignored `TimeoutNow` or transferred leadership away. It lasts one election
- * timeout, and doubles if the previous cooldown was recent.
+ * Starts the cooldown of a member that ignored `TimeoutNow` or transferred leadership away. The cooldown lasts one
+ * election timeout, and doubles if the previous cooldown was recent.
  */
 export const startCooldown = (state: State, id: NodeId): State => {
   const { now, reluctant = [], settings: { electionTimeout } } = state
@@ -136,6 +136,5 @@ export const clearCooldown = (state: State, id: NodeId): State =>
     ? { ...state, reluctant: state.reluctant.filter((each) => each.id !== id) }
     : state
 
-/** Whether the member is on transfer cooldown. */
 export const isOnCooldown = ({ now, reluctant = [] }: State, id: NodeId): boolean =>
   reluctant.some((each: Reluctance) => each.id === id && now < each.at + each.pause)

@@ -2,17 +2,18 @@
  * Disaster recovery: forced reconfiguration after permanent quorum loss.
  *
  * Raft cannot continue without a quorum, because the lost nodes may have committed entries that no survivor has. Only
- * an operator can confirm that they will not return and accept that loss. The operator's tool compares the survivors'
- * logs (`plan`), shows what may be lost, and sends the plan to the survivor with the most up-to-date log. That node
- * becomes the sole voter. The other survivors catch up from it and then vote again.
+ * an operator can confirm that those nodes will not return, and accept the loss of the entries. The operator's tool
+ * compares the survivors' logs (`plan`), shows what may be lost, and sends the plan to the survivor with the most
+ * up-to-date log. That node becomes the sole voter. The other survivors catch up from it and then vote again.
  *
  * Disaster recovery also applies when a quorum is reachable but cannot elect a leader (`canElect`), for example after
  * disk corruption. A corrupted log is shorter but valid up to its end, so it is compared like any other.
  *
  * If removed nodes return, they must neither be trusted nor continue as a separate cluster. The forced membership
- * therefore starts a new epoch: a term that no earlier election can reach. A node that sees such a term without an
- * entry from that epoch stays out of elections (`Roles.isFenced`), even after a restart, because the term is persisted.
- * A leader sends its term to any non-member from an earlier epoch that contacts it (`MessageFilter`).
+ * therefore starts a new epoch: a term that no earlier election can reach. A node that sees such a term, but has no
+ * entry from that epoch, stays out of elections (`Roles.isFenced`), even after a restart, because the term is
+ * persisted. If a non-member from an earlier epoch contacts the leader, the leader replies with its term
+ * (`MessageFilter`).
  */
 import type { ForceMembership } from "../../data/Input.ts"
 import * as Log from "../../data/Log.ts"
@@ -32,15 +33,14 @@ export interface Summary {
   readonly term: Term
   /** The survivor's last durable entry. */
   readonly last: LogPosition.LogPosition
-  /** The survivor's commit index. */
   readonly commit: Index
   readonly membership: Membership.Membership
   /**
-   * The survivor's last entry before its disk lost part of the log. Such a node stays out of elections until a leader
-   * has repaired its log. Older versions do not report it.
+   * Where the survivor's log ended before its disk lost part of it. Such a node stays out of elections until a leader
+   * has repaired its log. Older versions omit this field.
    */
   readonly lost?: LogPosition.LogPosition
-  /** A committed entry that the survivor is known to lack. It votes only for nodes that have this entry. */
+  /** A committed entry that the survivor is known to lack. The survivor votes only for nodes that have it. */
   readonly lacks?: LogPosition.LogPosition
 }
 
@@ -76,7 +76,7 @@ export interface Plan {
   readonly damaged?: ReadonlyArray<NodeId>
   readonly membership: Membership.Membership
   readonly term: Term
-  /** The leader's last entry. The plan is rejected if the log changes before it is applied. */
+  /** The leader's last entry. The plan is rejected if the log has changed since. */
   readonly last: LogPosition.LogPosition
   /** All entries up to this index are known to be committed and are kept. */
   readonly committed: Index

@@ -34,7 +34,6 @@ export const healthProblem = (state: State<Leader>, membership: Membership.Membe
     : `${change}. Without a response from ${silent} none of them can become leader`
 }
 
-/** Returns the rejection for a change that fails the health check, or `undefined` if it passes. */
 export const checkChange = (
   state: State<Leader>,
   membership: Membership.Membership

@@ -3,7 +3,8 @@
  *
  * A membership takes effect as soon as it is appended; if its entry is truncated, the previous membership applies
  * again. To change the voters, the leader first appends a joint configuration, which needs a majority of both old and
- * new voters. Once that commits, it appends the new configuration (§4.3). Two disjoint quorums therefore never exist.
+ * new voters. Once that commits, the leader appends the new configuration (§4.3). Two disjoint quorums therefore never
+ * exist.
  *
  * Only one change runs at a time, and no change starts before the leader has committed an entry from its own term.
  * Otherwise a leader with a stale commit index could start a second change concurrently with an earlier change.
@@ -43,7 +44,6 @@ const rejection = (request: number, reason: ChangeRefusal, detail: string): Chan
   detail
 })
 
-/** Rejects a membership change on a non-leader. */
 export const rejectChange = (state: State, { request }: ChangeMembership): Next =>
   next(state, Roles.changeNeedsLeader(request))
 
@@ -64,7 +64,8 @@ const isCurrent = (log: Log.Log, expected: Index): boolean =>
   && (expected <= log.boundary.index || log.memberships.some(({ index }) => index === expected))
 
 /**
- * Accepts a change unless another is in progress. The change first waits for any entry that records disk IDs to commit.
+ * Accepts a change unless another is in progress. If an entry that records disk IDs is uncommitted, the change waits
+ * for it.
  */
 export const onChangeMembership = (state: State<Leader>, input: ChangeMembership): Next => {
   const { change, expected, ignoresHealth = false, request } = input
@@ -177,7 +178,7 @@ const recordDisks = (state: State): Next | undefined => {
   return isKnown && isDue ? appendMembership(state, Membership.record(membership, seen)) : undefined
 }
 
-/** Appends the log format upgrade once all members support it. New entry kinds may follow. */
+/** Appends the log format upgrade once all members support it. New entry kinds are allowed from then on. */
 const upgradeLogFormat = (state: State): Next | undefined =>
   isLeader(state) && isSettled(state) && LogFormatUpgrade.isUpgradeDue(state)
     ? appendMembership(state, LogFormatUpgrade.upgradedMembership(state))
@@ -218,8 +219,8 @@ const releaseRemoved = (state: State): Next | undefined => {
 }
 
 /**
- * Handles a pre-vote from a node that missed its removal while offline, by replicating to it for one election timeout.
- * The node must advertise this cluster's ID, or it would receive a foreign cluster's log.
+ * Handles a pre-vote from a node that was removed while offline. The leader replicates to the node for one election
+ * timeout. The node must advertise this cluster's ID, or it would receive a foreign cluster's log.
  */
 export const serveRemoved = (state: State<Leader>, { message: { from }, past }: Receive): State<Leader> => {
   const { log, now, role, settings: { electionTimeout } } = state
@@ -232,8 +233,8 @@ const isOfThisCluster = ({ log }: State, past: Receive["past"]): boolean =>
   past !== undefined && past.origin === ClusterId.confirmedOrigin(log)
 
 /**
- * The committed membership for a removed node that requests votes, or `undefined` for any other node. Every node sends
- * it, not just the leader, because the removed node may have no address of any current member.
+ * The committed membership to send to a removed node that requests a pre-vote, or `undefined` for any other requester.
+ * Followers send it too, because the removed node may have no address of any current member.
  */
 export const membershipFor = (
   state: State,
@@ -245,7 +246,6 @@ export const membershipFor = (
   return isRemoved && committed.voters.length > 0 && isOfThisCluster(state, past) ? committed : undefined
 }
 
-/** Reports a completed change to its caller. */
 const reportChangeDone = (state: State): Next | undefined => {
   if (!isLeader(state) || state.role.change === undefined || !isSettled(state)) return undefined
   const { change, request } = state.role.change

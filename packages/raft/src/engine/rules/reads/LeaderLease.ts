@@ -5,8 +5,8 @@
  * quorum therefore gives the leader a lease from the start of that round. This assumes bounded clock drift, and
  * `maxClockDrift` shortens the lease accordingly.
  *
- * This lease promise delays failover (`FastFailover`), so the leader requests it only while lease reads are in use. At
- * other times its messages waive the lease.
+ * The promise to reject candidates (the lease promise) delays failover (`FastFailover`), so the leader requests it only
+ * while lease reads are in use. At other times its messages waive the lease.
  */
 import * as Log from "../../data/Log.ts"
 import * as Membership from "../../data/membership/Membership.ts"
@@ -32,7 +32,8 @@ export const request = (state: State<Leader>): State<Leader> => {
 
 /**
  * How long members reject other candidates after leader contact, as agreed in the log. `undefined` until they have
- * agreed. If the driver does not report log formats, all nodes must have the same settings.
+ * agreed. With a driver that reports no log formats, the local setting applies, so all nodes must have the same
+ * settings.
  */
 const agreedTimeout = (state: State): number | undefined =>
   Log.membership(state.log).electionTimeout

@@ -6,8 +6,9 @@
  * an entry from its own term commits, so the read index is never below that entry.
  *
  * Any node can serve a read: it requests the read index from the leader and waits until it has applied that entry.
- * Requests are retried until there is a response, which is safe because the read precedes every attempt. Each request
- * carries a random nonce in `round`, so that a response to a read from before a restart cannot match.
+ * Requests are retried until there is a response, which is safe because every attempt is sent after the read arrived.
+ * Each request carries a random nonce in `round`, so that a delayed response cannot match a different read after a
+ * restart.
  */
 import * as Chance from "../../data/Chance.ts"
 import type { Read } from "../../data/Input.ts"
@@ -29,7 +30,7 @@ import * as LeaderLease from "./LeaderLease.ts"
 
 // ---- on the leader ----
 
-/** Returns the time until which a read may skip the heartbeat round, and the state with the lease requested. */
+/** Returns the time until which a read may skip the heartbeat round, and the state, which records any lease read. */
 const skipRound = (
   state: State<Leader>,
   { isLease, isOptimistic }: Read | RequestRead

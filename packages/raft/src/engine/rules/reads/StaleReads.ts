@@ -43,7 +43,6 @@ export const freshUntil = ({ applied, freshAt, log, tidings }: State): number =>
     ? Math.max(freshAt, tidings.at)
     : freshAt
 
-/** Updates `tidings` and `freshAt`. */
 export const updateFreshness = (state: State): Next | undefined => {
   const freshAt = freshUntil(state)
   const tidings = isLeader(state) ? ownCommit(state) : state.tidings
@@ -52,7 +51,7 @@ export const updateFreshness = (state: State): Next | undefined => {
 
 /**
  * The staleness bound of this node's data in milliseconds, or infinity until a leader has reported its commit index.
- * The bound excludes message latency, and the one election timeout during which a deposed leader may keep acting as
- * leader.
+ * The bound excludes message latency. It also excludes the time that a deposed leader keeps acting as leader, up to one
+ * election timeout.
  */
 export const age = (state: State): number => state.now - (updateFreshness(state)?.[0] ?? state).freshAt

@@ -42,7 +42,7 @@ export const replacesCompacted = ({ log: { boundary } }: State, { index, term }:
 const rejectEntries = (state: State, message: AppendEntries): Next => {
   const { index } = message.previous
   if (index <= state.commit) halt(`the leader of term ${message.term} contradicts what is committed at ${index}`)
-  // Record a missing entry that is committed (`lacks`): this node may have acknowledged it before its disk lost it.
+  // If the missing entry is committed, record it in `lacks`: this node may have acknowledged the entry, then lost it.
   const informed = index <= message.commit ? { ...state, lacks: message.previous } : state
   return next(informed, appendReply(state, message, { accepted: false, match: index, ...Log.hint(state.log, index) }))
 }
@@ -69,7 +69,7 @@ export const onAppendEntries = (state: State, message: AppendEntries, received: 
 }
 
 /**
- * Builds the acknowledgement. Entries are acknowledged once they are durable. A heartbeat is acknowledged immediately
+ * Entries are acknowledged once they are durable. A heartbeat is acknowledged immediately
  * with the current durable index, so that a slow disk does not delay leadership confirmation.
  */
 export const acknowledgement = (state: State, message: AppendEntries, agreed: Index): Output => {

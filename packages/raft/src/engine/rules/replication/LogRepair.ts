@@ -3,15 +3,15 @@
  *
  * A leader may have committed those entries by counting this node. If the node voted now, it could elect a leader that
  * lacks them, or become such a leader. The node therefore stays out of elections until its log is as up to date as
- * before. Its new acknowledgements are valid and still count. If a majority is corrupted, no leader can be elected and
- * an operator must intervene (`LastResort`).
+ * before. Its new acknowledgements are valid and still count. If a majority of the logs is corrupted, no leader can be
+ * elected and an operator must intervene (`LastResort`).
  *
  * The leader repairs the log through normal replication. The node restarts in a new term, so it has cast no vote in
  * that term and no leader of that term has its old match index.
  *
  * The latest entries can also be lost silently, as if they had never been written. The leader detects this when the
- * node rejects an append that follows entries it acknowledged (`Progress.isLoss`). That message also identifies a
- * committed entry that the node lacks (`State.lacks`), and the node then votes only for candidates that have it.
+ * node rejects an `AppendEntries` whose `previous` entry the node had acknowledged (`Progress.isLoss`). If that entry
+ * is committed, the node records it (`State.lacks`) and votes only for candidates that have it.
  */
 import * as Log from "../../data/Log.ts"
 import * as LogPosition from "../../data/LogPosition.ts"
@@ -35,8 +35,9 @@ export const requiredOfCandidates = ({ lacks, log }: State): LogPosition.LogPosi
 }
 
 /**
- * Ends the repair once the durable log is as up to date as before the loss. A log that ends in the same term contains
- * all lost entries. A log that ends in a later term matches a leader that had every entry committed before that term.
+ * Ends the repair once the durable log is as up to date as before the loss. A log that ends in the term of the last
+ * lost entry then contains all lost entries. A log that ends in a later term matches a leader that had every entry
+ * committed before that term.
  */
 export const finishRepair = (state: State): Next | undefined => {
   const { durability: { durable }, lacks, log, lost } = state

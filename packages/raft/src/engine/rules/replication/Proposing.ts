@@ -54,7 +54,7 @@ export const onPropose = (state: State<Leader>, { batch, bytes = 0, count, isAwa
   return next({ ...appended, waiters }, { _tag: "Accepted", batch, from, to, term }, written)
 }
 
-/** Whether `count` more entries would exceed the limits on unapplied entries. A single batch always fits. */
+/** Whether `count` more entries would exceed the limits on unapplied entries. Never true if all are applied. */
 export const isFull = ({ applied, log, settings }: State, count: number, bytes: number): boolean => {
   const { maxBytesOutstanding, maxEntriesOutstanding } = settings
   if (log.last > applied && log.last - applied + count > maxEntriesOutstanding) return true
@@ -86,6 +86,5 @@ export const isNearlyCaughtUp = ({ log, now, role, settings }: State<Leader>, id
 export const takesCommands = (state: State): boolean =>
   isLeader(state) && state.applied >= state.role.since && !isPausedForTransfer(state)
 
-/** Rejects commands on a non-leader. They did not happen. */
 export const rejectProposal = (state: State, { batch }: Propose): Next =>
   next(state, { _tag: "Refused", batch, reason: "NotLeader" })

@@ -93,7 +93,6 @@ export const onUnsent = (state: State<Leader>, { from, to }: Unsent): Next =>
 
 // ---- sending ----
 
-/** Sends each member what it is missing. */
 export const sendToMembers = (state: State): Next | undefined => {
   if (!isLeader(state)) return undefined
   const outputs: Array<Output> = []

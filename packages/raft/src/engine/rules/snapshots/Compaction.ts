@@ -4,8 +4,8 @@
  *   startSnapshot ─► the state machine saves it ─► recordSnapshot ─► awaitDurable ─► completeRequests
  *
  * The state machine keeps applying while it saves a snapshot. Once the snapshot is on disk, one write makes it current
- * and compacts the log. Some entries before the snapshot are kept, and more if an active follower needs them, so that a
- * slightly lagging follower needs no snapshot.
+ * and compacts the log. Some entries before the snapshot are kept, so that a slightly lagging follower needs no
+ * snapshot. More are kept if an active follower needs them.
  *
  * Snapshots are due at multiples of `snapshotEntries`, not relative to the previous snapshot. All nodes therefore take
  * the same snapshots, and a new leader can resume a partial transfer. A snapshot that falls due while another is in
@@ -29,7 +29,7 @@ export const onRequestSnapshot = (state: State, { request }: RequestSnapshot): N
 
 /**
  * Whether a snapshot transfer is active. New snapshots are deferred meanwhile, because they would restart the transfer.
- * A transfer to an unresponsive member, or without progress, does not count.
+ * A transfer does not count if it has stalled or the member is unresponsive.
  */
 const isSending = ({ now, role, settings: { electionTimeout } }: State): boolean =>
   role._tag === "Leader"
@@ -107,7 +107,7 @@ const completeRequests = (state: State): Next => {
 /** The state machine's part of a snapshot's metadata. The term and membership come from the log. */
 type Taken = Pick<SnapshotTaken, "index" | "size" | "checksum">
 
-/** Handles a finished snapshot. Ignores it if a snapshot from the leader has superseded it. */
+/** Handles a finished snapshot. Does nothing if a snapshot from the leader has superseded it. */
 export const onSnapshotTaken = (state: State, taken: SnapshotTaken): Next => {
   const { snapshotting } = state
   const isAwaited = snapshotting?.index === taken.index && snapshotting.write === undefined
@@ -121,7 +121,7 @@ const abandonSnapshot = (state: State): Next => {
   return next({ ...state, snapshotting: undefined, snapshotRequests: [...requests, ...state.snapshotRequests] })
 }
 
-/** The boundary at `index`, with the index of the last membership change, whose entry may be compacted. */
+/** The boundary at `index`, with `lastChange` set because that change's entry may be compacted. */
 const boundaryAt = (log: Log.Log, index: Index): Log.Boundary | undefined => {
   const boundary = Log.boundaryAt(log, index)
   if (boundary === undefined || index === log.boundary.index) return boundary

@@ -71,7 +71,7 @@ export const storedBytes = ({ writes }: Receiving, persisted: Durability.WriteId
 const reportProgress = (state: State, message: InstallSnapshot, after: Durability.WriteId = 0): Next => {
   const { receiving } = state
   const received = receiving?.received ?? 0
-  // The reply is sent only after the write `after`, so that write counts as durable.
+  // The reply is sent only once the write `after` completes, so its bytes count as durable.
   const stored = receiving === undefined ? 0 : storedBytes(receiving, Math.max(after, state.durability.persisted))
   return next(
     state,
@@ -88,7 +88,6 @@ const reportProgress = (state: State, message: InstallSnapshot, after: Durabilit
   )
 }
 
-/** Writes a chunk other than the last. */
 const storeChunk = (state: State, message: InstallSnapshot, receiving: Receiving, chunk: Chunk): Next => {
   const [kept, written] = write(state, { chunk })
   const received = chunk.offset + chunk.length

@@ -85,7 +85,6 @@ const chunkMessage = (
     sequence: state.role.sequence
   })
 
-/** Handles a member's report of its snapshot progress. */
 export const onSnapshotReply = (state: State<Leader>, reply: SnapshotReply): Next => {
   if (reply.sequence > state.role.sequence) return next(state)
   return next(Roles.updateMember(state, reply.from, (progress) => {
@@ -98,8 +97,8 @@ export const onSnapshotReply = (state: State<Leader>, reply: SnapshotReply): Nex
 }
 
 /**
- * Updates the transfer after a reply. A reply is *late* if its round started after the last chunk was sent, so every
- * chunk has either arrived or been lost. The first matching row applies.
+ * Updates the transfer after a reply. A reply is *late* if its round started after the last chunk was sent. By then,
+ * every chunk has either arrived or been lost. The first matching row applies.
  *
  * | Contiguous bytes received | Reply | The leader |
  * | --- | --- | --- |
