@@ -194,7 +194,7 @@ const upperCase = (name: string): string => name.replaceAll(/([a-z0-9])([A-Z])/g
 
 const pathOf = (prefix: Path, name: string): Path => [...prefix, ...name.split("_")]
 
-/** Suggests `name` in the style of the name that the user wrote. */
+/** Returns `name` in upper case if the user wrote `given` in upper case. */
 const asWritten = (given: string, name: string): string => given === given.toUpperCase() ? upperCase(name) : name
 
 /** Fails if the setting at `path` would be ignored. */
@@ -294,8 +294,8 @@ export const setting = <A>(name: string, { expected, isSecret, parse, why }: Kin
  * - `isShared`: set it if other software uses the same prefix. An unknown name is then an error only if it resembles a
  *   valid one. Default: `false`.
  *
- * Variables that Kubernetes and Docker inject, whose next segment is `SERVICE`, `PORT`, `NAME` or `ENV`, do not count
- * as unknown.
+ * A name is also accepted if `SERVICE`, `PORT`, `NAME` or `ENV` follows the prefix, because Kubernetes and Docker
+ * inject such variables.
  *
  * @category guards
  * @since 0.1.0

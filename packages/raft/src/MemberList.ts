@@ -33,7 +33,6 @@ const nameOfCharacter = (character: string): string => {
   return code > 0x20 && code < 0x7f ? character : `U+${code.toString(16).toUpperCase().padStart(4, "0")}`
 }
 
-/** Describes the first stray character in a list entry, if there is one. */
 const findStrayCharacter = (entry: string): string | undefined => {
   for (const [pattern, name] of strayCharacters) {
     const [found] = pattern.exec(entry) ?? []
@@ -51,9 +50,9 @@ const parseEntry = (entry: string): Named | undefined => {
  * Parses a list of `id=address` entries, separated by commas, semicolons or line breaks. Whitespace around IDs and
  * addresses is ignored, as are repeated and trailing separators. The syntax of an address is left to the transport.
  *
- * Fails with a message about the first invalid entry: one that is not `id=address`, repeats an ID or address, or
- * contains a stray character such as a quotation mark, a bullet or an invisible character. An empty list and a leading
- * separator are also errors.
+ * Fails with a message about the first invalid entry. An entry is invalid if it is not `id=address`, repeats an ID or
+ * address, or contains a stray character (such as a quotation mark, a bullet or an invisible character). An empty list
+ * and a leading separator are also errors.
  *
  * **Example** (Parsing two members)
  *

@@ -45,7 +45,8 @@ export const make = <Self, Client>(definition: Definition<Self, Client>): PartLa
   Object.assign(PartNode.layerOf<Self>(definition), { definition })
 
 /**
- * Creates the key of a part's remote client, to pass to `Replicated.client`. The part's `connect` must return `served`.
+ * Creates the key of a part's remote client, to pass to `Replicated.client`. The result of the part's `connect` must
+ * have the field `served`.
  *
  * ```ts
  * const Remote = Part.remote<"app/Words/Remote">("app/Words")

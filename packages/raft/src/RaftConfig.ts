@@ -220,7 +220,6 @@ const kindOf = (field: keyof Options): Environment.Kind<number> => {
   return isDuration(field) ? Environment.time(defaults[field]) : Environment.number
 }
 
-/** A `Config` for each setting. */
 const settings = Record.map(
   defaults,
   (limit, field) => Config.withDefault(Environment.setting(`RAFT_${field}`, kindOf(field)), limit)

@@ -104,7 +104,8 @@ const validateBoundary = (log: Log.Log, { index, term }: Log.Boundary): string |
 }
 
 /**
- * Merges the progress recorded before two data losses, keeping the higher term and the more up-to-date log position.
+ * Merges two progress records of a node that has lost data twice. Keeps the higher term and the more up-to-date log
+ * position.
  *
  * @category combinators
  * @since 0.1.0
@@ -117,7 +118,7 @@ export const farther = (before: Reach | undefined, now: Reach): Reach => {
 }
 
 /**
- * Returns the state from which a node resumes after corruption destroyed everything after the `intact` state. The node
+ * Returns the state from which a node resumes when only `intact` has survived corruption. The node
  * may have lost its vote in `term`, so it resumes in a later term.
  *
  * @category combinators
@@ -129,8 +130,8 @@ export const damaged = (intact: Recovered, { term }: { readonly term: number }):
 })
 
 /**
- * Restarts the log after the snapshot if the log ends before the snapshot's last entry. Only corruption leaves a log
- * that short.
+ * If the log ends before the snapshot's last entry, returns a state with an empty log that starts after that entry.
+ * Only corruption leaves a log that short.
  *
  * @category combinators
  * @since 0.1.0

@@ -3,8 +3,8 @@
  *
  * Update functions run on the calling node or client, so they may use clocks, randomness and services. Updates are
  * optimistic: if another caller changes the value first, the caller joins a wait queue and reruns its function while
- * the other callers wait. A function therefore usually runs once, and at most twice. It may run more often if
- * another caller uses `set`, if its process stalls for three seconds, or while a member runs an older version.
+ * the other callers wait. A function therefore usually runs once, or twice after a conflict. It can run more often only
+ * if another caller uses `set`, the calling process stalls for three seconds, or a member runs an older version.
  *
  * After `NotLeader` or `Busy` the value was not changed. After `Unknown` or `Fatal` it may have changed, and the
  * function is not rerun.

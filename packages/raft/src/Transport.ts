@@ -72,7 +72,9 @@ export class TransportError extends Schema.TaggedError<TransportError>()("Transp
 export interface Envelope {
   /** The Raft protocol message. */
   readonly message: Message
-  /** For `AppendEntries`, the entries after `previous` up to `last`, with the terms in `runs`. Otherwise undefined. */
+  /**
+   * For `AppendEntries`, the entries that the message's `previous`, `last` and `runs` describe. Otherwise undefined.
+   */
   readonly entries: Entries | undefined
   /** For `InstallSnapshot`, the `length` snapshot bytes starting at `offset`, if any. Otherwise undefined. */
   readonly chunk?: Uint8Array | undefined
@@ -86,8 +88,8 @@ export interface Envelope {
  */
 export interface Past {
   /**
-   * The random cluster ID, once its entry is known to be committed. The value is 1 if the log has no cluster ID, and 0
-   * if the log is empty.
+   * The random cluster ID, once the log entry that contains it is known to be committed. The value is 1 if the log has
+   * no cluster ID, and 0 if the log is empty.
    */
   readonly origin: number
   /** While the log is empty, a checksum of this node's list of initial members. Otherwise 0. */
@@ -200,7 +202,7 @@ export interface Connection {
    * Sets the nodes to stay connected to, with their addresses. The node calls it whenever the membership in its log
    * changes. The list includes members that are being removed, and may include this node.
    *
-   * `fallbacks` lists fallback addresses to try when a member does not respond at its address in `members`. A transport
+   * `fallbacks` lists addresses to try when a member does not respond at its address in `members`. A transport
    * that ignores it cannot reconnect a cluster whose members all changed address at the same time.
    */
   readonly setMembers: (members: ReadonlyArray<Member>, fallbacks?: ReadonlyArray<Member>) => Effect.Effect<void>

@@ -12,7 +12,7 @@ import { maxBytesPerChar, type Rows, withCapacity } from "./entryFormat.ts"
 const initialBytes = 16 * 1024
 const maxRetainedBytes = 1024 * 1024
 
-/** Roughly how many characters are encoded per call. More would need a costly worst-case allocation. */
+/** Roughly how many characters are encoded per call. Kept low, because each call reserves 3 bytes per character. */
 const maxUnencodedLength = 4 * 1024
 
 const kind = String.fromCharCode(Entries.Kind.command)
@@ -25,7 +25,6 @@ export class CommandBuffer {
   /** The end offset of each entry. For `unencoded` entries, one byte per character is assumed. */
   private ends: Array<number> = []
 
-  /** The number of commands in the batch. */
   get count(): number {
     return this.ends.length
   }
@@ -55,7 +54,6 @@ export class CommandBuffer {
     return rows
   }
 
-  /** Encodes the pending strings into the buffer. */
   private encode(): void {
     const { size: start, unencoded: { length } } = this
     if (length === 0) return

@@ -28,8 +28,8 @@ export interface EntryMetadata {
   /** Cancels the session's unapplied sequence numbers up to this one. Such an entry has no command. */
   readonly isCancelled?: true
   /**
-   * Opens a session. The sender looks up the session in the session table by this key of eight random bytes. The entry
-   * belongs to no other session.
+   * Opens a session. The key is eight random bytes, which the sender uses to find its new session in the session table.
+   * An entry cannot have both `key` and `numbered`.
    */
   readonly key?: Uint8Array
   /** The capabilities that all members have from this entry on. */
@@ -47,7 +47,6 @@ const flagsOf = ({ agreed, command, isCancelled, key, numbered, time }: Metadata
   | (isCancelled === undefined ? 0 : flags.cancelled) | (key === undefined ? 0 : flags.key)
   | (agreed === undefined ? 0 : flags.agreed) | (command === undefined ? 0 : flags.command)
 
-/** Whether this combination of flags is valid. */
 const isValid = (present: number): boolean => {
   const has = (flag: number) => (present & flag) !== 0
   if (present === 0 || present > allFlags || (has(flags.key) && has(flags.numbered))) return false
@@ -109,7 +108,6 @@ export class Writer {
     this.#memory = new Uint8Array(capacity)
   }
 
-  /** The number of entries. */
   get count(): number {
     return this.#ends.length
   }
@@ -254,7 +252,7 @@ export interface ParsedEntry extends Omit<EntryMetadata, "command"> {
 }
 
 /**
- * Parses the entry whose bytes after the kind byte run from `at` to `end`. Returns undefined if they are invalid. Every
+ * Parses one entry, from `at` (just after its kind byte) to `end`. Returns undefined if the entry is invalid. Every
  * node runs this for every forwarded command, so it allocates no view of the command.
  */
 export const find = (bytes: Uint8Array, at: number, end: number): ParsedEntry | undefined => {
@@ -284,7 +282,7 @@ const endOfNumber = (bytes: Uint8Array, at: number, value: number): number => {
 
 /**
  * Fast path of `find`: returns the command's offset if the entry has exactly this session and sequence number and no
- * other metadata. Most forwarded commands follow one from the same session, and this is three times faster for them.
+ * other metadata. The caller can usually predict both values from the previous entry. Three times faster than `find`.
  */
 export const findNumbered = (bytes: Uint8Array, at: number, end: number, session: Index, number: number) => {
   const middle = bytes[at] === (flags.numbered | flags.command) ? endOfNumber(bytes, at + 1, session) : 0
@@ -292,7 +290,7 @@ export const findNumbered = (bytes: Uint8Array, at: number, end: number, session
   return start === 0 || start > end ? undefined : start
 }
 
-/** Like `find`, for the bytes after an entry's kind byte, but returns the command as a view of them. */
+/** Like `find`, but returns the command as a view into `payload`, which is the entry without its kind byte. */
 export const decode = (payload: Uint8Array): EntryMetadata | undefined => {
   const found = find(payload, 0, payload.length)
   if (found?.start === undefined) return found
@@ -300,7 +298,6 @@ export const decode = (payload: Uint8Array): EntryMetadata | undefined => {
   return { ...metadata, command: payload.subarray(start) }
 }
 
-/** Concatenates batches of entries, in order. */
 export const join = (batches: ReadonlyArray<Rows>): Rows => {
   const [one] = batches
   if (one !== undefined && batches.length === 1) return one

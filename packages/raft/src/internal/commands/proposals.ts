@@ -161,7 +161,6 @@ export class Proposals {
     return hasCapacity(this.limits, count, this.bytes, command.length) ? undefined : Exit.fail(this.busy())
   }
 
-  /** Whether any commands are queued. */
   get isWaiting(): boolean {
     return this.waiting.length > 0
   }
@@ -237,7 +236,7 @@ export class Proposals {
     return first !== undefined && first.term < term
   }
 
-  /** Delivers the replies to the commands in the applied entries up to `last`. */
+  /** Delivers the replies after the entries up to `last` have been applied. */
   applied(commands: PackedCommands, replies: ReadonlyArray<unknown>, last: LogPosition): void {
     if (this.appended.length === 0) return
     const wasUndecided = this.isUndecided(last.term)
@@ -281,8 +280,8 @@ export class Proposals {
   /**
    * Repeats the admission check for queued commands if the members have changed since they were admitted.
    *
-   * Rejected callers resume synchronously and may queue new commands, which have neither bytes nor a timeout until the
-   * next iteration. Returns whether the queue can be read now.
+   * Rejected callers resume synchronously and may queue new commands. Those commands are not encoded and have no
+   * timeout until the next iteration, so the queue must not be read before then. Returns `false` in that case.
    */
   private recheckAdmission(): boolean {
     this.endArrivals()

@@ -69,8 +69,8 @@ export interface HttpClientOptions<Time extends Duration.Input = number> extends
    */
   readonly urls: ReadonlyArray<string>
   /**
-   * HTTP headers to send with each request, for example for authentication. An effect is evaluated for each request,
-   * and once more if the server rejects the headers, so it can refresh a token.
+   * HTTP headers to send with each request, for example for authentication. If you pass an effect, it runs for each
+   * request. It runs again if the server rejects the headers, so it can refresh a token.
    */
   readonly headers?: Headers | Effect.Effect<Headers> | undefined
 }

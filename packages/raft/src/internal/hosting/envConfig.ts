@@ -56,7 +56,6 @@ export const readClient = Effect.gen(function*() {
   return { ...options, members: options.members }
 })
 
-/** Reads a node's options from `RAFT_*`. */
 export const read = Effect.gen(function*() {
   yield* Environment.check(["RAFT"], names, true)
   const { id, members, ...others } = yield* Config.all(settings)

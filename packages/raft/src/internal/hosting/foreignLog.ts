@@ -1,6 +1,7 @@
 /**
- * Rejects a log that only another kind of service has written, such as the log of a SQL node on a node with typed
- * services. The node would skip those commands and append its own, after which neither kind could run alone.
+ * Rejects a log whose commands all belong to another kind of service, as when a node with typed services opens the log
+ * of a SQL node. Without this check, the node would skip those commands and append its own. Neither kind of service
+ * could then run alone on the mixed log.
  *
  * A log with a snapshot needs no check: a node that cannot restore the snapshot applies nothing.
  */

@@ -90,7 +90,7 @@ const sourceOf = (
   return { feed, read: TypedClient.changeOf(part.described.id, codecs, (name) => tags.get(name)) }
 }
 
-/** Delays a service's commands until all members run it. On a node with parts, even the first service has a gate. */
+/** Delays a service's commands until all members run the service. With parts, this includes the first service. */
 export interface Gate {
   readonly isOpen: () => boolean
   /** Waits until the gate is open, for up to `requestTimeout`. */
@@ -171,8 +171,8 @@ const initialLossesOf = ({ first, others }: HostedServices) =>
 type Guard = (storage: Storage["Service"]) => Storage["Service"]
 
 /**
- * Wraps the storage to reject a bootstrap whose initial state would lose a field. A node with existing data still
- * starts, because it must replay its log.
+ * Wraps the storage to reject a bootstrap if normalization would drop a field of the initial state. A node with
+ * existing data still starts, because it must replay its log.
  */
 const guardOf = (parts: HostedServices, { bootstrap }: Raft.Options): Guard => (storage) => {
   if (bootstrap === undefined) return storage
@@ -250,7 +250,6 @@ export const alone = <Self>(part: HostedService): NodeLayer<Self> => {
   return node
 }
 
-/** Creates the placeholder for a retired service. */
 export const retired = (id: string): NodeLayer<never> => {
   const fail = (): never => {
     throw new TypeError(`${id} is retired. List it after a service that still runs`)

@@ -39,10 +39,10 @@ const describeChange = (change: Change): string => {
   }
 }
 
-/** The intervals at which a stuck entry is checked, and at which its skip command is appended, in milliseconds. */
+/** How often to check a stuck entry, and how often to append its skip command, in milliseconds. */
 const [pollInterval, appendInterval] = [50, 1000] as const
 
-/** Repeats `append` until the entry no longer runs, because a leader drops commands during a leadership transfer. */
+/** Appends the skip command until the stuck entry ends. One append may be dropped during a leadership transfer. */
 const skipAsLeader = Effect.fnUntraced(function*(append: () => boolean, isSlow: () => boolean, timeout: number) {
   for (let waited = 0; isSlow(); waited += pollInterval) {
     const isLeader = waited % appendInterval !== 0 || append()

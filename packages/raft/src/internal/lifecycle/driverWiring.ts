@@ -41,7 +41,6 @@ import type { NodeSpans } from "../observability/tracing/nodeSpans.ts"
 import * as CommandWiring from "./commandWiring.ts"
 import * as SizeLimits from "./sizeLimits.ts"
 
-/** Creates the leadership history and the event history. */
 const makeHistories = Effect.fnUntraced(function*(
   { current, record }: { readonly current: Current; readonly record: OperatorStore },
   { attributes }: PeerHandshake,
@@ -79,7 +78,8 @@ const partitionedAfter = 3
 
 /**
  * How many entries a node with several state machines may apply while a snapshot is being written; see
- * `SnapshotBackpressure`. A slow part delays the snapshot, and must not stall the other state machines.
+ * `SnapshotBackpressure`. The limit is high, so that a slow part that delays the snapshot does not stall the other
+ * state machines.
  */
 const maxEntriesPastSnapshot = 1_000_000
 
@@ -89,7 +89,6 @@ const maxEntriesPastSnapshot = 1_000_000
  */
 const snapshotRetryDelay = 100
 
-/** Creates the applier, which applies entries and takes and restores snapshots. */
 const makeApplier = Effect.fnUntraced(
   function*(
     { alarms, clock, config, current, forwards, inbox, record, spans, tail }: NodeContext,
@@ -158,7 +157,8 @@ const makeWriter = (
   clock,
   onTimed: (millis) => activity.writes.add(millis),
   inBackground: () => Engine.countsOnOthers(current.state),
-  // Persists `markAsCopy` first. After a crash, an unmarked copy would count as an independent state.
+  // Persist the mark that says this state is a copy of another member's (`markAsCopy`). If a crash lost the mark, the
+  // divergence check would count the copy as an independent state.
   beforeInstall: record.flush,
   onPersisted: (write) => {
     sender.release(write)

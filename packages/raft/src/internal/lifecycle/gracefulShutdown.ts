@@ -29,7 +29,7 @@ export interface Options {
 const pollInterval = 2
 
 /**
- * The maximum number of event loop iterations that `waitUntil` waits while the clock is frozen. An election between
+ * The maximum number of event loop iterations to wait if the clock is frozen. An election between
  * in-memory nodes needs far fewer.
  */
 const maxIterations = 1000

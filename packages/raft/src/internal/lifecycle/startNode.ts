@@ -183,7 +183,6 @@ const watchStuck = (
     commandsIn: Deduplicate.peek
   })
 
-/** The tasks that monitor the state machine. */
 const monitorsOf = Effect.fnUntraced(function*(context: NodeContext, { parts }: Loop.Options["applier"]) {
   const { stuck } = yield* StateMachine
   return [

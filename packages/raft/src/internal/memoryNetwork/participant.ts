@@ -18,7 +18,6 @@ export interface Arrival {
   readonly content: Envelope | Uint8Array | undefined
 }
 
-/** A report that a peer is down. */
 export interface PeerDown {
   readonly down: NodeId
 }

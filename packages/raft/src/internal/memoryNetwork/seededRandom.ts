@@ -1,7 +1,6 @@
 /** Deterministic randomness for fault injection. */
 import { draw, type Seed } from "../../engine/data/Chance.ts"
 
-/** A seeded pseudorandom number generator. */
 export class SeededRandom {
   #seed: Seed
 

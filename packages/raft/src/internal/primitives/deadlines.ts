@@ -1,8 +1,8 @@
 /**
  * Cancellable timeouts that share one fiber.
  *
- * Almost every request completes in time, and a timer per request would cost more than the rest of its work. In
- * exchange, a callback may run up to `maxSleep` milliseconds late.
+ * Almost every request completes in time, and a timer per request would cost more than the request itself. The drawback
+ * of sharing a fiber is that a callback may run up to `maxSleep` milliseconds late.
  */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"

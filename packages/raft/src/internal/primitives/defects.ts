@@ -1,6 +1,5 @@
 /** Formats values thrown by user code, which can be anything, including objects whose getters throw. */
 
-/** Returns the message of a thrown value. */
 export const messageOf = (defect: unknown): string => {
   try {
     return defect instanceof Error ? defect.message : String(defect)

@@ -3,8 +3,7 @@
  * in the loop iteration that requested it, without waiting for another fiber.
  *
  * The `run` fiber only supervises: it fails when a task fails, and interrupting it interrupts the task in flight.
- * Waking `run` for each task would cost more than most tasks, so each task runs in its own fiber, and most complete
- * without suspending.
+ * Each task runs in its own fiber, because most tasks complete without suspending and cost less than waking `run`.
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"

@@ -49,7 +49,7 @@ const weightOfObject = (value: object, budget: number): number => {
   }
   if (objects === undefined) return sum
   // An object may be cyclic, so each level gets a smaller budget than its parent.
-  // Faster: no object is sampled twice.
+  // Faster: capping the count at `objects.length` avoids sampling an object twice.
   const count = Math.min(objects.length, Math.ceil(Math.sqrt(budget)))
   const share = Math.floor((budget - 1) / count)
   if (share <= 0) return sum + overheadBytes * objects.length
@@ -64,7 +64,7 @@ const weightOfObject = (value: object, budget: number): number => {
 /** Estimates the size of a value in bytes. Each character counts as one byte, although some take two. */
 export const weightOf = (value: unknown): number => {
   if (typeof value === "string") return overheadBytes + value.length
-  // Untested: the code below would throw and return nearly the same estimate.
+  // Untested: without this check, the code below would return nearly the same estimate.
   if (!isObject(value)) return primitiveBytes
   try {
     return weightOfFlat(value) ?? weightOfObject(value, maxObjects)

@@ -28,7 +28,6 @@ export class WaitQueue<C extends Waiting> {
     return this.open === 0
   }
 
-  /** The waiting callers. */
   get all(): ReadonlyArray<C> {
     return this.queue.filter(isOpen)
   }
@@ -46,7 +45,6 @@ export class WaitQueue<C extends Waiting> {
     this.open--
   }
 
-  /** Extends every caller's deadline. */
   postpone(millis: number): void {
     for (const caller of this.queue) if (caller.expiresAt !== undefined) caller.expiresAt += millis
   }

@@ -35,7 +35,7 @@ export const finder = <A>(array: ReadonlyArray<A>) => {
   let remaining = maxSearches
   let indexes: Map<A, number> | undefined
   return (element: A, expected: number): number => {
-    // A primitive past the end is usually new, and checking it again costs the caller less than a search.
+    // A primitive past the end is usually new, so skip the search. At worst, the caller checks an old value again.
     if (expected >= array.length && typeof element !== "object") return -1
     if (expected > 0 && array[expected - 1] === element) return expected - 1
     if (remaining-- > 0) return array.indexOf(element)

@@ -22,7 +22,6 @@ type Nodes = ReadonlyArray<AnyNode>
 
 const heightOf = (node: AnyNode | undefined): number => node instanceof Branch ? 1 + heightOf(node.children[0]) : 0
 
-/** Returns the nodes of a tree at the given height. */
 const downTo = (height: number, node: AnyNode): Nodes =>
   node instanceof Branch && heightOf(node) > height ? node.children.flatMap((child) => downTo(height, child)) : [node]
 
@@ -54,8 +53,8 @@ const entriesOf = (nodes: Nodes): Entries => {
 }
 
 /**
- * Compares the children of two branches. Skips shared children (nearly all), and compares each differing range up to
- * the next key that starts a child in both branches.
+ * Compares the children of two branches. Nearly all children are shared and are skipped. A range of differing children
+ * ends where both branches again have a child with the same first key.
  */
 const compareChildren = (old: Children, found: Children, changes: Array<Change>): void => {
   let [from, start] = [0, 0]
@@ -86,7 +85,7 @@ const nextCommon = (
   return [old.length, found.length]
 }
 
-/** Compares the entries of two leaves. Skips the common prefix and suffix, because nearly all are unchanged. */
+/** Compares the entries of two leaves. Skips the common prefix and suffix, which hold nearly all entries. */
 const compareEntries = (old: Entries, found: Entries, changes: Array<Change>): void => {
   const isSame = (index: number, other: number) =>
     Object.is(old.keys[index], found.keys[other]) && Object.is(old.values[index], found.values[other])

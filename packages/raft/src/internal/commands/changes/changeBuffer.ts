@@ -91,7 +91,7 @@ const split = (batch: AppliedEntries): ReadonlyArray<BufferedBatch> => {
   let bytes = 0
   for (let i = 0; i < replies.length; i++) {
     const more = weightOf(replies[i])
-    // Untested: `bytes > 0`, which avoids an empty batch before an oversized reply.
+    // Untested: the condition `bytes > 0` only avoids an empty batch before an oversized reply.
     if (bytes > 0 && bytes + more > maxPageBytes) {
       batches.push(toBuffered(sliceOf(batch, from, i), bytes))
       from = i
@@ -201,7 +201,6 @@ export class ChangeBuffer {
     return { _tag: "Events", events, at: from.index > here.index ? from : here, isFull: false }
   }
 
-  /** Evicts the oldest batches. */
   private trim(): void {
     let count = 0
     for (const oldest of this.batches) {

@@ -4,8 +4,8 @@
  * A command starts in a typed client or `Raft.propose`, and takes this path. The router drives each step marked *.
  *
  *     local    `Proposals` runs the admission check and queues the command
- *              * `collect` routes it: on the leader straight to the engine; on a follower to `Sessions`, where
- *                `ForwardSender` assigns a sequence number
+ *              * `collect` routes it. A leader passes it straight to the engine. A follower passes it to
+ *                `Sessions`, where `ForwardSender` assigns a sequence number
  *              * `endIteration` sends it to the leader as a side-channel message
  *     leader   * `receive` queues it in `ForwardReceiver`
  *              * `collect` proposes it to the engine, and `entries` supplies its bytes for the log
@@ -157,7 +157,7 @@ export class CommandRouter implements CommandSource {
     const { leader, term } = state
     if (leader === undefined) return "engine"
     this.firstLeaderAt = Math.min(this.firstLeaderAt, now)
-    // The new leader's log decides the outcome of earlier commands. Dropped commands must be resent first.
+    // The new leader's log decides the outcome of earlier commands. Any that it lacks must be resent first.
     if (this.options.proposals.isUndecided(term)) return "wait"
     // A leader appends its own commands without sequence numbers, after those it had forwarded to earlier leaders.
     if (isLeader(state)) return this.clients.isAcknowledgedIn(term) ? "engine" : "leader"
@@ -184,9 +184,9 @@ export class CommandRouter implements CommandSource {
   }
 
   /**
-   * Appends a command if this node is the leader, without a session, a time or a reply. Used to skip a stuck entry. An
-   * ordinary command would wait until the leader has applied the first entry of its term, and the stuck entry may
-   * prevent that.
+   * Appends a command if this node is the leader. The command has no session or cluster time, and gets no reply. Used
+   * to skip a stuck entry. An ordinary command would wait until the leader has applied the first entry of its term, and
+   * the stuck entry may prevent that.
    */
   appendNow(command: Uint8Array): void {
     const { bytes, ends } = Entries.commands(0, 0, [command])
@@ -212,7 +212,7 @@ export class CommandRouter implements CommandSource {
       this.options.wake()
       return [{ _tag: "Propose", now, batch: this.urgent.handle, count: 1, bytes: this.urgent.bytes.length }]
     }
-    // Half of all iterations only process a completed disk write.
+    // A common case: half of all iterations only process a completed disk write.
     if (!this.hasWork(state)) return none
     const time = this.stamp(now, state)
     const others = this.collectForwarded(now, state, time)
@@ -277,7 +277,7 @@ export class CommandRouter implements CommandSource {
     if (state.leader !== undefined) this.firstLeaderAt = Math.min(this.firstLeaderAt, now)
     if (this.responses.length > 0) this.processResponses(now)
     if (this.receiver.hasMore) this.options.wake()
-    // The common case on a leader. With few clients, each command has its own iteration.
+    // The common case on a leader. It must be cheap, because with few clients this runs once per command.
     if (this.clients.isIdle) return
     this.clients.flush(now, targetOf(state))
     if (this.hasSentToSelf) this.options.wake()
@@ -315,7 +315,7 @@ export class CommandRouter implements CommandSource {
     this.leaderEntries.due = time
   }
 
-  /** Delivers the replies to the deduplicated commands in the applied entries up to `last`. */
+  /** Delivers the replies after the entries up to `last` have been deduplicated and applied. */
   applied({ commands, replies, sent }: AppliedCommands, last: LogPosition): void {
     this.options.proposals.applied(commands, replies, last)
     for (const series of sent) {

@@ -26,7 +26,7 @@ interface Batch extends Rows {
   readonly received: ReadonlyArray<ReceivedCommands>
 }
 
-/** Commands of a session that is in the session table, and the node that sent them. */
+/** Forwarded commands and their sender. Their session is in the session table. */
 interface ReceivedCommands {
   readonly from: NodeId
   readonly commands: Commands

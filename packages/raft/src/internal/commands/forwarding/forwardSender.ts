@@ -2,8 +2,9 @@
  * The sending side of forwarding: delivers a session's commands to the leader in order. One sender handles either all
  * local commands or one request of a remote client.
  *
- * A command gets its sequence number when it is first sent, and from then on it may be in some log. It is therefore
- * resent with the same number to every new leader and whenever the leader does not respond, and is applied only once.
+ * A command gets its sequence number when it is first sent, and from then on it may be in some log. It keeps that
+ * number when it is resent, so it is applied only once. It is resent after each leader change, and whenever the leader
+ * does not respond.
  *
  * A command whose caller has stopped waiting is no longer sent, and is soon dropped. The gap in the sequence would
  * block all later commands, so the message that carries the next command also cancels the dropped command's number.
@@ -19,8 +20,9 @@ import type { SessionTable } from "../sessions/sessionTable.ts"
 import type { Commands, ForwardingMessage, LeaderResponse } from "./forwardingMessages.ts"
 
 /**
- * Receives the state machine's reply and the command's log index, or an error: `Busy` if the command's sequence number
- * was cancelled. The commands of a request share one receiver, so it also gets each command's `offset`.
+ * Receives the state machine's reply and the command's log index, or an error. The error is `Busy` if the command's
+ * sequence number was cancelled. The commands of a request share one receiver, which therefore also gets each command's
+ * `offset`.
  */
 export type Receiver = (exit: Exit.Exit<unknown, Busy | Unknown>, index?: Index, offset?: number) => void
 
@@ -112,7 +114,6 @@ export class ForwardSender {
     this.commands.push({ payload: undefined, receiver: undefined, isSent: true })
   }
 
-  /** Appends a command to the queue. */
   push(command: ForwardedCommand): void {
     this.commands.push(command)
   }
@@ -173,7 +174,6 @@ export class ForwardSender {
     }
   }
 
-  /** Handles a response from the leader. */
   onResponse(from: NodeId, now: number, response: LeaderResponse): void {
     const { next, round, session } = response
     if (session !== this.session || from !== this.target?.id || round !== this.round) return

@@ -17,7 +17,7 @@ export interface Batch {
   /** The last entry that was read. */
   readonly last: Index
   readonly commands: PackedCommands
-  /** The commands that have sequence numbers, by which their senders match the replies. */
+  /** The commands that have sequence numbers. Senders use the numbers to match replies to commands. */
   readonly sent: ReadonlyArray<Series>
 }
 
@@ -37,9 +37,9 @@ export const peek = (entries: Entries): ReadonlyArray<Uint8Array> =>
 /**
  * Reads entries, and returns the commands that the session table accepts.
  *
- * Stops before an entry that can change the state without a command: one that sets the agreed capabilities or, with
- * `stopsAtTime`, advances the cluster time. At that point the state machine must have applied all earlier commands and
- * no later ones.
+ * Stops before an entry that sets the agreed capabilities. With `stopsAtTime`, it also stops before an entry that
+ * advances the cluster time. Such an entry can change the state by itself, and that change must come after all earlier
+ * commands and before all later ones.
  */
 export const read = (
   { bytes, ends, first, runs }: Entries,
@@ -48,7 +48,6 @@ export const read = (
 ): Batch => {
   const commands = new PackedCommands(bytes, ends.length)
   const sent: Array<Series> = []
-  /** The current series. */
   let series: Series | undefined
   let { now } = sessionTable
   let index = first

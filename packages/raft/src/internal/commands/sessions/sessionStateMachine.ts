@@ -44,7 +44,7 @@ interface AppliedBatch extends Applied, AppliedEntries, Deduplicate.AppliedComma
 const none = PackedCommands.of([])
 
 const withSessionTable = (state: KeptState, saved: Saved): KeptState => ({
-  // The `form` of a queued capture is known only once the capture has run.
+  // A getter, because a capture that waits in an apply queue has no `form` until it has run.
   get form() {
     return state.form
   },
@@ -176,8 +176,8 @@ export class SessionStateMachine implements ApplyTarget {
   }
 
   /**
-   * Captures each state machine as if it ran alone, so that its hash matches that of a member that runs only this state
-   * machine.
+   * Captures each state machine separately, together with the session table. Its hash is then the same as on a member
+   * that runs no other state machine.
    */
   private captureStates(keep: Queues["keep"]): ReturnType<Queues["keep"]> {
     if (this.isAhead) return []

@@ -172,8 +172,8 @@ export class SessionTable {
   }
 
   /**
-   * Evicts the least recently used session. Candidates that were used after the list was built are newer than all the
-   * others and are skipped, so one list serves many calls.
+   * Evicts the least recently used session. The sorted list `oldest` is reused across calls. A session that was used
+   * after the list was built is no longer the oldest, so it is skipped.
    */
   private evictOldest(): void {
     for (;;) {

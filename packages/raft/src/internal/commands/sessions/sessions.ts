@@ -1,5 +1,5 @@
 /**
- * The sessions that send commands through this node: its own, for local callers, and those of remote clients.
+ * The sessions that send commands through this node: one for all local callers, and one for each remote client.
  *
  * A remote client assigns its own sequence numbers and may send commands to any member. The member forwards them to the
  * leader like local commands, and responds once its own state machine has applied them. If the member does not respond,
@@ -67,7 +67,7 @@ export class Sessions {
   private readonly fresh = new Set<ForwardSender>()
   /** Senders that may have commands to release, because commands of their session were just applied. */
   private readonly changed = new Set<ForwardSender>()
-  /** Senders waiting for a cancellation. It yields no reply, so they check the session table after each entry. */
+  /** Senders that wait for a cancellation. A cancellation has no reply, so every `release` checks these senders. */
   private readonly inDoubt = new Set<ForwardSender>()
   private readonly replies = new ReplyCache()
   private target: Target | undefined
@@ -191,7 +191,7 @@ export class Sessions {
       sender.release()
       if (sender.sessionId !== sessionId) this.leave(sessionId, sender)
     }
-    // Faster: as above.
+    // Faster: the next call need not visit these senders again.
     this.changed.clear()
     for (const sender of this.opening.keys()) this.fresh.add(sender)
     return this.fresh.size > 0

@@ -3,7 +3,7 @@
  *
  * A new leader continues from the latest timestamp in the log. The clock excludes the period without a leader, because
  * no client could renew a lease then. The clock never runs faster than real time, so a lease never expires early. A
- * lease may expire late: by the time without a leader, plus milliseconds per change of leader.
+ * lease may expire late: by the time without a leader, plus a few milliseconds per change of leader.
  *
  * Only monotonic clocks are used, because setting a machine's wall clock must not expire a lease.
  */

@@ -35,7 +35,7 @@ export class LeaderEntries {
   private tickedAt = Number.NEGATIVE_INFINITY
   /** The earliest time at which this node may log the agreed capabilities again. */
   private nextAgreementAt = Number.NEGATIVE_INFINITY
-  /** The arguments of the last comparison that found no change. The loop compares in every iteration. */
+  /** The last inputs for which `changedCapabilities` found no change. Cached, because it runs in every iteration. */
   private unchanged: { readonly agreed: ReadonlyArray<string>; readonly common: ReadonlyArray<string> } | undefined
 
   constructor(options: Options) {
@@ -73,8 +73,8 @@ export class LeaderEntries {
   }
 
   /**
-   * When the leader of a one-node cluster must next try to log its capabilities. In larger clusters, heartbeats wake
-   * the leader.
+   * When the leader of a one-node cluster must next try to log its capabilities. A larger cluster needs no such timer,
+   * because heartbeats wake the leader.
    */
   singleMemberDeadline(now: number): number {
     if (this.changedCapabilities() === undefined) return never

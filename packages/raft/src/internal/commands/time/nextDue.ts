@@ -2,7 +2,7 @@
  * Computes when the next time-driven state change is due.
  *
  * The state machine may have to scan the whole state for this, so a slow scan is followed by a cooldown, during which
- * commands continue. A change is then late by at most `cooldown.maxMillis`.
+ * commands are applied without a new scan. A change is then late by at most `cooldown.maxMillis`.
  */
 import type { EngineClock } from "../../driver/engineClock.ts"
 

@@ -21,7 +21,7 @@ export class QueryTime {
   private leaderSince: number | undefined
   /** The total time spent with a known leader, as of the last advance of the cluster time. */
   private leaderMillisAtAdvance = 0
-  /** Whether all members run versions with a cluster clock, which starts at 0. */
+  /** Whether the cluster clock has started. It starts at 0, once all members support it. */
   private hasStarted = false
   private lastReturned = 0
   private due = Number.POSITIVE_INFINITY

@@ -97,7 +97,7 @@ export class EventHistory {
     this.events = Option.getOrElse(decodeStored(options.record.read("events")), () => [])
     options.notes.listen(this.receive)
     const { id } = options.current.state
-    // A leader may have recorded this node as lost before it was stopped, so use only the node's own events.
+    // Use only the events that this node recorded itself, not a leader's `lost` or `returned` events about it.
     const last = this.events.findLast(({ kind, node }) =>
       node === id && ["started", "stopped", "failed"].includes(kind)
     )

@@ -31,7 +31,6 @@ export interface LeaderChange {
   readonly reason?: string
 }
 
-/** How many leaders are retained. */
 const maxLeaders = 100
 
 /** The maximum length of a reason, in characters. */

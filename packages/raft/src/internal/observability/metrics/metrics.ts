@@ -1,7 +1,7 @@
 /**
  * Registers a node's metrics in Effect's metric registry, where any exporter can read them.
  *
- * Values are computed on collection, so they cost nothing in between.
+ * Values are computed only when an exporter collects them.
  */
 import * as Effect from "effect/Effect"
 import type * as Metric from "effect/Metric"
@@ -42,8 +42,8 @@ export interface Options {
 }
 
 /**
- * A counter, plus its alias without `_total` from older versions. The alias is a gauge, because Prometheus does not
- * accept such a name for a counter.
+ * A counter, plus an alias under its old name, which lacks `_total`. The alias is a gauge, because Prometheus requires
+ * that suffix on counters.
  */
 const counter = (
   name: string,

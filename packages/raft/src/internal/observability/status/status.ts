@@ -91,7 +91,7 @@ const damageIn = (alarms: ReadonlyArray<Alarm>, id: NodeId): Pick<Status, "damag
   return own === undefined ? {} : { damage: own.message }
 }
 
-/** Whether the status must be published: the role, term, leader or membership changed, or there is a new alarm. */
+/** Whether the status must be published, because of a new role, term, leader, membership or disk alarm. */
 export const differs = (before: State, after: State): boolean =>
   before.term !== after.term || before.leader !== after.leader || before.role._tag !== after.role._tag
   || Log.membership(before.log) !== Log.membership(after.log) || newDiskAlarms(before, after).length > 0

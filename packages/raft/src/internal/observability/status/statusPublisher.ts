@@ -25,7 +25,6 @@ export interface StatusPublisher {
   readonly changes: Stream.Stream<Status.Status>
   /** Publishes the changes of a loop iteration. Returns undefined if there are none. */
   readonly onIteration: (before: State, after: State) => Effect.Effect<void> | undefined
-  /** Publishes that the node has stopped. */
   readonly stop: (reason: Fatal) => Effect.Effect<void>
 }
 
@@ -39,8 +38,8 @@ export interface Options extends Omit<Metrics.Options, "status" | "watch"> {
 }
 
 /**
- * The members that this node connects to. A removed node's log may lack the latest membership, so it also connects to
- * the members that a peer has reported (`State.successors`).
+ * The members that this node connects to. A removed node's log may lack the latest membership, so such a node also
+ * connects to the members that a peer has reported (`State.successors`).
  */
 const contactsOf = ({ log, successors }: State): ReadonlyArray<Member> => {
   const members = reachable(Log.membership(log))
@@ -48,11 +47,9 @@ const contactsOf = ({ log, successors }: State): ReadonlyArray<Member> => {
   return [...members, ...others]
 }
 
-/** Runs two optional effects in sequence. Undefined if both are undefined. */
 const both = (first: Effect.Effect<void> | undefined, second: Effect.Effect<void> | undefined) =>
   first === undefined || second === undefined ? first ?? second : Effect.andThen(first, second)
 
-/** Undefined if there is nothing to log. */
 const logAll = <A>(all: ReadonlyArray<A> | undefined, log: (each: A) => Effect.Effect<void>) =>
   all && Effect.forEach(all, (each) => log(each), { discard: true })
 

@@ -20,7 +20,7 @@ export class UnreachableMembers {
     const { now, settings: { electionTimeout, heartbeatInterval } } = state
     const wasPaused = now - this.checkedAt >= electionTimeout
     this.checkedAt = now
-    this.nextCheckAt = now + heartbeatInterval // Faster: as above.
+    this.nextCheckAt = now + heartbeatInterval // Faster: throttles the checks.
     if (!isLeader(state)) this.silent = []
     // If this process was paused, responses that arrived during the pause may still be unread.
     else if (!wasPaused) return this.compare(state)
