@@ -138,9 +138,8 @@ const quorumMembership = (
 /**
  * A committed entry stays on the disks of a quorum (both majorities during joint consensus).
  *
- * A node that lost the entry but knows its former last index still counts, because it does not vote for a candidate
- * that lacks the entry. A node that lost the entry undetectably also counts, because the leader notifies the node of
- * the loss.
+ * A node that lost the entry still counts. If it detected the loss, it does not vote for a candidate that lacks the
+ * entry. Otherwise the leader notifies it of the loss.
  */
 const checkQuorum = (
   history: History,
@@ -298,7 +297,7 @@ export const stored = (history: History, { id, stored: { hardState } }: Observed
   history.hardStates.set(id, hardState)
 }
 
-/** Checks an outgoing message: its guarantees must still hold if the sender crashes. */
+/** Checks an outgoing message: everything that it promises must be on the sender's disk. */
 export const released = (
   history: History,
   { id, stored }: Observed,

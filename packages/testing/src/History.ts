@@ -51,8 +51,8 @@ export type Event<Action, Result> =
  */
 export interface Recorder<Action, Result> {
   /**
-   * Runs `effect` as the client's next operation and records its invocation and outcome. `classify` maps the exit,
-   * including an interruption, to an outcome: see `classify` in this module. A client runs one operation at a time;
+   * Runs `effect` as the client's next operation and records its invocation and outcome. The `classify` argument maps
+   * every exit, even an interruption, to an outcome: see `History.classify`. A client runs one operation at a time;
    * starting a second is a defect.
    */
   readonly record: <A, E, R>(

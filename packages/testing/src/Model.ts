@@ -34,9 +34,9 @@ export interface Model<State, Action, Result> {
   /** Hint: neither the result nor the next state depends on the previous state, as for a write or a delete. */
   readonly isBlind?: (action: Action) => boolean
   /**
-   * Hint: assigns a kind to each action of unknown outcome. Actions with the same key and kind are interchangeable. Two
-   * actions may share a kind only if every operation that can distinguish them has returned before order number
-   * `moment`. Default: the action's JSON.
+   * Hint: labels actions of unknown outcome, so that the checker can treat those with the same key and label as
+   * interchangeable. Two actions may share a label only if every operation that can distinguish them returned before
+   * `moment`, a position in the history. Default: the action's JSON.
    */
   readonly kindOf?: (
     history: ReadonlyArray<Operation<Action, Result>>

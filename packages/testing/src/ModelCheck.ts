@@ -6,8 +6,8 @@
  * cluster invariants are checked after every step. In terminal states and a sample of other states, all faults are
  * healed, and the cluster must then elect a leader and commit a write.
  *
- * States that differ only in node IDs are checked once. Breadth-first search yields the shortest counterexample of its
- * kind, as a script that `Script.run` replays.
+ * States that differ only in node IDs are checked once. Breadth-first search yields a shortest counterexample, as a
+ * script that `Script.run` replays.
  *
  * @stability experimental
  * @since 0.1.0
@@ -190,8 +190,9 @@ const setUp = (configuration: Configuration, reduce: EngineCluster.Reduce | unde
   Script.play(scriptOf(linesOf(configuration)), reduce)
 
 /**
- * Returns the nodes exempt from symmetry reduction: those named in `wishes`, witnesses, and nodes with a priority. With
- * peer-down hints, all nodes are exempt, because node IDs determine the order of election slots.
+ * Returns the nodes exempt from symmetry reduction: witnesses, nodes with a priority, and nodes named in an admin
+ * request (`wishes`). With peer-down hints, all nodes are exempt, because node IDs determine which follower starts its
+ * election first.
  */
 const fixedNodes = ({ allowance: { hints = 0 }, setup, wishes = [] }: Configuration): ReadonlySet<string> =>
   new Set([

@@ -261,8 +261,8 @@ const onDisks = (name: string, inject: (disks: Disks, id: string) => Effect.Effe
 /**
  * Kills a node and corrupts its log. After the restart, the leader sends it the missing entries.
  *
- * Disks are corrupted or lost only while a quorum keeps all data. This fault and `lostDisk` therefore have no effect on
- * a three-node cluster with a witness, or on a cluster with custom storage.
+ * This fault and `lostDisk` always leave a quorum with all data, so they have no effect on a three-node cluster with a
+ * witness. They also have no effect with custom storage.
  *
  * @category faults
  * @since 0.1.0

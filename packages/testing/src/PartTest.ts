@@ -2,8 +2,8 @@
  * Conformance suite for the state machine of a `Part`: the cases of `StateMachineTest`, and the `Part.Disk` contract.
  *
  * The suite simulates a killed process by copying the directory while the state machine is open. It cannot simulate a
- * power failure, which may also tear or reorder writes. It does not check that the old files are preserved when a state
- * is set aside.
+ * power failure, which may also tear or reorder writes. It does not check that files are preserved when they are set
+ * aside (quarantined).
  *
  * ```ts
  * PartTest.suite("AuditLog", {

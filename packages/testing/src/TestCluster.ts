@@ -158,7 +158,7 @@ const smallLimits = { requestTimeout: 2000, snapshotEntries: 40, entriesKept: 10
 const noNode = Symbol("isGone")
 
 /**
- * Creates a client step: send a request to a random node, record the outcome, and sleep. The step returns whether the
+ * Creates a function that sends a request to a random node, records the outcome, and sleeps. It returns whether the
  * request succeeded.
  */
 const clientOf = <Self, Service, State, Action, Result>(

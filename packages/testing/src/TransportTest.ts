@@ -20,8 +20,8 @@ import { addresses, handshakes, restarts } from "./internal/suites/transport/pee
 import { type Place, Stage } from "./Stage.ts"
 
 /**
- * An effect that creates the network for one test. It returns a function that creates a node's endpoint (`Place`) and
- * is called once per node ID. Successive nodes may reuse an endpoint.
+ * An effect that creates the network for one test. The suite calls the returned function once per node ID, to create
+ * that node's endpoint (`Place`). A restarted node reuses its endpoint.
  *
  * @category models
  * @since 0.1.0

@@ -60,7 +60,7 @@ const maxFlights = 60
 interface FaultRates {
   /** The maximum clock advance per event, in milliseconds. */
   readonly maxTimeStep: number
-  /** The percentages of events that are crashes and network changes. */
+  /** The percentage of events that are crashes. `changes` is the same for network changes. */
   readonly crashes: number
   readonly changes: number
   /** How many of every eight network changes heal the network. */
@@ -109,7 +109,7 @@ const settingsOf = (walker: RandomAdminRequests.Chooser): Settings.Settings => {
   }
 }
 
-/** Chooses the fault rates. They are lower with membership changes, which need a leader. */
+/** Chooses the fault rates. They are lower in walks that change the membership, because that needs a leader. */
 const randomRates = (walker: Walker): FaultRates => {
   const { hasOperator } = walker
   return {

@@ -32,7 +32,8 @@ export interface Cluster {
   /** The last handle assigned to a proposal, read, membership change or leadership transfer. */
   handles: number
   /**
-   * The last handle assigned to a received message. Message handles start high, so proposals are #1, #2, … in a script.
+   * The last handle assigned to a received message. These start at 1,000,000, which leaves #1, #2, … for a script's
+   * proposals.
    */
   arrivals: number
   settings: Settings.Settings

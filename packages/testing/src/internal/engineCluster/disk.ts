@@ -4,8 +4,8 @@
  * Writes are stored in order, so a crash keeps a prefix of the queue. A disk is an immutable value, so the model
  * checker can copy and compare disks.
  *
- * A snapshot's bytes are the entries that it covers, one byte per entry. Compacted entries stay in `entries` for the
- * invariants, but nodes do not read them.
+ * A snapshot is modelled as the list of entries that it covers, and each entry counts as one byte. Compacted entries
+ * stay in `entries` for the invariants, but nodes do not read them.
  */
 import { type Durability, type Log, LogPosition, Membership, type Output, type State } from "effect-raft/engine"
 
@@ -72,7 +72,7 @@ export interface Waiting {
   /** The bytes of the snapshot chunk in this write. */
   readonly bytes?: ReadonlyArray<Entry>
   /**
-   * The entries that an empty snapshot covers. A witness does not receive them, but the invariants compare their terms.
+   * The entries covered by a witness's snapshot, which is empty. The invariants need their terms.
    */
   readonly covered?: ReadonlyArray<Entry>
 }

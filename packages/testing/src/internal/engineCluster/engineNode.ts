@@ -27,7 +27,7 @@ export interface Flight {
   readonly incarnation?: number | undefined
   /** The sender's cluster ID and initial members, if cluster IDs are enabled. */
   readonly past?: Input.Receive["past"]
-  /** The entries that an empty snapshot covers. */
+  /** The entries covered by the snapshot, for the invariants. */
   readonly covered?: ReadonlyArray<Disk.Entry>
 }
 
@@ -59,7 +59,7 @@ export interface Node extends ClusterInvariants.Observed {
   /** Selects a snapshot encoding: different values encode the same state in different bytes. */
   dialect: number
   held: ReadonlyArray<Held>
-  /** The entries that received snapshots cover, by snapshot position. */
+  /** The entries covered by each received snapshot, by snapshot position. */
   readonly covered: Map<string, ReadonlyArray<Disk.Entry>>
   readonly payloads: Map<State.Handle, Payload>
   readonly seed: number
@@ -105,8 +105,8 @@ const ownContent = (node: Node, term: number, membership: Membership.Membership 
 const originOf = ({ origin }: Membership.Membership): string => origin === undefined ? "" : ` of cluster ${origin}`
 
 /**
- * Returns the entries of an append. Received entries, including memberships, come from the payload, so that the disk is
- * independent of the engine's log metadata.
+ * Returns the entries of an append. Received entries, including memberships, are copied from the message, so that the
+ * invariants can check the engine's log metadata against them.
  */
 export const contentsOf = (node: Node, append: Output.Append): ReadonlyArray<Disk.Entry> => {
   const { batch, from, memberships, runs, to } = append

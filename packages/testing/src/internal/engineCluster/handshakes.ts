@@ -34,7 +34,7 @@ export const copy = ({ drawn, formats, refused }: Introductions): Introductions 
   formats: new Map(formats)
 })
 
-/** Generates a node's start options: a candidate cluster ID (`drawn`) and the hash of its initial members. */
+/** Generates a node's start options: a proposed cluster ID (`drawn`) and the hash of its initial members. */
 export const draw = (
   introductions: Introductions,
   initialMembers: Membership.Membership

@@ -12,7 +12,7 @@ import * as Requests from "./requests.ts"
 
 type Nodes = ReadonlyArray<EngineCluster.Node>
 
-/** Restarts an empty node with corrected initial members, as an operator would. */
+/** If a node has an empty log and the wrong initial members, restarts it with the right ones. */
 const correctInitialMembers = (cluster: EngineCluster.Cluster, node: EngineCluster.Node): void => {
   const { founding } = cluster.history.snapshots
   const { identity, log } = node.state

@@ -1,4 +1,4 @@
-/** The history of a cluster that the invariants need. */
+/** A cluster's history, as recorded for the invariants. */
 import type { LogPosition, Membership, Output, State } from "effect-raft/engine"
 import type { Entry } from "../engineCluster/disk.ts"
 import * as MembershipInvariants from "./membershipInvariants.ts"
@@ -31,7 +31,7 @@ interface PastEpoch {
 /** The recorded history that later steps are checked against. */
 export interface History {
   readonly reigns: Map<LogPosition.Term, ElectedLeader>
-  /** The entry at each position (index and term) that any log has had. */
+  /** Every entry ever seen in any log, by index and term. */
   readonly places: Map<string, SeenEntry>
   /** The number of forced reconfigurations. `committed` belongs to the newest epoch. */
   epoch: number

@@ -126,7 +126,7 @@ const isAchieved = (change: Membership.Change, { members, outgoing, voters }: Me
 
 type AdminResponse = Exclude<Extract<Output.Output, { readonly request: State.Handle }>, Output.SnapshotDone>
 
-/** The handle of internal requests, such as the leadership transfer that a leader with a stalled disk starts. */
+/** The handle of internal requests, such as a leadership transfer caused by a stalled disk. */
 const internalRequest = 0
 
 /** Checks the response to an operator request. */

@@ -1,8 +1,8 @@
 /**
  * Invariants of snapshots and restored state machines (chapter 5).
  *
- * A simulated snapshot's bytes are the entries that it covers, so snapshots on disk, in messages and in state machines
- * can be compared with the committed entries. The snapshot's membership is compared too.
+ * A simulated snapshot is the list of entries that it covers, so it can be compared with the committed log. The
+ * snapshot's membership is compared too.
  */
 import { Log, type LogPosition, Membership, type Message, type Output, type State } from "effect-raft/engine"
 import * as Disk from "../engineCluster/disk.ts"
@@ -64,7 +64,7 @@ const partsOf = ({ departing, members, outgoing, promoting, voters }: Membership
 const isSameMembership = (left: Membership.Membership | undefined, right: Membership.Membership): boolean =>
   left !== undefined && partsOf(left) === partsOf(right)
 
-/** A boundary has the term of the committed entry at its index, and the membership in effect there. */
+/** A snapshot or compaction point must have the term and membership of the committed log at its index. */
 const checkBoundary = (
   snapshots: Snapshots,
   subject: string,

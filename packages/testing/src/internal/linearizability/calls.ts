@@ -18,7 +18,7 @@ export interface Call<Action, Result> {
   readonly isBlind: boolean
 }
 
-/** The return of a call, before which it must be linearized. */
+/** The point at which a call returns, and so must be linearized. */
 export interface Stage<Action, Result> {
   readonly due: Call<Action, Result>
   /** The calls with a known result that are in flight, including `due`. */
@@ -31,7 +31,7 @@ export interface Calls<Action, Result> {
   readonly stages: ReadonlyArray<Stage<Action, Result>>
   /** The calls of unknown outcome, in invocation order. */
   readonly unknown: ReadonlyArray<Call<Action, Result>>
-  /** Calls of unknown outcome with the same kind at `moment` are interchangeable from then on. */
+  /** Labels a call of unknown outcome. Calls with equal labels are interchangeable from `moment` on. */
   readonly kindOf: (action: Action, moment: number) => string
 }
 

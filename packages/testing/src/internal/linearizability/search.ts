@@ -1,20 +1,20 @@
 /**
  * Searches for a linearization of the history of one key.
  *
- * The search advances from return to return. A due call that is not linearized yet is linearized now, possibly after
- * other open calls that change the state (just-in-time linearization, after Wing & Gong and Lowe). If that is
- * impossible, the search backtracks. Choices are on an explicit stack, so long histories need no recursion. Five rules
- * prune the search without changing the verdict:
+ * Each return of a call is one *stage*, at which that call is *due*. If the due call is not linearized yet, it is
+ * linearized now, possibly after other *open* (in-flight) calls that change the state (just-in-time linearization,
+ * after Wing & Gong and Lowe). If that is impossible, the search backtracks. Choices are on an explicit stack, so long
+ * histories need no recursion. Five rules prune the search without changing the verdict:
  *
  * - A read is linearized as soon as its result matches, because it does not change the state.
  * - A *blind* call, such as a write, ignores the previous state. It may have overwritten other open blind calls before
  *   any call observed them. Those calls become *free*: the search may linearize them *visibly* (apply them to the
  *   state), but need not. A call of unknown outcome is always free.
- * - A blind call that is not due is linearized only if the next call observes it, which any non-blind call can do.
- *   Otherwise the blind call can be deferred.
+ * - A blind call that is not due is linearized only directly before a non-blind call that observes its effect.
+ *   Otherwise it can be deferred.
  * - A search position (`Position`) is skipped if a visited position *covers* it. The visited position must have the
  *   same stage and state, a superset of the `settled` calls, and a subset of the `used` calls.
- * - Calls of unknown outcome that no later call can distinguish are interchangeable, so only one of them is tried.
+ * - If no later call can distinguish two calls of unknown outcome, only one of the two is tried.
  *
  * If there are several linearizations, the first one found need not be the real order.
  */
@@ -38,7 +38,7 @@ interface Position<State, Action, Result> {
   readonly settled: bigint
   readonly used: bigint
   readonly linearized: Linearized<Action, Result> | undefined
-  /** Whether the last linearized call was blind, at this stage, and no call has observed it yet. */
+  /** Whether the last call linearized at this stage is blind and not yet observed. */
   readonly isUnseen: boolean
 }
 
@@ -212,7 +212,7 @@ const nextOf = <State, Action, Result>(
   return choice.others.pop()
 }
 
-/** Choice heuristic: whether the next read that distinguishes `before` from `after` observes `after`. */
+/** Heuristic: finds the next read that fits only one of the two states, and returns whether it fits `after`. */
 const isSeenNext = <State, Action, Result>(
   model: Model<State, Action, Result>,
   { stages }: Calls<Action, Result>,
@@ -289,7 +289,7 @@ const observes = <State, Action, Result>(
   return after !== undefined && (call.expected !== undefined || !Equal.equals(after.state, state))
 }
 
-/** Returns the unused, invoked calls that change the state, with only the first of each interchangeable group. */
+/** Returns the writes that were invoked but are not in `used`. Of interchangeable calls, keeps only the first. */
 const candidatesAt = <State, Action, Result>(
   { kindOf, unknown }: Calls<Action, Result>,
   { due, open, unknown: invokedCount }: Stage<Action, Result>,

@@ -3,7 +3,7 @@
  *
  * A reply is stale if its receiver has a later term on disk, or has left the role in which it sent the request. A node
  * cannot regain that role in the same term. Most replies become stale, and each retained reply doubles the number of
- * states. The engine under test may have a bug, so a reply is kept if that engine would still react to it.
+ * states. A stale reply is still delivered if the engine under test would react to it, which may be a bug.
  */
 import type { State } from "effect-raft/engine"
 import type * as EngineCluster from "../../EngineCluster.ts"

@@ -28,7 +28,10 @@ export interface Symmetry {
   readonly origins: Map<number, number>
   /** The unit of time. */
   readonly unit: number
-  /** Whether a leader can be reported down. If not, states that differ only in lease promises are equivalent. */
+  /**
+   * Whether a leader can be reported down. If not, states that differ only in the leases that followers granted are
+   * equivalent.
+   */
   readonly hasHints: boolean
 }
 

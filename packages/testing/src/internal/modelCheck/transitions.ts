@@ -24,7 +24,7 @@ export interface Allowance {
   /** Messages that arrive twice. */
   readonly repetitions: number
   readonly crashes: number
-  /** Disks of stopped nodes that lose their last entries, detectably. */
+  /** Detectable losses of the last entries on a stopped node's disk. */
   readonly damages: number
   /** Stopped nodes that restart with an empty disk. */
   readonly wipes: number
@@ -103,8 +103,7 @@ const isLeader = ({ state }: Node): boolean => state.role._tag === "Leader"
 const leftOf = ({ left }: World, kind: keyof Allowance): number => left[kinds.indexOf(kind)] ?? 0
 
 /**
- * Whether a node suspects its leader or can still receive a peer-down hint. Only then do lease promises affect
- * elections.
+ * Whether a node suspects its leader or can still receive a peer-down hint. Otherwise leases do not affect elections.
  */
 export const hasHints = (world: World): boolean =>
   leftOf(world, "hints") > 0 || [...world.cluster.nodes.values()].some(({ state }) => state.suspect !== undefined)

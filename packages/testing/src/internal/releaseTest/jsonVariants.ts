@@ -21,7 +21,7 @@ const simplerWhole = (json: unknown): ReadonlyArray<unknown> => {
   return entries.map((_, index) => Object.fromEntries(entries.toSpliced(index, 1)))
 }
 
-/** Yields every value that is simpler at one position. */
+/** Yields copies of the value, each with one part simplified. */
 export function* simpler(json: unknown): Iterable<unknown> {
   for (const other of simplerWhole(json)) if (sizeOf(other) < sizeOf(json)) yield other
   if (Array.isArray(json)) {

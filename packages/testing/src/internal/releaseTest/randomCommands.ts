@@ -13,7 +13,7 @@ import * as Random from "effect/Random"
 import * as Schema from "effect/Schema"
 import { replaceLeaves } from "./jsonVariants.ts"
 
-/** Payloads by command name, as it appears in the log. */
+/** Payloads, keyed by the command's name in the log. */
 export type Payloads = Readonly<Record<string, ReadonlyArray<unknown>>>
 
 /** A command in the log. */
@@ -35,7 +35,7 @@ export class Writer {
   private readonly isKnown: (bytes: Uint8Array) => boolean
   private readonly decoders: ReadonlyMap<string, (json: unknown) => unknown>
 
-  /** `isKnown` returns whether the old version supports everything in a command. */
+  /** `isKnown` returns whether the old version accepts a command. */
   constructor(version: Replicated.Description, isKnown: (bytes: Uint8Array) => boolean = () => true) {
     this.version = version
     this.isKnown = isKnown

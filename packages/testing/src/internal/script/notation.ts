@@ -125,7 +125,7 @@ const entryAt = (index: number, term: number, membership: Membership.Membership 
     ? { term, content: `given ${index}@${term}` }
     : { term, content: `members ${Describe.members(membership)}`, membership }
 
-/** Parses a log: `1-4@1,5@2` has four entries of term 1 and one of term 2. Entries at the same position are equal. */
+/** Parses a log: `1-4@1,5@2` has four entries of term 1 and one of term 2. Contents depend on index and term. */
 export const parseEntries = (text: string, first = 1, changes = "-"): ReadonlyArray<Entry> => {
   const memberships = parseMemberships(changes)
   const entries: Array<Entry> = []

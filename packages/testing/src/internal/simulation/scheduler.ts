@@ -4,9 +4,9 @@
  * Effect submits each slice of a fiber to the scheduler as a task. This scheduler picks the next task at random, and
  * advances time when no task is left.
  *
- * Every task belongs to a process. A killed process's tasks are dropped, and if another process wakes one of its
- * fibers, that fiber yields before its first operation. A killed process therefore runs no finalizers, as with
- * `kill -9`. A paused process's tasks are held until it resumes.
+ * Every task belongs to a process. A killed process's tasks are dropped. If one of its fibers is woken later, the fiber
+ * yields immediately and never resumes. A killed process therefore runs no finalizers, as with `kill -9`. A paused
+ * process's tasks are held until it resumes.
  */
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"

@@ -85,7 +85,7 @@ export class SimulatedHost {
     return this.end("stop")
   }
 
-  /** Uninterruptible, because an interruption would prevent any later process from starting. */
+  /** Uninterruptible, because an interruption would leave `process` set, which blocks `start`. */
   private readonly end = Effect.fnUntraced({ self: this }, function*(signal: "kill" | "stop") {
     const { process } = this
     if (process === undefined) return

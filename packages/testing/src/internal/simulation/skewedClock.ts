@@ -47,7 +47,7 @@ export class SkewedClock {
     if (!this.isWallTruthful) this.#wall -= millis * this.#rate
   }
 
-  /** Returns the `Clock` for a process, which sleeps on `base`. */
+  /** Returns a process's `Clock`. Its sleeps use `base`. */
   over(base: Clock.Clock): Clock.Clock {
     const millis = () => this.#elapsed() + this.#wall
     const nanos = (millis: number) => BigInt(Math.floor(millis * 1000)) * 1000n

@@ -11,7 +11,7 @@ export class StallDetector {
   private readonly scheduler: SimulatedScheduler
   private readonly main: Owner
   private lastCheck = { time: -1, checks: 0 }
-  /** When the program became idle, and how many timers had been created when the idle timeout expired. */
+  /** `since` is the start of the idle period. `timers` counts the timers created before `idleTimeout` expired. */
   private waiting: { readonly since: number; readonly timers: number } | undefined
 
   constructor(scheduler: SimulatedScheduler, main: Owner) {
@@ -28,8 +28,7 @@ export class StallDetector {
   }
 
   /**
-   * Whether the program has been idle past the timeout, and all timers that were pending when the timeout expired have
-   * since fired.
+   * Whether the program is still idle after `idleTimeout`, although every timer pending at that point has fired.
    */
   private isBlockedForever(): boolean {
     const { scheduler: { time }, main } = this

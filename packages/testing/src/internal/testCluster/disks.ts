@@ -1,7 +1,7 @@
 /**
  * The in-memory disks of a simulated cluster, and the operator that repairs the cluster after corruption or disk loss.
  *
- * The leader sends a corrupt node its missing entries. A node that lost its disk is always replaced by a node with a
+ * The leader resends entries lost to corruption. A node that lost its disk is always replaced by a node with a
  * new ID.
  */
 import type { Membership } from "effect-raft/engine"

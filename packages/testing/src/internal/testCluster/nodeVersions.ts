@@ -10,7 +10,7 @@ import * as Random from "effect/Random"
 /** One version of a service's nodes and clients. */
 export interface Release<Self> {
   readonly layer: (options: Raft.Options) => Layer.Layer<Self | Raft.Raft, unknown, Storage | Transport>
-  /** This version's `Replicated.answer`, if it uses another version of effect-raft. */
+  /** Replaces `Replicated.answer`, for nodes built on another version of effect-raft. */
   readonly answer?: typeof Replicated.answer
   /** Creates remote clients. Default: `Replicated.client` with the service under test. */
   readonly client?: (options: Replicated.ClientOptions) => Layer.Layer<Self, TransportError, Transport>

@@ -1,6 +1,6 @@
 /**
  * A remote operator that repeatedly updates member metadata. Each change has a unique marker, so the test can detect a
- * change that was reported as rejected but committed.
+ * committed change that was reported as rejected.
  */
 import * as Operator from "effect-raft/Operator"
 import { Transport } from "effect-raft/Transport"

@@ -2,7 +2,7 @@
 import * as Effect from "effect/Effect"
 import type { SimulatedCluster } from "./simulatedCluster.ts"
 
-/** The time that a healed cluster has to recover, in milliseconds: at least ten election timeouts. */
+/** The time limit for a healed cluster's recovery, in milliseconds: at least ten election timeouts. */
 const recoveryTimeout = 10_000
 
 /**

@@ -20,7 +20,7 @@ export interface Counts {
   readonly operators: number
 }
 
-/** The time that a client has to get a response from a healthy cluster, in milliseconds. */
+/** The time limit for a response from a healthy cluster, in milliseconds. */
 const responseTimeout = 15_000
 
 /** Returns a client's request timeout, in milliseconds. */

@@ -7,7 +7,7 @@ import * as Linearizability from "../../Linearizability.ts"
 import type { Model } from "../../Model.ts"
 import type { Operation } from "../../Operation.ts"
 
-/** A low limit, because the duplicated operations make some histories expensive to check. */
+/** A low limit, because `check` duplicates operations, which can make the search slow. */
 const maxStates = 100_000
 
 /** The intervals of a backup and of its restore, as order numbers of the history. */
@@ -73,7 +73,7 @@ const stepsOf = <Action>({ backup, restore }: Restoration): ReadonlyArray<Operat
 
 /**
  * Checks each key independently, like `Linearizability.check`. A command in flight after the backup may be applied once
- * in the old cluster and once in the new one, so it gets a duplicate of unknown outcome.
+ * in the old cluster and once in the new one, so the check adds a copy with an unknown outcome.
  */
 export const check = <State, Action, Result>(
   operations: ReadonlyArray<Operation<Action, Result>>,

@@ -104,8 +104,8 @@ const nodeOf = <Services>(
 }
 
 /**
- * Runs an effect, and dies with `message` if the process exits first. The effect is then abandoned, because an
- * uninterruptible region may be waiting for the process.
+ * Runs an effect, and dies with `message` if the process exits first. In that case the effect's interruption is not
+ * awaited, because it may be blocked on the dead process.
  */
 const untilExit = <A, E, R>(program: Effect.Effect<A, E, R>, ended: Effect.Effect<unknown>, message: string) =>
   Effect.flatMap(Effect.forkDetach(program, { startImmediately: true }), (fiber) => {

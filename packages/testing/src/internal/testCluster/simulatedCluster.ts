@@ -55,7 +55,7 @@ export interface Options<Self> {
   /** Nodes that are not members yet. */
   readonly spares?: ReadonlyArray<string>
   /**
-   * Called when a node exits on its own. If omitted, the node's process keeps running and `inspect` returns the reason.
+   * Called when a node stops itself. If omitted, the node's process keeps running and `inspect` returns the reason.
    */
   readonly onEnd?: (id: string, exit: Exit.Exit<void, unknown>) => Effect.Effect<void, never, Simulation.Simulation>
 }
@@ -88,7 +88,7 @@ export class SimulatedCluster<Self> {
   readonly restorations: Array<Restoration> = []
   /** Returns an order number between the last event of the client history and the next one. */
   historyPosition: () => number = () => 0
-  /** The number of markers that operators have used, and the markers of rejected changes. */
+  /** Operators number their membership changes: `marks` is the next number, and `rejected` lists the rejected ones. */
   marks = 0
   readonly rejected = new Set<string>()
   private sessionCount = 0

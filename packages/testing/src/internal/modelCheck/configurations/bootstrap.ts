@@ -54,7 +54,8 @@ export const foundersDiffer: Configuration = {
 }
 
 /**
- * n1 is a single-node cluster. The new nodes n2 and n3 list n1 to n3 as initial members, so they form a majority.
+ * n1 is a single-node cluster. The new nodes n2 and n3 list n1 to n3 as initial members, and are a majority of that
+ * list.
  *
  * @category configurations
  * @since 0.1.0

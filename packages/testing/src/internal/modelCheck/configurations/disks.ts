@@ -86,8 +86,8 @@ export const damagedDisk: Configuration = {
 }
 
 /**
- * n3 has undetectably lost an acknowledged, committed entry, and n1 has reported the loss. n3 never restarts, because a
- * restart would discard that report.
+ * n3 has undetectably lost an acknowledged, committed entry, and n1 has notified it. n3 never restarts, because a
+ * restart would discard that notification.
  *
  * @category configurations
  * @since 0.1.0

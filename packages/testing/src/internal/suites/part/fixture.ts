@@ -129,7 +129,7 @@ export class Fixture {
   })
 
   /**
-   * Asserts that the state reflects exactly the commands up to its reported position, and returns their number. Also
+   * Asserts that the state reflects exactly the commands up to its reported position. Returns the command count. Also
    * applies the remaining commands and checks their replies.
    */
   readonly expectConsistent = Effect.fnUntraced({ self: this }, function*(machine: Part.Machine) {
