@@ -141,7 +141,6 @@ export const read = Effect.fnUntraced(
 
 type Owner = Pick<Identity, "cluster" | "node">
 
-/** Prepends the backup header to the bytes of a snapshot. */
 const withHeader = Effect.fnUntraced(function*<E>(
   path: string,
   owner: Owner,

@@ -56,8 +56,8 @@ export interface Options {
    */
   readonly syncBytes?: number | undefined
   /**
-   * The number of snapshots to retain, including the current one. Only point-in-time recovery uses older snapshots, and
-   * it needs all later log entries. Default: 1. Maximum: 1000.
+   * The number of snapshots to retain, including the current one. Only point-in-time recovery uses an older snapshot,
+   * and it also needs every log entry after that snapshot. Default: 1. Maximum: 1000.
    */
   readonly snapshotsKept?: number | undefined
   /**
@@ -102,7 +102,6 @@ export const defaults = {
 
 const [kib, gib] = [1024, 1024 * 1024 * 1024]
 
-/** The minimum and maximum of each numeric option. */
 const bounds = {
   maxRecordBytes: [4 * kib, gib],
   scanBytes: [4 * kib, gib],

@@ -116,7 +116,8 @@ export interface Report {
 }
 
 /**
- * Inspects a whole directory, using little memory. If it contains several databases, pass a database's path instead.
+ * Inspects a whole directory, using little memory. If the directory has several databases, pass a database's path
+ * instead.
  *
  * Fails with `NotAStorage` if no node has stored anything there. Fails with `StorageError` if the data is unreadable
  * for a reason other than corruption: `UnsupportedFormat`, or `Failed`, for example because of missing permissions.

@@ -128,7 +128,7 @@ const hashToNumber = (text: string): number =>
 
 const emptyWrite = { hardState: undefined, truncateAfter: undefined, entries: undefined, boundary: undefined }
 
-/** Stores the snapshot. Until it becomes current, the storage is marked as an interrupted restore. */
+/** Stores the snapshot. Until `finish` runs, the storage is marked as an interrupted restore. */
 const store = Effect.fnUntraced(function*({ bytes }: Backup, { cluster, incarnation, node, snapshot }: Plan) {
   const storage = yield* Storage
   const { hardState, log } = yield* storage.open({ cluster, node, incarnation })
@@ -152,7 +152,7 @@ const finish = Effect.fnUntraced(function*({ snapshot }: Plan) {
 })
 
 /**
- * Applies the plan to a new storage, which must be closed afterwards. If the restore is interrupted, a node started on
+ * Applies the plan to a new storage, which the caller must then close. If the restore is interrupted, a node started on
  * that storage waits for a leader.
  *
  * @category combinators

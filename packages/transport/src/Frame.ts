@@ -169,7 +169,6 @@ export class FrameDecoder {
     return undefined
   }
 
-  /** Inside a fragment: forwards its bytes to the fragment decoder. */
   #readFragment(chunk: Buffer, offset: number, onFrame: OnFrame): number | WireError {
     const fragment = chunk.subarray(offset, offset + this.#fragmentRemaining)
     this.#fragmentRemaining -= fragment.length

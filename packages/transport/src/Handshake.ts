@@ -1,10 +1,11 @@
 /**
- * The handshake: each side of a connection sends a hello that identifies it before any other message.
+ * The handshake: before any other message, each side of a connection identifies itself with a hello.
  *
  * The dialling node sends its hello first. The accepting node validates it and replies with its own. A hello contains
  * the cluster name, the sender's ID and the ID of the node it expects to reach. A wrong address, a copied configuration
  * or a port reused by another cluster is therefore detected before it can affect the log. A node that rejects a peer
- * sends the reason before closing the connection. The handshake state machine (`Introduction`) authenticates the IDs.
+ * sends the reason before closing the connection. The handshake state machine (`handshakeExchange.ts`) authenticates
+ * the IDs.
  *
  * Any two versions must be able to decode each other's hellos and rejections, so existing fields never change. Newer
  * versions append fields, which older versions ignore. The format of all later frames depends on the protocol version:
@@ -60,8 +61,8 @@ export const protocols: Protocols = { oldest: 3, newest: 5 }
 export const maxHandshakeBytes = 32 * 1024
 
 /**
- * The size in bytes of the random nonce that each node generates per connection, so that a proof cannot be replayed on
- * another connection.
+ * The size of a nonce, in bytes. Each node generates one per connection, so that a proof of the shared secret cannot be
+ * replayed on another connection.
  *
  * @category limits
  * @since 0.1.0

@@ -12,7 +12,7 @@ import * as Lifecycle from "./lifecycle.ts"
 import { nameOf } from "./snapshots/snapshotNames.ts"
 import * as WriteAheadLog from "./wal/writeAheadLog.ts"
 
-/** An upper bound on a record's size excluding payloads: entry sizes, terms and a membership. */
+/** An upper bound on the size of a record's metadata: entry sizes, terms and a membership. */
 const maxOverheadBytes = 64 * 1024
 
 const ageOfSnapshot = (

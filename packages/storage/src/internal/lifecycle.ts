@@ -27,15 +27,14 @@ export interface Session extends Omit<Calls, "open" | "watch"> {
   /** The file currently being written. */
   readonly file: DiskMonitor.Watched["file"]
   /**
-   * May start the write eagerly, so the caller must run the returned effect. `Effect.void` means that the write has
-   * completed.
+   * May start the write eagerly, so the caller must run the returned effect. Returns `Effect.void` itself if the write
+   * has already completed.
    */
   readonly write: Calls["write"]
   readonly keepAlarms: NonNullable<Calls["keepAlarms"]>
   readonly snapshots: NonNullable<Calls["snapshots"]>
 }
 
-/** Tracks in-flight calls. */
 class InFlightCalls {
   #count = 0
   #onIdle: (() => void) | undefined
@@ -67,8 +66,8 @@ const withHolder = (path: string, error: StorageError): StorageError =>
     : error
 
 /**
- * Wraps `open` in a `Storage` for `path` that accepts writes with up to `maxEntryBytes` of entries. When the scope
- * closes, it cancels any snapshot in progress, waits for all other calls, and closes the storage.
+ * Builds a `Storage` for `path` around `open`. One write can hold up to `maxEntryBytes` of entries. Closing the scope
+ * cancels any snapshot in progress, waits for all other calls, and closes the storage.
  */
 export const make: (
   path: string,

@@ -53,7 +53,7 @@ const settings = {
 const names = [...Object.keys(settings), "tls_certificate", "tls_key", "tls_authority", "tls_isMutual"]
 
 /**
- * Warns of quotes or whitespace around a secret. Secrets are used verbatim, and only some env file loaders strip them.
+ * Warns of quotes or whitespace around a secret. Some env file loaders leave these in, and secrets are used verbatim.
  */
 const warn = (field: string, secret: Redacted.Redacted<string> | undefined) =>
   secret === undefined || !/^["'\s]|["'\s]$/.test(Redacted.value(secret))

@@ -47,7 +47,6 @@ const Line = Schema.fromJsonString(
 )
 const Preamble = Schema.fromJsonString(Schema.Struct({ format: Schema.Literal(format), version: Schema.Int }))
 
-/** The maximum size of the header. */
 const maxHeaderBytes = 1024 * 1024
 
 /** Encodes the header. Returns undefined if it is too long. */

@@ -7,7 +7,7 @@ const decode = Schema.decodeUnknownOption(Schema.fromJsonString(Schema.Struct({
   alarms: Schema.Array(Schema.Struct({ kind: Schema.String, about: Schema.String, message: Schema.String })),
   /** False once a majority has confirmed the node's state. Older versions do not store it. */
   isUnconfirmed: Schema.optionalKey(Schema.Boolean),
-  /** The applied index at the last rebuild, or the index of a snapshot installed before a peer diverged. */
+  /** Snapshots up to this index are suspect: they predate a rebuild, or may have come from a diverged peer. */
   suspectUpTo: Schema.optionalKey(Schema.Number)
 })))
 

@@ -10,7 +10,6 @@ import { Membership, type State } from "effect-raft/engine"
  */
 export const membership = Membership.make([{ id: "restoration was cut off", address: "" }])
 
-/** Whether the storage contains only an interrupted restore. */
 export const matches = ({ hardState, log, snapshot }: State.Recovered): boolean =>
   hardState.term === 0 && log.last === 0 && snapshot === undefined
   && log.boundary.membership.members[0]?.id === membership.members[0]?.id

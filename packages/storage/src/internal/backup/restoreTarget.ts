@@ -9,7 +9,6 @@ import * as Inspect from "../inspection/inspect.ts"
 import { lockOf } from "../sqlite/databaseFiles.ts"
 import * as InterruptedRestore from "./interruptedRestore.ts"
 
-/** The database of a restored node. */
 export const databaseIn = (directory: string): string => join(directory, "node.db")
 
 /** Entries that a new file system has in its root directory. */
@@ -65,7 +64,6 @@ export const clear = (
 export const missing = (directory: string): ReadonlyArray<string> =>
   existsSync(directory) ? [] : [directory, ...missing(dirname(directory))]
 
-/** Deletes the given directories, skipping any that are not empty. */
 export const removeEmpty = (directories: ReadonlyArray<string>): Effect.Effect<void> => {
   const innermostFirst = [...new Set(directories)].sort((left, right) => right.length - left.length)
   return Effect.forEach(innermostFirst, (directory) => Effect.ignore(Effect.tryPromise(() => rmdir(directory))), {

@@ -16,7 +16,6 @@ export class Writer {
     this.#at = start
   }
 
-  /** Sets the write offset. */
   moveTo(index: number): void {
     this.#at = index
   }
@@ -62,7 +61,6 @@ export class Reader {
   #at: number
   #damaged = false
 
-  /** Reads the bytes from `start` to `end`. */
   constructor(bytes: Buffer, start = 0, end: number = bytes.length) {
     this.#bytes = bytes
     this.#at = start
@@ -110,7 +108,6 @@ export class Reader {
     return this.#take(size) ? this.#bytes.subarray(this.#at - size, this.#at) : this.#bytes.subarray(0, 0)
   }
 
-  /** Marks the input as corrupt. */
   markDamaged(): void {
     this.#damaged = true
   }

@@ -21,7 +21,7 @@ export interface Append {
   readonly buffers: ReadonlyArray<Uint8Array>
   /** The total size of the buffers. */
   readonly size: number
-  /** The number of bytes that must be written. The rest is written only if there is space. */
+  /** The number of bytes that must be written. The rest is padding, written only if the disk has space. */
   readonly needed: number
 }
 
@@ -32,7 +32,7 @@ const maxWriteBytes = 1024 * 1024
 /** Allocates aligned memory: a resizable `ArrayBuffer` starts at a page boundary. */
 const aligned = (size: number): Buffer => Buffer.from(new ArrayBuffer(size, { maxByteLength: size }))
 
-/** The error for a write of zero bytes. */
+/** The error for a write that made no progress. */
 export const diskFull = (): Error => new Error("the disk is full")
 
 type Failed = (cause: unknown, position: number) => StorageError
@@ -46,7 +46,7 @@ export class DirectIo {
   /** The file offset and size of the blocks in `#memory`. */
   #start = 0
   #size = 0
-  /** The number of bytes in `#memory` that must be written. The rest may not fit on the disk. */
+  /** The number of bytes in `#memory` that must be written. The rest is padding, which a full disk may reject. */
   #needed = 0
 
   constructor(path: string, failed: Failed) {

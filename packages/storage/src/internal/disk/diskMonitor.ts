@@ -15,7 +15,7 @@ import { failed } from "./file.ts"
 /** The interval between checks, in milliseconds. */
 const interval = 1000
 
-/** Two consecutive checks must fail, because one check can race with the storage replacing a file. */
+/** Consecutive failed checks before the file counts as lost. A single check can race with a file switch. */
 const maxMisses = 2
 
 /** The free space that a node needs in addition to its current size: one more WAL segment. */

@@ -4,7 +4,6 @@ import { join } from "node:path"
 import { Disk } from "./disk.ts"
 import { readAll, writeAll } from "./file.ts"
 
-/** Reads the file. Undefined if it does not exist. */
 export const read = Effect.fnUntraced(function*(path: string) {
   const disk = yield* Disk
   if (!(yield* disk.exists(path))) return undefined

@@ -23,7 +23,7 @@ import { type InspectionResult, NotAStorage } from "./inspectionResult.ts"
 /** The maximum number of passes before an inspection fails. */
 const maxPasses = 10
 
-/** Inspects a directory or a database. It stays open until the scope closes. */
+/** Inspects a directory or a database. The files stay open until the scope closes. */
 export const inspect = Effect.fnUntraced(function*(path: string) {
   const outer = yield* Effect.scope
   const database = yield* databaseAt(path)
@@ -43,7 +43,7 @@ export const inspect = Effect.fnUntraced(function*(path: string) {
   return yield* failed("read", path, new Error("a running node is changing the files faster than they can be read"))
 })
 
-/** Returns the database at `path`, or the only one in the directory at `path`. Undefined if there is none. */
+/** Returns `path` if it is a file, or else the only database in that directory. Undefined if there is none. */
 export const databaseAt = Effect.fnUntraced(function*(path: string) {
   if (statSync(path, { throwIfNoEntry: false })?.isFile() === true) return path
   if ((yield* Segment.sequences(path)).length > 0) return undefined

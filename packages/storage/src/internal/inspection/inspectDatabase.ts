@@ -59,7 +59,7 @@ export const inspect: Inspect = Effect.fnUntraced(function*(file) {
   } satisfies InspectionResult
 })
 
-/** Reads the tables as far as possible. */
+/** Reads the tables up to the first corruption. */
 const contentsOf = Effect.fnUntraced(function*(database: View, collect: ReturnType<typeof collectDamage>) {
   const { rows, version } = (yield* collect(OpenDatabase.metadataIn(database))) ?? { version: Tables.versions.plain }
   const metadata = rows && (yield* collect(OpenDatabase.decodeMetadata(database, rows)))

@@ -22,7 +22,6 @@ export class NotAStorage extends Schema.TaggedError<NotAStorage>()("NotAStorage"
   }
 }
 
-/** A file that contains log entries. */
 export interface LogFile {
   readonly name: string
   readonly bytes: number
@@ -43,7 +42,7 @@ export interface InspectionResult {
   readonly files: ReadonlyArray<LogFile>
   /** The state with which a node would start. */
   readonly recovered: State.Recovered
-  /** Lost data whose extent is known. The node starts and is repaired. */
+  /** Lost data whose extent is known. The node still starts, and the leader resends the data. */
   readonly lost: Damaged | undefined
   /** Whether the log ends in a torn write. */
   readonly isUnfinished: boolean

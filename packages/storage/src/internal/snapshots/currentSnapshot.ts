@@ -67,7 +67,6 @@ export class CurrentSnapshot {
     )
   }
 
-  /** Marks this snapshot as replaced. */
   replace(): Effect.Effect<void> {
     this.#isReplaced = true
     return this.#closeIfUnused()

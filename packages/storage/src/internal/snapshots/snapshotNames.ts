@@ -29,7 +29,7 @@ export const parse = (name: string): SnapshotTaken & { readonly index: number } 
   return nameOf(found.index, found) === name ? found : undefined
 }
 
-/** Fails if a directory without a log contains a snapshot: data that other nodes rely on has been lost. */
+/** For a directory that has no log. Fails if there is a snapshot, which proves that the log was lost. */
 export const assertNone = Effect.fnUntraced(function*(directory: string) {
   const found = (yield* (yield* Disk).list(directory)).find(isName)
   if (found !== undefined) return yield* corrupt(join(directory, found), 0, "found a snapshot but no log")

@@ -3,7 +3,7 @@
  *
  * A snapshot is taken or received into a temporary file, which is renamed once it is complete and durable. It becomes
  * current when a WAL record references it. The previous snapshot is then deleted, unless `snapshotsKept` retains it.
- * While an in-flight WAL record references a snapshot, no newer snapshot replaces that snapshot. After a crash, `open`
+ * Taking a newer snapshot never deletes a candidate that an in-flight WAL record references. After a crash, `open`
  * deletes all snapshots that never became current.
  */
 import { Log, type LogPosition } from "effect-raft/engine"
@@ -232,7 +232,7 @@ class Store {
     }))
   }
 
-  /** Whether the file is the current snapshot or a retained one. An identical snapshot may have been taken again. */
+  /** Whether the file is the current snapshot or a retained one. An identical pending snapshot shares that file. */
   #isKept(name: string): boolean {
     return name === this.#current?.name || this.#older.includes(name)
   }

@@ -36,7 +36,7 @@ export interface LockedDatabase extends Database {
 
 /** A read-only, point-in-time view of a database. Statements that write fail. */
 export interface View extends Database {
-  /** Reads all pages and returns the first corruptions found in the WAL file and in the pages. */
+  /** Checks the WAL file and every database page, and returns the first corruptions found. */
   readonly examine: Effect.Effect<ReadonlyArray<Corruption>, StorageError>
 }
 

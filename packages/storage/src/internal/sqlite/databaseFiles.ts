@@ -46,7 +46,7 @@ export const findCorruptPages = (database: DatabaseSync, path: string, limit: nu
     // page is the first page of the database.
     if (found.length === 0) found.push({ path, offset: 0, detail: String(cause) })
   }
-  // Some messages only describe consequences and have no page number.
+  // Prefer messages with a page number. The rest only describe consequences.
   const located = found.filter(({ offset }) => offset > 0)
   return located.length > 0 ? located : found
 }

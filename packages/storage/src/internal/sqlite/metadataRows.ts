@@ -14,7 +14,6 @@ import type { Statement } from "./database.ts"
 import type { Row } from "./statements.ts"
 import * as Tables from "./tables.ts"
 
-/** The contents of a storage. */
 export interface State {
   readonly recovered: Engine.Recovered
   /** Lost data that no write has marked as repaired yet. */

@@ -35,7 +35,7 @@ interface OpenStorage {
   version: number
   /** Whether all stored entries are intact. If not, the first write removes the corrupt part of the log. */
   isIntact: boolean
-  /** The number of writes that have removed entries, and whether one is in flight. */
+  /** The number of writes that have removed entries, and whether such a write is in flight. */
   removals: number
   isRemoving: boolean
 }

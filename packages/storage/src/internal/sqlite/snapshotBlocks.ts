@@ -2,8 +2,8 @@
  * The snapshots in a database: the current snapshot and the candidates to replace it.
  *
  * Each snapshot's blocks are stored under a snapshot ID (`number`). A write that references a snapshot makes it current
- * by updating the metadata in the same transaction. While that write is in flight, no newer snapshot replaces the
- * referenced snapshot. Blocks of other snapshots are deleted in the background.
+ * by updating the metadata in the same transaction. While that write is in flight, the snapshot's blocks are kept even
+ * if a newer snapshot arrives. Blocks of other snapshots are deleted in the background.
  */
 import { Log, type LogPosition } from "effect-raft/engine"
 import type { SnapshotChunk, SnapshotTaken, StorageError } from "effect-raft/Storage"

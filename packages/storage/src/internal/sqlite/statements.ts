@@ -17,7 +17,6 @@ export interface Statement {
   readonly maxBytes?: number | undefined
 }
 
-/** The reason why a statement failed. */
 export interface Failure extends Corruption {
   readonly _tag: "Locked" | "Corrupt" | "Failed"
 }
@@ -33,7 +32,6 @@ export class FailureError extends Error {
 /** SQLITE_CORRUPT and SQLITE_NOTADB. */
 const [malformed, noDatabase] = [11, 26]
 
-/** Converts an error from the database at `path` to a `Failure`. */
 export const failureOf = (path: string, cause: unknown): Failure => {
   if (cause instanceof FailureError) return cause.failure
   const isCorrupt = [malformed, noDatabase].includes(sqliteCodeOf(cause))

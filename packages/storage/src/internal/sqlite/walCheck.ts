@@ -35,7 +35,6 @@ export interface Examined {
 
 const empty: Examined = { hasTransactions: false }
 
-/** Checks the WAL file at `path`, if it exists. */
 export const examine = (path: string): Examined => {
   const descriptor = openIfExists(path)
   if (descriptor === undefined) return empty

@@ -1,7 +1,7 @@
 /**
  * The fsync policy: chooses between blocking calls on the event loop and the thread pool.
  *
- * A round trip to the pool takes half as long as an fsync on a fast disk. Batches are therefore written and fsynced
+ * On a fast disk, a round trip to the pool adds about 50% to an fsync. Batches are therefore written and fsynced
  * with blocking calls as long as recent calls were fast. Otherwise batches go to the pool, so only the first slow call
  * blocks the loop. A background batch (one off the critical path) is fsynced in the pool, but still written with a
  * blocking call, which only copies it to the page cache. A direct write (`DirectIo`) includes the fsync.

@@ -1,5 +1,5 @@
 /**
- * The in-memory index from log entries to WAL records: one 36-byte row per record with entries, in typed arrays.
+ * The in-memory index from log entries to WAL records: typed arrays with one 36-byte row per record that has entries.
  *
  * If a later record truncates some entries of an earlier one, the earlier row stays and ends where the next row starts.
  * Rows are therefore removed only from the end (truncation) or the start (compaction).

@@ -15,7 +15,6 @@ export interface Options {
   readonly scanBytes: number
 }
 
-/** The recovered log. */
 export interface RecoveredLog {
   readonly index: LogIndex
   readonly recovered: State.Recovered
@@ -67,7 +66,6 @@ export const recover = Effect.fnUntraced(function*(options: Options, segments: R
   return found
 })
 
-/** The options for scanning one segment. */
 const scanOptions = Effect.fnUntraced(function*(
   { file, header, sequence }: Segment.Segment,
   { maxRecordBytes, scanBytes }: Options

@@ -1,8 +1,8 @@
 /**
  * Scans a WAL segment record by record, and distinguishes a torn write from corruption.
  *
- * Only the last segment can end in a torn write, and never within its checkpoint: a segment is complete before the next
- * one starts, and its checkpoint is complete before the segment gets its final name.
+ * Only the last segment can end in a torn write, because a segment is complete before the next one starts. A checkpoint
+ * (a segment's first record) is never torn, because it is durable before the file gets its final name.
  *
  * Preallocated zeros may follow the last record. A crash can leave two other kinds of tail: a partial record, or an
  * invalid record followed by intact records of the same batch, because a disk may write a batch's sectors in any order.
@@ -18,8 +18,7 @@
  * An inspection of a running node may miss a record that is being written, yet find later records. The scan therefore
  * rereads a suspect record, which must be durable once a later batch exists.
  *
- * Where possible, `TornWrite` distinguishes corruption of the last batch from a crash while writing it. Ambiguous cases
- * are treated as a crash.
+ * `TornWrite` decides whether an invalid last batch is corrupt or torn. Ambiguous cases count as torn.
  */
 import * as Recovery from "effect-raft/Recovery"
 import { Corrupt, StorageError } from "effect-raft/Storage"
@@ -28,7 +27,6 @@ import type { BufferedReader } from "../disk/bufferedReader.ts"
 import * as TornWrite from "./tornWrite.ts"
 import * as WalRecord from "./walRecord.ts"
 
-/** An intact record and its offset. */
 export interface IntactRecord {
   readonly header: WalRecord.Header
   readonly offset: number
@@ -185,7 +183,7 @@ const recordAt = Effect.fnUntraced(function*(options: Options, offset: number) {
 
 /**
  * Searches for intact records after the invalid bytes where record `sequence` was expected. `later` is the first record
- * of a later batch. `earlier` is the first record with a lower sequence number; it may come from a payload that
+ * of a later batch. `earlier` is the first record numbered below `sequence`; it may come from a payload that
  * contains a copy of the log.
  */
 const scanAhead = Effect.fnUntraced(function*(options: Options, offset: number, sequence: number) {
@@ -198,7 +196,7 @@ const scanAhead = Effect.fnUntraced(function*(options: Options, offset: number, 
     const isOfSameBatch = header.sequence > sequence && header.sequence - header.batchPosition <= sequence
     if (header.sequence < sequence) earlier ??= { ...next, body: noBody }
     else if (!isOfSameBatch) later ??= { ...next, body: noBody }
-    // If the last record found has a lower sequence number, the end of the log is unknown.
+    // If the last record found is numbered below `sequence`, the end of the log is unknown.
     reach = header.sequence < sequence ? undefined : reachIn(next) ?? reach
     next = yield* intactRecord(options, next.offset + next.size)
   }

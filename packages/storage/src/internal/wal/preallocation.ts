@@ -22,7 +22,7 @@ const maxBatchBytes = maxBytes / 2
 const block = 4096
 const zeros = Buffer.alloc(maxBytes)
 
-/** Returns the zeros to write after a batch of `size` bytes. A short segment gets fewer zeros. */
+/** Returns the zeros to write after a batch of `size` bytes. A small file gets fewer zeros. */
 export const padding = ({ end, options, reserved }: Allocation, size: number): Uint8Array => {
   const after = end + size
   if (after <= reserved || size > maxBatchBytes) return none

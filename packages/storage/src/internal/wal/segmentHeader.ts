@@ -21,10 +21,8 @@ export const versions = { plain: 4, withFormat: 5 } as const
 const block = 4096
 const preambleSize = 16
 
-/** The offset of the identity. */
 export const identityOffset = preambleSize + 4
 
-/** The maximum size of a header. */
 export const maxSize = 16 * block
 
 export interface SegmentHeader {

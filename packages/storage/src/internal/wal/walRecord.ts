@@ -52,7 +52,6 @@ const allParts = 63
 /** The value of the flags byte that identifies a checkpoint. */
 const checkpointFlag = 128
 
-/** A decoded record body. */
 export type Body =
   | { readonly _tag: "Write"; readonly write: StorageWrite; readonly reach: Reach }
   | { readonly _tag: "Checkpoint"; readonly recovered: State.Recovered }
@@ -115,7 +114,6 @@ const writeTrailer = (writer: Writer, seed: number, { reach, sequence }: Trailer
   writer.uint8(endMarker)
 }
 
-/** Decodes a trailer. Undefined if `bytes` are not a valid trailer. */
 export const decodeTrailer = (seed: number, bytes: Buffer): Trailer | undefined => {
   if (
     bytes.length !== trailerSize ||

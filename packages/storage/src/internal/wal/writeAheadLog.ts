@@ -105,7 +105,7 @@ export const loaded = ({ damaged, identity: { incarnation }, recovered }: WriteA
   ...(damaged && { damaged })
 })
 
-/** Persists the term inferred from the corrupt part of the log, if the intact part has a lower term. */
+/** Persists the term found in records after the corruption, if the intact part of the log has a lower term. */
 const prepareForWrites = Effect.fnUntraced(function*(wal: WriteAheadLog, stored: State.Recovered) {
   const { hardState } = wal.recovered
   if (stored.hardState.term >= hardState.term) return
@@ -138,7 +138,7 @@ const isFull = ({ end, nextSequence, options, segments }: WriteAheadLog): boolea
   return nextSequence > sequence + Segment.checkpointsAt(sequence)
 }
 
-/** Truncates trailing zeros, because a finished segment must end at its last record. Direct I/O always leaves some. */
+/** Truncates trailing zeros, because a finished segment must end at its last record. Direct I/O always pads. */
 const trimLastSegment = ({ end, reserved, segments }: WriteAheadLog): Effect.Effect<void, StorageError> => {
   const file = segments.at(-1)?.file
   return file === undefined || (reserved === end && file.onEventLoop?.direct === undefined)
@@ -232,8 +232,8 @@ const appendBatch = (
   const batch = WriteBatch.encode(wal, segment, writes)
   if (batch instanceof StorageError) return Effect.fail(batch)
   if (batch.version > segment.header.version) {
-    // Switch the segment format, because older versions cannot decode a membership's `format`. They then reject the log
-    // without modifying it.
+    // Older releases cannot decode a membership's `format`. A higher segment version makes them reject the log without
+    // modifying it.
     const rotate = Effect.provideService(
       rotateSegment(wal, wal.recovered, batch.version),
       Disk,
@@ -252,7 +252,6 @@ const appendBatch = (
   return preparing === undefined ? appending() : Effect.flatMap(preparing, appending)
 }
 
-/** Reads entries from the disk. */
 export const read = (wal: WriteAheadLog, from: Index, to: Index, maxBytes: number) => {
   const { options: { directory }, recovered: { log: { boundary, last } } } = wal
   if (from > boundary.index && from <= to && to <= last) {

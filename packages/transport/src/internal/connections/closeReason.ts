@@ -25,7 +25,6 @@ export class Lost extends Schema.TaggedError<Lost>()("Lost", { detail: Schema.St
  */
 export type Ending = WireError | Refusal | Lost
 
-/** A Node socket error. */
 export type SocketError = Pick<NodeJS.ErrnoException, "code" | "message">
 
 const systemErrors: ReadonlySet<string> = new Set([
@@ -37,8 +36,8 @@ const systemErrors: ReadonlySet<string> = new Set([
 const isSystemError = (code: string): boolean => systemErrors.has(code) || /^ERR_(?!SSL_|TLS_)/.test(code)
 
 /**
- * Converts a socket error to a close reason. An error from neither the operating system nor Node is a TLS error, which
- * means that the nodes do not trust each other.
+ * Converts a socket error to a close reason. Operating system and Node errors mean a lost connection. Any other error
+ * comes from TLS, and means that the nodes do not trust each other.
  *
  * @category conversions
  * @since 0.1.0
@@ -66,7 +65,7 @@ export const tlsMismatch = (who: "dialled" | "was dialled"): Refusal => {
 }
 
 /**
- * Whether a connection's first chunk is a TLS record. A frame cannot start with these bytes, because its size would far
- * exceed the handshake limit.
+ * Whether a connection's first chunk is a TLS record. Read as a frame size, these bytes would far exceed the handshake
+ * limit, so no valid frame matches.
  */
 export const startsWithTls = (chunk: Buffer): boolean => chunk[0] === 0x16 && (chunk[1] ?? 3) === 3

@@ -1,7 +1,7 @@
 /**
  * A node's connection pool: at most one connection per peer, plus the metadata of previously connected peers.
  *
- * Each node dials all members that it lists, so a node with no membership yet is dialled by its peers. If two nodes
+ * Every node dials every other member, so a new node gets connections before it knows the membership. If two nodes
  * dial each other simultaneously, the connection dialled by the lower node ID is kept. Both nodes apply this rule, so
  * they keep the same connection. If the same node dialled both connections, the newer is kept, because a node redials
  * only after losing its connection. A connection from a restarted peer has a new session and always replaces the old
@@ -51,7 +51,7 @@ export class Connections {
   readonly #knownPeers = new Map<NodeId, Peer>()
   /** Remote clients. They have a separate namespace, so a client is never mistaken for a node. */
   readonly #clients = new Map<NodeId, Conversation>()
-  /** For each peer, a callback that wakes its dialer from `connected`. */
+  /** For each peer, a callback that resumes the dialer waiting in `connected`. */
   readonly #waiters = new Map<NodeId, () => void>()
   readonly #maxClients: number
 

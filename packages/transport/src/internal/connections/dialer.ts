@@ -83,7 +83,6 @@ export const dial = (
   )
 }
 
-/** Maps rejection codes to the `Unreachable` reasons that clients see. */
 const reasons = {
   Other: "Refused",
   Protocol: "Version",

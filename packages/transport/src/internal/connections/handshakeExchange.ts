@@ -190,7 +190,6 @@ const fileVariants = (secret: Redacted.Redacted<string>): ReadonlyArray<string> 
   return [...new Set([Redacted.value(secret), ...variants])]
 }
 
-/** The HMAC that proves knowledge of the secret for this role and these hellos. */
 const proof = (secret: string, role: Role, hellos: ReadonlyArray<Buffer>): Buffer => {
   const hmac = createHmac("sha256", secret).update(`effect-raft ${role}\n`)
   for (const hello of hellos) hmac.update(`${hello.length}\n`).update(hello)

@@ -55,7 +55,8 @@ export const makeServer = (
     if (credentials === undefined) server.on("connection", (socket) => server.emit(connectionReady, socket))
     else requireTls(server, credentials, handshakeTimeout)
     server.maxConnections = maxConnections + maxClients + operatorSlots
-    // Later errors, such as too many open files, are transient. Without a listener they would crash the process.
+    // Errors after binding, such as too many open files, are transient. Without a listener they would crash the
+    // process.
     server.on("error", () => {})
     const accepted = new Set<Net.Socket>()
     server.on("connection", (socket) => {
@@ -78,8 +79,8 @@ const withoutTls = "withoutTls"
 const untrusted = "untrusted"
 
 /**
- * Inspects the first bytes of each connection, then passes it to a TLS server that does not itself listen. That server
- * is recreated when the certificates change.
+ * Inspects the first bytes of each connection, then passes the socket to a TLS server that does not itself listen. That
+ * server is recreated when the certificates change.
  */
 const requireTls = (server: Net.Server, credentials: Credentials, handshakeTimeout: number): void => {
   const createTlsServer = (material: Current["material"]): Tls.Server => {
@@ -87,7 +88,7 @@ const requireTls = (server: Net.Server, credentials: Credentials, handshakeTimeo
       ...material,
       requestCert: credentials.isMutual,
       rejectUnauthorized: credentials.isMutual,
-      // Only `credentials.current.context` trusts an intermediate CA. Peers that run this version select it with SNI.
+      // Unlike the default context, this context trusts intermediate CAs. Current peers send SNI to select it.
       SNICallback: (_, done) => done(null, credentials.current.context),
       minVersion: "TLSv1.3",
       handshakeTimeout

@@ -162,7 +162,6 @@ const prepare = (sources: Sources): Current["material"] => {
   }
 }
 
-/** Prefixes any error with the option's name. */
 const attempt = <A>(option: string, run: () => A): A => {
   try {
     return run()

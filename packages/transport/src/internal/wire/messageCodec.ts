@@ -8,9 +8,9 @@
  * entries' first index and terms come from the message, and memberships are decoded from the entries. A snapshot's
  * membership cannot be derived from entries, so it is sent explicitly, encoded like a membership entry.
  *
- * The receiver validates every message: no position has a later term than the message, runs increase, the entries fill
- * their bytes, a chunk lies within its snapshot, and memberships are well formed. Every length is checked against the
- * available bytes, and frame size is limited.
+ * The receiver validates every message: no position has a later term than the message, term runs increase, the entry
+ * sizes add up to the data size, a chunk lies within its snapshot, and memberships are well formed. Every length is
+ * checked against the available bytes, and frame size is limited.
  *
  * @since 0.1.0
  */
@@ -91,8 +91,8 @@ const assertConsistent = ({ chunk, entries, message }: Envelope): void => {
 }
 
 /**
- * An encoder that caches its last frame. A leader sends the same entries to each follower at the same log position, so
- * the entries are encoded only once.
+ * An encoder that caches its last frame. Followers at the same log position receive the same entries, so the leader
+ * encodes them only once.
  *
  * @category encoding
  * @since 0.1.0
@@ -144,8 +144,8 @@ const readers: ReadonlyMap<number, Read> = new Map(
 )
 
 /**
- * Decodes a frame's payload, or fails with a `WireError`. Entry and chunk bytes are views of `payload`. `sender` is the
- * expected sender, whose ID then needs no decoding.
+ * Decodes a frame's payload, or fails with a `WireError`. Entry and chunk bytes are views of `payload`. If the sender's
+ * ID equals `sender`, UTF-8 decoding of the ID is skipped.
  *
  * @category decoding
  * @since 0.1.0

@@ -12,7 +12,7 @@ export interface Header {
 }
 
 /**
- * The maximum number of runs in a message. A run is the consecutive entries of one term, so no valid log exceeds this.
+ * The maximum number of runs (consecutive entries of one term) in a message. Real logs span far fewer terms.
  */
 export const maxRuns = 65_536
 

@@ -100,7 +100,7 @@ export const formats: { readonly [T in Tag]: Format<MessageOf<T>> } = {
   AppendEntries: {
     kind: Kind.message + 4,
     flag: { kind: Kind.message + 12, isSet: (message) => message.waivesLease === true },
-    // A follower rejects a heartbeat that refers to a missing entry, so only a heartbeat for index 0 may overtake.
+    // A heartbeat that overtook entries would fail the consistency check, unless its previous index is 0.
     mayOvertake: (message) => message.previous.index === 0,
     size: (message) => positionSize + 3 * 8 + runsSize(message.runs),
     write: (writer, message) => {

@@ -42,6 +42,5 @@ export class BatchSize {
   }
 }
 
-/** The error for a call that is too large. */
 export const tooLarge = ({ unreachable }: Failure): Error =>
   new Error(`the request is too large: ${unreachable.message}`)

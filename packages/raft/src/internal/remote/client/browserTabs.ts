@@ -17,7 +17,7 @@ export interface BrowserTabs {
   readonly leave: Effect.Effect<void>
 }
 
-/** The polling delays for hidden tabs and for visible tabs without a slot, in milliseconds. */
+/** The polling delays for hidden tabs and for visible tabs without a long-poll slot, in milliseconds. */
 const hiddenDelay = 15_000
 const visibleDelay = 2000
 
@@ -87,7 +87,6 @@ export const ofPage = ({ document, locks }: Page): Effect.Effect<BrowserTabs, ne
   return Effect.as(Effect.addFinalizer(() => leave), tab)
 }
 
-/** The limiter for the current environment. */
 export const current: Effect.Effect<BrowserTabs, never, Scope.Scope> = Effect.suspend(() =>
   typeof document === "undefined" ? Effect.succeed(unlimited) : ofPage({ document, locks: navigator.locks })
 )

@@ -30,7 +30,6 @@ const closed = Exit.fail(new NotLeader({ leader: undefined }))
 /** Whether a member may have received the command, which fixes its sequence number. */
 const hasSequenceNumber = ({ outcome }: PendingCalls.Caller): boolean => outcome !== "DidNotHappen"
 
-/** Whether the command must stay in the queue. */
 const mustKeep = (caller: PendingCalls.Caller): boolean => hasSequenceNumber(caller) || PendingCalls.isWaiting(caller)
 
 /** Classifies a member's outcome for a command. `ifRejected` is the result if the member rejected the command. */
@@ -71,7 +70,6 @@ class CommandQueue {
     this.key = SessionKey.toHex(generateKey())
   }
 
-  /** Appends a command to the queue. */
   readonly add = (call: Call, resume: PendingCalls.Resume, read?: PendingCalls.Read): void => {
     if (this.isClosed) return resume(closed)
     const caller = this.callers.add(call, resume, read)
@@ -103,8 +101,9 @@ class CommandQueue {
   })
 
   /**
-   * Removes commands without a waiting caller. A command that may have reached a member keeps its position while later
-   * commands are queued. A command that was reported as not having happened is never sent.
+   * Removes commands without a waiting caller. A command that may have reached a member is removed only from the head,
+   * so that later commands keep their sequence numbers. A command that was reported as not having happened is never
+   * sent.
    */
   private clear(): void {
     let removed = 0
@@ -133,8 +132,8 @@ class CommandQueue {
   }
 
   /**
-   * Opens the session. A command sent without a session could be applied twice, if the session expired before the
-   * client received the session ID.
+   * Opens the session with an empty request. If a command opened it, and the session expired before the client learned
+   * its ID, a retry would apply that command twice.
    */
   private readonly open = Effect.fnUntraced({ self: this }, function*(timeLeft: number) {
     const result = yield* this.failover.request(this.request([]), timeLeft, { attempts: this.attempts })
@@ -157,12 +156,12 @@ class CommandQueue {
     return Effect.flatMap(this.failover.request(this.request(batch), timeLeft, options), (result) => {
       if (isFailure(result)) {
         this.callers.failed(batch, result)
-        // A retry would take as long to prepare as this attempt, so fail the callers that would time out meanwhile.
+        // Fail the callers that would time out before a retry is sent, assuming that it is as slow as this attempt.
         if (result.isWithdrawn === true) this.callers.failWithin(this.callers.now - start, batch)
       } else {
         this.callers.batches.succeeded()
         this.handleResponse(batch, before, result)
-        // Commands sent before a restore from backup may have been applied, and may be lost.
+        // After a restore from backup, it is unknown whether earlier commands took effect.
         if (result.response.not === "session" || this.isRestored()) this.resetSession()
       }
       // Yield, so that the callers that were just resumed can add their next commands to one request.
@@ -189,7 +188,7 @@ class CommandQueue {
     })
   }
 
-  /** Whether the cluster was restored from a backup since the last call. */
+  /** Whether the cluster was restored from a backup since this method last ran. */
   private isRestored(): boolean {
     const restorations = this.failover.restorations()
     const isNew = restorations > this.restorations

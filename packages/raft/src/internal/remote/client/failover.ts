@@ -2,8 +2,7 @@
  * Failover between cluster members.
  *
  * The client sticks to one member. If that member does not respond, the client moves to the next member, and goes back
- * only after all other members have failed. The client prefers a reachable leader, because the leader need not forward
- * commands.
+ * only after all other members have failed. The client prefers the leader if it is reachable, which avoids forwarding.
  */
 import * as Effect from "effect/Effect"
 import { Unreachable } from "../../../RaftError.ts"
@@ -30,7 +29,7 @@ export interface Attempt {
   readonly onSend: () => void
 }
 
-/** The members that a client can contact, and the means to send requests to them. */
+/** The members that a client can contact, and how to send them requests. */
 export interface Endpoints {
   /** The names of the known members. A member's name never changes. */
   readonly members: () => ReadonlyArray<string>
@@ -168,7 +167,7 @@ const read = (member: string, request: Request, text: string): MemberResponse | 
   if (response === undefined) return failureOf(member, "Version", "the response is not from a cluster member", false)
   const outcomes = response.outcomes?.map(normalize)
   if (outcomes !== undefined) return { member, response: { ...response, outcomes } }
-  // An older member does not understand `any`. `LongPoll` handles that response, so it is not a failure.
+  // An older member rejects a multi-query long poll (`any`). `LongPoll` handles that response, so it is not a failure.
   if (response.not !== "understood" || "any" in request) return { member, response }
   const detail = response.detail ?? "it does not understand the request"
   return { ...failureOf(member, "Version", detail, true), isRejection: true }
@@ -301,7 +300,6 @@ class Members implements Failover {
     return find(isUsable) ?? find(isAllowed) ?? rotated[0]
   }
 
-  /** Moves on to the member after this one. */
   private advance(member: string | undefined): void {
     const known = this.endpoints.members()
     this.cursor = member !== undefined && known.includes(member) ? known.indexOf(member) + 1 : this.cursor + 1
@@ -333,7 +331,7 @@ class Members implements Failover {
   /** Records the leader that a member reported. */
   private prefer(leader: string, member: string): void {
     const isHealthy = this.memberCache.isHealthy(leader)
-    // The client keeps using another member while it probes the leader, so it must switch once the leader responds.
+    // Switch to the leader if another member names it, or if it has just responded to a probe.
     if (leader !== member || leader === this.unreachableLeader) this.preferred = isHealthy ? leader : undefined
     this.unreachableLeader = isHealthy ? undefined : leader
   }

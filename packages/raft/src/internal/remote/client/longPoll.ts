@@ -5,8 +5,8 @@
  * The member responds when any stream has an update. When another stream starts waiting, the client cancels the open
  * request and sends a new one for all streams.
  *
- * If the streams do not fit into one request, or the client may not hold a long poll, it falls back to short polling:
- * it sends requests one after another until all streams are covered, and then sleeps.
+ * If the streams do not fit into one request, or the client may not hold a long poll, the client falls back to short
+ * polling: it sends requests one after another until all streams are covered, and then sleeps.
  */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -42,7 +42,6 @@ const shortDelay = 250
 
 const never = Number.POSITIVE_INFINITY
 
-/** Whether the stream has no result yet. */
 const awaitsFirstResult = ({ unlike }: Partial<RunQueries>): boolean => unlike === ""
 
 /** A stream waiting for an update. */
@@ -61,7 +60,6 @@ class LongPoll {
   private readonly tab: BrowserTabs.BrowserTabs
   private readonly listeners = new Set<Listener>()
   private readonly joined = Latch.makeUnsafe()
-  /** Open while a stream awaits its first result. */
   private readonly needsFirstResult = Latch.makeUnsafe()
   private hasChanges = false
   private readonly attempts = new RetryPolicy()
@@ -165,7 +163,7 @@ class LongPoll {
     return Effect.map(this.failover.request(request, attemptTimeout, { attempts: this.attempts }), (result) => {
       this.responseDeadline = never
       if (isFailure(result)) return this.failed(all, result)
-      // The response is from an older member.
+      // Older members need one poll per stream.
       if (result.response.not === "understood") { for (const listener of all) this.pollAlone(listener) }
       for (const [index, update] of result.response.any ?? []) {
         if (update.changes?.[0] !== undefined) this.hasChanges = true
@@ -175,8 +173,8 @@ class LongPoll {
   }
 
   /**
-   * Refreshes `seen`. While a stream waited, the client may have seen newer states, or the cluster may have been
-   * restored.
+   * Refreshes `seen`, the highest applied index seen. While a stream waited, it may have risen, or been reset by a
+   * restore.
    */
   private withLatestSeen(request: Request): RunQueries | AwaitChanges {
     return { ...request, seen: this.failover.seen() }

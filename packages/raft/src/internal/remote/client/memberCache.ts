@@ -2,7 +2,7 @@
 import type { Unreachable } from "../../../RaftError.ts"
 
 /**
- * The maximum number of distinct failure messages logged for a member between two of its responses. A limit is needed
+ * The maximum number of distinct failures logged for a member until it responds again. A limit is needed
  * because messages may differ only in a number.
  */
 const maxReasons = 64

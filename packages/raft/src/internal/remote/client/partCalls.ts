@@ -1,5 +1,6 @@
 /**
- * Sends a remote client's queries and requests to parts, with retries and failover. See `server/partCalls.ts`.
+ * Sends a remote client's calls to parts (components of the state machine, such as a SQL database), with retries and
+ * failover. See `server/partCalls.ts`.
  *
  * `requestTimeout` limits the search for a member. It does not limit a call that a member is still working on.
  */

@@ -40,7 +40,7 @@ export interface Caller {
 
 /**
  * The placeholder for an abandoned command that still holds a sequence number. Members reject it as an unknown command,
- * and cancel the sequence number. The original command may already have been reported as not having happened.
+ * and cancel the sequence number. The original is not resent, because it may have been reported as not having happened.
  */
 const cancelled: Call = ["", "", null]
 
@@ -107,7 +107,6 @@ export class PendingCalls {
     this.requestTimeout = requestTimeout
   }
 
-  /** The number of pending calls. */
   get count(): number {
     return this.queue.count
   }

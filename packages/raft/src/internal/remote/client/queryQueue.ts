@@ -27,7 +27,7 @@ interface Group {
 const maxRequestsPerGroup = 4
 
 /**
- * The minimum batch size when the pending queries are split in half. Splitting pipelines the work: the member processes
+ * Pending queries are split in half, but not below this batch size. Splitting pipelines the work: the member processes
  * one half while the client processes the other. The halves stay separate, because callers that get their results
  * together also send their next queries together.
  */

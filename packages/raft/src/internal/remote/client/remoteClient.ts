@@ -22,8 +22,7 @@ type Operate = (payload?: unknown, options?: Options) => Effect.Effect<unknown, 
 type Connect = (failover: Failover.Failover, requestTimeout: number) => Effect.Effect<unknown, never, Scope>
 
 /**
- * The client constructor attached to each `Part.remote` key, so that a client without parts does not load the
- * constructor's code.
+ * Each `Part.remote` key carries its own client constructor, so a client without parts never loads that code.
  */
 export const parts = Attachment.make<Connect>("RemotePart")
 

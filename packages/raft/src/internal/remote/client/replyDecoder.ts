@@ -34,7 +34,7 @@ export const resultOf = (outcome: Outcome): Effect.Effect<unknown, unknown> => {
   if ("ok" in outcome) return Effect.succeed(outcome.ok)
   if ("refused" in outcome) return Effect.fail(outcome.refused)
   if ("died" in outcome) return Effect.die(new Error(outcome.died))
-  // Members of every version send `busy` only for a command that some member does not support.
+  // In every version, `busy` means that some member does not support the command.
   if ("busy" in outcome) return Effect.fail(busyFor(outcome.reason, outcome.busy))
   if ("absent" in outcome) return Effect.fail(busyFor(outcome.absent))
   return Effect.fail(new Unknown({ position: undefined }))

@@ -45,7 +45,6 @@ export class RetryPolicy {
     return this.failures === 0 || timeLeft >= minAttemptTime
   }
 
-  /** Whether there have been as many failures as members. */
   haveFailed(members: number): boolean {
     return this.failures >= members
   }

@@ -26,7 +26,6 @@ export interface Options {
   readonly failover: Failover
   /** The timeout for the first result, in milliseconds. */
   readonly requestTimeout: number
-  /** Builds the request for a query. */
   readonly requestOf: (watched: Watched) => Omit<RunQueries, "seen" | "wait" | "speaks">
   readonly operationOf: (tag: string) => Operation | undefined
   readonly service: string

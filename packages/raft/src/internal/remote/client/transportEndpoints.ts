@@ -11,7 +11,6 @@ import type { MemberCache } from "./memberCache.ts"
 /** The interval at which a waiting client checks its connection to the member, in milliseconds. */
 const checkInterval = 500
 
-/** A request that waits for its response. */
 interface InFlight {
   readonly settle: (response: string) => void
   /** Fails the request if its connection is lost, and returns true in that case. */

@@ -4,7 +4,7 @@
  * A node stops waiting after its `requestTimeout`, or when it loses leadership. The change continues, so the operator
  * repeats the request. Requesting a change that is already in effect succeeds.
  *
- * `Operator` uses this for one node chosen by the application. The `effect-raft` CLI also rediscovers the leader, and
+ * `Operator` starts at a node that the application chooses. The `effect-raft` CLI also rediscovers the leader, and
  * continues when a node is unreachable.
  */
 import * as Effect from "effect/Effect"
@@ -56,7 +56,6 @@ export const complete = Effect.fnUntraced(function*(
   }
 })
 
-/** Fails with `Unknown` after `timeout` milliseconds. */
 export const within = (timeout: number) => <A, E>(change: Effect.Effect<A, E>): Effect.Effect<A, E | Unknown> =>
   Effect.timeoutOrElse(change, { duration: timeout, orElse: () => Effect.fail(unknown) })
 

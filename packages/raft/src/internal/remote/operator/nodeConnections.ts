@@ -46,7 +46,6 @@ export class NodeConnections {
     return [...reported, ...configured.filter(({ id }) => !reported.some((member) => member.id === id))]
   }
 
-  /** The IDs of the configured nodes. */
   get configured(): ReadonlyArray<NodeId> {
     return this.#configured.flatMap(({ address, id = this.#found.get(address) }) => id ?? [])
   }
@@ -56,7 +55,7 @@ export class NodeConnections {
     return this.#ids.length === 0 ? this.configured : this.#ids
   }
 
-  /** The ID of a node configured by address, or else `name` itself. */
+  /** Resolves a configured address to its node's ID. Returns any other `name` unchanged. */
   idOf(name: string): NodeId {
     return this.#found.get(name) ?? name
   }

@@ -1,5 +1,5 @@
 /**
- * Streams the response of a part to an operator.
+ * Streams a response from a part (a component of the state machine) to an operator.
  *
  * The opening request has an idempotency key, so the part handles it once. The operator then reads numbered chunks, and
  * may repeat the last read. The node reads ahead of the operator by about one chunk.
@@ -23,7 +23,7 @@ import type { Remote } from "./operatorClient.ts"
 export const maxOpen = 16
 
 /**
- * The idle timeout in milliseconds. A response is closed after going unread for between one and two times this long.
+ * The interval between idle checks, in milliseconds. A response not read since the last check is closed.
  */
 export const idleTimeout = 60_000
 

@@ -26,15 +26,15 @@ export const shortWait = 500
 
 /**
  * The client's protocol version. Version 2 adds the outcomes `busy` and `absent`, and responses that cover only the
- * leading commands. From version 3, a client sends no undeclared fields in an empty struct. Older clients do not send
- * this field, and older members ignore it.
+ * leading commands. From version 3, a client strips all fields from a payload that is declared empty. Older clients do
+ * not send `speaks`, and older members ignore it.
  */
 const Speaks = Schema.optionalKey(Natural)
 export const speaks = 3
 
 /**
- * The `membersAt` of the client's newest member list. The response includes a list only if the member's list is newer.
- * Older clients do not send this field, and older members ignore it.
+ * The log index (`membersAt`) of the client's member list. The response includes a list only if the member's list is
+ * newer. Older clients do not send this field, and older members ignore it.
  */
 const Knows = Schema.optionalKey(Natural)
 
@@ -131,7 +131,6 @@ const CallPart = Schema.Struct({
   knows: Knows
 })
 
-/** Requests the member list. */
 const ListMembers = Schema.Struct({ who: Schema.Literal("members") })
 
 export const Request = Schema.Union([RunCommands, RunQueries, AwaitChanges, AwaitAny, CallPart, ListMembers])
@@ -223,7 +222,6 @@ export const Response = Schema.Struct({
 })
 export type Response = typeof Response.Type
 
-/** Creates a parser that returns undefined if the string does not match the schema. */
 const reader = <A>(schema: Schema.Codec<A, unknown>): (text: string) => A | undefined => {
   const is = CompiledParsers.guard(schema)
   const matches = (value: unknown): value is A => is(value)

@@ -108,7 +108,7 @@ const Summary: Schema.Codec<Summarized, unknown> = Schema.Struct({
 })
 
 /**
- * A member as specified by an operator. Any string or number is accepted here, so that the node can report the error.
+ * A member as specified by an operator. The schema is lax, so that the node can explain an invalid value.
  */
 const MemberInput = Schema.Struct({
   ...Member.fields,

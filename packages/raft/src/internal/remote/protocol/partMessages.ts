@@ -29,7 +29,6 @@ export const encodeValue = (value: unknown): string => JSON.stringify(value) ?? 
 
 export const decodeValue = (text: string): unknown => text === "" ? undefined : Json.parse(text)
 
-/** Encodes the reply of a command. */
 export const outcomeOf = (reply: unknown): Outcome => {
   try {
     return { ok: encodeValue(reply) }

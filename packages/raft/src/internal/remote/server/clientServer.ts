@@ -65,7 +65,6 @@ class MemberList {
     this.#clock = clock
   }
 
-  /** Returns the member list. */
   list({ log }: State): Members {
     const membership = Log.membership(log)
     if (membership !== this.#membership) {
@@ -185,8 +184,8 @@ export class RequestServer {
 }
 
 /**
- * Adds a reason if there are no outcomes because this node is still applying its log. A query is rejected, so that the
- * client tries another member.
+ * Adds a reason if all outcomes are pending because this node is still applying its log. A query is then rejected, so
+ * that the client tries another member.
  */
 const withReason = (
   body: ResponseBody,

@@ -1,8 +1,8 @@
 /**
  * Handles a remote client's commands on a member, which forwards them to the leader.
  *
- * The member validates each payload first, because no node could decode an invalid payload from the log. The command
- * then goes through the same admission check as local commands.
+ * The member validates each payload first, because an invalid payload in the log would be undecodable on every node.
+ * The command then goes through the same admission check as local commands.
  */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
@@ -43,7 +43,7 @@ export interface Options {
 
 type ResponseBody = Pick<Response, "outcomes" | "session" | "not" | "pause">
 
-/** The command that a call refers to. `operation` is undefined if this member does not have it. */
+/** The command that a call refers to. `operation` is undefined if this member does not support it. */
 interface Target {
   readonly service: string
   readonly tag: string
@@ -75,7 +75,7 @@ export const handle = (
     if (session !== undefined && lastOf(session) > applied()) return Effect.succeed({ not: "now", pause: 50 })
     if (session !== undefined && session > applied()) {
       const { log, role } = options.state()
-      // The leader has every entry, unless disaster recovery truncated the log.
+      // A session ID is a log index. If the leader lacks that entry, disaster recovery has truncated the log.
       const isLost = role._tag === "Leader" && session > log.last
       return Effect.succeed(isLost ? { not: "session" } : { not: "now", pause: 50 })
     }
@@ -140,7 +140,7 @@ const targetsOf = ({ parts, services }: Options, calls: ReadonlyArray<Call>): Re
   })
 }
 
-/** Encodes a command for the log, or returns why no node could decode it. */
+/** Encodes a command for the log, or returns why it is invalid or unsupported. */
 const encodeCommand = ({ described, operation, part, service, tag }: Target, payload: unknown): Admitted => {
   try {
     if (part !== undefined) return part.admit(PartMessages.commandOf(payload))
@@ -173,7 +173,7 @@ const admit = (admission: Options["admission"], target: Target, payload: unknown
     : { died: rejection.message }
 }
 
-/** Maps outcomes unknown to older clients to `lost`, which means that the command may have happened. */
+/** Older clients do not know `busy` and `absent`, so they get `lost`: the command may have happened. */
 const forOlderClient = (outcome: Outcome): Outcome =>
   "busy" in outcome || "absent" in outcome ? { lost: true } : outcome
 
@@ -192,7 +192,7 @@ const outcomeOf = (target: Target | undefined, outcome: Delivered, rejection: Ou
     return Cause.hasDies(outcome.cause) ? { died: messageOf(error) } : { lost: true }
   }
   if (target?.part !== undefined) return PartMessages.outcomeOf(outcome.value)
-  // Another member accepted a command that this member does not have.
+  // Another member accepted a command that this member does not support.
   if (target?.operation === undefined) return { lost: true }
   const { operation, tag } = target
   try {

@@ -32,7 +32,7 @@ export interface Options {
 
 type ResponseBody = Omit<Response, "seen" | "leader">
 
-/** How long a rejected request within a poll stays open, in milliseconds. */
+/** How long a poll stays open after one of its requests is rejected, in milliseconds. */
 const rejectDelay = 50
 
 /** How long a response waits for further updates, in milliseconds, to include all updates from one command. */

@@ -37,7 +37,7 @@ export interface ServedCommands {
   /** Returns the command as the log stores it. Throws if it must not enter the log. */
   readonly admit: (command: Uint8Array) => Uint8Array
   /**
-   * Calls `receive` once the part has applied the command. The argument is the reply, or undefined if this member will
+   * Calls `receive` once the part has applied the command. `receive` gets the reply, or undefined if this member will
    * never have the reply. Returns a function that stops waiting.
    */
   readonly awaitReply: (reply: unknown, receive: (reply: Exit.Exit<unknown> | undefined) => void) => () => void

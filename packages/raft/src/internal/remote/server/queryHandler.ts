@@ -32,7 +32,6 @@ export interface Options {
 /** How long the first outcome may wait for the rest of the batch, in milliseconds. */
 const maxDelay = 20
 
-/** Converts a failure to the response that explains it. */
 export const rejectionOf = (cause: Cause.Cause<unknown>): Pick<Response, "not" | "pause" | "outcomes"> => {
   const error = Cause.squash(cause)
   if (error instanceof NotLeader) return { not: "leader" }

@@ -39,7 +39,7 @@ export const fillsWith = (outcomes: ReadonlyArray<Outcome | undefined>): () => b
 export interface Truncation {
   /** Whether the request had commands, which may have changed the state. */
   readonly isChange: boolean
-  /** The client would mistake a partial response for a response to all of its commands. */
+  /** Set for older clients, which would mistake a partial response for a complete one. */
   readonly needsAll: boolean
 }
 
