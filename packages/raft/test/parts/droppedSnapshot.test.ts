@@ -8,9 +8,9 @@ import * as MixedCluster from "./MixedCluster.ts"
 
 const { run } = MixedCluster
 
-it.effect.each([false, true])(
-  "stops when it is added again, although it has compacted the conflicting entries (leader has a snapshot: %s)",
-  (hasSnapshot) =>
+it.effect.each(["none", "before", "after"].flatMap((snapshot) => [3, 40].map((later) => ({ snapshot, later }))))(
+  "stops when it is added again, although it has compacted the conflicting entries (%j)",
+  ({ later, snapshot }) =>
     seeded(Effect.gen(function*() {
       const { followers: [lagging, other], leader, start, stop } = yield* MixedCluster.make({
         config: { entriesKept: 1 },
@@ -18,6 +18,7 @@ it.effect.each([false, true])(
       })
       yield* run(leader.words.propose("kept"))
       yield* TestClock.adjust(500)
+      if (snapshot === "before") yield* run(lagging!.raft.snapshot)
       yield* stop(lagging!.id)
       yield* run(Effect.replicateEffect(leader.words.propose("dropped"), 20))
       yield* run(leader.raft.snapshot)
@@ -27,14 +28,16 @@ it.effect.each([false, true])(
       yield* TestClock.adjust(3000)
       const plan = LastResort.plan([yield* raft.summary])
       yield* run(raft.forceMembership(typeof plan === "string" ? assert.fail(plan) : plan))
-      yield* run(Effect.replicateEffect(words.propose("later"), 3))
-      if (hasSnapshot) yield* run(raft.snapshot)
+      yield* run(Effect.replicateEffect(words.propose("later"), later))
+      if (snapshot === "after") yield* run(raft.snapshot)
 
       const returned = yield* start(leader.id)
       yield* TestClock.adjust(100)
       yield* run(raft.addLearner(member(leader.id)))
       yield* TestClock.adjust(2000)
       const read = yield* Effect.exit(run(returned.words.read(undefined)))
-      assert.include(String(read), "contradicts what is committed")
+      // A snapshot beyond the conflicting entries replaces them.
+      if (snapshot === "after" && later === 40) assert.deepStrictEqual(yield* read, yield* run(words.read(undefined)))
+      else assert.match(String(read), /contradicts what is committed.*add a node with a new ID/)
     })).pipe(Effect.provide(Logger.layer([])))
 )

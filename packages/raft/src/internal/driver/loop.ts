@@ -20,6 +20,7 @@ import { SerialTasks } from "../primitives/serialTasks.ts"
 import type { EngineClock } from "./engineClock.ts"
 import { DiskStall } from "./health/diskStall.ts"
 import * as Outputs from "./outputs.ts"
+import * as RecoveryConflict from "./recoveryConflict.ts"
 import { routingOf } from "./requests/leaderRouting.ts"
 import type { Timer } from "./timer.ts"
 
@@ -89,6 +90,14 @@ export const run = (options: Options): Effect.Effect<never, Fatal> => {
     applier.start()
   }
 
+  const step = (state: State, inputs: ReadonlyArray<Input>): Next => {
+    try {
+      return options.step(state, inputs)
+    } catch (error) {
+      throw RecoveryConflict.withAdvice(error, state, inputs)
+    }
+  }
+
   const iterate = (): Effect.Effect<void> => {
     const now = clock.now()
     const asleep = clock.slept - slept
@@ -96,7 +105,7 @@ export const run = (options: Options): Effect.Effect<never, Fatal> => {
     const before = Engine.sleep(current.state, asleep)
     // The wall clock may merely have been set forward, so do not count the jump against request timeouts.
     if (asleep > 0) { for (const { callers } of [commands, reads, operations]) callers.postpone(asleep) }
-    execute(now, options.step(before, gather(before, now, stall, options)))
+    execute(now, step(before, gather(before, now, stall, options)))
     const { state } = current
     commands.endIteration(now, state)
     // Requests that were waiting for a leader are submitted in the next iteration.
