@@ -96,7 +96,7 @@ export const parts: ReadonlyArray<Row> = [
     name: "copy-outvotes-a-correct-state",
     file: "raft/stateHashes.ts",
     find: "!copies.has(id)",
-    replace: "copies.has(id) || id !== \"\"",
+    replace: "(copies.has(id) || id !== \"\")",
     removes: "does not count an unconfirmed copy toward the majority that outvotes a state",
     test: testOf("rebuildSafety")
   },

@@ -106,6 +106,39 @@ it.effect.each([false, true])(
     }))
 )
 
+it.effect("a member that misses the verdict on its leader replaces the snapshot that it installed", () =>
+  seeded(Effect.gen(function*() {
+    const ids = ["n1", "n2", "n3", "n4", "n5"]
+    const cluster = yield* MixedCluster.make({
+      ids,
+      config: { ...config, entriesKept: 20 },
+      node: MixedCluster.mixed({ isSampled: true })
+    })
+    const { followers: [behind], leader } = cluster
+    const { log } = cluster.disks.get(behind!.id)!
+    yield* Effect.andThen(run(leader.words.propose("a")), TestClock.adjust(1000))
+    leader.disk.content.items[0] = "wrong"
+    yield* install(cluster, behind!.id, Effect.replicateEffect(leader.counter.Add({ amount: 1 }), 10))
+    yield* cluster.stop(behind!.id)
+    const installed = log.recovered.snapshot!.index
+    assert.include(Buffer.concat(log.snapshot).toString(), "wrong")
+    yield* Effect.andThen(run(leader.words.propose("verify")), TestClock.adjust(10_000))
+    yield* Effect.andThen(cluster.start(behind!.id), TestClock.adjust(10_000))
+    assert.notInclude(Buffer.concat(log.snapshot).toString(), "wrong")
+    assert.strictEqual(JSON.parse(log.alarms!).suspectUpTo, installed)
+  })))
+
+it.effect("two independent states and a copy outvote the fourth voter", () =>
+  seeded(Effect.gen(function*() {
+    const ids = ["n1", "n2", "n3", "n4"]
+    const cluster = yield* MixedCluster.make({ ids, config, node: MixedCluster.mixed({ isSampled: true }) })
+    const { followers: [behind, wrong], leader } = cluster
+    yield* Effect.andThen(run(leader.words.propose("a")), TestClock.adjust(1000))
+    wrong!.disk.content.items[0] = "wrong"
+    yield* Effect.andThen(install(cluster, behind!.id, leader.words.propose("b")), TestClock.adjust(10_000))
+    assert.deepStrictEqual(wrong!.disk.content.items, ["a", "b", "b", "b"])
+  })))
+
 it("a copied part stays an unverified copy when a large snapshot keeps its disk", () => {
   const stored: Record<string, unknown> = {}
   const record = { read: (key: string) => stored[key], write: (all: object) => void Object.assign(stored, all) }

@@ -470,6 +470,7 @@ export class Applier {
       return this.block(`restore the snapshot at entry ${output.snapshot.index}`, isDone.detail)
     }
     this.restoring = undefined
+    this.rebuild?.onSnapshotRestored(output.snapshot.index)
     this.onRestored(output.snapshot, output.snapshot.index)
   })
 

@@ -85,6 +85,8 @@ export interface PartSet {
   readonly beforeRestore: (term: Term) => void
   /** Called once a snapshot has replaced the state. */
   readonly restored: () => void
+  /** Whether a part kept its disk instead of restoring its section of the last snapshot. */
+  readonly hasKeptDisk: () => boolean
   /** How often a snapshot has started to replace a part's state since startup. Undefined for the typed services. */
   readonly restoresOf: (id: string) => number | undefined
   readonly status: (applied: Index) => ReadonlyArray<PartStatus>

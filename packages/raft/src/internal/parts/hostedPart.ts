@@ -48,6 +48,8 @@ export class HostedPart {
   running: RunningCall | undefined
   /** See `PartSet.restoresOf`. */
   restores = 0
+  /** See `PartSet.hasKeptDisk`. */
+  hasKeptDisk = false
   readonly #prefix: Uint8Array
   readonly #report: Opened<unknown>["report"]
   /** The last command that was on the disk at startup, or after the last restore. */
@@ -239,6 +241,7 @@ export class HostedPart {
       yield* this.discardIfDiverged
       const isKept = disk !== undefined && last !== undefined && this.#trust === "Trusted" &&
         (yield* disk.position).index >= last
+      this.hasKeptDisk = isKept
       if (!isKept) {
         this.restores++
         yield* this.machine.restore(bytes)

@@ -220,6 +220,7 @@ export const make = (options: Options): Machine => {
     restored: () => {
       for (const part of parts) part.markRestored()
     },
+    hasKeptDisk: () => parts.some((part) => part.hasKeptDisk),
     restoresOf: (id) => router.queueOf(id)?.part.restores,
     status: (applied) => queues.map((queue) => queue.status(applied)),
     running: () => parts.flatMap(({ running }) => running ?? []),

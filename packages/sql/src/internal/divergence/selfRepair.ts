@@ -4,6 +4,7 @@
  */
 import type { Raft } from "effect-raft/Raft"
 import * as Text from "effect-raft/shared/Text"
+import { maxRoutineBytes } from "effect-raft/shared/VerifyLimit"
 import type { KeptState, RepairControl, StateMachine } from "effect-raft/StateMachine"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
@@ -24,12 +25,6 @@ const withOutcomes = ({ bytes, form }: KeptState, call: Replica["call"]): KeptSt
   const reading = Effect.runFork(Effect.map(call("outcomeHash"), (hash) => outcomes = hash))
   return { form, ready: Fiber.join(reading), bytes: () => [...bytes(), Text.encode(outcomes)] }
 }
-
-/**
- * A scan of all rows replaces a sample only up to this database size, in bytes, because restarts are routine and the
- * scan delays all writes. The next write samples a larger database.
- */
-const maxScannedBytes = 16 * 1024 * 1024
 
 export class SelfRepair {
   readonly #call: Replica["call"]
@@ -101,7 +96,8 @@ export class SelfRepair {
     Deferred.doneUnsafe(this.#raft, Effect.succeed(raft))
     if (hadContent) this.#needsSample.openUnsafe()
     const next = Effect.andThen(this.#needsSample.await, this.#needsSample.close)
-    const sampler = this.orVerifyOnLeader(raft, () => diskBytes() <= maxScannedBytes)
+    // The next write samples a database that is too large to scan.
+    const sampler = this.orVerifyOnLeader(raft, () => diskBytes() <= maxRoutineBytes)
     return Effect.forever(Effect.andThen(next, StartupSample.request(sampler)))
   }
 }

@@ -1,7 +1,7 @@
 /**
  * Collects the state hashes that members report, and finds the members that have diverged.
  *
- * The safety rule of the divergence check and of rebuilds: only a majority of independent states can outvote a state.
+ * The safety rule of the divergence check and of rebuilds: only independent states can outvote a state.
  * A state that was restored from another member's snapshot repeats that member's errors, so it is a copy and does not
  * count until a later comparison confirms it. `isDecisive` enforces the rule.
  */
@@ -43,12 +43,15 @@ export const membersOf = (membership: Membership): ReadonlyArray<NodeId> =>
 
 /**
  * Whether a group of members with equal states can outvote other states. The group must be a majority. Unconfirmed
- * copies count towards that majority only if the group includes every voter that holds state.
+ * copies count towards that majority only if the group's independent voters outnumber the voters outside the group, or
+ * if no voter is outside it. Witnesses hold no state, so they are on neither side.
  */
-const isDecisive = (group: ReadonlyArray<NodeId>, { copies }: Comparison, membership: Membership): boolean =>
-  Quorum.isMajority(membership, group.filter((id) => !copies.has(id))) ||
-  membersOf(membership).every((id) => group.includes(id) || !isVoter(membership, id)) &&
-    Quorum.isMajority(membership, group)
+const isDecisive = (group: ReadonlyArray<NodeId>, { copies }: Comparison, membership: Membership): boolean => {
+  const voters = membersOf(membership).filter((id) => isVoter(membership, id))
+  const independent = voters.filter((id) => group.includes(id) && !copies.has(id))
+  const outside = voters.filter((id) => !group.includes(id)).length
+  return Quorum.isMajority(membership, outside === 0 || independent.length > outside ? group : independent)
+}
 
 /** The members that have reported each state. */
 const groupsOf = ({ states }: Comparison): ReadonlyMap<string, ReadonlyArray<NodeId>> => {

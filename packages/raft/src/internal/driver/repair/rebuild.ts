@@ -11,6 +11,7 @@ import type { Snapshot } from "../../../engine/data/Log.ts"
 import type { Index, LogPosition, NodeId } from "../../../engine/data/LogPosition.ts"
 import type { State } from "../../../engine/data/State.ts"
 import { Backoff } from "../../../shared/Backoff.ts"
+import { maxRoutineBytes } from "../../../shared/VerifyLimit.ts"
 import { type Repair, SnapshotUnsupported } from "../../../StateMachine.ts"
 import type { Notes } from "../../../Transport.ts"
 import type { ApplyTarget } from "../applyTarget.ts"
@@ -65,11 +66,8 @@ const pollInterval = 50
 /** How long an attempt waits for this node's log to reach the fetched snapshot, in milliseconds. */
 const catchUpTimeout = 10_000
 
-/**
- * A snapshot from the leader is verified only up to this size, in bytes. Unlike rebuilds, such transfers are
- * routine, and `Repair.verify` delays all writes by one scan of the state.
- */
-const maxVerifiedBytes = 16 * 1024 * 1024
+/** The delay before each attempt to replace an installed snapshot, in milliseconds. */
+const replaceDelay = 1000
 
 /** The delay before each attempt to verify a copied state, in milliseconds. */
 const verifyDelay = 1000
@@ -95,8 +93,14 @@ export class Rebuild {
   private sources: ReadonlyArray<NodeId> | undefined
   /** A snapshot of this node up to this index may contain the diverged state. */
   private suspectUpTo: Index = -1
-  /** The index of the last snapshot from a leader; 0 if there is none. */
+  /**
+   * The index of a leader's snapshot that no comparison covers; 0 if there is none. Members compare states, not
+   * snapshots. If a part keeps its disk during an install, its section can be wrong although this node's state is
+   * correct.
+   */
   private installedAt: Index
+  /** Open from the restore of the snapshot at `installedAt` until this node has replaced that snapshot. */
+  private readonly hasUncompared = Latch.makeUnsafe()
   /** The index of the last fetched snapshot. A restore that fails halfway leaves some state machines at this index. */
   private fetchedUpTo: Index = 0
 
@@ -134,25 +138,51 @@ export class Rebuild {
 
   /** Must be called when a snapshot from the leader arrives. */
   onInstall({ index, size }: Snapshot): void {
-    this.installedAt = index
-    this.options.record.write({ installedAt: index })
-    this.markAsCopy(index, size <= maxVerifiedBytes)
+    this.setInstalledAt(index)
+    this.markAsCopy(index, size <= maxRoutineBytes)
   }
 
-  /**
-   * Must be called when another member's state machine `id` may have diverged. That member may have written the
-   * snapshot that this node installed. A part can keep its disk during an install, so the part's section of the
-   * snapshot can be wrong although this node's state is correct.
-   */
+  /** Must be called when the node has restored its stored snapshot, at startup or after an install. */
+  onSnapshotRestored(index: Index): void {
+    if (this.installedAt === 0) return
+    if (index > this.installedAt || this.options.machine.parts?.hasKeptDisk() === true) this.hasUncompared.openUnsafe()
+    else this.setInstalledAt(0)
+  }
+
+  /** Must be called when another member's state machine `id` may have diverged. It may be the source of an install. */
   onPeerDiverged(id: string): void {
-    const { installedAt, options: { machine, record } } = this
-    const isPart = machine.parts?.restoresOf(id) !== undefined
-    if (!isPart || installedAt <= Math.max(0, this.suspectUpTo)) return
+    if (this.options.machine.parts?.restoresOf(id) !== undefined) this.suspectInstalled()
+  }
+
+  private setInstalledAt(installedAt: Index): void {
+    this.installedAt = installedAt
+    this.hasUncompared.closeUnsafe()
+    this.options.record.write({ installedAt })
+  }
+
+  private suspectInstalled(): void {
+    const { installedAt, options: { record } } = this
+    if (installedAt <= Math.max(0, this.suspectUpTo)) return
     this.suspectUpTo = installedAt
     const stored = record.read("suspectUpTo")
     if (typeof stored !== "number" || stored < installedAt) record.write({ suspectUpTo: installedAt })
     this.hasNewSuspect.openUnsafe()
   }
+
+  /**
+   * Replaces the snapshot at `installedAt` once a later entry is applied. It does not wait for a divergence, because
+   * this node may be down when the source is outvoted. Point-in-time recovery then treats the old snapshot as suspect.
+   */
+  private readonly replaceInstalled = Effect.gen({ self: this }, function*() {
+    const { applier, current, takeSnapshot } = this.options
+    yield* Effect.andThen(this.hasUncompared.await, Effect.sleep(replaceDelay))
+    if (!this.hasUncompared.isOpen()) return
+    const isReplaced = () => current.state.snapshot.index > this.installedAt
+    if (!isReplaced() && applier.lastApplied() > this.installedAt && !applier.isDiverged()) yield* takeSnapshot
+    if (!isReplaced()) return
+    this.suspectInstalled()
+    this.setInstalledAt(0)
+  })
 
   private markAsCopy(index: Index, verifies: boolean): void {
     const { check, repair } = this.options
@@ -165,6 +195,7 @@ export class Rebuild {
     return Effect.raceAllFirst([
       this.peers.run,
       Effect.forever(this.verifyCopy),
+      Effect.forever(this.replaceInstalled),
       Effect.forever(Effect.andThen(this.replaceSnapshot, this.rebuild))
     ])
   }
