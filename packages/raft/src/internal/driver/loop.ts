@@ -69,6 +69,14 @@ const gather = (state: State, now: number, stall: DiskStall, options: Options): 
   return inputs
 }
 
+const step = (options: Options, state: State, inputs: ReadonlyArray<Input>): Next => {
+  try {
+    return options.step(state, inputs)
+  } catch (error) {
+    throw RecoveryConflict.withAdvice(error, state, inputs)
+  }
+}
+
 /** Runs the node until something fails. */
 export const run = (options: Options): Effect.Effect<never, Fatal> => {
   const { applier, clock, commands, current, first, inbox, onState, onIteration, operations, reads } = options
@@ -90,14 +98,6 @@ export const run = (options: Options): Effect.Effect<never, Fatal> => {
     applier.start()
   }
 
-  const step = (state: State, inputs: ReadonlyArray<Input>): Next => {
-    try {
-      return options.step(state, inputs)
-    } catch (error) {
-      throw RecoveryConflict.withAdvice(error, state, inputs)
-    }
-  }
-
   const iterate = (): Effect.Effect<void> => {
     const now = clock.now()
     const asleep = clock.slept - slept
@@ -105,7 +105,7 @@ export const run = (options: Options): Effect.Effect<never, Fatal> => {
     const before = Engine.sleep(current.state, asleep)
     // The wall clock may merely have been set forward, so do not count the jump against request timeouts.
     if (asleep > 0) { for (const { callers } of [commands, reads, operations]) callers.postpone(asleep) }
-    execute(now, step(before, gather(before, now, stall, options)))
+    execute(now, step(options, before, gather(before, now, stall, options)))
     const { state } = current
     commands.endIteration(now, state)
     // Requests that were waiting for a leader are submitted in the next iteration.
