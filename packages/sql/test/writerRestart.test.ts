@@ -2,8 +2,10 @@
 import * as Sql from "@effect-raft/sql"
 import { assert, it } from "@effect/vitest"
 import { Effect, Exit, Fiber } from "effect"
+import { execFile } from "node:child_process"
 import { rmSync } from "node:fs"
 import { join } from "node:path"
+import { promisify } from "node:util"
 import { encode } from "../src/internal/protocol/commandCodec.ts"
 import { pack } from "../src/internal/protocol/packedCommands.ts"
 import * as Writer from "../src/internal/workers/writer.ts"
@@ -47,3 +49,35 @@ it("a batch that is sent again reports its changes, because the first response w
   assert.include(tables, "t")
   assert.isTrue(hasChangedSchema)
 })
+
+it.live.each(["position = position + 2, log = 7", "term = 1 << 62", "position = 1, unverified = 0"])(
+  "a member rebuilds a file in which a new writer finds a wrong position: %s",
+  (change) =>
+    Effect.gen(function*() {
+      const nodes = yield* cluster(["n1", "n2"])
+      const [first, { raft, sql }] = yield* Effect.all([nodes.start("n1"), nodes.start("n2")], { concurrency: 2 })
+      yield* sql`CREATE TABLE t AS SELECT 1 AS n`
+      yield* sql`SELECT n FROM t`
+      // In another process, because closing a connection of this process could release the node's locks.
+      const run = (statement: string) => {
+        const program =
+          "new (require('node:sqlite').DatabaseSync)(process.argv[1], { timeout: 5000 }).prepare(process.argv[2]).get()?.log"
+        const args = ["-p", program, join(nodes.directory, "n2.db"), statement]
+        return Effect.promise(async () => (await promisify(execFile)(process.execPath, args)).stdout)
+      }
+      const diskId = yield* run("SELECT log FROM effect_raft")
+      // The trigger keeps the row wrong if the old writer applies another command.
+      const update = `UPDATE effect_raft SET ${change}`
+      yield* run(`CREATE TRIGGER effect_raft_wrong AFTER INSERT ON effect_raft BEGIN ${update}; END`)
+      yield* run(update)
+      yield* Effect.exit(Effect.provideService(sql.withTransaction(sql.unsafe(endless)), Sql.StatementTimeout, 100))
+      yield* Effect.repeat(Effect.delay(raft.status, 50), {
+        until: ({ alarms = [] }) => alarms.some(({ kind }) => kind === "disk")
+      })
+      yield* Effect.eventually(Effect.delay(Effect.sandbox(sql`SELECT n FROM t`), 100))
+      yield* first.sql`INSERT INTO t VALUES (2)`
+      assert.deepStrictEqual(yield* sql`SELECT n FROM t`.values, [[1], [2]])
+      assert.strictEqual(yield* run("SELECT log FROM effect_raft"), diskId)
+    }).pipe(Effect.scoped),
+  60_000
+)

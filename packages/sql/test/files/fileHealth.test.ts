@@ -26,7 +26,7 @@ it.live(
       const { image } = yield* GuardedFile.make({ file, writer, readers, onReplaced: ignore })
       // After an unfinished snapshot, the next one does not freeze the file.
       const { bytes } = yield* Effect.andThen(image, image)
-      yield* writer.call("discardDamaged", "corrupt")
+      yield* writer.call("discardDamaged", "corrupt", 0)
       yield* writer.call("describe")
       assert.include(String(yield* Effect.exit(Stream.runDrain(bytes))), "is corrupt")
       assert.isUndefined(writer.damage)
@@ -38,6 +38,7 @@ const withStuckWriter = Effect.fnUntraced(function*(check: Effect.Effect<undefin
   const writer = {
     call: () => Effect.never,
     damage: undefined,
+    diskId: 0,
     onResponse: undefined,
     pipeline: new ApplyPipeline({ enqueue: () => 0, scheduleFlush: ignore }, 1000),
     whyBlocked: () => "an entry is stuck"

@@ -6,7 +6,7 @@
  */
 import type { Command as CommittedCommand } from "effect-raft/StateMachine"
 import type { DatabaseSync } from "node:sqlite"
-import type { Damage, Stamp } from "../files/fileGuard.ts"
+import { CorruptPosition, type Damage, FileReplaced, type Stamp } from "../files/fileGuard.ts"
 import { isAdopted } from "../files/inspectFile.ts"
 import { isCorruption } from "../files/integrity.ts"
 import type { Category } from "../files/setAside.ts"
@@ -152,11 +152,11 @@ export class Database {
   assertApplied(index: number): void {
     if (index === 0) return
     const { appliedIndex } = this.#executor
-    if (!appliedIndex.wasIntact) throw new Error("the applied index in the database file is corrupt. Restart the node")
+    if (!appliedIndex.wasIntact) throw new CorruptPosition("its applied index is corrupt")
     if (appliedIndex.index >= index) return
-    throw new Error(
+    throw new FileReplaced(
       `the database had applied entry ${index}, but now has entry ${this.applied}: its file or its -wal file was `
-        + "deleted or replaced while the node was running. Restart the node"
+        + "deleted or replaced while the node was running"
     )
   }
 
@@ -387,18 +387,17 @@ export class Database {
     return this.#store.stamp
   }
 
-  /** Sets a corrupt or replaced database aside, and continues with an empty one for the same log. */
-  discardDamaged(damage: Damage): ReadonlyArray<SetAside> {
-    const log = Math.abs(this.#executor.appliedIndex.log ?? 0)
-    const database = this.#database
+  /** Sets a corrupt or replaced database aside, and continues with an empty one for the log with this disk ID. */
+  discardDamaged(damage: Damage, log: number): ReadonlyArray<SetAside> {
+    const database = this.#opened?.database
     this.#opened = undefined
     // SQLite checkpoints into a file when it closes it, unless the file has moved.
-    if (damage === "corrupt") database.close()
+    if (damage === "corrupt") database?.close()
     const found = damage === "corrupt" ? this.#store.inspect().found : undefined
     // Unless the file was built entirely from the log, it may be the only copy of some data.
     const category = found?.kind === "replica" && !found.isAdopted ? "replaced" : "orphaned"
     const paths = this.#store.setAside(category)
-    if (database.isOpen) database.close()
+    if (database?.isOpen === true) database.close()
     if (log > 0) this.#executor.appliedIndex.log = log
     return paths.map((path) => ({ path, category }))
   }

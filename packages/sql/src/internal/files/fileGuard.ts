@@ -15,6 +15,9 @@ import { headerBytes, pageSizeIn } from "./scrub.ts"
 /** The database file is no longer the one that the node has written. */
 export class FileReplaced extends Error {}
 
+/** The applied position in the database file fails its checksum. */
+export class CorruptPosition extends Error {}
+
 /**
  * Why a database must be rebuilt: its content is invalid, or another process has replaced its file (`FileReplaced`).
  */

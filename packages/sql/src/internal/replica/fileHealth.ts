@@ -24,7 +24,7 @@ import { logSetAside } from "./logSetAside.ts"
 export interface Options {
   /** The database's path, without symbolic links. */
   readonly file: string
-  readonly writer: Pick<Writer, "call" | "damage" | "onResponse" | "pipeline" | "whyBlocked">
+  readonly writer: Pick<Writer, "call" | "damage" | "diskId" | "onResponse" | "pipeline" | "whyBlocked">
   /** Runs the integrity check, and returns its finding. */
   readonly check: Effect.Effect<string | undefined>
   /** Called when the node itself has replaced the file. */
@@ -228,7 +228,7 @@ export class FileHealth {
     const [found, { writer }] = [this.#found, this.#options]
     if (found === undefined || found.isSetAside) return
     found.isSetAside = true
-    const moved = yield* writer.call("discardDamaged", found.kind)
+    const moved = yield* writer.call("discardDamaged", found.kind, writer.diskId)
     writer.pipeline.reset()
     const reason = found.kind === "corrupt" ? "it is corrupt" : "another process has changed it"
     for (const { category, path } of moved) yield* logSetAside(path, category, reason)

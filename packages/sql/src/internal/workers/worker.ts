@@ -10,9 +10,10 @@ import { DatabaseSync } from "node:sqlite"
 import { Database } from "../database/database.ts"
 import { busyTimeout, FileStore } from "../database/fileStore.ts"
 import { ReadConnections } from "../database/readConnections.ts"
-import { type Damage, FileReplaced, type Stamp } from "../files/fileGuard.ts"
+import { CorruptPosition, type Damage, FileReplaced, type Stamp } from "../files/fileGuard.ts"
 import { isCorruption } from "../files/integrity.ts"
 import { SnapshotReader } from "../files/snapshotReader.ts"
+import { messageOf } from "../transfer/rejection.ts"
 import { TransferTasks } from "../transfer/tasks.ts"
 import { callByName } from "./callByName.ts"
 import * as Frames from "./frames.ts"
@@ -99,9 +100,17 @@ const slowNanos = 1_000_000n
 
 const failureOf = (id: number, error: unknown): CallResponse<never> => ({
   id,
-  thrown: error instanceof Error ? error.message : String(error),
+  thrown: messageOf(error),
   isLocked: isBusy(error)
 })
+
+/** The damage that prevents a new writer process from resuming. Rethrows any other error. */
+const damageOf = (error: unknown): Damage => {
+  if (error instanceof FileReplaced) return "replaced"
+  // Node throws a `RangeError` for a stored integer that exceeds JavaScript's range.
+  if (error instanceof CorruptPosition || error instanceof RangeError || isCorruption(error)) return "corrupt"
+  throw error
+}
 
 const targetOf = ({ file, scans, skipped = [], transfers, writes }: Role, onEntry: (entry: number) => void) => {
   const connect = () => new DatabaseSync(file, { readOnly: true, timeout: busyTimeout })
@@ -123,6 +132,8 @@ class Server {
   readonly #target: ReturnType<typeof targetOf>
   /** After a node-local error in `apply`, such as a full disk, calls fail, so that no command is skipped. */
   #broken: unknown
+  /** The response to calls if the file was damaged when this process started, until the file is set aside. */
+  #damaged: { readonly thrown: string; readonly damage: Damage } | undefined
   #awaitsRestore = false
   #hasExternalWrite = false
   #suspect: number | undefined
@@ -136,7 +147,14 @@ class Server {
     this.#target = targetOf(role, onEntry)
     if (!(this.#target instanceof Database)) return
     const { abandoned = 0, applied = 0 } = role
-    this.#target.assertApplied(applied)
+    try {
+      this.#target.assertApplied(applied)
+    } catch (error) {
+      const damage = damageOf(error)
+      // `FileHealth` adds the path only to the message about a corrupt file.
+      this.#damaged = { thrown: `${damage === "corrupt" ? "" : `${role.file}: `}${messageOf(error)}`, damage }
+      return
+    }
     this.#awaitsRestore = abandoned > 0 && this.#target.position().index < abandoned
   }
 
@@ -161,7 +179,8 @@ class Server {
   #handle({ args, id, name }: CallRequest): CallResponse<unknown> | undefined {
     if (this.#awaitsRestore && !beforeRestore.has(name)) return { id, thrown: awaitsRestore }
     if (name === "beginRestore") this.#awaitsRestore = false
-    if (name === "discardDamaged") this.#broken = undefined
+    if (name === "discardDamaged") this.#broken = this.#damaged = undefined
+    if (this.#damaged !== undefined && name !== "close") return { id, ...this.#damaged }
     if (this.#broken !== undefined && name !== "close") return failureOf(id, this.#broken)
     try {
       const start = process.hrtime.bigint()

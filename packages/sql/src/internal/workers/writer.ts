@@ -54,6 +54,8 @@ export class Writer {
   onChangedCosts: (() => void) | undefined
   /** Why statements are rejected until the database is rebuilt. See `replica/fileHealth.ts`. */
   damage: string | undefined
+  /** The disk ID of the node's log, or 0 until it is known. A damaged file cannot be trusted to supply it. */
+  diskId = 0
   /** Receives each response before its caller does. */
   onResponse: ((response: CallResponse<unknown>) => void) | undefined
   readonly #timeout: number
@@ -95,6 +97,8 @@ export class Writer {
         if (this.#hasPartialSnapshot) {
           this.worker.stop({ thrown: "the SQLite process exited while it restored a snapshot" })
         }
+        // The new process reports a damaged file in its responses, and an idle node would make no call.
+        if (this.worker.failure === undefined) this.#enqueue("checkFile", [], () => {})
       },
       onCrash: ({ entry, started }, cause, restart) => {
         if (entry === 0) return this.worker.stop({ thrown: `the SQLite process crashed (${cause})` })
@@ -173,6 +177,7 @@ export class Writer {
   }
 
   #enqueue<A>(name: string, args: ReadonlyArray<unknown>, resume: Resume<A>, timeout?: number): number {
+    if (name === "bindToDisk") this.diskId = Number(args[0])
     if (name === "beginRestore") this.#isRestoring = true
     const id = this.worker.enqueue(name, args, (response: CallResponse<A>) => {
       this.#batches.delete(response.id)
