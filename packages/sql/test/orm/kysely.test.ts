@@ -1,6 +1,6 @@
 /** The real Kysely package on a member and over HTTP. */
 import * as SqlKysely from "@effect-raft/sql/Kysely"
-import { describe, expect, it } from "@effect/vitest"
+import { describe, expect, it, vi } from "@effect/vitest"
 import { Effect, Exit, Scope } from "effect"
 import { SqlClient } from "effect/sql"
 import { CamelCasePlugin, type Generated, Kysely, sql } from "kysely"
@@ -161,9 +161,12 @@ it.live("cancels an endless write when its signal is aborted", () =>
       const endless = sql`WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n)
         DELETE FROM accounts WHERE id = (SELECT max(i) FROM n)`
       await open(db, "a")
+      const printed = vi.spyOn(console, "error")
       const options = { signal: AbortSignal.timeout(300), inflightQueryAbortStrategy: "cancel query" } as const
       await expect(endless.execute(db, options)).rejects.toBeInstanceOf(Error)
       await open(db, "b")
+      expect(printed).not.toHaveBeenCalled()
+      printed.mockRestore()
       expect(await owners(db)).toEqual(["a", "b"])
     })
   }))

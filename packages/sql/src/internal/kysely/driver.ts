@@ -34,9 +34,19 @@ class Connection implements DatabaseConnection {
     return this.#transaction?.context ?? this.#base
   }
 
-  async executeQuery<Row>({ parameters, sql }: Pick<CompiledQuery, "parameters" | "sql">): Promise<QueryResult<Row>> {
+  async executeQuery<Row>(
+    { parameters, sql }: Pick<CompiledQuery, "parameters" | "sql">,
+    options?: { readonly signal?: AbortSignal | undefined }
+  ): Promise<QueryResult<Row>> {
     const { raw } = Context.get(this.#services, SqlClient.SqlClient).unsafe(sql, parameters)
-    return resultOf(await Effect.runPromiseWith(this.#services)(raw, { signal: this.#running.signal }))
+    const { signal } = this.#running
+    try {
+      return resultOf(await Effect.runPromiseWith(this.#services)(raw, { signal }))
+    } catch (error) {
+      // Kysely has already rejected the caller's promise. It discards this result, but would print an error.
+      if (signal.aborted && options?.signal?.aborted === true) return { rows: [] }
+      throw error
+    }
   }
 
   async *streamQuery<Row>({ parameters, sql }: CompiledQuery): AsyncIterableIterator<QueryResult<Row>> {
