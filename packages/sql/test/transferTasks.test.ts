@@ -52,6 +52,8 @@ describe("an import and an export", () => {
     "PRAGMA encoding = 'UTF-16be'",
     "PRAGMA auto_vacuum = FULL",
     "PRAGMA auto_vacuum = INCREMENTAL",
+    "CREATE VIRTUAL TABLE trigrams USING fts5(a, tokenize=trigram, detail=none)",
+    "CREATE VIRTUAL TABLE \"no sizes\" USING fts4(a, matchinfo=fts3); CREATE VIRTUAL TABLE oldest USING fts3(a)",
     "CREATE TABLE legacy (kind DEFAULT \"none\"); CREATE VIRTUAL TABLE old USING fts4(text)"
   ])(
     "keep everything, and leave the source unchanged: %s",
@@ -155,6 +157,9 @@ describe("an import", () => {
       "no such tokenizer"
     ],
     ["CREATE VIRTUAL TABLE f USING fts4(a, compress=custom, uncompress=custom)", "table f"],
+    ["CREATE VIRTUAL TABLE f USING fts4(a); DROP TABLE f_segments", "f_segments"],
+    ["CREATE VIRTUAL TABLE f USING fts4(a); DROP TABLE f_stat", "f_stat"],
+    ["CREATE VIRTUAL TABLE f USING fts4(a); DROP TABLE f_docsize", "f_docsize"],
     ["CREATE VIRTUAL TABLE f USING fts4(a); DROP TABLE f_segdir", "table f"],
     ["CREATE VIRTUAL TABLE f USING fts4(a, content=''); DROP TABLE f_segdir", "table f"],
     ["INSERT INTO sqlite_schema VALUES ('table', 'v', 'v', 0, 'CREATE VIRTUAL TABLE v USING vec0(a)')", "module: vec0"]
@@ -296,6 +301,8 @@ it.effect.each([
     PRAGMA writable_schema = ON; UPDATE sqlite_schema SET sql = replace(sql, 'a ${before}', 'a ${after}')`),
   `CREATE TABLE t (j, a INT); INSERT INTO t VALUES ('', 1), ('{}', NULL); ALTER TABLE t ADD g TEXT AS (j ->> 'a');
     PRAGMA writable_schema = ON; UPDATE sqlite_schema SET sql = replace(sql, 'a INT', 'a INT NOT NULL')`,
+  ...["a", "a, content=''"].map((columns) => `CREATE VIRTUAL TABLE f USING fts4(${columns});
+    INSERT INTO f (docid, a) VALUES (1, 'x y zebra'); UPDATE f_segdir SET root = substr(root, 1, length(root) - 3)`),
   `CREATE VIRTUAL TABLE f USING fts5(a); INSERT INTO f VALUES ('hello world');
     UPDATE f_data SET block = x'ffffffffffffffff' WHERE id > 10`
 ])(

@@ -37,11 +37,33 @@ const moduleOf = ({ isVirtual, sql }: Definition): string => {
   return unquoted(tokens[tokens.findIndex(({ word }) => word === "using") + 1])
 }
 
+/** The value of a virtual table's option, or undefined if the option is absent. */
+const optionOf = ({ sql }: Definition, option: string): string | undefined => {
+  const tokens = tokensOf(sql)
+  const at = tokens.findIndex(({ word }, at) => word === option && tokens[at + 1]?.word === "=")
+  return at < 0 ? undefined : unquoted(tokens[at + 2]).replace(/^[,)]$/, "")
+}
+
 const isContentless = (definition: Definition): boolean =>
-  moduleOf(definition) === "fts4" &&
-  tokensOf(definition.sql).some(({ word }, at, tokens) =>
-    word === "content" && tokens[at + 1]?.word === "=" && /^[,)]?$/.test(unquoted(tokens[at + 2]))
-  )
+  moduleOf(definition) === "fts4" && optionOf(definition, "content") === ""
+
+/**
+ * Reads every term of the FTS3 and FTS4 indexes, and describes the indexes that cannot be read. SQLite's integrity
+ * check reports a corrupt index and a merely stale one with the same message.
+ */
+export const findUnreadableIndexes = (database: DatabaseSync): ReadonlyArray<string> =>
+  definitionsIn(database).filter((each) => /^fts[34]$/.test(moduleOf(each))).flatMap(({ name }) => {
+    const terms = `temp.${ownTable}_terms`
+    database.exec(`CREATE VIRTUAL TABLE ${terms} USING fts4aux(main, ${quote(name)})`)
+    try {
+      database.exec(`SELECT count(*) FROM ${terms}`)
+      return []
+    } catch (error) {
+      return [`the full-text index of ${name} cannot be read: ${messageOf(error)}`]
+    } finally {
+      database.exec(`DROP TABLE ${terms}`)
+    }
+  })
 
 /** The names of the FTS4 tables whose `content` option is empty. */
 export const contentlessTables = (database: DatabaseSync): ReadonlyArray<string> =>
@@ -62,12 +84,22 @@ const writesTo = (database: DatabaseSync, table: string): ReadonlyArray<string> 
   return [`INSERT INTO ${name} DEFAULT VALUES`, `UPDATE ${name} SET ${assignments.join()}`, `DELETE FROM ${name}`]
 }
 
+/** The shadow tables of FTS3 and FTS4 that writes need, but that a search may not open. */
+const lazyShadowTables = (definition: Definition): ReadonlyArray<string> => {
+  const hasSizes = optionOf(definition, "matchinfo") === undefined
+  const suffixes = { fts3: ["segments"], fts4: ["segments", "stat", ...hasSizes ? ["docsize"] : []] }
+  const module = moduleOf(definition)
+  return module === "fts3" || module === "fts4" ? suffixes[module].map((suffix) => `${definition.name}_${suffix}`) : []
+}
+
 /** Queries for a full-text table, which loads its tokenizer, functions and shadow tables only when a query runs. */
 const fullTextQueries = (definition: Definition): ReadonlyArray<string> => {
   if (!/^fts[345]$/.test(moduleOf(definition))) return []
   const name = quote(definition.name)
-  const search = `SELECT 1 FROM ${name} WHERE ${name} MATCH 'word' LIMIT 1`
-  return isContentless(definition) ? [search] : [search, `SELECT * FROM ${name} LIMIT 1`]
+  // A trigram tokenizer would turn a longer word into a phrase, which needs `detail=full`.
+  const search = `SELECT 1 FROM ${name} WHERE ${name} MATCH 'abc' LIMIT 1`
+  const tables = [...isContentless(definition) ? [] : [definition.name], ...lazyShadowTables(definition)]
+  return [search, ...tables.map((table) => `SELECT * FROM ${quote(table)} LIMIT 1`)]
 }
 
 /** Detects dependencies that members lack, such as user-defined functions, collations and extensions. */

@@ -10,7 +10,7 @@ import { inexactIndexes } from "../files/inexactDefault.ts"
 import { type Check, findCorruption, findingsOf, isCorruption, uncheckedTable } from "../files/integrity.ts"
 import { addInternalTables, markAsReplicated, removeInternalTables } from "./internalTables.ts"
 import { isCausedByContent, listOf, maxListed, messageOf, type Reason, Rejection } from "./rejection.ts"
-import { checkSchema, contentlessTables } from "./schemaCheck.ts"
+import { checkSchema, contentlessTables, findUnreadableIndexes } from "./schemaCheck.ts"
 import { withSource } from "./sourceFile.ts"
 import { findWrongTypes } from "./wrongTypes.ts"
 
@@ -128,6 +128,7 @@ const assertImportable = (database: DatabaseSync): ReadonlyArray<string> => {
   const contentless = contentlessTables(database)
   const problems = [
     ...findings.filter((finding) => !isHarmlessIndex(finding, contentless)),
+    ...findUnreadableIndexes(database),
     ...findWrongTypes(database)
   ]
   if (problems.length === 0) return findings
