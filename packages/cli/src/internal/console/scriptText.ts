@@ -1,4 +1,5 @@
 /** Reads a script as editors save it: UTF-8 with or without a byte order mark, or UTF-16 with one. */
+import * as SqliteHeader from "effect-raft/shared/SqliteHeader"
 import * as Effect from "effect/Effect"
 import { Buffer, isUtf8 } from "node:buffer"
 import type { Readable } from "node:stream"
@@ -29,7 +30,7 @@ const withLineFeeds = (sql: string): string =>
 
 /** Throws if the bytes are not text. Line breaks inside a string literal stay as they are. */
 export const decode = (bytes: Buffer): string => {
-  if (bytes.toString("latin1", 0, 16) === "SQLite format 3\0") {
+  if (SqliteHeader.hasMagic(bytes)) {
     throw new Error("it is a SQLite database, and not a script. Use `effect-raft sql import`")
   }
   const encoding = encodingOf(bytes)

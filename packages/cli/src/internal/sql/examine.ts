@@ -1,4 +1,5 @@
 /** The part of `effect-raft doctor` that examines a node's SQL database file. */
+import * as SqliteHeader from "effect-raft/shared/SqliteHeader"
 import * as Effect from "effect/Effect"
 import { closeSync, existsSync, openSync, readSync } from "node:fs"
 import * as FormatUnits from "../terminal/formatUnits.ts"
@@ -31,16 +32,14 @@ export const examine = (path: string, disk: number | undefined): Effect.Effect<E
   )
 }
 
-const magic = Buffer.from("SQLite format 3\0")
-
 /** Whether the file is named like a SQLite database, but does not start with SQLite's header. */
 export const hasLostHeader = (path: string): boolean => {
   if (!/\.(?:db|sqlite3?)$/.test(path)) return false
-  const start = Buffer.alloc(magic.length)
+  const start = Buffer.alloc(SqliteHeader.magic.length)
   const descriptor = openSync(path, "r")
   try {
     readSync(descriptor, start)
-    return !start.equals(magic)
+    return !SqliteHeader.hasMagic(start)
   } finally {
     closeSync(descriptor)
   }

@@ -1,4 +1,5 @@
 /** Determines the owner of a database file, without changing the file or its WAL. */
+import * as SqliteHeader from "effect-raft/shared/SqliteHeader"
 import { closeSync, existsSync, openSync, readSync, statSync } from "node:fs"
 import { DatabaseSync } from "node:sqlite"
 import { pathToFileURL } from "node:url"
@@ -27,8 +28,6 @@ export type Found =
 
 export const isAdopted = (found: Found | undefined): boolean => found?.kind === "replica" && found.isAdopted
 
-const magic = "SQLite format 3\0"
-
 export const sizeOfFile = (path: string): number => statSync(path, { throwIfNoEntry: false })?.size ?? 0
 
 /**
@@ -40,7 +39,7 @@ const hasValidHeader = (file: string): boolean => {
   try {
     const head = Buffer.alloc(headerBytes)
     readSync(descriptor, head)
-    return head.toString("latin1", 0, magic.length) === magic && head.readUInt8(18) <= 2 && head.readUInt8(47) <= 4
+    return SqliteHeader.hasMagic(head) && head.readUInt8(18) <= 2 && head.readUInt8(47) <= 4
   } finally {
     closeSync(descriptor)
   }

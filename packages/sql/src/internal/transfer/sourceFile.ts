@@ -1,11 +1,10 @@
 /** Reads another application's SQLite file without changing it, and without creating files next to it. */
+import * as SqliteHeader from "effect-raft/shared/SqliteHeader"
 import { closeSync, existsSync, openSync, readSync, realpathSync, statSync } from "node:fs"
 import { DatabaseSync } from "node:sqlite"
 import { pathToFileURL } from "node:url"
 import { errcodeOf } from "../database/errcode.ts"
 import { messageOf, Rejection } from "./rejection.ts"
-
-const magic = "SQLite format 3\0"
 
 /** The offset of the header byte that is 2 in WAL mode. */
 const journalModeOffset = 19
@@ -30,7 +29,7 @@ const examine = (path: string): { readonly file: string; readonly isWal: boolean
     const file = realpathSync(path)
     const header = headerOf(file)
     if (header.length === 0) throw new Error("it is empty")
-    if (header.toString("latin1", 0, magic.length) !== magic) {
+    if (!SqliteHeader.hasMagic(header)) {
       throw new Error("it is not a SQLite database. Decrypt an encrypted one, or load a SQL dump with sqlite3, first")
     }
     return { file, isWal: header[journalModeOffset] === 2 || existsSync(`${file}-wal`) }
