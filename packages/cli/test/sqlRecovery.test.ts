@@ -4,13 +4,14 @@ import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect, Option } from "effect"
 import * as Entries from "effect-raft/Entries"
 import { Storage } from "effect-raft/Storage"
-import { rmSync } from "node:fs"
+import { readdirSync, rmSync } from "node:fs"
 import { DatabaseSync } from "node:sqlite"
 import { encodeV2 } from "../../sql/src/internal/protocol/commandCodec.ts"
 import { contentOf } from "../../sql/test/plainFiles.ts"
 import { endless } from "../../sql/test/runaway.ts"
 import * as Points from "../src/internal/sql/point.ts"
 import * as WriteText from "../src/internal/sql/writeText.ts"
+import { corrupt } from "./Directory.ts"
 import * as SqlNodes from "./SqlNodes.ts"
 
 const namesIn = (file: string) => contentOf(file).rows["accounts"].map(([, name]: ReadonlyArray<unknown>) => name)
@@ -47,6 +48,29 @@ it.live("the database before a mistake is recovered by entry and by time, after 
     yield* reject(/the log, which starts at entry \d+, is newer/, ...recover, "2001-01-01T00:00Z")
     yield* reject(/the log ends at entry/, ...recover, "1000")
   }))
+
+it.live(
+  "a recovery falls back from a corrupt snapshot to an older one, and then to the whole log",
+  () =>
+    Effect.gen(function*() {
+      const { path, run, start } = yield* SqlNodes.make
+      const { directory, raft, sql, stop } = yield* start("app", { snapshotsKept: 2 })
+      yield* Effect.andThen(sql`CREATE TABLE accounts AS SELECT 'first' AS name`, raft.snapshot)
+      const last = yield* Effect.andThen(sql`INSERT INTO accounts VALUES ('second')`, raft.snapshot)
+      yield* Effect.andThen(sql`DELETE FROM accounts`, stop)
+      const snapshots = readdirSync(directory).filter((name) => name.endsWith(".snapshot")).toSorted().toReversed()
+      assert.lengthOf(snapshots, 2)
+      for (const [at, name] of snapshots.entries()) {
+        corrupt(directory, name, 5000)
+        const { code, err } = yield* run("sql", "recover", directory, path(`${at}.db`), "--before", `${last + 1}`)
+        assert.strictEqual(code, 0, err)
+        assert.match(err, new RegExp(`a corrupt snapshot was not used: .*${name}`))
+        assert.strictEqual(err.includes("from the log alone"), at === 1)
+        assert.deepStrictEqual(namesIn(path(`${at}.db`)), ["first", "second"])
+      }
+    }),
+  60_000
+)
 
 it.live("a backup replaces the snapshot that a SqliteStorage no longer has, if the log continues it", () =>
   Effect.gen(function*() {

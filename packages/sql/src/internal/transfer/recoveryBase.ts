@@ -3,8 +3,10 @@ import type { Backup } from "@effect-raft/storage/Backup"
 import type { RetainedLog, Snapshot } from "@effect-raft/storage/RetainedLog"
 import { Log } from "effect-raft/engine"
 import * as LogReplay from "effect-raft/shared/LogReplay"
+import type { StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
+import * as Result from "effect/Result"
 import * as Stream from "effect/Stream"
 import { rmSync } from "node:fs"
 import { DatabaseSync } from "node:sqlite"
@@ -92,20 +94,26 @@ const predatesLog = (file: string): boolean => {
   }
 }
 
-/** Fails if the snapshot shows that some rows predate the log. An unreadable snapshot is ignored. */
-const assertLogHasAllRows = Effect.fnUntraced(function*(workspace: Workspace, { bytes, index }: Snapshot) {
+/**
+ * Fails if the snapshot shows that some rows predate the log. Returns false if the snapshot is unreadable, and
+ * therefore proves nothing.
+ */
+const confirmLogHasAllRows = Effect.fnUntraced(function*(workspace: Workspace, { bytes, index }: Snapshot) {
   const file = workspace.path("later")
   const lacksRows = yield* extract(workspace, LogReplay.make(), bytes, file).pipe(
     Effect.flatMap((applied) => Effect.try(() => applied !== undefined && predatesLog(file))),
-    Effect.orElseSucceed(() => false)
+    Effect.orElseSucceed(() => undefined)
   )
   rmSync(file, { force: true })
-  if (!lacksRows) return
+  if (lacksRows !== true) return lacksRows === false
   return yield* outOfRange(
     "an older version started this node on an existing SQLite file, whose rows are not in the log. Recovery needs a "
-      + `snapshot or a backup that is older than the entry, and the oldest ends at entry ${index}`
+      + `snapshot or a backup that is older than the entry, and the oldest intact one ends at entry ${index}`
   )
 })
+
+const mayLackRows = "no snapshot is readable, so the file is built from the log alone. If an older version started "
+  + "this node on an existing SQLite file, that file's rows are missing"
 
 const warningsAbout = ({ index, isSuspect }: Snapshot): ReadonlyArray<string> =>
   isSuspect === true
@@ -116,8 +124,8 @@ const warningsAbout = ({ index, isSuspect }: Snapshot): ReadonlyArray<string> =>
     : []
 
 /**
- * Finds the newest snapshot before `index`, and writes its database to `file`. If there is no such snapshot, the replay
- * starts with no file. If the log is complete, snapshots whose state may be wrong (`isSuspect`) are ignored.
+ * Finds the newest intact snapshot before `index`, and writes its database to `file`. If there is no such snapshot, the
+ * replay starts with no file. If the log is complete, snapshots whose state may be wrong (`isSuspect`) are ignored.
  */
 export const restoreBase = Effect.fnUntraced(function*(
   workspace: Workspace,
@@ -127,18 +135,29 @@ export const restoreBase = Effect.fnUntraced(function*(
   file: string
 ) {
   const usable = bases.filter((each) => each.index < index && (each.isSuspect !== true || log.boundary.index > 0))
+  const corruptions: Array<StorageError> = []
+  const skipped = () => corruptions.map(({ reason }) => `a corrupt snapshot was not used: ${reason.message}`)
   for (const base of usable.toSorted((one, other) => other.index - one.index)) {
     const replay = LogReplay.make()
-    const applied = yield* extract(workspace, replay, base.bytes, file)
-    // A snapshot's database can be ahead of the snapshot's index, if it was taken during log replay after a restart.
-    if ((applied ?? 0) < index) return { replay, base: base.index, warnings: warningsAbout(base) }
-    rmSync(file)
+    const extracted = yield* Effect.result(extract(workspace, replay, base.bytes, file))
+    if (Result.isFailure(extracted)) {
+      const { failure } = extracted
+      if (failure._tag !== "StorageError" || failure.reason._tag !== "Corrupt") return yield* failure
+      corruptions.push(failure)
+    } else if ((extracted.success ?? 0) < index) {
+      // The index is checked because a snapshot's database can be ahead of the snapshot's index, if the snapshot was
+      // taken during log replay after a restart.
+      return { replay, base: base.index, warnings: [...skipped(), ...warningsAbout(base)] }
+    }
+    rmSync(file, { force: true })
   }
   if (log.boundary.index === 0) {
-    const [oldest] = [...bases, ...snapshots].toSorted((one, other) => one.index - other.index)
-    if (oldest !== undefined) yield* assertLogHasAllRows(workspace, oldest)
-    return { replay: LogReplay.make(), base: 0, warnings: [] }
+    const all = [...new Set([...bases, ...snapshots])].toSorted((one, other) => one.index - other.index)
+    let isComplete = all.length === 0
+    for (const snapshot of all) isComplete ||= yield* confirmLogHasAllRows(workspace, snapshot)
+    return { replay: LogReplay.make(), base: 0, warnings: [...skipped(), ...isComplete ? [] : [mayLackRows]] }
   }
+  if (corruptions[0] !== undefined) return yield* corruptions[0]
   const indexes = bases.map((each) => each.index).join(", ") || "none"
   return yield* outOfRange(
     `no snapshot that the log continues is older than entry ${index} (last entries of the snapshots: ${indexes}). ${tryOthers}`
