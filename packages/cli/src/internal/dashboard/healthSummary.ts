@@ -2,7 +2,7 @@
 import type { MemberReport, StatusReport } from "../diagnostics/statusReport.ts"
 
 export interface HealthSummary {
-  /** `bad`: writes are unavailable. `poor`: an operator needs to investigate. */
+  /** `bad`: no majority serves writes. `poor`: an operator needs to investigate. */
   readonly grade: "good" | "poor" | "bad"
   readonly message: string
 }
@@ -65,6 +65,7 @@ export const of = (report: StatusReport): HealthSummary => {
       : `Reported leader ${absentLeader} is unreachable`
     return { grade: "bad", message: `${headline}${reason === undefined ? "" : `: ${reason}`}.` }
   }
+  if (report.outage !== undefined) return { grade: "bad", message: report.outage }
   const problem = describeUnreachable(report) ?? describeAlarms(report) ?? describeLag(report)
   if (problem !== undefined) return { grade: "poor", message: problem }
   const all = members.length === 1 ? "" : ` and all ${members.length} members are reachable`

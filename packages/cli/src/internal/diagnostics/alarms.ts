@@ -25,6 +25,12 @@ const warningsOf = ({ responses, unreachable }: PollNodes.PollNodes): ReadonlyAr
   ...[...unreachable.values()].map(UnreachableHints.messageOf)
 ]
 
+/** Omits removed members, which the settings may still list. Only a leader's membership is known to be current. */
+const unreachableMembers = ({ leader, members, unreachable }: PollNodes.PollNodes) =>
+  [...unreachable].flatMap(([name, error]) =>
+    leader === undefined || members.some(({ address, id }) => name === id || name === address) ? [error] : []
+  )
+
 const printErrors = (messages: ReadonlyArray<string>) =>
   Effect.forEach(messages, (message) => Output.complain(message), { discard: true })
 
@@ -88,7 +94,7 @@ const clear = Command.make(
           ? "No alarms to clear."
           : ["Cleared:", ...AlarmTable.print(cleared)].join("\n")
         yield* Output.print(json, text, { cleared })
-        const skipped = Option.isSome(id) ? [] : [...poll.unreachable.values()]
+        const skipped = Option.isSome(id) ? [] : unreachableMembers(poll)
         const all = [...failures, ...skipped.map(({ node }) => `${node} is unreachable; its alarms were not cleared`)]
         if (all.length === 0) return
         yield* printErrors(all)

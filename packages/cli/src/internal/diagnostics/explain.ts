@@ -11,6 +11,7 @@ import * as UnreachableHints from "../connection/unreachableHints.ts"
 import * as HelpText from "../flags/helpText.ts"
 import * as CatchUp from "../membership/catchUp.ts"
 import * as Output from "../terminal/output.ts"
+import * as BlockedMembers from "./blockedMembers.ts"
 
 /** A member that lags by at most this many entries, and responded within this many milliseconds, is keeping up. */
 const normalLag = { entries: 1000, millis: 250 }
@@ -38,11 +39,17 @@ export const print = (id: string, { log, members, reasons }: Engine.Explain.Expl
 const defaultTargets = (poll: PollNodes.PollNodes): ReadonlyArray<string> =>
   poll.leader === undefined ? [...poll.responses.keys()] : [poll.leader.id]
 
-/** The alarms that the explanations do not already mention. */
-const alarmsOf = (poll: PollNodes.PollNodes, mentioned: ReadonlySet<string>): ReadonlyArray<string> =>
+/** The alarms, and the reasons of blocked members, that the explanations do not already mention. */
+const problemsOf = (
+  poll: PollNodes.PollNodes,
+  blocked: BlockedMembers.Blocked,
+  mentioned: ReadonlySet<string>
+): ReadonlyArray<string> =>
   [...poll.responses.values()].flatMap(({ alarms, damage, id }) => {
     const messages = alarms?.map(({ message }) => message) ?? (damage === undefined ? [] : [damage])
-    const unmentioned = messages.filter((message) => !mentioned.has(message))
+    const unmentioned = [...messages, blocked.get(id)].filter((message) =>
+      message !== undefined && !mentioned.has(message)
+    )
     return unmentioned.length === 0
       ? []
       : [[`${id} reports:`, ...unmentioned.map((message) => `  ${message}`)].join("\n")]
@@ -79,7 +86,12 @@ export const command = Command.make(
             )
         )
         const mentioned = new Set(explanations.flatMap(([, { reasons }]) => reasons))
-        const others = Option.isSome(id) ? [] : alarmsOf(poll, mentioned)
+        const blocked = yield* BlockedMembers.find(cluster, poll)
+        const outage = BlockedMembers.outageOf(poll, blocked)
+        const others = [
+          ...Option.isSome(id) ? [] : problemsOf(poll, blocked, mentioned),
+          ...outage === undefined ? [] : [outage]
+        ]
         const text = [...explanations.map(([name, explanation]) => print(name, explanation)), ...others].join("\n\n")
         yield* Output.print(json, text, Object.fromEntries(explanations))
       })

@@ -12,6 +12,7 @@ import * as PollNodes from "../connection/pollNodes.ts"
 import { Failure } from "../terminal/failure.ts"
 import * as Output from "../terminal/output.ts"
 import * as Progress from "../terminal/progress.ts"
+import * as BlockedMembers from "./blockedMembers.ts"
 import * as StatusReport from "./statusReport.ts"
 
 /** Queries each node for the reason why there is no leader. */
@@ -47,7 +48,8 @@ export const reportOf = Effect.fnUntraced(function*(cluster: Connect.Cluster) {
     Effect.map(([explanation, { membership }, versions]) => ({ explanation, membership, versions })),
     Effect.option
   )
-  return StatusReport.make(poll, Option.getOrUndefined(yield* leaderView), {})
+  const [view, blocked] = yield* Effect.all([leaderView, BlockedMembers.find(cluster, poll)], { concurrency: 2 })
+  return StatusReport.withBlocked(StatusReport.make(poll, Option.getOrUndefined(view), {}), poll, blocked)
 })
 
 /** The escape sequence that moves the cursor up n lines and clears the screen below it. */
@@ -92,15 +94,15 @@ export const command = Command.make(
         const report = yield* Progress.during(reportOf(cluster), Effect.succeed("waiting for responses"))
         yield* Output.print(json, StatusReport.print(report), report)
         const isStuck = report.alarms.some(({ kind }) => kind === "stuck")
-        if (report.leader === null || isStuck) return yield* new Failure({ code: 1 })
+        if (report.leader === null || isStuck || report.outage !== undefined) return yield* new Failure({ code: 1 })
       })
     )
 ).pipe(
   Command.withShortDescription("Show the leader and each member's replication progress"),
   Command.withDescription(
     "Queries every member. `applied` is its last applied index; `lag` is the number of entries it is missing. If there "
-      + "is no leader, prints why. Exit codes: 0 a leader exists, 1 no leader, no node reachable or a member is stuck "
-      + "at an entry, 2 invalid usage."
+      + "is no leader, prints why. Exit codes: 0 a leader exists, 1 no leader, no node reachable, a member is stuck "
+      + "at an entry or no majority applies entries, 2 invalid usage."
   ),
   Command.withExamples([
     { command: "effect-raft status", description: "Connect using a node's environment variables" },

@@ -10,6 +10,7 @@ import * as SqlStatistics from "../sql/statistics.ts"
 import * as FormatUnits from "../terminal/formatUnits.ts"
 import * as Table from "../terminal/table.ts"
 import * as AlarmTable from "./alarmTable.ts"
+import * as BlockedMembers from "./blockedMembers.ts"
 import * as Events from "./events.ts"
 
 export interface MemberReport {
@@ -53,6 +54,8 @@ export interface StatusReport {
   readonly absentLeader: string | null
   /** Each node's reasons why there is no leader. Empty if there is one. */
   readonly reasons: Readonly<Record<string, ReadonlyArray<string>>>
+  /** Present if there is a leader, but no majority of the voters applies entries. */
+  readonly outage?: string
 }
 
 /** Additional details from the leader, if it responded. */
@@ -157,6 +160,20 @@ export const make = (
   reasons
 })
 
+/** Adds the members that have stopped applying entries. */
+export const withBlocked = (
+  report: StatusReport,
+  poll: PollNodes.PollNodes,
+  blocked: BlockedMembers.Blocked
+): StatusReport => {
+  const outage = BlockedMembers.outageOf(poll, blocked)
+  const members = report.members.map((member) => {
+    const reason = blocked.get(member.id)
+    return reason === undefined ? member : { ...member, notes: [...member.notes, reason] }
+  })
+  return { ...report, members, ...outage !== undefined && { outage } }
+}
+
 const numberOf = (value: number | null): string => value === null ? "" : String(value)
 
 /** Optional columns. Each is shown only if at least one member reports a value. */
@@ -198,7 +215,8 @@ export const print = (report: StatusReport): string => {
   if (leader !== null) {
     const headline = `Cluster ${cluster}: leader ${leader}, term ${term}, commit index ${commit}.`
     const sql = [...SqlStatistics.print(members), ...RecoveryReach.print(members)]
-    return [headline, ...tableOf(members), ...sql, ...backupLine(report), ...alarmsOf(alarms)].join("\n")
+    const outage = report.outage === undefined ? [] : [report.outage]
+    return [headline, ...outage, ...tableOf(members), ...sql, ...backupLine(report), ...alarmsOf(alarms)].join("\n")
   }
   const present = Object.entries(reasons)
   if (present.length === 0) {

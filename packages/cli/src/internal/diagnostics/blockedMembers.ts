@@ -1,0 +1,44 @@
+/** Finds the members that have stopped applying entries. They still vote, so a cluster of them has a leader. */
+import * as Effect from "effect/Effect"
+import type { Cluster } from "../connection/connect.ts"
+import type { PollNodes } from "../connection/pollNodes.ts"
+
+/** The reason that each blocked member reports, by ID. */
+export type Blocked = ReadonlyMap<string, string>
+
+/** The text is matched because nodes report this condition only as a reason in `explain`. */
+const blockedReason = /^the state machine cannot .*?, and has stopped applying entries: /
+
+/** Queries the nodes that have an alarm or unapplied entries. */
+export const find = ({ operator }: Cluster, { responses }: PollNodes): Effect.Effect<Blocked> =>
+  Effect.forEach(
+    [...responses.values()].filter(({ alarms = [], applied, commit }) => alarms.length > 0 || applied < commit),
+    ({ id }) =>
+      Effect.match(operator.node(id).explain(), {
+        onFailure: () => [],
+        onSuccess: ({ reasons }) =>
+          reasons.filter((each) => blockedReason.test(each)).map((each) => [id, each] as const)
+      }),
+    { concurrency: "unbounded" }
+  ).pipe(Effect.map((all) => new Map(all.flat())))
+
+/** Describes the outage and its remedy, if blocked members leave no majority of the voters that hold state. */
+export const outageOf = ({ leader, responses }: PollNodes, blocked: Blocked): string | undefined => {
+  const voters = (leader?.members ?? []).filter(({ isWitness, role }) => role === "voter" && isWitness !== true)
+  const ids = voters.map(({ id }) => id).filter((id) => blocked.has(id))
+  const healthy = voters.filter(({ id }) => responses.has(id) && !blocked.has(id))
+  if (ids.length === 0 || healthy.length > voters.length / 2) return undefined
+  // A file's alarm is about "ID: PATH". An alarm can outlast its cause, so the current reason must name the path too.
+  const damaged = ids.filter((id) =>
+    responses.get(id)?.alarms?.some(({ about, kind }) =>
+      kind === "disk" && about.startsWith(`${id}: `) && blocked.get(id)?.includes(about.slice(`${id}: `.length))
+    )
+  )
+  const headline = `${healthy.length} of ${voters.length} voters can serve requests: ${
+    ids.join(", ")
+  } stopped applying entries.`
+  if (damaged.length === 0) return headline
+  const condition = healthy.length === 0 ? "No voter can supply a snapshot, so" : "If the rebuild does not finish,"
+  return `${headline} ${condition} restart ${damaged.join(", ")}. `
+    + "At startup, a node rebuilds a damaged database from its own snapshot and log."
+}
