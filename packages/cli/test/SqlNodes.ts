@@ -13,6 +13,8 @@ import * as Connect from "../src/internal/connection/connect.ts"
 import { effectRaft, temporary } from "./Directory.ts"
 
 export interface Options {
+  readonly id?: string
+  readonly members?: ReadonlyArray<{ readonly id: string; readonly isWitness?: true }>
   readonly layer?: typeof Sql.layer
   readonly config?: Partial<RaftConfig.Options>
   readonly snapshotsKept?: number
@@ -25,12 +27,13 @@ export const make = Effect.gen(function*() {
   const network = yield* Layer.build(MemoryNetwork.layer())
   const transport = Layer.succeed(Transport, { join: Context.get(network, MemoryNetwork.MemoryNetwork).join })
 
-  /** Starts n1 of a cluster, in the directory `cluster/n1`. */
+  /** Starts a member of a cluster (default: n1), in the directory `cluster/id`. */
   const start = Effect.fnUntraced(function*(cluster: string, options: Options = {}) {
-    const { config, layer = Sql.layer, snapshotsKept, storage } = options
-    const directory = path(cluster, "n1")
-    const bootstrap = { members: [{ id: "n1", address: "n1:1" }] }
-    const node = layer({ id: "n1", cluster, bootstrap, file: path(`${cluster}.replica`) }).pipe(Layer.provide([
+    const { config, id = "n1", layer = Sql.layer, members = [{ id }], snapshotsKept, storage } = options
+    const directory = path(cluster, id)
+    const bootstrap = { members: members.map((member) => ({ ...member, address: `${member.id}:1` })) }
+    const file = path(id === "n1" ? `${cluster}.replica` : `${cluster}-${id}.replica`)
+    const node = layer({ id, cluster, bootstrap, file }).pipe(Layer.provide([
       storage === "sqlite"
         ? SqliteStorage.layer({ file: join(directory, "node.db") })
         : FileStorage.layer({ directory, snapshotsKept }),
@@ -41,7 +44,7 @@ export const make = Effect.gen(function*() {
     const services = yield* Layer.buildWithScope(Layer.fresh(node), scope).pipe(Effect.provide(Logger.layer([])))
     const [sql, raft] = [Context.get(services, SqlClient.SqlClient), Context.get(services, Raft.Raft)]
     const flags = ["--nodes", "n1=n1:1", "--cluster", cluster]
-    return { sql, raft, directory, flags, stop: Scope.close(scope, Exit.void) }
+    return { sql, raft, directory, file, flags, stop: Scope.close(scope, Exit.void) }
   })
 
   const run = (...args: ReadonlyArray<string>) =>

@@ -12,6 +12,7 @@ import * as Paths from "../flags/paths.ts"
 import { Failure } from "../terminal/failure.ts"
 import * as BackupTarget from "./backupTarget.ts"
 import * as RemoteBackup from "./remoteBackup.ts"
+import * as RowComparison from "./rowComparison.ts"
 
 export const file = Paths.argument("file").pipe(
   Argument.withDescription(
@@ -32,6 +33,12 @@ export const parameters = {
       "Keep this many of the newest backups and delete the rest. Deletes only files that match the {time} pattern"
     ),
     Flag.optional
+  ),
+  skipsCompare: Flag.Boolean("skip-compare").pipe(
+    Flag.withDescription(
+      "Let --keep delete backups without first comparing the members' SQL rows, which delays SQL requests by one scan"
+    ),
+    Flag.withDefault(false)
   ),
   from: Flag.String("from").pipe(
     Flag.withMetavar("ID"),
@@ -56,17 +63,17 @@ export const parameters = {
 export const command = Command.make(
   "backup",
   parameters,
-  ({ allowsDiverged, ask, directory, file, from, keep, ...connection }) => {
+  ({ allowsDiverged, ask, directory, file, from, keep, skipsCompare, ...connection }) => {
     const options = { ask, from, connection }
     const kept = Option.getOrUndefined(keep)
     if (Option.isNone(file) && allowsDiverged) return usageError("--allow-diverged requires a data directory")
-    if (Option.isNone(file)) return fromCluster(options, { pattern: directory, keep: kept })
+    if (Option.isNone(file)) return fromCluster(options, { pattern: directory, keep: kept, skipsCompare })
     const network = [from, ...Object.values(connection)].some(Option.isSome)
     const conflict =
       `Omit either ${directory} (to back up over the network) or --from, --nodes, --cluster and --settings`
     return network
       ? usageError(conflict)
-      : fromDirectory(directory, ask, { pattern: file.value, keep: kept }, allowsDiverged)
+      : fromDirectory(directory, ask, { pattern: file.value, keep: kept, skipsCompare }, allowsDiverged)
   }
 ).pipe(
   Command.withShortDescription("Back up a running cluster or a node's data directory"),
@@ -109,11 +116,14 @@ const fromCluster = Effect.fnUntraced(
         `${target.pattern} is a directory. Add an output file, as in \`effect-raft backup ${target.pattern} monday.backup\``
       )
     }
-    const reading = (cluster: Connect.Cluster) => RemoteBackup.read(cluster, Option.getOrUndefined(from))
+    const sourceIn = (cluster: Connect.Cluster): BackupTarget.Source => ({
+      compare: RowComparison.run(cluster),
+      read: (comparison) => RemoteBackup.read(cluster, Option.getOrUndefined(from), comparison)
+    })
     yield* Connect.using(
       connection,
       (cluster) =>
-        Effect.flatMap(BackupTarget.write(reading(cluster), target), (saved) => RemoteBackup.record(cluster, saved)),
+        Effect.flatMap(BackupTarget.write(sourceIn(cluster), target), (saved) => RemoteBackup.record(cluster, saved)),
       Connect.unlimited
     )
   }
@@ -127,7 +137,8 @@ export const fromDirectory = Effect.fnUntraced(function*(
   allowsDiverged?: boolean
 ) {
   const atLeast = Option.isNone(ask) ? undefined : yield* requestSnapshot(ask.value)
-  yield* BackupTarget.write(Effect.mapError(Backup.read({ directory, atLeast, allowsDiverged }), withHint), target)
+  const read = () => Effect.mapError(Backup.read({ directory, atLeast, allowsDiverged }), withHint)
+  yield* BackupTarget.write({ compare: Effect.succeed(RowComparison.ofDirectory), read }, target)
 })
 
 const hints: { readonly [Reason in Backup.BackupError["reason"]]?: string } = {

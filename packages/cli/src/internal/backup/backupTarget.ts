@@ -2,6 +2,7 @@
 import * as Backup from "@effect-raft/storage/Backup"
 import * as Effect from "effect/Effect"
 import * as FileSystem from "effect/FileSystem"
+import * as Schedule from "effect/Schedule"
 import type * as Scope from "effect/Scope"
 import * as Stdio from "effect/Stdio"
 import * as Stream from "effect/Stream"
@@ -11,6 +12,7 @@ import * as FormatUnits from "../terminal/formatUnits.ts"
 import * as Output from "../terminal/output.ts"
 import * as Progress from "../terminal/progress.ts"
 import * as Retention from "./retention.ts"
+import * as RowComparison from "./rowComparison.ts"
 import * as Verify from "./verify.ts"
 
 export interface Target {
@@ -18,9 +20,16 @@ export interface Target {
   readonly pattern: string
   /** The number of backups to keep, or undefined to keep all. */
   readonly keep: number | undefined
+  /** Whether older backups are deleted without a comparison of the members' rows. */
+  readonly skipsCompare?: boolean
 }
 
 type Reading = Effect.Effect<Backup.Reading<OfBackup>, OfBackup, Scope.Scope>
+
+export interface Source {
+  readonly compare: Effect.Effect<RowComparison.Comparison>
+  readonly read: (comparison: RowComparison.Comparison) => Reading
+}
 
 const standardOutput = "-"
 
@@ -30,11 +39,11 @@ export const isDirectory = (path: string) =>
   )
 
 /** Writes the backup, prints a one-line summary and returns the backup's description. */
-export const write = Effect.fnUntraced(function*(reading: Reading, { keep, pattern }: Target) {
+export const write = Effect.fnUntraced(function*(source: Source, { keep, pattern, skipsCompare = false }: Target) {
   if (pattern === standardOutput) {
     if (keep !== undefined) return yield* new Failure({ code: 2, sentence: "--keep requires a file name" })
     // The summary goes to stderr, because stdout carries the backup.
-    const saved = yield* withProgress(writeToStdout(reading))
+    const saved = yield* withProgress(writeToStdout(source.read(RowComparison.unneeded)))
     yield* Output.complain(print("stdout", saved))
     return saved.description
   }
@@ -44,20 +53,46 @@ export const write = Effect.fnUntraced(function*(reading: Reading, { keep, patte
   if (!(yield* isDirectory(directory))) {
     return yield* new Failure({ code: 2, sentence: `Nothing was backed up: directory ${directory} does not exist` })
   }
-  const saved = yield* withProgress(Effect.flatMap(reading, (read) => Backup.save(read, file)))
-  yield* assertIntact(file, saved.description.node, keep !== undefined)
-  const deleted = keep === undefined ? 0 : yield* Effect.mapError(Retention.prune(pattern, keep, file), (error) => {
-    const message = `${file} was saved, but deleting older backups failed: ${error.message}`
-    return new Failure({ code: 1, sentence: message })
-  })
-  const pruned = deleted === 0 ? "" : ` Deleted ${FormatUnits.of(deleted, "older backup", "older backups")}.`
+  const comparison = keep === undefined || skipsCompare
+    ? RowComparison.unneeded
+    : yield* Progress.onTerminal(source.compare, Effect.succeed("comparing the members"))
+  const save = withProgress(Effect.flatMap(source.read(comparison), (read) => Backup.save(read, file)))
+  // A member that differs starts a rebuild, which can replace the snapshot while it is being read.
+  const mayRebuild = comparison._tag === "Compared" && comparison.differing.length > 0
+  const saved = yield* Effect.retry(save, { times: mayRebuild ? 2 : 0, schedule: Schedule.spaced("500 millis") })
+  const { members, node } = saved.description
+  const hasDatabase = yield* assertIntact(file, node, keep !== undefined)
+  const relevant = hasDatabase && members.length > 1 ? comparison : RowComparison.unneeded
+  const objection = RowComparison.objectionTo(relevant, node)
+  const pruned = keep === undefined || objection !== undefined ? "" : yield* prune(pattern, keep, file, relevant)
   yield* Output.say(`${print(file, saved)}${pruned}`)
+  if (objection !== undefined) {
+    yield* Output.complain(`No older backup was deleted, because the new backup's rows are unconfirmed: ${objection}`)
+  }
   return saved.description
 })
 
 /**
+ * Deletes older backups, and returns the sentences for the summary. A series that can never be compared must not fill
+ * the disk, so it is pruned too, except for its oldest backup.
+ */
+const prune = Effect.fnUntraced(
+  function*(pattern: string, keep: number, file: string, comparison: RowComparison.Comparison) {
+    const keepsOldest = comparison._tag === "Unsupported"
+    const deleted = yield* Effect.mapError(Retention.prune(pattern, keep, file, { keepsOldest }), (error) => {
+      const message = `${file} was saved, but deleting older backups failed: ${error.message}`
+      return new Failure({ code: 1, sentence: message })
+    })
+    const pruned = deleted === 0 ? "" : ` Deleted ${FormatUnits.of(deleted, "older backup", "older backups")}.`
+    return keepsOldest
+      ? `${pruned} The oldest backup is kept, because the members' rows were not compared: ${comparison.reason}.`
+      : pruned
+  }
+)
+
+/**
  * Deletes a new backup whose database is corrupt. Older backups may be pruned only after the new backup has passed this
- * check.
+ * check. Returns whether the backup has a database.
  */
 const assertIntact = Effect.fnUntraced(function*(file: string, node: string, prunes: boolean) {
   const checking = Effect.flatMap(Backup.open(file), (backup) => Verify.checkDatabase(backup, dirname(file)))
@@ -68,11 +103,12 @@ const assertIntact = Effect.fnUntraced(function*(file: string, node: string, pru
       + `Back up another node (over the network, with --from), and run \`effect-raft doctor\` on ${node}`
     return yield* new Failure({ code: 1, sentence: message })
   }
-  if (verdict.database !== "unchecked") return
+  if (verdict.database !== "unchecked") return verdict.database === "intact"
   const message = `${file} was saved, but its database could not be checked: ${verdict.reason}`
   yield* prunes
     ? new Failure({ code: 1, sentence: `${message}. No older backup was deleted` })
     : Output.complain(message)
+  return true
 })
 
 /** Reports progress only on a terminal, because cron mails anything written to stderr. */

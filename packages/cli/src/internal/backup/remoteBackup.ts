@@ -8,6 +8,7 @@ import * as NodeError from "../connection/nodeError.ts"
 import * as PollNodes from "../connection/pollNodes.ts"
 import * as UnreachableHints from "../connection/unreachableHints.ts"
 import { Failure } from "../terminal/failure.ts"
+import * as RowComparison from "./rowComparison.ts"
 import * as Snapshot from "./snapshot.ts"
 
 /** Timeout for a node to catch up to the leader's commit index, in milliseconds. */
@@ -66,11 +67,27 @@ export const record = (
   )
 
 /** Reads a backup that includes every command acknowledged so far, from the given node or from any suitable one. */
-export const read = Effect.fnUntraced(function*(cluster: Cluster, nodeId: string | undefined) {
-  const atLeast = yield* Effect.mapError(Snapshot.confirmedCommitIndex(cluster), (error) => NodeError.toFailure(error))
-  const ids = nodeId === undefined ? yield* candidates(cluster) : [nodeId]
-  if (atLeast === undefined || ids.length === 0) return yield* backupFailed(2, noQuorum)
-  const attempts = ids.map((id) => readFrom(cluster, id, atLeast))
-  const { bytes, ...snapshot } = yield* Effect.firstSuccessOf(attempts)
-  return yield* Backup.receive({ ...snapshot, bytes: Stream.mapError(bytes, UnreachableHints.of) })
-})
+export const read = Effect.fnUntraced(
+  function*(
+    cluster: Cluster,
+    nodeId: string | undefined,
+    comparison: RowComparison.Comparison = RowComparison.unneeded
+  ) {
+    const atLeast = yield* Effect.mapError(
+      Snapshot.confirmedCommitIndex(cluster),
+      (error) => NodeError.toFailure(error)
+    )
+    const ids = nodeId === undefined ? yield* candidates(cluster) : [nodeId]
+    if (atLeast === undefined || ids.length === 0) return yield* backupFailed(2, noQuorum)
+    const sources = RowComparison.sourcesOf(comparison, ids)
+    if (sources.length === 0) {
+      return yield* backupFailed(
+        1,
+        `the rows of ${ids.join(", ")} differ from another member's. Run \`effect-raft alarms\``
+      )
+    }
+    const attempts = sources.map((id) => readFrom(cluster, id, atLeast))
+    const { bytes, ...snapshot } = yield* Effect.firstSuccessOf(attempts)
+    return yield* Backup.receive({ ...snapshot, bytes: Stream.mapError(bytes, UnreachableHints.of) })
+  }
+)

@@ -57,31 +57,40 @@ const isNewer = (one: Listed, other: Listed): boolean =>
 
 /**
  * Deletes every backup that has at least `keep` newer ones, and returns the number deleted. `newest`, the backup just
- * written, is always kept.
+ * written, is always kept. With `keepsOldest`, so is the oldest of the backups that would be deleted.
  */
-export const prune = Effect.fnUntraced(function*(pattern: string, keep: number, newest: string) {
-  const files = yield* FileSystem.FileSystem
-  const directory = dirname(pattern)
-  const { isBackup, isTemporary } = matchersOf(pattern)
-  const names = yield* files.readDirectory(directory)
-  const { cluster } = yield* Backup.describe(newest)
-  const listed = yield* Effect.forEach(
-    names.filter(isBackup),
-    (name) =>
-      Effect.option(
-        Effect.map(Backup.describe(join(directory, name)), (description): Listed => ({ name, description }))
-      )
-  )
-  const sameCluster = listed.flatMap(Option.toArray).filter(({ description }) => description.cluster === cluster)
-  const old = sameCluster
-    .filter((each) =>
-      each.name !== basename(newest) && sameCluster.filter((other) => isNewer(other, each)).length >= keep
+export const prune = Effect.fnUntraced(
+  function*(
+    pattern: string,
+    keep: number,
+    newest: string,
+    { keepsOldest }: { readonly keepsOldest: boolean } = { keepsOldest: false }
+  ) {
+    const files = yield* FileSystem.FileSystem
+    const directory = dirname(pattern)
+    const { isBackup, isTemporary } = matchersOf(pattern)
+    const names = yield* files.readDirectory(directory)
+    const { cluster } = yield* Backup.describe(newest)
+    const listed = yield* Effect.forEach(
+      names.filter(isBackup),
+      (name) =>
+        Effect.option(
+          Effect.map(Backup.describe(join(directory, name)), (description): Listed => ({ name, description }))
+        )
     )
-    .map(({ name }) => name)
-  // The temporary file of a run in progress has a later timestamp, so it is kept.
-  const temporaries = names.filter((temporary) =>
-    isTemporary(temporary) && sameCluster.filter(({ name }) => name > temporary).length >= keep
-  )
-  yield* Effect.forEach([...old, ...temporaries], (name) => files.remove(join(directory, name)), { discard: true })
-  return old.length
-})
+    const sameCluster = listed.flatMap(Option.toArray).filter(({ description }) => description.cluster === cluster)
+    const old = sameCluster
+      .filter((each) =>
+        each.name !== basename(newest) && sameCluster.filter((other) => isNewer(other, each)).length >= keep
+      )
+      .map(({ name }) => name)
+      .toSorted()
+      .slice(keepsOldest ? 1 : 0)
+    // The temporary file of a run in progress has a later timestamp, so it is kept.
+    const temporaries = names.filter((temporary) =>
+      isTemporary(temporary) && sameCluster.filter(({ name }) => name > temporary).length >= keep
+    )
+    yield* Effect.forEach([...old, ...temporaries], (name) => files.remove(join(directory, name)), { discard: true })
+    return old.length
+  }
+)

@@ -1,0 +1,107 @@
+/**
+ * Compares the members' SQL rows before a backup that may replace older ones. SQLite has no page checksums, so only
+ * another member can reveal a flipped bit in an unindexed value.
+ *
+ * The comparison precedes the snapshot. Afterwards, a write or a rebuild could already have corrected the member, but
+ * not the backup.
+ */
+import type * as SqlOperator from "@effect-raft/sql/SqlOperator"
+import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import * as Result from "effect/Result"
+import type { Cluster } from "../connection/connect.ts"
+import * as PollNodes from "../connection/pollNodes.ts"
+import { judge, type MemberHash } from "../console/compare.ts"
+import * as DataMembers from "../console/dataMembers.ts"
+import { sqlPart } from "../sql/recoveryReach.ts"
+
+export type Comparison =
+  /** The database has no second copy, or the operator has waived the comparison. */
+  | { readonly _tag: "Unneeded" }
+  /** Later backups cannot be compared either, for example until an upgrade. */
+  | { readonly _tag: "Unsupported"; readonly reason: string }
+  | { readonly _tag: "Failed"; readonly reason: string }
+  /** The members in `confirmed` have equal rows. See `judge` for `differing`. */
+  | { readonly _tag: "Compared"; readonly confirmed: ReadonlyArray<string>; readonly differing: ReadonlyArray<string> }
+
+export const unneeded: Comparison = { _tag: "Unneeded" }
+
+const failed = (reason: string): Comparison => ({ _tag: "Failed", reason })
+
+const unsupported = (reason: string): Comparison => ({ _tag: "Unsupported", reason })
+
+export const ofDirectory = unsupported("only a network backup can compare them")
+
+/** How long to wait for the first member's scan. */
+const scanTimeout = "30 minutes"
+
+/** The other members get twice the duration of the first scan, plus this many milliseconds. */
+const catchUpMillis = 20_000
+
+/** Whether the member's version or options rule out a comparison. */
+const isPermanent = (error: SqlOperator.Failure): boolean =>
+  error._tag === "NotLeader"
+    ? ["Version", "Forbidden", "Refused"].includes(error.unreachable?.reason ?? "")
+    : error._tag === "Busy" && error.kind === "Unsupported"
+
+const ofError = (error: SqlOperator.Failure): Comparison =>
+  (isPermanent(error) ? unsupported : failed)(DataMembers.describe(error))
+
+const compare = Effect.fnUntraced(function*({ operator }: Cluster, ids: readonly [string, ...Array<string>]) {
+  const { hashAt, hashRows } = yield* DataMembers.loadSqlOperator
+  const [elapsed, index] = yield* Effect.timed(Effect.timeout(hashRows(operator, ids), scanTimeout))
+  const duration = 2 * Duration.toMillis(elapsed) + catchUpMillis
+  const errors: Array<SqlOperator.Failure> = []
+  const hashOf = Effect.fnUntraced(function*(id: string): Effect.fn.Return<ReadonlyArray<MemberHash>> {
+    const result = yield* Effect.result(
+      Effect.timeoutOrElse(hashAt(operator, id, index), { duration, orElse: () => Effect.succeed(null) })
+    )
+    if (Result.isSuccess(result)) return result.success === null ? [] : [{ id, hash: result.success }]
+    errors.push(result.failure)
+    return []
+  })
+  const hashes = (yield* Effect.forEach(ids, hashOf, { concurrency: "unbounded" })).flat()
+  if (hashes.length < 2) {
+    return errors[0] === undefined ? failed("fewer than two members returned a hash") : ofError(errors[0])
+  }
+  const { differing } = judge(index, hashes)
+  const confirmed = hashes.map(({ id }) => id).filter((id) => !differing.includes(id))
+  return { _tag: "Compared", confirmed, differing } satisfies Comparison
+})
+
+/** Compares the reachable members. It never fails, because an unconfirmed backup is better than none. */
+export const run = Effect.fnUntraced(function*(cluster: Cluster): Effect.fn.Return<Comparison> {
+  const { leader, members, responses } = yield* PollNodes.make(cluster)
+  if (leader === undefined) return failed("the cluster had no leader")
+  const holders = members.filter(({ isWitness }) => isWitness !== true)
+  if (holders.length < 2) return unneeded
+  const available = holders.flatMap(({ id }) => responses.get(id) ?? [])
+    .filter(({ alarms = [] }) => !alarms.some(({ kind }) => kind === "stuck"))
+  if (available.length < 2) return failed("fewer than two members with a database are available")
+  const [first, ...others] = available.filter(({ parts = [] }) => parts.some(({ id }) => id === sqlPart))
+    .sort((one, other) => other.applied - one.applied)
+    .map(({ id }) => id)
+  // A cluster without SQL also returns here. Its backups have no database, so the result is ignored.
+  if (first === undefined || others.length === 0) return unsupported("members run an older version")
+  return yield* Effect.catch(compare(cluster, [first, ...others]), (error) => {
+    if (error._tag === "TimeoutError") return Effect.succeed(failed(`the scan took over ${scanTimeout}`))
+    return Effect.succeed(error._tag === "Failure" ? failed("@effect-raft/sql is not installed") : ofError(error))
+  })
+})
+
+/** The candidates that may supply the backup, confirmed members first. */
+export const sourcesOf = (comparison: Comparison, candidates: ReadonlyArray<string>): ReadonlyArray<string> => {
+  if (comparison._tag !== "Compared") return candidates
+  const { confirmed, differing } = comparison
+  return candidates.filter((id) => !differing.includes(id))
+    .sort((one, other) => Number(confirmed.includes(other)) - Number(confirmed.includes(one)))
+}
+
+/** Why a backup from this node must not replace any older backup, if there is a reason. */
+export const objectionTo = (comparison: Comparison, node: string): string | undefined => {
+  if (comparison._tag !== "Compared") return comparison._tag === "Failed" ? comparison.reason : undefined
+  const { confirmed, differing } = comparison
+  // A majority is no proof, because a member that restored another member's snapshot repeats its errors.
+  if (differing.length > 0) return `the rows of ${differing.join(", ")} differ. Run \`effect-raft alarms\``
+  return confirmed.includes(node) ? undefined : `${node} returned no hash`
+}
