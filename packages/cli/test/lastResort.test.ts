@@ -6,6 +6,7 @@ import { Context, Effect, Layer } from "effect"
 import { Storage } from "effect-raft/Storage"
 import { TestClock } from "effect/testing"
 import { join } from "node:path"
+import * as PrintPlan from "../src/internal/recovery/printPlan.ts"
 import { corrupt, effectRaft, filesOf, fill, fillDatabase, temporary } from "./Directory.ts"
 
 const three = ["n1", "n2", "n3"]
@@ -98,4 +99,10 @@ describe("effect-raft last-resort", () => {
       assert.strictEqual(code, 2)
       assert.include(err, "it is corrupt, so it cannot be used for offline disaster recovery")
     }))
+})
+
+it("a plan does not present an unknown commit index as entry 0", () => {
+  const members = { leader: "n1", survivors: ["n1"], lost: ["n2"] }
+  const text = PrintPlan.print({ ...members, committed: 0, last: { term: 1, index: 9 }, undecided: 9, mayLose: true })
+  assert.match(text, /No survivor knows which entries are committed.*\n9 entries may be uncommitted/)
 })

@@ -2,11 +2,18 @@
 import type { LastResort } from "effect-raft/engine"
 import * as FormatUnits from "../terminal/formatUnits.ts"
 
+type Printed = Pick<
+  LastResort.Plan,
+  "committed" | "damaged" | "last" | "leader" | "lost" | "mayLose" | "survivors" | "undecided"
+>
+
 /** Describes the new leader, the members removed by force, and the possible data loss. */
 export const print = (
-  { committed, damaged = [], last, leader, lost, mayLose, survivors, undecided }: LastResort.Plan
+  { committed, damaged = [], last, leader, lost, mayLose, survivors, undecided }: Printed
 ): string => {
-  const later = FormatUnits.of(undecided, "later entry", "later entries")
+  const later = committed === 0
+    ? FormatUnits.of(undecided, "entry", "entries")
+    : FormatUnits.of(undecided, "later entry", "later entries")
   return [
     `New leader: ${leader} (most up-to-date log, last index ${last.index}). Survivors: ${survivors.join(", ")}.`,
     lost.length === 0
@@ -15,7 +22,9 @@ export const print = (
     ...(damaged.length === 0
       ? []
       : [`Members that lost log entries: ${damaged.join(", ")}. The new leader will replicate its log to them.`]),
-    `Known to be committed: up to entry ${committed}.`,
+    committed === 0
+      ? "No survivor knows which entries are committed, because nodes do not store the commit index."
+      : `Known to be committed: up to entry ${committed}.`,
     ...(undecided === 0 ? [] : [`${later} may be uncommitted and will be committed.`]),
     mayLose
       ? "Acknowledged commands may be lost if no survivor has them."
