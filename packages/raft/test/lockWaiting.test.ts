@@ -116,7 +116,7 @@ describe("withLockIfAvailable", () => {
       const locks = yield* Locks.Locks
       const slow: typeof locks = {
         ...locks,
-        Acquire: (request) => Effect.tap(locks.Acquire(request), Effect.sleep(500))
+        Acquire: (request) => Effect.tap(locks.Acquire(request), Effect.sleep(600))
       }
       const attempt = Locks.withLockIfAvailable(mustNotRun, "a", { maxWait: 200 })
       assert.isTrue(Option.isNone(yield* Effect.provideService(attempt, Locks.Locks, slow)))

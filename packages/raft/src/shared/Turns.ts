@@ -254,6 +254,24 @@ export const probeHandlers: Record<never, never> = InternalCommands.hide({
   EnableProbes: (state: { readonly turns?: Turns }) => [{ ...state, turns: enableProbes(state.turns) }, undefined]
 })
 
+/** The clients whose `EnableProbes` command has succeeded. */
+const enabledClients = new WeakSet<object>()
+
+/**
+ * Sends `EnableProbes`, unless this client's command has already succeeded. Fails while a member runs an older version,
+ * or while a rollback must stay possible. `prepare` runs only if the command is needed.
+ *
+ * @category running
+ * @since 0.1.0
+ */
+export const ensureProbes = <E = never>(client: object, prepare: Effect.Effect<unknown, E> = Effect.void) =>
+  Effect.gen(function*() {
+    if (enabledClients.has(client)) return
+    yield* prepare
+    yield* InternalCommands.send(client, "EnableProbes")
+    enabledClients.add(client)
+  })
+
 /** The clients whose `EnableProbes` command is in flight or has succeeded. */
 const probingClients = new WeakSet<object>()
 
@@ -268,7 +286,7 @@ export const requestProbes = (client: object): Effect.Effect<void> =>
   Effect.uninterruptibleMask((restore) => {
     if (probingClients.has(client)) return Effect.void
     probingClients.add(client)
-    return Effect.map(Effect.exit(restore(InternalCommands.send(client, "EnableProbes"))), (exit) => {
+    return Effect.map(Effect.exit(restore(ensureProbes(client))), (exit) => {
       if (Exit.isFailure(exit)) probingClients.delete(client)
     })
   })
