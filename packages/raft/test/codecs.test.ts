@@ -34,8 +34,8 @@ describe("a command in the log", () => {
       encode(Schema.Union([Schema.Number, Schema.String]))
     ]
 
-    assert.throws(() => stringFirst(Number.NaN), /not written to the log: .*NaN would be restored as a string/)
-    assert.throws(() => numberFirst("NaN"), /not written to the log: .*a string would be restored as NaN/)
+    assert.throws(() => stringFirst(Number.NaN), /not written to the log: .*would lose the value of .* same JSON/)
+    assert.throws(() => numberFirst("NaN"), /not written to the log: .*would lose the value of .* same JSON/)
     for (const put of [stringFirst, numberFirst]) {
       for (const given of [1.5, "1.5", ""]) assert.include(put(given), "Put")
     }
@@ -159,13 +159,13 @@ describe("a union whose first member also matches the values of a later one", ()
 
 describe("a payload that matches its schema, but whose JSON does not", () => {
   const Item = Schema.Struct({ id: Schema.Int })
-  const contact = Schema.optional(Schema.NullOr(Schema.String))
-  const Contact = Schema.Struct({ mail: contact, phone: contact }).check(
+  const contact = Schema.NullishOr(Schema.String)
+  const Contact = Schema.Struct({ mail: Schema.optionalKey(Schema.String), phone: contact }).check(
     Schema.makeFilter(({ mail, phone }) => (mail === undefined) !== (phone === undefined))
   )
 
   it.each<readonly [string, Schema.Codec<unknown, unknown>, unknown, unknown]>([
-    ["undefined becomes null", Contact, { mail: "a", phone: undefined }, { mail: "a" }],
+    ["undefined becomes null", Contact, { mail: "a", phone: undefined }, { phone: "1" }],
     [
       "elements differ only in an undeclared field",
       Schema.Array(Item).check(Schema.isUnique()),

@@ -17,6 +17,7 @@ import {
 } from "effect"
 import { Locks, MemoryNetwork, MemoryStorage, Raft, Replicated, ReplicatedRef } from "effect-raft"
 import { Storage } from "effect-raft/Storage"
+import { inspect, isDeepStrictEqual } from "node:util"
 import * as EventSourceWatch from "../src/internal/hosting/eventSourceWatch.ts"
 import * as Client from "../src/internal/remote/client/remoteClient.ts"
 import * as Codecs from "../src/internal/service/codec/codecs.ts"
@@ -176,6 +177,83 @@ const store = Effect.fnUntraced(function*({ schema, sent }: Case, isInitial: boo
   return { live, restored: Exit.isFailure(live) ? live : Exit.succeed(yield* run(read)) }
 }, inSteps)
 
+describe("a union whose members share a JSON value", () => {
+  const date = new Date(0)
+  const members: ReadonlyArray<readonly [Codec, ...ReadonlyArray<unknown>]> = [
+    [Schema.String, "1", " a", "NaN", "AQ==", "[]", date.toISOString()],
+    [Schema.Trim, "a"],
+    [Schema.BigInt, 1n],
+    [Schema.Number, 1, Number.NaN],
+    [Schema.FiniteFromString, 1],
+    [Schema.BooleanFromBit, true],
+    [Schema.Literal("1"), "1"],
+    [Schema.Null, null],
+    [Schema.OptionFromNullOr(Schema.Int), Option.none(), Option.some(1)],
+    [Schema.Date, date],
+    [Schema.DateFromMillis, date],
+    [Schema.Uint8Array, Uint8Array.of(1)],
+    [Schema.Json, "1", [], 0],
+    [Schema.fromJsonString(Schema.Array(Schema.Int)), []]
+  ]
+  type Wrapper = readonly [name: string, (schema: Codec) => Codec, (value: unknown) => unknown]
+  const wrappers: ReadonlyArray<Wrapper> = [
+    ["a struct", (a) => Schema.Struct({ a }), (a) => ({ a })],
+    ["an array", (a) => Schema.Array(a), (a) => [a]],
+    ["a set", (a) => Schema.ReadonlySet(a), (a) => new Set([a])],
+    ["a JSON string", (a) => Schema.fromJsonString(Schema.toCodecJson(a)), (a) => a]
+  ]
+
+  it.each(wrappers)("rejects exactly the payloads that Effect's codec changes, in or around %s", (_, wrap, valueOf) => {
+    for (const [one, ...ones] of members) {
+      for (const [other, ...others] of members) {
+        for (const payload of [wrap(Schema.Union([one, other])), Schema.Union([wrap(one), wrap(other)])]) {
+          const { decodeCommand, encodeCommand } = Codecs.make({ state: Schema.Null, commands: { Put: { payload } } })
+          const json = Schema.toCodecJson(payload)
+          for (const sent of [...ones, ...others].map(valueOf)) {
+            const plain = Result.try(() => Schema.decodeSync(json)(Schema.encodeSync(json)(sent)))
+            const logged = Result.try(() => encodeCommand("Put", sent))
+            const label = inspect([[one, other].map((each) => members.findIndex(([is]) => is === each)), sent, logged])
+            if (Result.isSuccess(logged)) assert.deepStrictEqual(decodeCommand(logged.success)[1], sent, label)
+            else assert.isFalse(Result.isSuccess(plain) && isDeepStrictEqual(plain.success, sent), label)
+          }
+        }
+      }
+    }
+  })
+
+  it.effect("fails on every path that would change the value", () =>
+    Effect.gen(function*() {
+      const schema = Schema.Union([Schema.String, Schema.FiniteFromString])
+      const { localResult, ...encoded } = yield* quiet(exchange({ schema, sent: 1, declared: 1 }))
+      assert.deepStrictEqual(localResult, Exit.succeed(1))
+      for (const [path, exit] of Object.entries(encoded)) assert.match(String(exit), /would lose/, path)
+    }))
+
+  it("allows a member's own transformation to change a value", () => {
+    const lower = SchemaGetter.toLowerCase()
+    const name = Schema.String.pipe(Schema.decodeTo(Schema.String, { decode: lower, encode: lower }))
+    const id = Schema.Union([Schema.BigInt, name])
+    const { encode } = LosslessCodec.make(Schema.TaggedUnion({ A: { id, name }, B: {} }))
+    assert.deepStrictEqual(encode({ _tag: "A", id: "X", name: "Y" }), { _tag: "A", id: "x", name: "y" })
+  })
+
+  it("allows an error with a cause and an undefined field", () => {
+    const fields = { code: Schema.optional(Schema.NullOr(Schema.Int)), cause: Schema.optional(Schema.Defect()) }
+    class Failed extends Schema.TaggedError<Failed>()("Failed", fields) {}
+    const json = LosslessCodec.make(Failed).encode(new Failed({ code: undefined, cause: new Error("a") }))
+    assert.deepStrictEqual(json, { _tag: "Failed", cause: { name: "Error", message: "a" } })
+  })
+
+  it.effect("does not turn an undefined optional field into null", () =>
+    Effect.gen(function*() {
+      const field = Schema.optional(Schema.NullOr(Schema.Int))
+      const schema = Schema.Array(Schema.Struct({ a: field, b: field, c: Schema.Union([Narrow, Schema.Date]) }))
+      const declared = [{ b: null, c: date }]
+      const exits = yield* quiet(exchange({ schema, sent: [{ a: undefined, b: null, c: date }], declared }))
+      for (const [path, exit] of Object.entries(exits)) assert.deepStrictEqual(exit, Exit.succeed(declared), path)
+    }))
+})
+
 describe("a value of an overlapping union arrives whole, or the operation fails", () => {
   it.effect("between a node and its clients", () => holds(25, 0.4, exchange))
 
@@ -280,6 +358,22 @@ describe("an overlapping union", () => {
       const context = yield* start(layer, disk)
       assert.deepStrictEqual(yield* Effect.delay(Context.get(context, Cell).Get(), 1000), [{ a: 1 }])
     }).pipe(inSteps, quiet))
+
+  it.effect("in the initial state of an existing cluster is the same on live and restored members", () =>
+    holds(60, 0, ({ schema, sent }) =>
+      Effect.gen(function*() {
+        const { machine } = cellOf(schema, sent).layer
+        const [live, before, after] = [yield* machine, yield* machine, yield* machine]
+        const agreed = live.abilities ?? []
+        yield* before.restore(yield* live.snapshot)
+        yield* agree(live, agreed)
+        yield* after.restore(yield* live.snapshot)
+        for (const restored of [before, after]) {
+          yield* agree(restored, agreed)
+          assert.deepStrictEqual(contentOf(yield* get(restored)), contentOf(yield* get(live)))
+        }
+        return {}
+      })))
 
   it.effect("in an initial state only causes a warning if it loses its type but no field", () =>
     Effect.gen(function*() {

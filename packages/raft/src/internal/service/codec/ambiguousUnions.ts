@@ -1,6 +1,6 @@
 /**
  * Detects the fields that a union drops. A union takes the first member that matches, and that member ignores the
- * fields that only another member declares.
+ * fields that only another member declares. That member may also decode another member's JSON to a different value.
  */
 import * as Chunk from "effect/Chunk"
 import * as Option from "effect/Option"
@@ -101,6 +101,50 @@ export const mayLoseContent = cached((ast) =>
     ))
 )
 
+/** Flattens a union into its members. A nested union with a transformation of its own counts as one member. */
+const alternativesOf = (ast: AST, seen = new Set<AST>()): ReadonlyArray<AST> => {
+  if (ast._tag !== "Union" && ast._tag !== "Suspend") return [ast]
+  if (seen.has(ast)) return []
+  return partsOf(ast).flatMap((part) => part.encoding === undefined ? alternativesOf(part, seen.add(ast)) : [part])
+}
+
+const jsonCodecOf = (ast: AST): AST => Schema.toCodecJson(Schema.make<Schema.Codec<unknown, unknown>>(ast)).ast
+
+const jsonOf = (ast: AST): ReadonlyArray<AST> => membersOf(SchemaAST.toEncoded(jsonCodecOf(ast)))
+
+const jsonTypeOf = (json: AST): string =>
+  json._tag === "Literal" ? typeof json.literal : json._tag === "TemplateLiteral" ? "string" : json._tag.toLowerCase()
+
+/** Conservative: whether some JSON value matches both JSON schemas. */
+const mayIntersect = (one: AST, other: AST): boolean => {
+  if (isOpen(one) || isOpen(other)) return true
+  if (one._tag === "Objects" && other._tag === "Objects") return !haveDiscriminant(one, other)
+  if (one._tag === "Literal" && other._tag === "Literal") return one.literal === other.literal
+  const typesOf = (json: AST) => json._tag === "Enum" ? ["string", "number"] : [jsonTypeOf(json)]
+  return typesOf(one).some((type) => typesOf(other).includes(type))
+}
+
+/** Whether a type decodes JSON unchanged, except that null may become undefined. */
+const isVerbatim = (ast: AST): boolean =>
+  ast.encoding === undefined && (["Null", "Undefined", "Void"].includes(ast._tag) || isOpen(ast))
+
+/** Whether two members of a union may decode the same JSON to different values, other than null and undefined. */
+const hasCollision = cached((ast) => {
+  const alternatives = alternativesOf(ast)
+  return alternatives.length > 1 && alternatives.map((member) => {
+    const converts = some(jsonCodecOf(member), ({ encoding }) => encoding !== undefined)
+    return { member, converts, json: jsonOf(member) }
+  }).some((one, _, all) =>
+    one.converts && all.some((other) =>
+      other !== one && !(isVerbatim(one.member) && isVerbatim(other.member))
+      && one.json.some((a) => other.json.some((b) => mayIntersect(a, b)))
+    )
+  )
+})
+
+/** Whether `findChangedValue` can report anything for a schema. */
+export const mayChangeValue = cached((ast) => someLinked(ast, hasCollision))
+
 const parserOf = (ast: AST) =>
   SchemaParser.decodeUnknownSync(Schema.make<Schema.Codec<unknown, unknown>>(stackSafe(ast)))
 
@@ -157,7 +201,7 @@ const matchingOf = (members: ReadonlyArray<AST>, value: object, memo: Memo): Rea
 type IsAtRisk = (types: ReadonlyArray<AST>, members: ReadonlyArray<AST>, matching: ReadonlyArray<AST>) => boolean
 
 /** Returns the value to count in place of `value`, given the members that it matches. */
-type Expected = (matching: ReadonlyArray<AST>, value: object) => unknown
+type Expected = (matching: ReadonlyArray<AST>, value: unknown) => unknown
 
 interface Counting {
   readonly isAtRisk: IsAtRisk
@@ -165,9 +209,19 @@ interface Counting {
   readonly countsTags: boolean
   /** Whether to count the type of each instance too, and to look inside the containers of `wrappedValues.ts`. */
   readonly countsTypes?: boolean
+  /** Whether to count the value of each primitive too. */
+  readonly countsValues?: boolean
 }
 
-/** Separates a path from the number of an instance type. */
+const allowsUndefined = (ast: AST): boolean =>
+  membersOf(ast).some(({ _tag }) => _tag === "Undefined" || _tag === "Void")
+
+/** Returns the union member that encodes a value, as a list of at most one. */
+const encodersOf = (types: ReadonlyArray<AST>, value: unknown): ReadonlyArray<AST> =>
+  types.flatMap((type) => type.encoding === undefined ? alternativesOf(type) : [type])
+    .filter((member) => Schema.is(Schema.make(member))(value)).slice(0, 1)
+
+/** Separates a path from the number of an instance type, or from a value. */
 const typeMark = "\0"
 
 /**
@@ -176,17 +230,26 @@ const typeMark = "\0"
  * instance types.
  */
 const countFields = (ast: AST, root: unknown, counting: Counting, ids: Array<AST> = []): Map<string, number> => {
-  const { countsTags, countsTypes = false, expected, isAtRisk } = counting
+  const { countsTags, countsTypes = false, countsValues = false, expected, isAtRisk } = counting
   const counts = new Map<string, number>()
   const memo: Memo = new Map()
   const count = (path: string) => counts.set(path, (counts.get(path) ?? 0) + 1)
   const visit = (types: ReadonlyArray<AST>, value: unknown, path: string, isCounted: boolean): void => {
+    if (countsValues && (value === null || value === undefined) && types.some(allowsUndefined)) {
+      // JSON has one value for null and undefined, so they count as equal.
+      if (types.some((type) => hasCollision(type) && !SchemaAST.isOptional(type))) count(`${path}${typeMark}nullish`)
+      return
+    }
     if (types.length === 0 || value === undefined) return
     if (isCounted) count(path)
     if (countsTypes && types.some(hasVoidMember)) count(path + typeMark)
     if (!isObject(value)) {
       // A tag that is not in the JSON may be decoded as another tag, so its value counts too.
       if (isCounted && countsTags && types.some(isEncodedLiteral)) count(`${path}=${String(value)}`)
+      if (countsValues && (isCounted || isAtRisk(types, [], []))) {
+        const own = expected === undefined ? value : expected(encodersOf(types, value), value)
+        count(`${path}${typeMark}${typeof own} ${isObject(own) ? "" : String(own)}`)
+      }
       return
     }
     const members = objectMembersOf(types, countsTypes)
@@ -195,6 +258,7 @@ const countFields = (ast: AST, root: unknown, counting: Counting, ids: Array<AST
     const areCounted = isCounted || isAtRisk(types, members, matching)
     const whole = areCounted && expected !== undefined ? expected(matching, value) : value
     if (!isObject(whole)) return
+    if (countsValues && areCounted) count(`${path}${typeMark}object `)
     for (const type of countsTypes && areCounted ? matching.filter(isInstanceType) : []) {
       if (!ids.includes(type)) ids.push(type)
       count(`${path}${typeMark}${ids.indexOf(type)}`)
@@ -205,7 +269,7 @@ const countFields = (ast: AST, root: unknown, counting: Counting, ids: Array<AST
     } else if ((isCollection(whole) && !Array.isArray(whole)) || Chunk.isChunk(whole)) {
       const elements = matching.flatMap(elementOf)
       for (const element of whole) visit(elements, element, `${path}.*`, areCounted)
-    } else {
+    } else if (!(countsValues && ArrayBuffer.isView(whole))) {
       for (const [name, field] of Object.entries(whole)) {
         visit(matching.flatMap((type) => typesAt(type, name)), field, `${path}.${name}`, areCounted)
       }
@@ -220,12 +284,17 @@ type Finder = (ast: AST, value: unknown, result: unknown) => string | undefined
 const finderOf = (counting: Counting): Finder => (ast, value, result) => {
   const ids: Array<AST> = []
   const declared = countFields(ast, value, counting, ids)
-  const all = { isAtRisk: () => true, countsTags: true, countsTypes: counting.countsTypes === true }
+  const { countsTypes = false, countsValues = false } = counting
+  const all = { isAtRisk: () => true, countsTags: true, countsTypes, countsValues }
   const retained = declared.size === 0 ? declared : countFields(ast, result, all, ids)
   const lost = [...declared].filter(([path, count]) => (retained.get(path) ?? 0) < count)
   const [path] = lost.find(([path]) => !path.includes(typeMark)) ?? lost[0] ?? []
   if (path === undefined) return undefined
   const [field = "", type] = path.split(typeMark)
+  if (countsValues) {
+    const what = field === "" ? "its value" : `the value of ${field.slice(1)}`
+    return `would lose ${what}, because another member of a union has the same JSON. Use tagged members`
+  }
   const what = type === undefined ? `the field ${field.slice(1)}` : `the type of ${field.slice(1) || "its value"}`
   return `would lose ${what}, because several members of a union match. Use tagged members`
 }
@@ -253,9 +322,8 @@ const asConverted = (isSuspect: (ast: AST) => boolean): Expected => ([only, ...o
 }
 
 /** Runs the cheaper test, without `asConverted`, first. */
-const lossFinderOf = (countsTypes: boolean): Finder => {
-  const isSuspect = countsTypes ? mayLoseContent : isAmbiguous
-  const counting = { isAtRisk: mayChangeMember(isSuspect), countsTags: true, countsTypes }
+const lossFinderOf = (isSuspect: (ast: AST) => boolean, options?: Partial<Counting>): Finder => {
+  const counting = { isAtRisk: mayChangeMember(isSuspect), countsTags: true, ...options }
   const [findMissing, findDropped] = [finderOf(counting), finderOf({ ...counting, expected: asConverted(isSuspect) })]
   return (...args) => findMissing(...args) === undefined ? undefined : findDropped(...args)
 }
@@ -264,13 +332,25 @@ const lossFinderOf = (countsTypes: boolean): Finder => {
  * Describes a declared field that `value` has and its converted form `result` lacks. Ignores fields that the matching
  * union member itself omits, as `Schema.Defect` does with an error's `code`.
  */
-export const findLostField = lossFinderOf(false)
+export const findLostField = lossFinderOf(isAmbiguous)
 
 /**
  * Like `findLostField`, but also describes an instance that lost its type. Entries logged after `typeCapability` was
  * enabled depend on this function's results.
  */
-export const findLostContent = lossFinderOf(true)
+export const findLostContent = lossFinderOf(mayLoseContent, { countsTypes: true })
+
+/** Whether a type's own union has a collision, or a union that its transformation encodes to. */
+const isColliding = cached((ast) =>
+  [ast, ...alternativesOf(ast)].some((each) => hasCollision(each) || linksOf(each).some(mayChangeValue))
+)
+
+/** Describes a value that one union member encodes and another member decodes, such as a date that becomes a string. */
+export const findChangedValue = lossFinderOf(mayChangeValue, {
+  isAtRisk: (types) => types.some(isColliding),
+  countsTypes: true,
+  countsValues: true
+})
 
 /**
  * Like `findLostField`, but only in values that match several members. Normalization finds other losses by comparison.
@@ -285,14 +365,41 @@ export const choiceTest = (ast: AST, jsonAst: AST): (json: unknown) => boolean =
   return (json) => countFields(jsonAst, json, { isAtRisk: matchesSeveral, countsTags: false }).size > 0
 }
 
-const strip = (types: ReadonlyArray<AST>, value: unknown, memo: Memo): unknown => {
-  if (!isObject(value)) return value
-  const matching = matchingOf(objectMembersOf(types), value, memo)
+/** Whether an optional field's `undefined` has the same JSON, null, as another of its values. */
+const isOptionalNullable = cached((ast) =>
+  SchemaAST.isOptional(ast) && ast.encoding === undefined && allowsUndefined(ast)
+  && alternativesOf(ast).some((member) =>
+    !allowsUndefined(member) && jsonOf(member).some((json) => json._tag === "Null" || isOpen(json))
+  )
+)
+
+interface Stripping {
+  readonly memo: Memo
+  /** If set, counts the undefined nullable fields that were omitted. Only values that contain one are then copied. */
+  omitted?: number
+}
+
+const strip = (types: ReadonlyArray<AST>, value: unknown, stripping: Stripping): unknown => {
+  const before = stripping.omitted
+  const copy = stripParts(types, value, stripping)
+  return before !== undefined && before === stripping.omitted ? value : copy
+}
+
+const keeps = (types: ReadonlyArray<AST>, field: unknown, stripping: Stripping): boolean => {
+  if (types.length === 0) return false
+  if (stripping.omitted === undefined || field !== undefined || !types.every(isOptionalNullable)) return true
+  stripping.omitted++
+  return false
+}
+
+const stripParts = (types: ReadonlyArray<AST>, value: unknown, stripping: Stripping): unknown => {
+  if (!isObject(value) || ArrayBuffer.isView(value)) return value
+  const matching = matchingOf(objectMembersOf(types), value, stripping.memo)
   const [first] = matching
   if (first === undefined || matching.some(isOpen)) return value
   const typesOf = (name: string) => matching.flatMap((type) => typesAt(type, name))
-  if (Array.isArray(value)) return value.map((element, index) => strip(typesOf(String(index)), element, memo))
-  const stripElement = (element: unknown) => strip(matching.flatMap(elementOf), element, memo)
+  if (Array.isArray(value)) return value.map((element, index) => strip(typesOf(String(index)), element, stripping))
+  const stripElement = (element: unknown) => strip(matching.flatMap(elementOf), element, stripping)
   if (Chunk.isChunk(value)) return Chunk.map(value, stripElement)
   const kind = kindOf(first)
   if (kind !== undefined && isCollection(value)) {
@@ -301,10 +408,19 @@ const strip = (types: ReadonlyArray<AST>, value: unknown, memo: Memo): unknown =
     return collection.end()
   }
   if ((structOf(first) ?? first)._tag !== "Objects" && !Option.isOption(value) && !Result.isResult(value)) return value
-  const fields = Object.getOwnPropertyNames(value).filter((name) => typesOf(name).length > 0)
-    .map((name) => [name, { value: strip(typesOf(name), Reflect.get(value, name), memo), enumerable: true }])
+  const fields = Object.getOwnPropertyNames(value).filter((name) =>
+    keeps(typesOf(name), Reflect.get(value, name), stripping)
+  )
+    .map((name) => [name, {
+      value: strip(typesOf(name), Reflect.get(value, name), stripping),
+      enumerable: Object.prototype.propertyIsEnumerable.call(value, name)
+    }])
   return Object.create(Object.getPrototypeOf(value), Object.fromEntries(fields))
 }
 
 /** Copies a value, keeping only the fields that a matching union member declares. */
-export const withoutUndeclared = (ast: AST, value: unknown): unknown => strip([ast], value, new Map())
+export const withoutUndeclared = (ast: AST, value: unknown): unknown => strip([ast], value, { memo: new Map() })
+
+/** Makes an encoder omit an optional field that is undefined, if the field would otherwise be decoded as null. */
+export const omittingUndefined = (ast: AST, encode: (value: unknown) => unknown): typeof encode =>
+  some(ast, isOptionalNullable) ? (value) => encode(strip([ast], value, { memo: new Map(), omitted: 0 })) : encode

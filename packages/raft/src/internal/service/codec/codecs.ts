@@ -14,8 +14,6 @@ import * as Json from "../../../shared/Json.ts"
 import * as Text from "../../../shared/Text.ts"
 import { lineOf } from "../../primitives/defects.ts"
 import * as Normalize from "../determinism/normalize.ts"
-import * as RoundTripCheck from "../determinism/roundTripCheck.ts"
-import { confusesNumbers } from "../determinism/schemaCheck.ts"
 import * as StateHash from "../determinism/stateHash.ts"
 import { rejectingLostFields, type Rules } from "../determinism/stateRule.ts"
 import * as LegacyCheck from "../legacy/stateCheck.ts"
@@ -158,8 +156,6 @@ interface Command {
   /** Like `decode`, but throws `LostField`. Only for new commands: logged ones must decode as they always did. */
   readonly decodeNew: CompiledParsers.Parse
   readonly isTrusted: boolean
-  /** Detects numbers that would be decoded as strings and vice versa. Undefined if the schema rules that out. */
-  readonly test: RoundTripCheck.Test | undefined
   /** Whether the schema allows arbitrarily deep payloads. */
   readonly isUnbounded: boolean
 }
@@ -237,7 +233,8 @@ const encodePayload = ({ encode, name }: Command, payload: unknown): unknown => 
   try {
     return encode(payload)
   } catch (cause) {
-    throw new TypeError(`the payload of ${name} does not match its schema: ${lineOf(cause)}`, { cause })
+    const what = cause instanceof LosslessCodec.LostField ? "was not written to the log" : "does not match its schema"
+    throw new TypeError(`the payload of ${name} ${what}: ${lineOf(cause)}`, { cause })
   }
 }
 
@@ -250,8 +247,6 @@ const encodeCommand = (command: Command | undefined, tag: string, payload: unkno
     throw new TypeError(`the payload of ${command.name} was not written to the log: ${tooDeep}`)
   }
   const json = encodePayload(command, payload)
-  const change = command.test?.(payload, () => {})
-  if (change !== undefined) throw new TypeError(`the payload of ${command.name} was not written to the log: ${change}`)
   const text = JSON.stringify([tag, json])
   if (command.isTrusted) return text
   try {
@@ -281,7 +276,6 @@ const commandOf = (tag: string, name: string, payload: Schema.Codec<unknown, unk
     decodeNew: LosslessCodec.checkedDecoder(payload, { encode, decode }),
     // The encoder and the decoder may select different members of an overlapping union.
     isTrusted: isTrusted(payload.ast) && !isAmbiguous(payload.ast),
-    test: confusesNumbers(payload.ast) ? RoundTripCheck.make(payload.ast) : undefined,
     isUnbounded: isUnbounded(payload.ast)
   }
 }

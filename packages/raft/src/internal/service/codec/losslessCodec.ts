@@ -14,10 +14,13 @@ import { messageOf } from "../../primitives/defects.ts"
 import { isExhaustion } from "../resourceErrors.ts"
 import {
   choiceTest,
+  findChangedValue,
   findLostContent,
   findLostField,
   isAmbiguous,
+  mayChangeValue,
   mayLoseContent,
+  omittingUndefined,
   withoutUndeclared
 } from "./ambiguousUnions.ts"
 import * as CompiledParsers from "./compiledParsers.ts"
@@ -29,7 +32,7 @@ type Convert = (input: unknown) => unknown
 /** Derives the schema of a serialization format. */
 type Derive = (schema: AnySchema) => AnySchema
 
-/** A conversion would lose a declared field. The message contains the field's path. */
+/** A conversion would lose a declared field or its value. The message contains the field's path. */
 export class LostField extends TypeError {}
 
 const failed = Symbol()
@@ -128,17 +131,28 @@ const rejectingInvalidKeys = (schema: AnySchema, encoder: CompiledParsers.Parse,
   }
 }
 
+/** Makes an encoder reject a value that another union member would decode. */
+const rejectingChangedValues = ({ ast }: AnySchema, { decode, encode }: Codec): Convert => {
+  if (!mayChangeValue(ast)) return encode
+  return (value) => {
+    const json = encode(value)
+    const received = attempt(decode, json)
+    const change = received === failed ? undefined : findChangedValue(ast, value, received)
+    if (change !== undefined) throw new LostField(`it ${change}`)
+    return json
+  }
+}
+
 /** Creates the codec for values that are sent to another process. It throws a `SchemaError` or `LostField`. */
 export const make = (schema: AnySchema, derive: Derive = Schema.toCodecJson): Codec => {
   const derived = derive(schema)
   const [encode, decode] = [CompiledParsers.encoder(derived), CompiledParsers.decoder(derived)]
-  if (!mayLoseContent(schema.ast)) return { encode: rejectingInvalidKeys(schema, encode, encode), decode }
-  const best = {
-    encode: selectingBest(schema.ast, encode),
-    decode: selectingBest(SchemaAST.toEncoded(derived.ast), decode)
-  }
+  const best = mayLoseContent(schema.ast)
+    ? { encode: selectingBest(schema.ast, encode), decode: selectingBest(SchemaAST.toEncoded(derived.ast), decode) }
+    : { encode, decode }
   const codec = checked(schema, best, undefined, derive, true)
-  return { ...codec, encode: rejectingInvalidKeys(schema, encode, codec.encode) }
+  const exact = omittingUndefined(schema.ast, rejectingChangedValues(schema, { ...best, encode: codec.encode }))
+  return { ...codec, encode: rejectingInvalidKeys(schema, encode, exact) }
 }
 
 /** Like `make`, as a schema. Use it in place of `Schema.toCodecJson`. */
@@ -146,7 +160,9 @@ export const toSchema = <A>(
   schema: Schema.Codec<A, unknown>,
   derive: Derive = Schema.toCodecJson
 ): Schema.Codec<A, unknown> => {
-  if (!mayLoseContent(schema.ast) && !hasCheckedKeys(schema.ast)) return Schema.make(derive(schema).ast)
+  if (![mayLoseContent, mayChangeValue, hasCheckedKeys].some((test) => test(schema.ast))) {
+    return Schema.make(derive(schema).ast)
+  }
   const { decode, encode } = make(schema, derive)
   const orIssue = (convert: Convert) => (input: unknown) =>
     Effect.try({

@@ -19,32 +19,20 @@ export const check = (service: string, state: SchemaAST.AST): void => {
   )
 }
 
-/**
- * Whether a payload has a union in which a number and another type share a JSON encoding: `NaN` is encoded as the
- * string "NaN".
- */
-export const confusesNumbers = (payload: SchemaAST.AST): boolean =>
-  find(Schema.toType(Schema.make(payload)).ast, "", new Set(), [Number.NaN, "NaN"]) !== undefined
-
 interface Problem {
   readonly path: string
   readonly what: string
 }
 
-const find = (
-  ast: SchemaAST.AST,
-  path: string,
-  seen: Set<SchemaAST.AST>,
-  values: ReadonlyArray<unknown> = examples
-): Problem | undefined => {
+const find = (ast: SchemaAST.AST, path: string, seen: Set<SchemaAST.AST>): Problem | undefined => {
   if (seen.has(ast)) return undefined
   seen.add(ast)
   if (ast._tag === "Union") {
-    const what = tryMembers(ast, values)
+    const what = tryMembers(ast)
     if (what !== undefined) return { path, what }
   }
   for (const [name, part] of partsOf(ast)) {
-    const found = find(part, path === "" || name === "" ? path + name : `${path}.${name}`, seen, values)
+    const found = find(part, path === "" || name === "" ? path + name : `${path}.${name}`, seen)
     if (found !== undefined) return found
   }
   return undefined
@@ -71,11 +59,11 @@ const partsOf = (ast: SchemaAST.AST): ReadonlyArray<readonly [name: string, part
   }
 }
 
-const tryMembers = (union: SchemaAST.Union, values: ReadonlyArray<unknown>): string | undefined => {
+const tryMembers = (union: SchemaAST.Union): string | undefined => {
   const test = RoundTripCheck.make(union)
   for (const member of union.types) {
     const accepts = Schema.is(Schema.make(member))
-    for (const example of values) {
+    for (const example of examples) {
       const found = accepts(example) ? test(example, () => {}) : undefined
       if (found !== undefined) return found
     }
