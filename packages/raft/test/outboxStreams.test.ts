@@ -142,7 +142,7 @@ const doneAfter = (first: Effect.Effect<unknown, unknown, Mails>) => {
 it.effect.each<readonly [string, Effect.Effect<unknown, unknown>]>([
   ["Unknown", Effect.fail(unknown)],
   ["a defect", Effect.die(unknown)],
-  ["a wrapped error", Effect.fail(new Error("not removed", { cause: unknown }))],
+  ["a wrapped error", Effect.die(new Error("not removed", { cause: unknown }))],
   ["a timeout", Effect.timeout(Effect.never, 100)]
 ])(
   "each item is processed once if done is applied but ends with %s",
