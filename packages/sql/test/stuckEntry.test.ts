@@ -2,6 +2,7 @@
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Layer, Schedule } from "effect"
 import { MemoryNetwork, Operator, type Raft } from "effect-raft"
+import { existsSync, readdirSync, renameSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { Database } from "../src/internal/database/database.ts"
@@ -149,6 +150,105 @@ it.live(
     }).pipe(Effect.scoped),
   90_000
 )
+
+/** Makes an index on `key` lack the only row of `t`, by creating it as a partial index and dropping the condition. */
+const breakIndex = (file: string, key: string): void => {
+  const database = new DatabaseSync(file, { defensive: false })
+  database.exec(`DROP INDEX i; CREATE INDEX i ON t (${key}) WHERE 0; PRAGMA writable_schema = ON;
+    UPDATE sqlite_schema SET sql = 'CREATE INDEX i ON t (${key})' WHERE name = 'i'`)
+  database.close()
+}
+
+const withBrokenIndex = Effect.fnUntraced(function*(ids: ReadonlyArray<string>, broken = ids, key = "n + 1") {
+  const nodes = yield* cluster(ids)
+  const start = Effect.forEach(ids, nodes.start, { concurrency: 3 })
+  const before = yield* start
+  yield* before[0]!.sql.unsafe(`CREATE TABLE t (n); INSERT INTO t VALUES (1); CREATE INDEX i ON t (${key})`)
+  for (const { sql } of before) yield* sql`SELECT 1 FROM t`
+  yield* Effect.forEach(before, ({ stop }) => stop, { concurrency: 3 })
+  for (const id of broken) breakIndex(join(nodes.directory, `${id}.db`), key)
+  const all = yield* start
+  for (const { sql } of all) yield* sql`SELECT 1`
+  const setAside = () => readdirSync(nodes.directory).filter((name) => /-raft-\w+-\d+$/.test(name))
+  return { nodes, all, setAside }
+})
+
+const deleteRow = "DELETE FROM t WHERE rowid = 1"
+
+it.live.each([{ ids: ["n1"] }, { ids: ["n1", "n2", "n3"] }])(
+  "an entry that finds a broken index on all of $ids can be skipped, and REINDEX repairs the index",
+  ({ ids }) =>
+    Effect.gen(function*() {
+      const { all, nodes, setAside } = yield* withBrokenIndex(ids)
+      const { raft, sql } = all[0]!
+      assert.include((yield* Effect.flip(sql.unsafe(deleteRow))).message, "REINDEX")
+      const { index, message } = yield* poison(all, deleteRow)
+      assert.match(message, /REINDEX.*DELETE FROM t.*effect-raft skip/)
+      const operator = yield* connect(nodes)
+      const skip = Effect.flatMap(raft.status, ({ leader = "n1" }) => operator.node(leader).skipEntry!(index))
+      yield* Effect.retry(skip, Schedule.spaced(200))
+      for (const node of all) yield* until(stuckAlarms(node), ({ length }) => length === 0)
+      yield* sql`REINDEX`
+      assert.lengthOf(yield* sql.unsafe(`${deleteRow} RETURNING n`), 1)
+      for (const { sql } of all) assert.isEmpty(yield* sql`SELECT n FROM t`)
+      assert.isEmpty(setAside())
+    }).pipe(Effect.scoped),
+  90_000
+)
+
+it.live.each(["n1", "n2"])(
+  "if only n1 has a broken expression index and %s leads, n1 rebuilds its file by itself",
+  (leader) =>
+    Effect.gen(function*() {
+      const { all, setAside } = yield* withBrokenIndex(["n1", "n2", "n3"], ["n1"])
+      yield* Effect.eventually(Effect.delay(Effect.firstSuccessOf(all.map(({ raft }) => raft.transfer(leader))), 50))
+      yield* Effect.forkScoped(Effect.exit(all[1]!.sql.unsafe(deleteRow)))
+      yield* until(Effect.sync(setAside), ({ length }) => length > 0)
+      for (const { sql } of all) assert.isEmpty(yield* Effect.retry(sql`SELECT n FROM t`, Schedule.spaced(200)))
+      assert.deepStrictEqual(setAside(), ["n1.db-raft-replaced-1"])
+    }).pipe(Effect.scoped),
+  90_000
+)
+
+it.live(
+  "an entry is stuck if it fails again after a rebuild, even if the integrity check fails",
+  () =>
+    Effect.gen(function*() {
+      const { all, nodes } = yield* withBrokenIndex(["n1"], ["n1"], "n")
+      const { raft, stop } = all[0]!
+      yield* Effect.exit(raft.propose(encodeV2({ steps: [request(deleteRow)], base: 0, ignoresForeignKeys: false })))
+      yield* Effect.andThen(raft.stopped, stop)
+      // Stands in for a rebuild that reproduces the broken index.
+      const file = join(nodes.directory, "n1.db")
+      for (const suffix of ["-wal", "-shm"]) rmSync(file + suffix, { force: true })
+      renameSync(`${file}-raft-replaced-1`, file)
+      if (existsSync(`${file}-raft-replaced-1-wal`)) renameSync(`${file}-raft-replaced-1-wal`, `${file}-wal`)
+      const node = yield* nodes.start("n1")
+      const [alarm] = yield* until(stuckAlarms(node), ({ length }) => length > 0)
+      yield* (yield* connect(nodes)).node("n1").skipEntry!(Number(alarm!.about.split(" ")[1]))
+      yield* node.sql`DROP INDEX i`
+      assert.lengthOf(yield* node.sql.unsafe(`${deleteRow} RETURNING n`), 1)
+    }).pipe(Effect.scoped),
+  60_000
+)
+
+it.live("a rebuild from the log skips an entry again if the log itself breaks the index", () =>
+  Effect.gen(function*() {
+    const nodes = yield* cluster(["n1"])
+    const first = yield* nodes.start("n1")
+    yield* first.sql`CREATE TABLE t AS SELECT 1 AS n`
+    // Older versions accepted this default. See `files/inexactDefault.ts`.
+    const steps = [request("ALTER TABLE t ADD c REAL DEFAULT 9007199254740993")]
+    yield* first.raft.propose(encodeV2({ steps, base: 0, ignoresForeignKeys: false }))
+    yield* first.sql.unsafe("CREATE INDEX i ON t (c); UPDATE t SET n = 2")
+    const { index } = yield* poison([first], deleteRow)
+    yield* (yield* connect(nodes)).node("n1").skipEntry!(index)
+    yield* Effect.andThen(first.sql`REINDEX`, first.stop)
+    for (const suffix of ["", "-wal", "-shm"]) rmSync(join(nodes.directory, `n1.db${suffix}`), { force: true })
+    const { sql } = yield* nodes.start("n1")
+    assert.deepStrictEqual(yield* Effect.retry(sql`SELECT n FROM t`, Schedule.spaced(200)), [{ n: 2 }])
+    assert.lengthOf(yield* sql.unsafe(`${deleteRow} RETURNING n`), 1)
+  }).pipe(Effect.scoped), 60_000)
 
 it("a format upgrade counts as part of its own entry", () => {
   const versions: Array<number> = []

@@ -159,6 +159,7 @@ export class Applier {
   private readonly controlOf = (machine: string): RepairControl => ({
     rebuild: (reason) => this.onDiverged(reason, undefined, machine),
     verifyOnLeader: this.rebuild?.verifyOnLeader,
+    pollPeers: (index) => this.divergenceCheck.pollPeers(index, this.options.rebuild?.current.state.commit, machine),
     awaitAgreement: Effect.suspend(() =>
       this.isDiverged
         ? Effect.succeed(false)

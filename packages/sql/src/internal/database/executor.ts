@@ -278,13 +278,14 @@ export class Executor {
     try {
       return this.#checkAndRun(transaction, request)
     } catch (error) {
+      // After `SQLITE_CORRUPT`, SQLite rejects all writes until the transaction ends.
+      this.rollBack()
       if (!isFull(error) || !this.#reachesRowIdLimit(transaction, request)) throw error
       return { rejection: denied(noRowIdLeft) }
     }
   }
 
   #reachesRowIdLimit(transaction: OpenTransaction, request: Request): boolean {
-    this.rollBack()
     try {
       this.resume(transaction)
       return this.#isTransaction && reachesRowIdLimit(this.#connection, [request])

@@ -31,6 +31,14 @@ const virtualTableCodes = new Set([267, 518])
 /** `SQLITE_CORRUPT_INDEX`. */
 const missingIndexEntry = 779
 
+/** The message of a node-local error, with advice if SQL can repair the cause. */
+export const messageOf = (error: unknown): string => {
+  if (!(error instanceof Error)) return String(error)
+  return errcodeOf(error) === missingIndexEntry
+    ? `${error.message}: an index lacks a row, and needs REINDEX or DROP INDEX`
+    : error.message
+}
+
 /** The error for a row whose index entry depends on the clock. Format version 1 accepted such rows. */
 export const indexedClock: Rejection = {
   errcode: 1,

@@ -6,7 +6,7 @@
  * startup.
  *
  * If a statement's error suggests corruption, the integrity check must confirm it first. Otherwise a statement could
- * take members out of service.
+ * take members out of service. For a log entry, it is also enough that other members have applied the entry.
  */
 import { CommandUnsupported, type FileControl, type RepairControl, type StateMachine } from "effect-raft/StateMachine"
 import * as Cause from "effect/Cause"
@@ -25,6 +25,7 @@ export interface Options {
   /** The database's path, without symbolic links. */
   readonly file: string
   readonly writer: Pick<Writer, "call" | "damage" | "diskId" | "onResponse" | "pipeline" | "whyBlocked">
+  readonly stuck?: Pick<Writer["stuck"], "retryAsLocal" | "suspended">
   /** Runs the integrity check, and returns its finding. */
   readonly check: Effect.Effect<string | undefined>
   /** Called when the node itself has replaced the file. */
@@ -64,6 +65,8 @@ export class FileHealth {
   /** The file metadata at the writer's last successful check. */
   #confirmed: Stamp | undefined
   #repair: RepairControl | undefined
+  /** The suspended entry that other members had already passed at the last poll. */
+  #passed: number | undefined
   /** The disk usage at the last poll, in bytes. */
   diskBytes: number
   readonly externalWrites = new ExternalWrites()
@@ -234,6 +237,17 @@ export class FileHealth {
     for (const { category, path } of moved) yield* logSetAside(path, category, reason)
   })
 
+  /**
+   * Treats a suspended entry's error as local once other members are past the entry. They may have skipped the entry,
+   * so the node gets one more poll interval to find the skip command.
+   */
+  readonly #pollSuspended: Effect.Effect<void> = Effect.sync(() => {
+    const [{ stuck }, before] = [this.#options, this.#passed]
+    const index = stuck?.suspended
+    this.#passed = index !== undefined && this.#repair?.pollPeers?.(index) === true ? index : undefined
+    if (before !== undefined && before === this.#passed) stuck?.retryAsLocal()
+  })
+
   #watch({ isAlone, raise }: FileControl): Effect.Effect<never> {
     const { check, file, onPoll } = this.#options
     const respond = Effect.gen({ self: this }, function*() {
@@ -266,7 +280,9 @@ export class FileHealth {
       const message = lackOfSpace(file)
       return message === undefined ? Effect.void : raise("room", file, message)
     })
-    const polls = [this.#verify, pollSpace].map((poll) => Effect.delay(Effect.ignoreCause(poll), pollInterval))
+    const polls = [this.#verify, this.#pollSuspended, pollSpace].map((poll) =>
+      Effect.delay(Effect.ignoreCause(poll), pollInterval)
+    )
     return [confirm, ...polls].reduce<Effect.Effect<never>>(
       (others, task) => Effect.raceFirst(others, Effect.forever(task)),
       Effect.forever(respond)

@@ -33,7 +33,14 @@ export const make = Effect.fnUntraced(function*({ file, onReplaced, readers, wri
     truncate: Effect.suspend(() => writer.call("truncateWal"))
   })
   yield* Effect.forkScoped(wal.run)
-  const health: FileHealth = new FileHealth({ file, writer, check: snapshots.check, onReplaced, onPoll: wal.check })
+  const health: FileHealth = new FileHealth({
+    file,
+    writer,
+    stuck: writer.stuck,
+    check: snapshots.check,
+    onReplaced,
+    onPoll: wal.check
+  })
   const guarded: Readers = {
     ...readers,
     read: (request) => wal.admitQuery(health.guard(Effect.suspend(() => readers.read(request)))),

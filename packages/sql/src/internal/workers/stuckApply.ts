@@ -3,6 +3,9 @@
  *
  * That command follows the stuck entry in the log, so the node passes it to `lookAhead` before it is applied. A member
  * that finishes the entry first ignores the command. If members then differ, the divergence check finds the minority.
+ *
+ * An entry that the writer has suspended (`determinism/corruptEntry.ts`) is stuck too. If other members apply that
+ * entry, the corruption is local, and the node rebuilds its file without an operator.
  */
 import type { SlowEntry, StuckEntries } from "effect-raft/StateMachine"
 import type { Batch } from "../database/database.ts"
@@ -32,6 +35,7 @@ interface Running {
   millis: number
   crashes: number
   cause?: string
+  isSuspended?: true
 }
 
 interface Worker {
@@ -63,6 +67,8 @@ export class StuckApply implements StuckEntries {
   readonly skipped: Array<number> = []
   /** The index of a stuck entry that a snapshot will replace. A new writer process waits for that snapshot. */
   abandoned = 0
+  /** A corruption error in an entry up to this index is known to be local, so the writer does not suspend the entry. */
+  suspendsAfter = 0
   /** The duration after which an entry is stuck, in milliseconds. */
   readonly stuckMillis: number
   readonly #worker: Worker
@@ -75,8 +81,8 @@ export class StuckApply implements StuckEntries {
 
   /** How long the current entry has delayed everything else, in milliseconds. */
   get millis(): number {
-    const { crashes = 0, millis = 0 } = this.#running ?? {}
-    return crashes >= maxCrashes ? Number.POSITIVE_INFINITY : millis
+    const { crashes = 0, isSuspended = false, millis = 0 } = this.#running ?? {}
+    return isSuspended || crashes >= maxCrashes ? Number.POSITIVE_INFINITY : millis
   }
 
   /** The SQL strings of the current entry, if it is stuck. */
@@ -93,7 +99,7 @@ export class StuckApply implements StuckEntries {
     const running = this.#running
     if (running === undefined) return undefined
     const { cause, position, sql } = running
-    const description = cause === undefined ? sql : `it crashes SQLite (${cause.slice(0, 80)}): ${sql}`
+    const description = cause === undefined ? sql : `${cause}: ${sql}`
     return { position, description, isStuck: this.millis >= this.stuckMillis }
   }
 
@@ -126,7 +132,29 @@ export class StuckApply implements StuckEntries {
     const running = this.#track(call, index)
     if (running === undefined) return
     running.crashes++
-    running.cause = cause
+    running.cause = `it crashes SQLite (${cause.slice(0, 80)})`
+  }
+
+  onSuspended(call: number, index: number, corruption: string): void {
+    const running = this.#track(call, index)
+    if (running === undefined) return
+    running.isSuspended = true
+    running.cause = `it fails (${corruption.slice(0, 100)})`
+  }
+
+  /** The index of the current entry, if the writer has suspended it. */
+  get suspended(): number | undefined {
+    const running = this.#running
+    return running?.isSuspended === true ? running.position.index : undefined
+  }
+
+  /** Retries the suspended entry in a new process, which reports the file as corrupt if the entry fails again. */
+  retryAsLocal(): void {
+    const running = this.#running
+    if (running?.isSuspended !== true) return
+    this.suspendsAfter = running.position.index
+    this.#last = undefined
+    this.#worker.restartDuring(running.call)
   }
 
   get #running(): Running | undefined {

@@ -10,10 +10,11 @@ import { DatabaseSync } from "node:sqlite"
 import { Database } from "../database/database.ts"
 import { busyTimeout, FileStore } from "../database/fileStore.ts"
 import { ReadConnections } from "../database/readConnections.ts"
+import { mayFailEverywhere } from "../determinism/corruptEntry.ts"
+import { messageOf } from "../determinism/errorClassification.ts"
 import { CorruptPosition, type Damage, FileReplaced, type Stamp } from "../files/fileGuard.ts"
 import { isCorruption } from "../files/integrity.ts"
 import { SnapshotReader } from "../files/snapshotReader.ts"
-import { messageOf } from "../transfer/rejection.ts"
 import { TransferTasks } from "../transfer/tasks.ts"
 import { callByName } from "./callByName.ts"
 import * as Frames from "./frames.ts"
@@ -32,6 +33,8 @@ export interface Role {
   readonly skipped?: ReadonlyArray<number>
   /** See `StuckApply.abandoned`. */
   readonly abandoned?: number
+  /** See `StuckApply.suspendsAfter`. By default, no entry is suspended. */
+  readonly suspendsAfter?: number
   /** The applied index that the previous writer process has reported. */
   readonly applied?: number
 }
@@ -69,10 +72,12 @@ export type CallResponse<A> =
     readonly damage?: Damage
   }
 
-/** Sent before a suspect call starts, and before it applies each log entry. */
+/** Sent before a suspect call starts, and before it applies each log entry. Also reports a suspended entry. */
 export interface Started {
   readonly started: number
   readonly entry: number
+  /** The error for which the entry is suspended. The call never ends. */
+  readonly corruption?: string
 }
 
 // Ctrl-C and systemd signal every process of a service. The node still needs its database to shut down gracefully.
@@ -94,6 +99,9 @@ const send = (messages: ReadonlyArray<CallResponse<unknown> | Started>): void =>
     sendOne("value" in each ? { ...each, value: RowBatches.split(each.id, each.value, sendOne) } : each)
   }
 }
+
+/** Blocks like an endless statement, so the watchdog keeps reporting the call and can kill the process. */
+const waitUntilKilled = (): void => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0)
 
 /** A call is slow if it takes this many nanoseconds. Responses are also buffered for at most this long. */
 const slowNanos = 1_000_000n
@@ -136,11 +144,16 @@ class Server {
   #damaged: { readonly thrown: string; readonly damage: Damage } | undefined
   #awaitsRestore = false
   #hasExternalWrite = false
+  readonly #role: Role
+  /** The last log entry that the current call has started to apply, or 0. */
+  #entry = 0
   #suspect: number | undefined
   #stamp: Stamp | undefined
 
   constructor(role: Role) {
+    this.#role = role
     const onEntry = (entry: number) => {
+      this.#entry = entry
       watchdog.setEntry(entry)
       if (this.#suspect !== undefined) send([{ started: this.#suspect, entry }])
     }
@@ -165,7 +178,12 @@ class Server {
       this.#suspect = call.isSuspect ? call.id : undefined
       if (call.isSuspect) send([...responses.splice(0), { started: call.id, entry: 0 }])
       watchdog.enter(call.id)
+      this.#entry = 0
       const response = this.#handle(call)
+      if (response !== undefined && "started" in response) {
+        send([...responses, response])
+        return waitUntilKilled()
+      }
       watchdog.leave()
       if (response !== undefined) responses.push(response)
       if (call.isRepeatable && !call.isSuspect && process.hrtime.bigint() - sentAt < slowNanos) continue
@@ -176,7 +194,7 @@ class Server {
   }
 
   /** Returns undefined if the response is asynchronous. */
-  #handle({ args, id, name }: CallRequest): CallResponse<unknown> | undefined {
+  #handle({ args, id, name }: CallRequest): CallResponse<unknown> | Started | undefined {
     if (this.#awaitsRestore && !beforeRestore.has(name)) return { id, thrown: awaitsRestore }
     if (name === "beginRestore") this.#awaitsRestore = false
     if (name === "discardDamaged") this.#broken = this.#damaged = undefined
@@ -199,10 +217,21 @@ class Server {
     } catch (error) {
       if (name === "apply") this.#broken = error
       if (error instanceof FileReplaced) return { id, thrown: error.message, damage: "replaced" }
-      return name === "apply" && isCorruption(error)
-        ? { id, thrown: error.message, damage: "corrupt" }
-        : failureOf(id, error)
+      return name === "apply" && isCorruption(error) ? this.#onCorruption(id, error) : failureOf(id, error)
     }
+  }
+
+  #onCorruption(id: number, error: Error): CallResponse<never> | Started {
+    try {
+      // A file that another process has overwritten can pass the integrity check.
+      if (this.#target instanceof Database) this.#target.checkFile()
+    } catch {
+      return { id, thrown: error.message, damage: "corrupt" }
+    }
+    const [entry, { file, skipped = [], suspendsAfter = Number.POSITIVE_INFINITY }] = [this.#entry, this.#role]
+    return entry > suspendsAfter && !skipped.includes(entry) && mayFailEverywhere(error, file, entry)
+      ? { started: id, entry, corruption: messageOf(error) }
+      : { id, thrown: error.message, damage: "corrupt" }
   }
 
   /** Returns whether there is an external write to report. */

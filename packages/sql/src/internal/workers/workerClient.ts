@@ -26,6 +26,8 @@ export interface Hooks {
   /** Called when a process has opened the database or failed to, and when the last call in flight has ended. */
   readonly onIdle?: () => void
   readonly onProgress?: (progress: Progress) => void
+  /** Called when the writer has suspended a log entry. */
+  readonly onSuspended?: (call: Started, corruption: string) => void
   /** Called when a process has exited, before its calls are sent again. */
   readonly onExit?: () => void
   /** Called when a call other than a statement crashes a second process. The hook must eventually call `restart`. */
@@ -163,7 +165,11 @@ export class WorkerClient {
 
   #receive(message: CallResponse<never> | Started): void {
     if (this.failure !== undefined) return
-    if ("started" in message) return void (this.#started = message)
+    if ("started" in message) {
+      if (message.corruption === undefined) this.#started = message
+      else this.#hooks.onSuspended?.(message, message.corruption)
+      return
+    }
     if (message.id === 0) {
       if ("thrown" in message) return this.stop({ thrown: message.thrown, isLocked: message.isLocked === true })
       this.isOpen = true

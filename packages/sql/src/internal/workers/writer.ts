@@ -83,6 +83,7 @@ export class Writer {
       writes: true,
       skipped: stuck.skipped,
       abandoned: stuck.abandoned,
+      suspendsAfter: stuck.suspendsAfter,
       applied: this.#applied
     })
     this.worker = new WorkerClient((events) => WorkerProcess.start(role(), events), {
@@ -90,6 +91,10 @@ export class Writer {
       onProgress: ({ entry, id, millis }) => {
         if (this.#isClosing && millis >= shutdownGrace) return this.worker.stop({ thrown: "the database is closed" })
         this.stuck.onProgress(id, entry, millis)
+        this.#onSlowEntry()
+      },
+      onSuspended: ({ entry, started }, corruption) => {
+        this.stuck.onSuspended(started, entry, corruption)
         this.#onSlowEntry()
       },
       onExit: () => {

@@ -62,8 +62,7 @@ export interface Options extends MarkOptions {
  * The interval between checks, in milliseconds. It starts short because most divergence comes with a new version and
  * shows immediately.
  */
-const minInterval = 10
-const maxInterval = 1000
+const [minInterval, maxInterval] = [10, 1000]
 
 /** The leader repeats an unanswered request after this many milliseconds, because a member may have been down. */
 const responseTimeout = 10_000
@@ -320,6 +319,12 @@ export class DivergenceCheck {
     })
   }
 
+  /** See `RepairControl`. Requests the hashes at the commit index, because a member cannot hash an earlier state. */
+  pollPeers(index: Index, commit = index, machine = sole): boolean {
+    this.send({ after: commit })
+    return 2 * this.hashes.countSince(machine, index, this.members) >= this.members.length
+  }
+
   /** Must be called when a correct state has replaced this node's diverged state. */
   forgetOwnHashes(): void {
     this.dropHashes()
@@ -564,12 +569,11 @@ export class DivergenceCheck {
     else if (after <= this.resolvedAt) return Effect.void
     if (members.some((member) => member !== id)) this.options.onPeerDiverged?.(machine)
     this.divergedAt = Math.max(this.divergedAt, after)
-    const isOwn = members.includes(id)
-    if (isOwn) {
+    if (members.includes(id)) {
       this.ownDivergedAt = Math.max(this.ownDivergedAt, after)
       this.setUnconfirmed(true)
+      if (this.ownDivergence?.majority === undefined) this.ownDivergence = divergence
     }
-    if (isOwn && this.ownDivergence?.majority === undefined) this.ownDivergence = divergence
     const about = members.join(", ")
     if (alarms.has("state", about)) return Effect.void
     alarms.raise("state", about, message)

@@ -68,6 +68,11 @@ export class MachineHashes {
     return machines.every((machine) => this.byMachine.get(machine)?.areEqual(index, ids) === true)
   }
 
+  /** The number of `ids` that have reported a hash of this state machine at or after `index`. */
+  countSince(machine: string, index: Index, ids: ReadonlyArray<NodeId>): number {
+    return ids.filter((id) => this.byMachine.get(machine)?.areEqual(index, [id]) === true).length
+  }
+
   hasQuorum(after: Index, membership: Membership): boolean {
     return this.all.some((hashes) => hashes.hasQuorum(after, membership))
   }

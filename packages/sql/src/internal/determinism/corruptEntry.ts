@@ -1,0 +1,42 @@
+/**
+ * Decides whether a log entry that fails with `SQLITE_CORRUPT` may fail on every member.
+ *
+ * SQLite can make an index disagree with its table on a healthy disk, for example if an indexed expression changes its
+ * value. A rebuild then reproduces the error, and members that all discard their files have no source to rebuild from.
+ * The writer therefore keeps its file and suspends such an entry: see `workers/stuckApply.ts`. The error never becomes
+ * the entry's outcome, because other members may have applied the entry.
+ */
+import { existsSync, readFileSync, writeFileSync } from "node:fs"
+import { DatabaseSync } from "node:sqlite"
+import { errcodeOf } from "../database/errcode.ts"
+import { busyTimeout, targetOf } from "../database/fileStore.ts"
+import { findCorruption } from "../files/integrity.ts"
+
+/** `SQLITE_CORRUPT`. */
+const corrupt = 11
+
+const isIntact = (file: string): boolean => {
+  const database = new DatabaseSync(file, { readOnly: true, timeout: busyTimeout })
+  try {
+    return findCorruption(database) === undefined
+  } finally {
+    database.close()
+  }
+}
+
+/**
+ * Returns true if the file passes the integrity check, or if the node has already rebuilt the file because of this
+ * entry or a later one. Otherwise records the entry's index, and the caller must rebuild the file.
+ */
+export const mayFailEverywhere = (error: Error, file: string, index: number): boolean => {
+  if ((errcodeOf(error) & 0xff) !== corrupt) return false
+  try {
+    // Losing this record costs only one more rebuild, so it needs no fsync.
+    const record = `${targetOf(file)}-raft-failed`
+    if (existsSync(record) && index <= Number(readFileSync(record, "utf8")) || isIntact(file)) return true
+    writeFileSync(record, String(index), { mode: 0o600 })
+  } catch {
+    // A file that cannot be checked is rebuilt.
+  }
+  return false
+}
