@@ -7,7 +7,7 @@ import { Executor } from "../src/internal/database/executor.ts"
 import { runTrial } from "../src/internal/database/trial.ts"
 import { encodeV2 } from "../src/internal/protocol/commandCodec.ts"
 import { command, OneDatabase, request, summarize } from "./OneDatabase.ts"
-import { startMember } from "./singleMember.ts"
+import { clientOf, serve, startMember } from "./singleMember.ts"
 import { temporaryDirectory } from "./temporaryDirectory.ts"
 
 describe.each([1, 2] as const)("at format version %i, an exhausted AUTOINCREMENT is the caller's error", (version) => {
@@ -117,3 +117,58 @@ it.each([`${largestRowId}`, "~(1 << 63)"])("a transaction does not report the ke
   assert.include(JSON.stringify(one.begin().execute(`INSERT INTO t VALUES (${key}), (5), (NULL)`)), "maximum row id")
   assert.property(one.begin().execute(`INSERT INTO t VALUES (${key})`), "rows")
 })
+
+const largeTable = ["CREATE TABLE t (id INTEGER PRIMARY KEY, n UNIQUE)", "INSERT INTO t VALUES (1 << 60, 9)"]
+
+it("no random row ID remains if generated row IDs reach the largest one, which is then replaced", () => {
+  const run = () =>
+    traceOf("REPLACE INTO t (n, m) VALUES (1, 0), (2, 0), (1, 0)", `INSERT INTO t VALUES (${largestRowId - 1n}, 9, 0)`)
+  assert.strictEqual(run(), run())
+})
+
+it.each([
+  ["REPLACE INTO main.T (n, ID) VALUES (1, 9_223_372_036_854_775_807), (1, NULL)"],
+  ["INSERT INTO t VALUES (~(1 << 63), 1), (NULL, 2), (5, 1) ON CONFLICT DO UPDATE SET id = 5"],
+  [
+    "INSERT INTO t SELECT ~(1 << 63), 1 UNION ALL SELECT NULL, 2",
+    "CREATE TRIGGER prune AFTER INSERT ON t BEGIN DELETE FROM t WHERE n = new.n - 1; END"
+  ],
+  [
+    "INSERT INTO o VALUES (63)",
+    "CREATE TABLE o (x)",
+    `CREATE TRIGGER leaks AFTER INSERT ON o BEGIN
+      INSERT INTO t VALUES (~(1 << new.x), 1), (NULL, 2); UPDATE o SET x = last_insert_rowid(); DELETE FROM t; END`
+  ]
+])("a trial finds the random row ID of %s", (sql, ...setup) => {
+  const one = new OneDatabase(undefined, 2)
+  one.run(...largeTable, ...setup)
+  assert.include(JSON.stringify(one.database.trial(command(request(sql)))), "maximum row id")
+})
+
+it.each([
+  "REPLACE INTO t VALUES (1, 1)",
+  "REPLACE INTO t (n) VALUES (1), (2)",
+  "INSERT INTO t VALUES (1, 1), (2, 2) ON CONFLICT DO UPDATE SET n = n + 1"
+])("%s needs only one trial", (sql) => {
+  const one = new OneDatabase(undefined, 2)
+  one.run(...largeTable)
+  assert.deepStrictEqual(one.database.trial(command(request(sql))), [sql])
+})
+
+it.live(
+  "no client can log a repeated statement that computes the largest row ID and replaces it",
+  () =>
+    Effect.gen(function*() {
+      const member = yield* startMember({ file: `${yield* temporaryDirectory}/app.db` })
+      yield* member.unsafe(largeTable.join(";"))
+      for (const sql of [member, yield* clientOf({ urls: [yield* serve(member)] })]) {
+        const alone = (bits: number) => sql`REPLACE INTO t VALUES (~(1 << ${bits}), 1), (NULL, 1)`
+        for (const write of [alone, (bits: number) => sql.withTransaction(alone(bits))]) {
+          yield* write(1)
+          assert.include((yield* Effect.flip(write(63))).message, "maximum row id")
+        }
+      }
+      assert.deepStrictEqual(yield* member`SELECT id - (1 << 60) FROM t ORDER BY id`.values, [[0], [1]])
+    }).pipe(Effect.scoped),
+  60_000
+)

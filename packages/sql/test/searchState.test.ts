@@ -15,20 +15,32 @@ const schema = [
   "CREATE VIRTUAL TABLE n USING fts5(a, locale=1)",
   "CREATE VIRTUAL TABLE old USING fts4(a)",
   "CREATE VIEW v AS SELECT n AS id, a FROM n",
-  "CREATE TRIGGER copies AFTER INSERT ON fires BEGIN INSERT INTO o SELECT n FROM n; END",
   "INSERT INTO n VALUES ('hello')"
 ]
 
+/** An older version may have accepted this trigger. */
+const copies = "CREATE TRIGGER copies AFTER INSERT ON fires BEGIN INSERT INTO o SELECT n FROM n; END"
+
 const execute = (sql: string, ...params: ReadonlyArray<string>) => {
   const one = new OneDatabase(undefined, 2)
-  one.run(...schema)
+  one.run(...schema, copies)
   return one.begin().execute(sql, ...params)
 }
 
 it.each<[string, ...Array<string>]>([
   ["INSERT INTO o SELECT N FROM n"],
   ["; SELECT id FROM v"],
-  ["INSERT INTO fires VALUES (1)"],
+  ["CREATE TRIGGER g AFTER INSERT ON fires BEGIN INSERT INTO o SELECT N FROM N; END"],
+  ["CREATE TRIGGER g AFTER UPDATE OF block ON blocks BEGIN INSERT INTO o SELECT id FROM v; END"],
+  ["CREATE TRIGGER g BEFORE DELETE ON fires BEGIN INSERT INTO o SELECT block FROM n_data; END"],
+  ["SELECT DISTINCT n FROM n ORDER BY 1"],
+  ["SELECT DISTINCT bm25(n), n FROM n('hello') ORDER BY 1, 2"],
+  ["SELECT a FROM n GROUP BY n"],
+  ["SELECT n FROM n ORDER BY a"],
+  ...["n", "a, n", "-n", "1 - n", "n - 1", "1 < n", "n < 1", "~n", "abs(n)", "sum(n)", "n IN o", "(SELECT n)"].map(
+    (value): [string] => [`SELECT ${value} FROM n('hello') GROUP BY bm25(n)`]
+  ),
+  ["SELECT a FROM n GROUP BY a HAVING n > count(*)"],
   ["CREATE TABLE c AS SELECT n FROM n('*reads')"],
   ["UPDATE n SET a = n"],
   ["DELETE FROM n WHERE n % 2"],
@@ -72,8 +84,22 @@ it.each([
   "UPDATE n SET a = fts5_locale('en', a)",
   "SELECT a FROM n WHERE n MATCH fts5_locale('en', 'hello') ORDER BY rank",
   "WITH hits AS MATERIALIZED (SELECT bm25(n) AS score FROM n('hello')) SELECT DISTINCT score FROM hits ORDER BY 1",
+  "SELECT DISTINCT bm25(n) FROM n('hello') ORDER BY 1 LIMIT 3",
+  "SELECT DISTINCT a, highlight(n, 0, '', '') FROM n('hello') ORDER BY 1, 2",
+  "INSERT INTO o SELECT DISTINCT round(bm25(n), 2) FROM n('hello') ORDER BY 1 DESC",
+  "SELECT DISTINCT bm25(n), x FROM n JOIN o ON o.rowid = n.rowid WHERE n MATCH 'hello' ORDER BY 1, 2",
+  "SELECT bm25(n), count(*) FROM n('hello') GROUP BY 1",
+  "CREATE TRIGGER g AFTER UPDATE ON o BEGIN UPDATE n SET a = new.x WHERE n MATCH old.x; END",
   "DROP TABLE n"
 ])("accepts %s", (sql) => assert.property(execute(sql), "rows"))
+
+it("rejects a write that fires an existing trigger, even after a statement that fails in the trial", () => {
+  const write = "INSERT INTO fires VALUES (1)"
+  assert.include(JSON.stringify(execute(write)), "different on each node")
+  const one = new OneDatabase(undefined, 2)
+  one.run(...schema, copies, "INSERT INTO blocks VALUES (1, 1)")
+  assert.property(one.database.trial(command(request("INSERT INTO blocks VALUES (1, 1)"), request(write))), "rejection")
+})
 
 it.live.each(["a file", ":memory:"])(
   "neither a member nor a remote client can store a cursor ID in %s",
@@ -120,7 +146,7 @@ it.each([
 ])("a trigger that passes fts5_locale() to a %s gives %s", (table, expected) => {
   const transaction = new OneDatabase(undefined, 2).begin()
   const trigger = "TRIGGER copies AFTER INSERT ON o BEGIN INSERT INTO n VALUES (fts5_locale('en', new.x)); END"
-  for (const each of ["TABLE o (x)", table, trigger]) assert.property(transaction.execute(`CREATE ${each}`), "rows")
+  for (const each of ["TABLE o (x)", trigger, table]) assert.property(transaction.execute(`CREATE ${each}`), "rows")
   assert.property(transaction.execute("INSERT INTO o VALUES ('a')"), expected)
 })
 

@@ -64,7 +64,10 @@ export interface Speculation {
   readonly replies: ReadonlyArray<Reply>
 }
 
-export type ExecuteResult = Executed & { readonly base: number } | Denied | { readonly conflict: string }
+/** With `needsTrial`, the transaction needs a trial before it is logged. See `semantics/transientRowIds.ts`. */
+export type ExecuteResult = Executed & { readonly base: number; readonly needsTrial?: true } | Denied | {
+  readonly conflict: string
+}
 
 /** The last applied command and the format version of a state. */
 export interface Described extends Position {
@@ -268,7 +271,7 @@ export class Database {
   /** Runs a trial only if the command has unchecked statements that could expose the per-connection state of FTS5. */
   checkFts5(command: Pick<Command, "ignoresForeignKeys" | "steps">): Denied | undefined {
     const needsTrial = command.steps.some(({ resultDigest, sql }) =>
-      resultDigest === undefined && (this.#executor.usesFts5 || /fts5/i.test(sql))
+      resultDigest === undefined && (this.#executor.connection.searchState.isInUse || /fts5/i.test(sql))
     )
     const result = needsTrial ? this.trial(command) : []
     return "rejection" in result ? result : undefined
@@ -315,7 +318,8 @@ export class Database {
     try {
       const executed = this.#executor.execute(transaction, request)
       if ("rejection" in executed) return executed
-      return { ...executed, base: transaction.readsInternals ? 0 : transaction.base }
+      const needsTrial = (this.#executor.connection.tablesToProbe(request.sql)?.length ?? 0) > 0
+      return { ...executed, base: transaction.readsInternals ? 0 : transaction.base, ...needsTrial && { needsTrial } }
     } catch (error) {
       return conflictOf(error)
     }

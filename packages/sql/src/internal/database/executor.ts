@@ -167,9 +167,9 @@ export class Executor {
     return this.#connection.version
   }
 
-  /** Whether the schema has anything that `determinism/searchState.ts` checks. */
-  get usesFts5(): boolean {
-    return this.#connection.searchState.isInUse
+  /** The write connection, for the checks that precede logging. */
+  get connection(): SqliteConnection {
+    return this.#connection
   }
 
   get #isTransaction(): boolean {

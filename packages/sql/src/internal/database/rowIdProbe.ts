@@ -1,13 +1,17 @@
-/** Finds out whether a command that failed with `SQLITE_FULL` has used an `AUTOINCREMENT` key near the limit. */
+/** Runs statements again with temporary triggers, which see the row IDs that a statement stores only briefly. */
 import { ownTable } from "../determinism/authorizer.ts"
 import type { Step } from "../protocol/statement.ts"
 import { limitQueries, nearLimit } from "../semantics/autoincrement.ts"
+import type { TableFacts } from "../semantics/schemaCache.ts"
 import { quote } from "./catalog.ts"
 import type { SqliteConnection } from "./sqliteConnection.ts"
 
 const marker = `${ownTable}_row_id_limit`
 
-/** Runs the statements with triggers that abort at the first such key. The caller must roll back the transaction. */
+/**
+ * Whether statements that failed with `SQLITE_FULL` use an `AUTOINCREMENT` key near the limit. The caller must roll
+ * back the transaction.
+ */
 export const reachesRowIdLimit = (connection: SqliteConnection, steps: ReadonlyArray<Step>): boolean => {
   const { database } = connection
   let [created, dropped] = [0, 0]
@@ -29,4 +33,25 @@ export const reachesRowIdLimit = (connection: SqliteConnection, steps: ReadonlyA
     if (connection.kindOf(step.sql) === "schema") watchTables()
   }
   return false
+}
+
+/**
+ * Runs a statement with triggers that abort if one of `tables` needs a new row ID while it contains the largest one. If
+ * they do not abort, the statement's changes stay in the transaction, which the caller must roll back.
+ */
+export const drawsRandomRowId = (
+  connection: SqliteConnection,
+  step: Step,
+  tables: ReadonlyArray<TableFacts>
+): boolean => {
+  const { database } = connection
+  const watched = tables.flatMap(({ name, rowIds }) => rowIds.map((queries) => ({ name, ...queries })))
+  // In a BEFORE trigger, a row ID that SQLite has yet to choose is -1.
+  watched.forEach(({ column, hasLargest, name }, at) =>
+    connection.createProbe(`${marker}_${at} BEFORE INSERT ON main.${quote(name)}
+      WHEN new.${column} = -1 AND EXISTS (${hasLargest}) BEGIN SELECT RAISE(ROLLBACK, '${marker}'); END`)
+  )
+  const outcome = connection.run(step, "log")
+  watched.forEach((_, at) => database.exec(`DROP TRIGGER IF EXISTS temp.${marker}_${at}`))
+  return "rejection" in outcome && outcome.rejection.message === marker
 }

@@ -17,8 +17,9 @@ import { kindAt, type StatementKind } from "../parsing/statementKind.ts"
 import type { FormatVersion, Outcome, Rejection, Request, Row, Value } from "../protocol/statement.ts"
 import { LoggedStatements } from "../semantics/loggedStatements.ts"
 import { OpenedIndexes } from "../semantics/openedIndexes.ts"
-import { SchemaCache } from "../semantics/schemaCache.ts"
+import { SchemaCache, type TableFacts } from "../semantics/schemaCache.ts"
 import { isExplain, rejectText } from "../semantics/textRules.ts"
+import * as TransientRowIds from "../semantics/transientRowIds.ts"
 import { definitions, hasContentOption, hasStatistics, quote, virtualTables } from "./catalog.ts"
 import { storedVersion, upgradeContent } from "./formatVersion.ts"
 import { PreparedStatement } from "./preparedStatement.ts"
@@ -68,6 +69,8 @@ export class SqliteConnection {
   #denial: string | undefined
   /** The running statement. Anything that SQLite compiles meanwhile usually comes from a virtual table module. */
   #running: PreparedStatement | undefined
+  /** The statement of the last `run`, if it has compiled. */
+  #last: PreparedStatement | undefined
   /** Whether the running statement could exhaust an `AUTOINCREMENT` table. */
   #isNearRowIdLimit = never
   /** Whether the current command is known to reach the row ID limit. See `rowIdProbe.ts`. */
@@ -251,6 +254,12 @@ export class SqliteConnection {
     this.#hasChangedPlans = this.#hasSetOption = false
   }
 
+  /** Creates a trigger that the caller will roll back. `restorePlans` then discards whatever was compiled with it. */
+  createProbe(definition: string): void {
+    this.#hasChangedPlans = true
+    this.database.exec(`CREATE TEMP TRIGGER ${definition}`)
+  }
+
   /** Runs an internal query. */
   rowsOf(sql: string): ReadonlyArray<Readonly<Record<string, Value>>> {
     return this.database.prepare(sql).all()
@@ -283,6 +292,7 @@ export class SqliteConnection {
    */
   run(request: Request, source: "log" | "query", isAlone = false): Outcome {
     const { sql } = request
+    this.#last = undefined
     if (source === "query") {
       return this.#query(new TimeAndSeed(request), () => this.#start(request, source, true).execute(request, true))
     }
@@ -306,6 +316,25 @@ export class SqliteConnection {
     return outcome
   }
 
+  /**
+   * The tables in which the statement that has just run may have drawn a random row ID unnoticed. Undefined if no
+   * parameters or rows could make it do so.
+   */
+  tablesToProbe(sql: string): ReadonlyArray<TableFacts> | undefined {
+    const last = this.#last
+    if (last?.kind !== "change" || !this.database.isTransaction) return undefined
+    const { mayLeak, tables } = last.transientRowIds ??= TransientRowIds.find(
+      this.#internal,
+      this.schema,
+      sql,
+      last.access
+    )
+    if (tables.length === 0) return undefined
+    return tables.filter(({ rowIds }) =>
+      mayLeak || rowIds.some(({ hasLarge }) => this.#internal.rows(hasLarge).length > 0)
+    )
+  }
+
   /** Prepares a statement and marks it as running. */
   #start(request: Request, source: "log" | "query", isAlone: boolean, isCached = true): PreparedStatement {
     const prepared = this.#prepare(request.sql, source, isCached)
@@ -324,7 +353,7 @@ export class SqliteConnection {
       const counters = this.schema.nearRowIdLimit(prepared.access.inserted)
       this.#isNearRowIdLimit = () => counters.some((isNear) => isNear || this.reachesRowIdLimit)
     }
-    this.#running = prepared
+    this.#running = this.#last = prepared
     return prepared
   }
 

@@ -12,6 +12,11 @@ export class StatementAccess {
   /** The tables in which the statement may insert rows (`inserted`), or insert or update rows (`filled`). */
   readonly inserted = new Set<string>()
   readonly filled = new Set<string>()
+  readonly deleted = new Set<string>()
+  /** The columns that it may update, as `table.column` with the column in lower case. */
+  readonly updated = new Set<string>()
+  /** The triggers through which it may write. */
+  readonly triggers = new Set<string>()
   readonly created = new Set<string>()
   readonly altered = new Set<string>()
   /** The functions that it calls, including those of its triggers and views. */
@@ -31,6 +36,9 @@ export class StatementAccess {
       case SQLITE_UPDATE:
       case SQLITE_DELETE:
         this.hasOtherWrites ||= action !== SQLITE_INSERT || trigger !== null
+        if (trigger !== null) this.triggers.add(trigger)
+        if (action === SQLITE_DELETE) this.deleted.add(name)
+        if (action === SQLITE_UPDATE) this.updated.add(`${name}.${second?.toLowerCase()}`)
         return this.#recordWrite(action, name)
       case constants.SQLITE_READ:
         this.readsInternals ||= internalTable.test(name)

@@ -1,18 +1,39 @@
 /** Runs a command that is not in the log yet and rolls it back, to test whether it terminates and may be logged. */
 import type { DatabaseSync } from "node:sqlite"
+import { denied } from "../determinism/errorClassification.ts"
 import { kindOf } from "../parsing/statementKind.ts"
 import { tokenize } from "../parsing/tokenizer.ts"
-import type { Command } from "../protocol/statement.ts"
+import type { Command, Step } from "../protocol/statement.ts"
 import { computesKeys } from "../semantics/autoincrement.ts"
+import type { TableFacts } from "../semantics/schemaCache.ts"
+import { randomRowIdDenial } from "../semantics/sqliteRandomness.ts"
 import { bytecodeOf, hasBoundedPlan } from "./boundedPlan.ts"
 import type { Denied, Executor } from "./executor.ts"
 import { OpenTransaction } from "./openTransaction.ts"
+import { drawsRandomRowId } from "./rowIdProbe.ts"
 
 /** A statement whose trial takes at least this many nanoseconds gets a trial on every call. */
 const maxProvenNanos = 100_000_000n
 
 const isExplainable = (sql: string): boolean =>
   ["change", "read"].includes(kindOf(sql)) && !["pragma", "explain", ";"].includes(tokenize(sql).next().value ?? "")
+
+/** Runs a trial's statements again, and watches the given tables during each statement. */
+const probeRowIds = (
+  executor: Executor,
+  { base, ignoresForeignKeys }: OpenTransaction,
+  probes: ReadonlyArray<readonly [Step, ReadonlyArray<TableFacts>]>
+): string | undefined => {
+  const needed = probes.slice(0, probes.findLastIndex(([, tables]) => tables.length > 0) + 1)
+  if (needed.length === 0) return undefined
+  executor.resume(new OpenTransaction({ steps: [], base, ignoresForeignKeys }))
+  const { connection } = executor
+  return needed.some(([step, tables]) =>
+      connection.database.isTransaction && drawsRandomRowId(connection, step, tables)
+    )
+    ? randomRowIdDenial
+    : undefined
+}
 
 /** Returns the SQL strings that need no further trial: they were fast, and no parameter can make them endless. */
 export const runTrial = (
@@ -22,18 +43,28 @@ export const runTrial = (
 ): ReadonlyArray<string> | Denied => {
   const transaction = new OpenTransaction({ steps: [], base: executor.appliedIndex.index, ignoresForeignKeys })
   const fast = new Set<string>()
+  const probes: Array<readonly [Step, ReadonlyArray<TableFacts>]> = []
   try {
     for (const step of steps) {
       const start = process.hrtime.bigint()
       const executed = executor.execute(transaction, step)
       if ("rejection" in executed) return executed
       const { hasEnded, outcome, resultDigest } = executed
+      const tables = executor.connection.tablesToProbe(step.sql)
+      const isCaught = "rejection" in outcome && outcome.rejection.message === randomRowIdDenial
+      probes.push([step, isCaught ? [] : tables ?? []])
       // The logged command would fail at the same statement.
       const fails = step.resultDigest === undefined ? "rejection" in outcome : resultDigest !== step.resultDigest
       if (fails || hasEnded) break
       // A statement whose error the client has handled may not even compile.
-      if ("rows" in outcome && process.hrtime.bigint() - start < maxProvenNanos) fast.add(step.sql)
+      if ("rows" in outcome && tables === undefined && process.hrtime.bigint() - start < maxProvenNanos) {
+        fast.add(step.sql)
+      }
     }
+    // After another write, the logged command may get past the statement that has failed here.
+    const remaining = steps.slice(probes.length).map((step) => executor.connection.searchState.denialOf(step))
+    const denial = remaining.find((each) => each !== undefined) ?? probeRowIds(executor, transaction, probes)
+    if (denial !== undefined) return { rejection: denied(denial) }
   } finally {
     executor.rollBack()
   }

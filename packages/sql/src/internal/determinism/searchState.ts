@@ -11,6 +11,8 @@ import type { Request, Value } from "../protocol/statement.ts"
 import { isTableFromQuery } from "../semantics/dateExpressions.ts"
 import { mayBeLocal } from "./errorClassification.ts"
 import { type Bytecode, callsLocale, exposesLocale, localeDenial, subprogramAt } from "./searchLocale.ts"
+import { withTrigger } from "./triggerSandbox.ts"
+import { isUnused } from "./unusedColumn.ts"
 
 interface Verdict {
   readonly denial?: string
@@ -38,14 +40,15 @@ const usesAsValue = (program: Bytecode, sample: Bytecode): boolean => {
   const tableOfCursor = new Map<unknown, unknown>()
   /** The registers that hold the column and have not been passed to an auxiliary function yet. */
   const pending = new Set<unknown>()
-  for (const { opcode, p1, p2, p3, p4, p5 } of program) {
+  for (const [at, { addr, opcode, p1, p2, p3, p4, p5 }] of program.entries()) {
     if (opcode === "VOpen") tableOfCursor.set(p1, p4)
     if (opcode === "Function" && auxiliary.test(String(p4))) pending.delete(p2)
     // SQLite calls `match` only where it cannot use the index. That call fails whatever the value is.
     if (opcode === "Function" && p4 === "match(2)") pending.delete(Number(p2) + 1)
     if (opcode !== "VColumn") continue
     if (pending.has(p3)) return true
-    if (tableOfCursor.get(p1) === table && p2 === column && p5 !== unchanged) pending.add(p3)
+    const isHidden = tableOfCursor.get(p1) === table && p2 === column && p5 !== unchanged
+    if (isHidden && !isUnused(subprogramAt(program, at), Number(addr))) pending.add(p3)
   }
   return pending.size > 0
 }
@@ -112,10 +115,10 @@ export class SearchState {
   #inspect(sql: string): Verdict {
     const tokens = tokensOf(sql)
     const text = textOf(sql, tokens)
+    if (tokens[0]?.word === "create" && tokens[1]?.word === "trigger") return this.#inspectTrigger(text)
     // SQLite runs some pragmas while it compiles them.
     if (tokens[0]?.word === "pragma" || kindOf(text) === "schema" && !isTableFromQuery(tokens)) {
-      // A trigger is checked as part of each statement that fires it.
-      return callsLocale(sql) && tokens[1]?.word !== "trigger" ? { denial: localeDenial } : {}
+      return callsLocale(sql) ? { denial: localeDenial } : {}
     }
     const program = this.#explain(text)
     if (kindOf(text) !== "read") this.explained = { callsChanges: program.some(({ p4 }) => p4 === "changes(0)") }
@@ -129,7 +132,7 @@ export class SearchState {
       if (readsColumns && usesAsValue(program, sampleOf(name))) {
         return {
           denial: `the hidden column ${name} is different on each node: use it only with MATCH, `
-            + "or with a function such as bm25 in a query without GROUP BY, DISTINCT or window functions"
+            + "or with a function such as bm25 in a query without GROUP BY or window functions"
         }
       }
       // After a `rebuild`, the stored index contains a configuration cookie that depends on the connection.
@@ -137,6 +140,14 @@ export class SearchState {
     }
     const callsAuxiliary = program.some(({ opcode, p4 }) => opcode === "Function" && auxiliary.test(String(p4)))
     return callsAuxiliary && program.some(({ p4 }) => isDebugQuery(p4)) ? { denial: debugDenial } : { callsAuxiliary }
+  }
+
+  /** A write that passed its check before the trigger existed may follow the trigger in the log, and fire it. */
+  #inspectTrigger(sql: string): Verdict {
+    return withTrigger(this.#database, sql, (sandbox, writes) => {
+      const state = new SearchState(sandbox)
+      return writes.map((write) => state.#inspect(write)).find(({ denial }) => denial !== undefined) ?? {}
+    })
   }
 
   /** A statement that does not compile has no bytecode, and reports its error when it runs. */

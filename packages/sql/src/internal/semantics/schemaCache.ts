@@ -2,7 +2,7 @@
 import { foldCase, largestRowId, quote } from "../database/catalog.ts"
 import { textOf, tokensOf, unquoted } from "../parsing/scanner.ts"
 import type { Value } from "../protocol/statement.ts"
-import { limitQueries } from "./autoincrement.ts"
+import { limitQueries, nearLimit } from "./autoincrement.ts"
 import { dateCalls, rowExpressions } from "./dateExpressions.ts"
 
 /** Runs internal SQL, which the authorizer does not restrict. */
@@ -17,10 +17,14 @@ export const largeRowId = 2n ** 32n
 
 /** Queries on the row IDs of a table. */
 export interface RowIdQueries {
+  /** A name of the row ID that no other column hides. */
+  readonly column: string
   /** Returns a row if the table contains the largest row ID. */
   readonly hasLargest: string
   /** Returns a row if the table contains a row ID of at least `largeRowId`. */
   readonly hasLarge: string
+  /** Returns a row if generated row IDs could reach the largest one. */
+  readonly hasNearLimit: string
   readonly checksum: string
 }
 
@@ -40,8 +44,10 @@ export interface TableFacts {
 }
 
 const rowIdQueries = (table: string, column: string): RowIdQueries => ({
+  column,
   hasLargest: `SELECT 1 FROM main.${quote(table)} WHERE ${column} = ${largestRowId}`,
   hasLarge: `SELECT 1 FROM main.${quote(table)} WHERE ${column} >= ${largeRowId} LIMIT 1`,
+  hasNearLimit: `SELECT 1 FROM main.${quote(table)} WHERE ${column} >= ${nearLimit} LIMIT 1`,
   checksum: `SELECT total(${column} & 0xffffff) AS low, total((${column} >> 24) & 0xffffff) AS high
     FROM main.${quote(table)}`
 })

@@ -18,7 +18,8 @@ export const checksumOfRowIds = ({ rows }: Internal, tables: ReadonlyArray<RowId
 /**
  * Call this before a write. After the write, the returned function lists the tables that may have got a random row ID.
  * A write can insert the largest row ID and remove it again. That is suspected if a table gets its first large row ID,
- * or if it has a large row ID and the request contains a number near the largest one.
+ * or if it has a large row ID and either the table or the request contains a number near the largest one.
+ * `transientRowIds.ts` covers computed row IDs.
  */
 export const watchRowIds = (
   internal: Internal,
@@ -27,11 +28,13 @@ export const watchRowIds = (
   const { mayRemoveRows, request, rowIds } = write
   const findLarge = () => rowIds.filter(({ hasLarge }) => internal.rows(hasLarge).length > 0)
   const before = mayRemoveRows ? findLarge() : []
-  if (hasLargestRowId(internal, before)) return () => rowIds
+  const nearLimit = before.filter(({ hasNearLimit }) => internal.rows(hasNearLimit).length > 0)
+  if (hasLargestRowId(internal, nearLimit)) return () => rowIds
   return () => {
     const after = findLarge()
     if (hasLargestRowId(internal, after)) return rowIds
-    return mayRemoveRows ? after.filter((table) => !before.includes(table) || mentionsLimit(request)) : []
+    if (!mayRemoveRows) return []
+    return after.filter((table) => !before.includes(table) || nearLimit.includes(table) || mentionsLimit(request))
   }
 }
 

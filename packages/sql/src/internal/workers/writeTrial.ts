@@ -17,6 +17,7 @@ import type { Writer } from "./writer.ts"
 /** Adds trials to a member's backend. */
 export const withTrials = (backend: Backend, writer: Pick<Writer, "call" | "proven" | "whyBlocked">): Backend => {
   const needsTrial = (command: Command): boolean => {
+    if (command instanceof Transaction && command.needsTrial) return true
     const executed = new Set(command instanceof Transaction ? command.executed : undefined)
     return command.steps.some((step) => !executed.has(step) && !writer.proven.has(step.sql))
   }
