@@ -24,13 +24,14 @@ export class Permit {
     })
   }
 
-  readonly #release = (): undefined => {
+  readonly #release = (): Effect.Effect<unknown> | undefined => {
     const [next] = this.#waiters
     if (next === undefined) {
       this.#isHeld = false
-      return
+      return undefined
     }
     this.#waiters.delete(next)
-    next.openUnsafe()
+    // `openUnsafe` would resume the waiter on this stack, which a long queue overflows.
+    return next.open
   }
 }
