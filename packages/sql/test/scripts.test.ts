@@ -173,15 +173,14 @@ it.live("a string ends at its first NUL, as in SQLite", () =>
     })
   ))
 
-it.live("a migration that adds a foreign key with a default is told to use withoutForeignKeys, which works", () =>
+it.live("a migration that adds a foreign key with a default runs as written", () =>
   withSql((sql) =>
     Effect.gen(function*() {
       yield* sql.unsafe("CREATE TABLE t (id INTEGER PRIMARY KEY); INSERT INTO t VALUES (1)")
       const file =
         "PRAGMA foreign_keys = OFF; ALTER TABLE t ADD COLUMN up DEFAULT 1 REFERENCES t; PRAGMA foreign_keys = ON"
       const migrate = Migrator.make({})({ loader: Migrator.fromRecord({ "1_up": sql.unsafe(file) }) })
-      assert.include((yield* Effect.flip(sql.withTransaction(sql.unsafe(file)))).message, "Sql.withoutForeignKeys")
-      yield* Sql.withoutForeignKeys(migrate)
+      yield* migrate
       assert.deepStrictEqual(yield* sql`SELECT * FROM t`.values, [[1, 1]])
     })
   ))

@@ -97,7 +97,8 @@ it.effect("invalid commands bypass the pipeline, and there is no sample directly
     const snapshot = Buffer.concat(yield* Stream.runCollect(yield* machine.snapshot))
     yield* machine.restore(Stream.succeed(snapshot))
     assert.isUndefined(machine.keep?.())
-    assert.deepStrictEqual(replaced, ["database", "effect_raft", "t"])
+    // `CREATE TABLE` reports the first name, and the restore reports the rest.
+    assert.deepStrictEqual(replaced, ["t", "database", "effect_raft", "t"])
   }))
 
 it.effect("a Pending reply has its predecessor's index, and the first command after a restore is not pipelined", () =>

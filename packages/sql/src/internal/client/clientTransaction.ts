@@ -13,6 +13,9 @@ import type { Request, ResultSet } from "../protocol/statement.ts"
 import { Permit } from "../transactions/permit.ts"
 import type { Backend, Failure, Transaction } from "./backend.ts"
 import * as Errors from "./errors.ts"
+import * as KeylessRetry from "./keylessRetry.ts"
+import { KeyPragmas } from "./keyPragmas.ts"
+import type { Enclosing } from "./scriptTransactions.ts"
 
 export class ClientTransaction {
   readonly state: Transaction
@@ -21,10 +24,20 @@ export class ClientTransaction {
   #isClosed = false
   /** Why a savepoint could not be rolled back or released. The transaction then cannot commit. */
   #aborted: Cause.Cause<SqlError.SqlError> | undefined
+  /** Whether a retry without foreign keys could avoid a statement's error. See `keylessRetry.ts`. */
+  needsKeylessRetry = false
+  /** In such a retry, the pragmas after the first `#observed` steps. */
+  readonly #pragmas: KeyPragmas | undefined
+  #observed = 0
 
-  constructor(backend: Backend, state: Transaction) {
+  constructor(backend: Backend, state: Transaction, isKeylessRetry = false) {
     this.#backend = backend
     this.state = state
+    this.#pragmas = isKeylessRetry ? new KeyPragmas() : undefined
+  }
+
+  get enclosing(): Enclosing {
+    return { earlier: () => this.state.steps, ignoresForeignKeys: this.state.ignoresForeignKeys }
   }
 
   /**
@@ -75,6 +88,8 @@ export class ClientTransaction {
       return hasFailed && steps.length > 0 ? this.#check(options) : Effect.void
     })
     const commit = this.#whileOpen(() => {
+      // A commit that fails may still take effect, so only a conflict may be retried from here on.
+      this.needsKeylessRetry = false
       this.#isClosed = true
       const { steps } = this.state
       if (steps.length === 0) return Effect.void
@@ -109,13 +124,35 @@ export class ClientTransaction {
   }
 
   #execute(request: Request): Effect.Effect<ResultSet, SqlError.SqlError> {
+    const pragmas = this.#pragmas
+    if (pragmas === undefined) return this.#send(request)
+    return Effect.suspend(() => {
+      for (const step of this.state.steps.slice(this.#observed)) pragmas.observe(step)
+      this.#observed = this.state.steps.length
+      if (!pragmas.enforces(request.sql)) return this.#send(request)
+      // The query is part of the transaction, so the commit validates its result.
+      const sql = KeylessRetry.keysAffecting(request.sql)
+      return Effect.flatMap(
+        this.#send({ ...request, sql, params: [], form: "values", seed: `${request.seed}.keys` }),
+        ({ rows }) =>
+          rows.length === 0 ? this.#send(request) : Effect.onError(Errors.invalid(KeylessRetry.needsKeys), this.#abort)
+      )
+    })
+  }
+
+  #send(request: Request): Effect.Effect<ResultSet, SqlError.SqlError> {
     return this.#whileOpen(() => {
       // The backend may have registered the transaction again after `close`.
       const executed = Effect.onExitPrimitive(
         this.#backend.execute(this.state, request),
         () => this.#isClosed ? this.close() : undefined
       )
-      return Effect.flatMap(Effect.catch(executed, this.#fail), Errors.resultSetOf)
+      return Effect.flatMap(Effect.catch(executed, this.#fail), (outcome) => {
+        if ("rejection" in outcome && KeylessRetry.isEmulationLimit(outcome.rejection)) {
+          this.needsKeylessRetry ||= !this.state.ignoresForeignKeys && new KeyPragmas(this.state.steps).wasOff
+        }
+        return Errors.resultSetOf(outcome)
+      })
     })
   }
 

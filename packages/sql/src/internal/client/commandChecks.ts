@@ -16,6 +16,7 @@ import type { Command, Rejection, Reply, Step } from "../protocol/statement.ts"
 import { forbidden } from "../remote/authorization.ts"
 import { cascades } from "../semantics/foreignKeys.ts"
 import { isDropTable } from "../semantics/textRules.ts"
+import { foreignKeyFailed } from "./errors.ts"
 import { keysSetBy } from "./expandSql.ts"
 
 /** The authorizer sees neither the parent of a foreign key nor a table's new name. */
@@ -39,9 +40,6 @@ export const rejectionOf = ({ steps }: Command): Rejection | undefined => {
 /** The comments that identify the assertions in a conflict. */
 const [violationTag, nameTag] = [`/* ${ownTable}: violation */`, `/* ${ownTable}: name */`]
 
-/** `SQLITE_CONSTRAINT_FOREIGNKEY`. */
-const foreignKeyFailed = 787
-
 const errors = new Map<string, Rejection>([
   [violationTag, {
     errcode: foreignKeyFailed,
@@ -62,7 +60,7 @@ const hasWord = (sql: string, ...words: ReadonlyArray<string>): boolean => {
 }
 
 /** The table of an `INSERT` without a conflict clause or an update, if its name is simple and unqualified. */
-const plainInsertTarget = (sql: string): string | undefined => {
+export const plainInsertTarget = (sql: string): string | undefined => {
   const [first, second, table, next] = scan(sql)
   if (first?.word !== "insert" || second?.word !== "into" || table === undefined || next === undefined) return undefined
   const isPlain = /^[\w"`[\]]+$/.test(textOf(sql, [table])) && next.word !== "." && !hasWord(sql, "update")
@@ -73,7 +71,7 @@ const plainInsertTarget = (sql: string): string | undefined => {
  * Builds a SQL condition. It is true if a plain insert into one of `tables` may change other rows, or if a
  * `sqlite_schema` row of those tables satisfies `alternative`.
  */
-const hasSideEffects = (
+export const hasSideEffects = (
   tables: Iterable<string>,
   alternative = "0"
 ): string => `EXISTS (SELECT 1 FROM sqlite_schema WHERE lower(tbl_name) IN ('${[...tables].join("', '")}')

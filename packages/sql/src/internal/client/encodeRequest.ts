@@ -8,12 +8,14 @@ import type { Form, Request, Value } from "../protocol/statement.ts"
 import { overrideIn } from "../workers/statementTimeout.ts"
 import { fail } from "./errors.ts"
 import { expand } from "./expandSql.ts"
+import type { Enclosing } from "./scriptTransactions.ts"
 
 /** Returns one request for each statement in the SQL, and at least one. */
 export type MakeRequests = (
   sql: string,
   params: ReadonlyArray<unknown>,
-  form: Form
+  form: Form,
+  enclosing?: Enclosing
 ) => Effect.Effect<ReadonlyArray<Request>, SqlError.SqlError>
 
 const [minInteger, maxInteger] = [-(2n ** 63n), 2n ** 63n - 1n]
@@ -40,11 +42,11 @@ const reject = (message: string, cause: unknown) =>
 /** Seeds are unique: each combines a random client ID with a counter. */
 export const make: Effect.Effect<MakeRequests> = Effect.map(Turns.drawTicket, (name) => {
   let count = 0
-  return (text, all, form) =>
+  return (text, all, form, enclosing) =>
     Effect.withFiber((fiber) => {
       // An invalid timeout must throw before anything is sent.
       overrideIn(fiber)
-      const statements = expand(text, all)
+      const statements = expand(text, all, enclosing)
       if (typeof statements === "string") return reject(statements, all)
       const at = fiber.getRef(Clock.Clock).currentTimeMillisUnsafe()
       const bigints = fiber.getRef(SqlClient.SafeIntegers)

@@ -37,9 +37,9 @@ export interface Options {
 
 /**
  * The mode of the next transaction. Other drivers ignore it. An `interactive` transaction is driven from outside its
- * effect, so it cannot be retried.
+ * effect, so it cannot be retried. For `keylessRetry`, see `keylessRetry.ts`.
  */
-export type Purpose = "ordinary" | "readOnly" | "withoutForeignKeys" | "interactive"
+export type Purpose = "ordinary" | "readOnly" | "withoutForeignKeys" | "interactive" | "keylessRetry"
 
 export const CurrentPurpose = Context.Reference<Purpose>("@effect-raft/sql/CurrentPurpose", {
   defaultValue: () => "ordinary"
@@ -87,6 +87,23 @@ const validateOnFailure = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effe
       return yield* Effect.failCause(cause)
     }))
 
+/** Retries a failed transaction once without foreign keys, if one of its statements needs that. */
+const withKeylessRetry =
+  (run: SqlClient.SqlClient["withTransaction"]) =>
+  <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E | SqlError.SqlError, R> => {
+    let last: ConflictRetry.Attempt | undefined
+    const observed = Effect.flatMap(ConflictRetry.CurrentAttempt, (attempt) => {
+      last = attempt
+      return effect
+    })
+    return Effect.catchCause(run(observed), (cause) => {
+      const mayRetry = last?.isLast !== true && !Cause.hasInterrupts(cause)
+      if (!mayRetry || last?.transaction?.needsKeylessRetry !== true) return Effect.failCause(cause)
+      const retry = run(Effect.provideService(effect, CurrentPurpose, "ordinary"))
+      return Effect.provideService(retry, CurrentPurpose, "keylessRetry")
+    })
+  }
+
 export const make = Effect.fnUntraced(function*(backend: Backend, options: Options) {
   const { transformQueryNames, transformResultNames } = options
   const makeRequests = yield* EncodeRequest.make
@@ -110,7 +127,8 @@ export const make = Effect.fnUntraced(function*(backend: Backend, options: Optio
     if (purpose === "interactive") ConflictRetry.reserveInstead(attempt)
     const transaction = new ClientTransaction(
       backend,
-      new Transaction(purpose === "withoutForeignKeys", attempt.contention)
+      new Transaction(purpose === "withoutForeignKeys" || purpose === "keylessRetry", attempt.contention),
+      purpose === "keylessRetry"
     )
     attempt.transaction = transaction
     const connection = connectTo(transaction)
@@ -143,17 +161,15 @@ export const make = Effect.fnUntraced(function*(backend: Backend, options: Optio
   })
 
   const { transactionService, withTransaction } = client
-  const withRetries = ConflictRetry.make(
-    options.retries ?? options.repeats ?? 20,
-    yield* Turns.drawTicket,
-    backend.release
-  )
+  const retries = options.retries ?? options.repeats ?? 20
+  const withRetries = ConflictRetry.make(retries, yield* Turns.drawTicket, backend.release)
+  const run = <A, E, R>(effect: Effect.Effect<A, E, R>) => withRetries(withTransaction(validateOnFailure(effect)))
+  const outermost = retries > 0 ? withKeylessRetry(run) : run
   return Object.assign(client, {
     withTransaction: <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E | SqlError.SqlError, R> =>
       Effect.flatMap(
         Effect.serviceOption(transactionService),
-        (outer) =>
-          Option.isSome(outer) ? withTransaction(effect) : withRetries(withTransaction(validateOnFailure(effect)))
+        (outer) => Option.isSome(outer) ? withTransaction(effect) : outermost(effect)
       )
   })
 })

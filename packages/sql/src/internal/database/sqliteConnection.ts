@@ -338,13 +338,14 @@ export class SqliteConnection {
   /** Prepares a statement and marks it as running. */
   #start(request: Request, source: "log" | "query", isAlone: boolean, isCached = true): PreparedStatement {
     const prepared = this.#prepare(request.sql, source, isCached)
-    const { altered, previousStatementFunction, tables } = prepared.access
+    const { altered, named, previousStatementFunction, tables } = prepared.access
     if (isAlone && previousStatementFunction !== undefined) {
       throw new Error(
         `${previousStatementFunction}() works only within a transaction or a batch: use RETURNING or .raw`
       )
     }
     for (const table of tables) this.touched.add(table)
+    for (const table of named) this.touched.add(table)
     for (const table of altered) this.touched.add(table)
     if (prepared.access.readsInternals) this.internalReads++
     if (prepared.changesPlans && source === "log") this.#hasChangedPlans = true
@@ -466,6 +467,7 @@ export class SqliteConnection {
 
   #compile(sql: string, kind: StatementKind): PreparedStatement {
     const access = new StatementAccess()
+    if (kind === "schema") access.recordRename(sql)
     this.#compiling = access
     try {
       return new PreparedStatement(this.database.prepare(sql), kind, access)

@@ -1,6 +1,7 @@
 /** What a statement accesses, as SQLite reports it to the authorizer while compiling the statement. */
 import { constants } from "node:sqlite"
 import { type Action, ownTable } from "../determinism/authorizer.ts"
+import { textOf, tokensOf, unquoted } from "../parsing/scanner.ts"
 
 const { SQLITE_DELETE, SQLITE_INSERT, SQLITE_UPDATE } = constants
 
@@ -19,6 +20,8 @@ export class StatementAccess {
   readonly triggers = new Set<string>()
   readonly created = new Set<string>()
   readonly altered = new Set<string>()
+  /** The names that it gives to tables and views, by creating or renaming them. */
+  readonly named = new Set<string>()
   /** The functions that it calls, including those of its triggers and views. */
   readonly functions = new Set<string>()
   /** `last_insert_rowid` or `changes`, if the statement calls it outside a trigger or view. */
@@ -48,7 +51,11 @@ export class StatementAccess {
         this.readsInternals ||= internalTable.test(name)
         return
       case constants.SQLITE_CREATE_TABLE:
+        if (!name.startsWith("sqlite_")) this.named.add(name)
         return void this.created.add(name)
+      case constants.SQLITE_CREATE_VIEW:
+      case constants.SQLITE_CREATE_VTABLE:
+        return void this.named.add(name)
       case constants.SQLITE_ALTER_TABLE:
         return void this.altered.add(second ?? "")
       case constants.SQLITE_FUNCTION:
@@ -57,6 +64,13 @@ export class StatementAccess {
           this.previousStatementFunction = second
         }
     }
+  }
+
+  /** Records the new name in `ALTER TABLE ... RENAME TO`, which SQLite does not report. */
+  recordRename(sql: string): void {
+    const tokens = tokensOf(sql)
+    const name = tokens.find((_, at) => tokens[at - 2]?.word === "rename" && tokens[at - 1]?.word === "to")
+    if (name !== undefined) this.named.add(unquoted({ ...name, word: textOf(sql, [name]) }))
   }
 
   #recordWrite(action: number, table: string): void {

@@ -33,5 +33,10 @@ const controls = [
 export type TransactionControl = typeof controls[number][0]
 
 /** Recognizes a statement that starts or ends a transaction. */
-export const transactionControlOf = (tokens: Tokens): TransactionControl | undefined =>
-  controls.find(([, pattern]) => pattern.test(wordsOf(tokens.slice(0, 4))))?.[0]
+export const transactionControlOf = (tokens: Tokens): TransactionControl | undefined => {
+  // SQLite ignores a name after `TRANSACTION`.
+  const isNamed = tokens.at(-2)?.word === "transaction" &&
+    /^(?!to$)[a-z_'"`[\u0080-\uffff]/.test(tokens.at(-1)?.word ?? "")
+  const words = wordsOf(tokens.slice(0, Math.min(4, tokens.length - Number(isNamed))))
+  return controls.find(([, pattern]) => pattern.test(words))?.[0]
+}

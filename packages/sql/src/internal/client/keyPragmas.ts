@@ -1,0 +1,61 @@
+/** Predicts from a transaction's SQL which of its statements need foreign key enforcement. */
+import { isOn, pragmaOf } from "../parsing/pragma.ts"
+import { tokensOf } from "../parsing/scanner.ts"
+import { kindOf } from "../parsing/statementKind.ts"
+import { isDigestOfError } from "../protocol/resultDigest.ts"
+import type { Step } from "../protocol/statement.ts"
+import { isDropTable } from "../semantics/textRules.ts"
+
+export type Observed = Pick<Step, "resultDigest" | "sql">
+
+/** The value that a statement assigns to this pragma, if any. */
+export const assignedTo = (name: "defer_foreign_keys" | "foreign_keys", sql: string): boolean | undefined => {
+  const pragma = /foreign_keys/i.test(sql) ? pragmaOf(tokensOf(sql)) : undefined
+  return pragma?.name === name && pragma.argument !== undefined ? isOn(pragma.argument) : undefined
+}
+
+/** SQLite rejects such a column only while foreign keys are on. */
+const addsKeyWithDefault = (sql: string): boolean => {
+  const words = kindOf(sql) === "schema" ? tokensOf(sql).map(({ word }) => word) : []
+  return words[0] === "alter" && words.includes("references") && words.includes("default")
+}
+
+/** The foreign key pragmas after the observed statements. Mirrors `semantics/foreignKeys.ts`. */
+export class KeyPragmas {
+  isOff = false
+  wasOff = false
+  isDeferred = false
+  hasEnforcedWrite = false
+
+  constructor(statements: ReadonlyArray<Observed> = []) {
+    for (const statement of statements) this.observe(statement)
+  }
+
+  /** Whether the SQL, as the next statement, is a write to which foreign keys apply. */
+  enforces(sql: string): boolean {
+    return !this.isOff && (kindOf(sql) === "change" || (isDropTable(sql) ? !this.wasOff : addsKeyWithDefault(sql)))
+  }
+
+  observe({ resultDigest, sql }: Observed): void {
+    this.hasEnforcedWrite ||= this.enforces(sql)
+    if (isDigestOfError(resultDigest)) return
+    this.isOff = !(assignedTo("foreign_keys", sql) ?? !this.isOff)
+    this.wasOff ||= this.isOff
+    this.isDeferred = assignedTo("defer_foreign_keys", sql) ?? this.isDeferred
+  }
+}
+
+/**
+ * Whether foreign keys are off for all writes of these statements, as in a dump. Only then may a table get rows before
+ * its parent table exists.
+ */
+export const turnsForeignKeysOff = (statements: ReadonlyArray<Observed>): boolean => {
+  if (statements.length < 2 || !statements.some(({ sql }) => assignedTo("foreign_keys", sql) === false)) return false
+  const pragmas = new KeyPragmas()
+  return statements.every((statement) => {
+    const { sql } = statement
+    pragmas.observe(statement)
+    const readsPragma = kindOf(sql) === "read" && /foreign_keys/i.test(sql)
+    return !pragmas.hasEnforcedWrite && (pragmas.isOff || !readsPragma)
+  })
+}

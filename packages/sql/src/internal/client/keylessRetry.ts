@@ -1,0 +1,40 @@
+/**
+ * The rules for retrying a transaction with SQLite's own foreign key enforcement off.
+ *
+ * `semantics/foreignKeys.ts` only emulates `PRAGMA foreign_keys = OFF`, and cannot run some statements, such as a write
+ * to a table whose parent key gets its unique index later. SQLite's own setting covers a whole transaction, so while
+ * the pragma is on, the retry accepts only writes that no foreign key can affect.
+ */
+import { tokensOf, unquoted } from "../parsing/scanner.ts"
+import type { Rejection } from "../protocol/statement.ts"
+import { hasSideEffects, plainInsertTarget } from "./commandChecks.ts"
+import { keyWithDefault } from "./errors.ts"
+
+/** Whether a statement may have failed only because the pragma is emulated. */
+export const isEmulationLimit = ({ message }: Rejection): boolean =>
+  message === keyWithDefault || message.endsWith("use Sql.withoutForeignKeys")
+
+export const needsKeys = "this write needs foreign keys, but another statement of the transaction needs them off " +
+  "throughout. Run the write in a separate transaction, or use Sql.withoutForeignKeys"
+
+/** The keywords that precede the table name of a write. */
+const verbs = /^(?:(?:insert|update)(?: or \w+)?(?: into)?|replace into|delete from|drop table(?: if exists)?) /
+
+/** The table of a write, if its name is simple and unqualified. */
+const targetOf = (sql: string): string | undefined => {
+  const tokens = tokensOf(sql).slice(0, 6)
+  const verb = verbs.exec(tokens.map(({ word }) => word).join(" "))?.[0]
+  const [table, next] = verb === undefined ? [] : tokens.slice(verb.split(" ").length - 1)
+  const isSimple = table !== undefined && /^[\w"`[\]]+$/.test(sql.slice(table.start, table.end))
+  return isSimple && next?.word !== "." ? unquoted(table) : undefined
+}
+
+/** Builds a query that returns a row if a foreign key may affect this write. */
+export const keysAffecting = (sql: string): string => {
+  const table = targetOf(sql)
+  if (table === undefined) return "SELECT 1"
+  const isParent = `EXISTS (SELECT 1 FROM sqlite_schema AS child, pragma_foreign_key_list(child.name) AS key
+    WHERE child.type = 'table' AND lower(key."table") = '${table}')`
+  const mayCascade = plainInsertTarget(sql) === undefined ? isParent : "0"
+  return `SELECT 1 WHERE ${hasSideEffects([table], "sql LIKE '%REFERENCES%'")} OR ${mayCascade}`
+}
