@@ -4,6 +4,8 @@
 export interface QueryRequest {
   readonly tag: string
   readonly payload: unknown
+  /** The cache key of a remote client's watch: the JSON of its call. See `queryKey.ts`. */
+  readonly key?: string
 }
 
 /** A query result, and the state revision it was computed from. */

@@ -48,9 +48,10 @@ export const nextResult = Effect.fnUntraced(function*(
 ): Effect.fn.Return<ResponseBody> {
   const { sent, watches } = options
   const { consistency, maxAge, see, seen, unlike } = request
-  const found = yield* Effect.exit(Effect.sync(() => queryOf(options.services, see)))
+  const found = yield* Effect.exit(Effect.sync(() => ({ ...queryOf(options.services, see), key: JSON.stringify(see) })))
   if (Exit.isFailure(found)) return rejectionOf(found.cause)
-  const { encode, query } = found.value
+  const { encode, key } = found.value
+  const query = { ...found.value.query, key }
   if (seen > options.applied() && consistency === "stale") return reject(50)
   const next = (last: VersionedResult): Effect.Effect<Encoded | undefined, RequestError> => {
     const result = encodeOnce(last, encode)

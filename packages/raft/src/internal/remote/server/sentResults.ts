@@ -4,9 +4,8 @@
  * A time-dependent query returns a different result on every request. If each result were an update, the client would
  * poll in a tight loop. Therefore a client that has a result for the current state revision gets no update.
  */
-import * as MutableHashMap from "effect/MutableHashMap"
-import * as Option from "effect/Option"
 import type { QueryRequest } from "../../service/localQueries.ts"
+import { keyOf } from "../../service/watch/queryKey.ts"
 
 interface Sent {
   readonly revision: number
@@ -17,7 +16,7 @@ interface Sent {
 const [maxQueries, maxResults] = [1024, 64]
 
 export class SentResults {
-  private readonly queries = MutableHashMap.empty<QueryRequest, Sent>()
+  private readonly queries = new Map<string, Sent>()
 
   /** Whether the result with this hash was sent to a client at this state revision. */
   has(query: QueryRequest, revision: number, hash: string | undefined): boolean {
@@ -32,12 +31,12 @@ export class SentResults {
       sent.hashes.add(hash)
       return
     }
-    if (MutableHashMap.size(this.queries) >= maxQueries) MutableHashMap.clear(this.queries)
-    MutableHashMap.set(this.queries, query, { revision, hashes: new Set([hash]) })
+    if (this.queries.size >= maxQueries) this.queries.clear()
+    this.queries.set(keyOf(query), { revision, hashes: new Set([hash]) })
   }
 
   private find(query: QueryRequest, revision: number): Sent | undefined {
-    const sent = Option.getOrUndefined(MutableHashMap.get(this.queries, query))
+    const sent = this.queries.get(keyOf(query))
     return sent?.revision === revision ? sent : undefined
   }
 }

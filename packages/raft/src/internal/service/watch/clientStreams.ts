@@ -4,6 +4,7 @@ import * as Stream from "effect/Stream"
 import type { Place } from "../../commands/changes/changeBuffer.ts"
 import type { RequestError } from "../../driver/requests/requestErrors.ts"
 import * as Attachment from "../../primitives/attachment.ts"
+import { copyOf } from "../determinism/resultCopy.ts"
 import type { Change } from "./changeStream.ts"
 import * as WatchObserver from "./watchObserver.ts"
 import type { Watched } from "./watchStream.ts"
@@ -24,14 +25,19 @@ const streamsOf = Attachment.make<ClientStreams>("ClientStreams")
  */
 export const attach = streamsOf.attach
 
-/** Watches a query. For a mock client, the stream emits one result and stays open. */
-export const watch = (client: object, watched: Watched): Stream.Stream<unknown, RequestError> => {
-  const { options, payload, tag } = watched
-  const query = (client as Queries)[tag]
-  const results = streamsOf.find(client)?.watch(watched) ??
-    Stream.concat(query === undefined ? Stream.empty : Stream.fromEffect(query(payload, options)), Stream.never)
-  return Stream.unwrap(Effect.map(WatchObserver.Current, (observer) => observer?.observe(results) ?? results))
-}
+/**
+ * Watches a query. The stream copies the payload when it starts, so the caller can then reuse the object. For a mock
+ * client, the stream emits one result and stays open.
+ */
+export const watch = (client: object, watched: Watched): Stream.Stream<unknown, RequestError> =>
+  Stream.unwrap(Effect.map(WatchObserver.Current, (observer) => {
+    const { options, tag } = watched
+    const payload = copyOf(watched.payload)
+    const query = (client as Queries)[tag]
+    const results = streamsOf.find(client)?.watch({ options, payload, tag }) ??
+      Stream.concat(query === undefined ? Stream.empty : Stream.fromEffect(query(payload, options)), Stream.never)
+    return observer?.observe(results) ?? results
+  }))
 
 /** Streams the changes of a service. A mock client has none. */
 export const changes = (client: object, after: Place | undefined): Stream.Stream<Change, RequestError> =>

@@ -11,14 +11,13 @@ import * as Clock from "effect/Clock"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import * as MutableHashMap from "effect/MutableHashMap"
-import * as Option from "effect/Option"
 import type { ChangeNotifier } from "../../commands/changes/changeNotifier.ts"
 import type { ReadOptions } from "../../driver/requests/reads.ts"
 import type { RequestError } from "../../driver/requests/requestErrors.ts"
 import * as Attachment from "../../primitives/attachment.ts"
 import { weightOf } from "../../primitives/sizeEstimate.ts"
 import { noResult, type QueryRequest, type QueryResult, type Rerun, RerunBatch } from "../localQueries.ts"
+import { keyOf } from "./queryKey.ts"
 import { isSameResult } from "./sameResult.ts"
 
 export interface Options {
@@ -98,7 +97,7 @@ const cooldown = { factor: 9, max: 200 }
 
 export class WatchScheduler {
   private readonly node: Node
-  private readonly queries = MutableHashMap.empty<QueryRequest, Query>()
+  private readonly queries = new Map<string, Query>()
   /** The queries not yet run in this round. Empty between rounds. */
   private readonly remaining = new Set<Query>()
   /**
@@ -116,7 +115,7 @@ export class WatchScheduler {
   /** The watcher that runs all queries. */
   private worker: Watcher | undefined
   /** A cache of recent results, shared by identical queries. */
-  private readonly recent = MutableHashMap.empty<QueryRequest, VersionedResult>()
+  private readonly recent = new Map<string, VersionedResult>()
   private recentBytes = 0
 
   constructor(node: Node) {
@@ -132,7 +131,7 @@ export class WatchScheduler {
     const { feed } = this.node
     return runQuery(this.node, options, (rerun) => {
       const { version } = feed
-      const known = Option.getOrUndefined(MutableHashMap.get(this.recent, request))
+      const known = this.recent.get(keyOf(request))
       if (known?.version === version) return known
       const last = { ...rerun(request, noResult), version }
       this.cache(request, last)
@@ -141,19 +140,19 @@ export class WatchScheduler {
   }
 
   private cache(request: QueryRequest, last: VersionedResult): void {
-    const bytes = overhead + weightOf(last.value)
+    const bytes = overhead + keyOf(request).length + weightOf(last.value)
     if (this.recentBytes + bytes > maxRecentBytes) {
-      MutableHashMap.clear(this.recent)
+      this.recent.clear()
       this.recentBytes = 0
     }
     this.recentBytes += bytes
-    MutableHashMap.set(this.recent, request, last)
+    this.recent.set(keyOf(request), last)
   }
 
   /** Returns the next result that differs from `last`. */
   next(request: QueryRequest, last: VersionedResult): Effect.Effect<VersionedResult, RequestError> {
     return Effect.suspend(() => {
-      const known = Option.getOrUndefined(MutableHashMap.get(this.queries, request))
+      const known = this.queries.get(keyOf(request))
       if (known === undefined && this.hasMissed(last)) return this.catchUp(request, last)
       if (known !== undefined && last.revision > known.last.revision) this.record(known, last)
       // If `record` notified all watchers of the query, it also removed the query.
@@ -167,8 +166,8 @@ export class WatchScheduler {
 
   private add(request: QueryRequest, last: VersionedResult): Query {
     const query: Query = { request, last, watchers: new Set() }
-    if (MutableHashMap.isEmpty(this.queries)) this.version = last.version
-    MutableHashMap.set(this.queries, request, query)
+    if (this.queries.size === 0) this.version = last.version
+    this.queries.set(keyOf(request), query)
     // Join the round in progress.
     if (this.remaining.size > 0) this.remaining.add(query)
     return query
@@ -217,7 +216,7 @@ export class WatchScheduler {
       if (delay > 0) return Effect.sleep(delay)
       if (this.version === feed.version) return feed.changed(this.version)
       this.version = feed.version
-      for (const query of MutableHashMap.values(this.queries)) this.remaining.add(query)
+      for (const query of this.queries.values()) this.remaining.add(query)
     }
     const review = read(new RerunBatch((rerun) => this.review(rerun, clock)), { consistency: "stale" })
     return Effect.andThen(Effect.yieldNow, Effect.asVoid(review)).pipe(
@@ -296,7 +295,7 @@ export class WatchScheduler {
 
   private remove(query: Query): void {
     this.remaining.delete(query)
-    MutableHashMap.remove(this.queries, query.request)
+    this.queries.delete(keyOf(query.request))
   }
 
   private leave(query: Query, watcher: Watcher): void {
@@ -305,7 +304,7 @@ export class WatchScheduler {
     if (watchers.delete(watcher) && watchers.size === 0) this.remove(query)
     // Untested: another watcher could safely take over at any time.
     if (this.worker !== watcher) return
-    this.worker = firstOf(this.notified) ?? firstOf(firstOf(MutableHashMap.values(this.queries))?.watchers)
+    this.worker = firstOf(this.notified) ?? firstOf(firstOf(this.queries.values())?.watchers)
     this.worker?.wake?.()
   }
 }
