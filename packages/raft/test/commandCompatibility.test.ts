@@ -274,3 +274,42 @@ describe("the fields of a payload", () => {
     )
   })
 })
+
+it("the advertised commands leave space for the capabilities if their names are not ASCII", () => {
+  const payload = Schema.Struct({ ["名".repeat(40)]: Schema.String })
+  for (let length = 1; length <= 40; length++) {
+    const commands = Object.fromEntries(Array.from({ length }, (_, index) => [`注文${index}`, { payload }]))
+    const attributes = CommandCompatibility.withCommands(CommandCompatibility.commandsOf(commands))
+    assert.isAtMost(new TextEncoder().encode(Object.entries(attributes).flat().join("")).length, 3328)
+  }
+})
+
+describe("a payload with many recursive types", () => {
+  type Codec = Schema.Codec<unknown, unknown>
+  const names = ["a", "b", "c", "d", "e", "f", "g", "h"]
+  const variants: Codec = Schema.Union(
+    names.map((name) => Schema.TaggedStruct(name, { next: Schema.optionalKey(Schema.suspend(() => variants)) }))
+  )
+  const link = (index: number) => Schema.optionalKey(Schema.suspend(() => structs[index] ?? Schema.Never))
+  const structs: ReadonlyArray<Codec> = names.map(() =>
+    Schema.Struct(Object.fromEntries(names.map((name, index) => [name, link(index)])))
+  )
+
+  it.each([["variants", variants], ["structs", link(0)]] as const)("has a bounded list of fields: %s", (_, tree) => {
+    const commandsWith = (fields: Readonly<Record<string, Codec>>) =>
+      CommandCompatibility.commandsOf({ Put: { payload: Schema.Struct({ tree, ...fields }) } })
+    const older = commandsWith({})
+    for (const { fields = [], inJson } of older.values()) assert.isBelow(inJson.length + fields.length, 20_000)
+    const attributes = CommandCompatibility.withCommands(older)
+    // A member would reject the fields that an incomplete list lacks.
+    assert.strictEqual(attributes["effect-raft/commands"], `{"Put":null}`)
+    const checkOf = (commands: CommandCompatibility.Commands) =>
+      CommandCompatibility.make(
+        { first: "app/A", commands, codecs: { acceptPayload: (_, json) => json }, nameOf: (tag) => tag },
+        [{ id: "n2", attributes }]
+      )
+    assert.isTrue(checkOf(older).isUniform)
+    const { obstacle } = checkOf(commandsWith({ note: Schema.optionalKey(Schema.Int) }))
+    assert.match(obstacle(`["Put",{"tree":{},"note":1}]`)?.reason ?? "", /the field note/)
+  })
+})

@@ -50,6 +50,19 @@ describe("a node with many peers", () => {
     assert.deepStrictEqual([4000, 4090].map((size) => Object.keys(attributesOf(size))), [["a", "effect-raft"], ["a"]])
   })
 
+  it("keeps the log format and the services' capabilities longest, and warns about omitted capabilities", () => {
+    const capabilities = ["effect-raft/normalized-states", "-effect-raft/exact-types", "app/A+due"]
+    for (let size = 3900; size <= 4090; size++) {
+      const given = { a: "x".repeat(size), "effect-raft/commands": "{}", "effect-raft/required": "{}" }
+      const { attributes, warnings } = new PeerHandshake({ state: node() }, () => {}, given, 1, capabilities)
+      const words = (attributes["effect-raft"] ?? "").split(" ").map(decodeURIComponent)
+      assert.isAtMost(Object.entries(attributes).flat().join("").length, 4096)
+      if (size <= 4050) assert.includeMembers(words, ["1", "app/A+due"])
+      if (capabilities.some((each) => !words.includes(each))) assert.match(warnings.join(), /Shorten `attributes`/)
+      if (size === 3900) assert.isEmpty(warnings)
+    }
+  })
+
   it("retains no memory for evicted peers", () => {
     const handshake = new PeerHandshake({ state: node() }, () => {}, {}, 1, ["lock", "queue"])
     const connect = (from: number, to: number) => {

@@ -14,15 +14,18 @@ import type { Reader } from "../../../engine/data/Peer.ts"
 import type { State } from "../../../engine/data/State.ts"
 import * as Engine from "../../../engine/Engine.ts"
 import { currentRejections } from "../../../engine/rules/cluster/PeerHandshake.ts"
-import * as Text from "../../../shared/Text.ts"
 import type { OtherMember } from "../../../StateMachine.ts"
 import type { Connection, Past, Peer, Self } from "../../../Transport.ts"
-import { digestsAttribute } from "../../primitives/digestsAttribute.ts"
+import {
+  type Attributes,
+  commandsAttribute,
+  digestsAttribute,
+  requiredAttribute,
+  sizeOf
+} from "../../primitives/peerAttributes.ts"
 import { membersOf } from "../health/stateHashes.ts"
 import type { Current } from "../loop.ts"
 import { areDisjoint, type ServiceKind } from "./serviceKinds.ts"
-
-type Attributes = Self["attributes"]
 
 const attribute = "effect-raft"
 
@@ -44,21 +47,44 @@ const maxWarnings = 256
 /** Advertises the admission check on forwarded commands. Capabilities are URI-encoded, so none has this name. */
 const admissionFlag = "@door"
 
+/** Whether a capability enables a stricter rule of the library. Services also run without such a capability. */
+const isRule = (capability: string): boolean => /^-?effect-raft\/[a-z-]+$/.test(capability)
+
+/**
+ * Adds the `effect-raft` attribute. Until the metadata fits, this omits, in order: the kinds of service, the commands,
+ * the capabilities (rules first), and the log format. `omitted` lists the omissions that need a warning.
+ */
 const withFormat = (
-  attributes: Attributes,
+  given: Attributes,
   format: number,
   electionTimeout: number,
   abilities: ReadonlyArray<string>,
   kinds: ReadonlyArray<ServiceKind>
-): Attributes => {
-  const words = [format, electionTimeout, admissionFlag, ...abilities.map(encodeURIComponent)]
-  const all: Attributes = { ...attributes, [attribute]: words.join(" ") }
-  const withKinds: Attributes = { ...attributes, [attribute]: [...words, ...kinds].join(" ") }
-  const { [digestsAttribute]: _, ...essential } = all
-  const fits = (each: Attributes) =>
-    Object.entries(each).flat().reduce((sum, text) => sum + Text.encode(text).length, 0) <= maxAttributeBytes
-  return format === 0 ? attributes : [withKinds, all, essential].find(fits) ?? attributes
+): { readonly attributes: Attributes; readonly omitted: ReadonlyArray<string> } => {
+  if (format === 0) return { attributes: given, omitted: [] }
+  const attributes = { ...given }
+  const advertise = (capabilities: ReadonlyArray<string>, ...rest: ReadonlyArray<string>) => {
+    attributes[attribute] = [format, electionTimeout, admissionFlag, ...capabilities.map(encodeURIComponent), ...rest]
+      .join(" ")
+  }
+  const isFull = () => sizeOf(attributes) > maxAttributeBytes
+  advertise(abilities, ...kinds)
+  if (isFull()) advertise(abilities)
+  for (const name of [digestsAttribute, requiredAttribute, commandsAttribute]) if (isFull()) delete attributes[name]
+  const omitted = attributes[commandsAttribute] === given[commandsAttribute] ? [] : ["its commands"]
+  const kept = abilities.toSorted((a, b) => Number(isRule(a)) - Number(isRule(b)))
+  while (isFull() && kept.length > 0) {
+    omitted.push(...kept.splice(-1))
+    advertise(kept)
+  }
+  if (!isFull()) return { attributes, omitted }
+  delete attributes[attribute]
+  return { attributes, omitted: [...omitted, "its log format, which forwarding and the cluster time need"] }
 }
+
+const sizeWarning = (id: NodeId, omitted: ReadonlyArray<string>): string =>
+  `the peer metadata of ${id} is limited to ${maxAttributeBytes} bytes, so the node does not advertise ` +
+  `${omitted.join(", ")}. Shorten \`attributes\`, or run fewer services`
 
 /** Reads the log format and the election timeout from a peer's attribute. */
 const readerOf = ({ attributes, id }: Peer): Reader => {
@@ -112,6 +138,7 @@ export class PeerHandshake {
   private advertisedPast: Past
   private seen: State["identity"]
   readonly attributes: Attributes
+  private readonly sizeWarnings: ReadonlyArray<string>
   private readonly abilities: ReadonlyArray<string>
   private readonly kinds: ReadonlyArray<ServiceKind>
   /** The members that were rejected at their last handshake, because they run another kind of service. */
@@ -133,10 +160,12 @@ export class PeerHandshake {
     this.wake = wake
     this.advertisedPast = Engine.past(current.state)
     const { id, settings: { electionTimeout } } = current.state
-    this.attributes = withFormat(attributes, format, electionTimeout, abilities, kinds)
+    const fitted = withFormat(attributes, format, electionTimeout, abilities, kinds)
+    this.attributes = fitted.attributes
+    this.sizeWarnings = fitted.omitted.length === 0 ? [] : [sizeWarning(id, fitted.omitted)]
     this.kinds = kinds
     this.abilities = abilities
-    this.recordFormat({ id, format: this.attributes === attributes ? 0 : format, electionTimeout })
+    this.recordFormat({ id, format: attribute in this.attributes ? format : 0, electionTimeout })
   }
 
   readonly past: NonNullable<Self["past"]> = () => Engine.past(this.current.state)
@@ -220,11 +249,11 @@ export class PeerHandshake {
     return this.cached
   }
 
-  /** Why this node and its peers reject each other, with instructions for operators. */
+  /** Why this node and its peers reject each other, and what its metadata omits, with instructions for operators. */
   get warnings(): ReadonlyArray<string> {
     const { state } = this.current
     const mismatches = this.mismatched.filter(this.holdsState).map((peer) => mismatchWarning(state.id, peer))
-    return [...currentRejections(state), ...mismatches]
+    return [...currentRejections(state), ...mismatches, ...this.sizeWarnings]
   }
 
   /** Returns an effect that logs new warnings; undefined if there are none. */

@@ -18,10 +18,17 @@ import { isInternal } from "../../../shared/InternalCommands.ts"
 import * as Text from "../../../shared/Text.ts"
 import type { CommandCheck, Obstacle, OtherMember } from "../../../StateMachine.ts"
 import { messageOf } from "../../primitives/defects.ts"
-import { digestsAttribute } from "../../primitives/digestsAttribute.ts"
+import {
+  type Attributes,
+  commandsAttribute,
+  digestsAttribute,
+  requiredAttribute,
+  sizeOf
+} from "../../primitives/peerAttributes.ts"
 import { type Codecs, parse, Unsupported } from "../codec/codecs.ts"
 import { nestedFieldsTest, prunerOf } from "../codec/payloadEncoder.ts"
 import { capability } from "../determinism/stateRule.ts"
+import { boundedFields } from "./boundedFields.ts"
 import * as CommandDigests from "./commandDigests.ts"
 import { fieldsOf, nameOf as nameOfField, type Path, uses } from "./payloadFields.ts"
 import * as RequiredFields from "./requiredFields.ts"
@@ -29,6 +36,8 @@ import * as RequiredFields from "./requiredFields.ts"
 /** The fields of a payload. */
 export interface Fields {
   readonly inJson: ReadonlyArray<Path>
+  /** Whether `inJson` lacks deep fields. Such a list is not advertised, because members would reject those fields. */
+  readonly isPartial?: boolean
   /** The names used in code, as older library versions derive them. */
   readonly inCode: ReadonlyArray<string>
 }
@@ -55,8 +64,6 @@ interface Gap {
   readonly reason: string
 }
 
-const attribute = "effect-raft/commands"
-
 /** Marks that the advertised fields include their JSON names. */
 const marker = ["effect-raft/fields", "json"] as const
 
@@ -66,10 +73,8 @@ const marker = ["effect-raft/fields", "json"] as const
  */
 const nestedMarker = ["effect-raft/empty-structs", "open"] as const
 
-const requiredAttribute = "effect-raft/required"
-
 /**
- * The maximum combined length of the commands and the user's attributes, in characters. Transports carry 4 KiB of
+ * The maximum combined size of the commands and the user's attributes, in bytes. Transports carry 4 KiB of
  * attributes.
  */
 const maxSize = 2048
@@ -91,13 +96,15 @@ export const commandsOf = (
   new Map(
     Object.entries(commands).map(([tag, command]) => {
       const { ast } = Schema.toEncoded(Schema.toCodecJson(command.payload))
+      const { fields: inJson, isPartial } = boundedFields((limit) => fieldsOf(ast, [], limit))
       return [tag, {
-        inJson: fieldsOf(ast, []),
+        inJson,
+        isPartial,
         inCode: fieldsOf(command.payload.ast).map(nameOfField),
         isInternal: isInternal(command),
         prune: prunerOf(command.payload),
         hasNestedFields: nestedFieldsTest(command.payload),
-        fields: RequiredFields.fieldsOf(ast)
+        fields: boundedFields((limit) => RequiredFields.fieldsOf(ast, [], limit)).fields
       }]
     })
   )
@@ -106,38 +113,37 @@ const namesOf = ({ inCode, inJson }: Fields): ReadonlyArray<string> => [
   ...new Set([...inJson.map(nameOfField), ...inCode])
 ]
 
-type Attributes = Readonly<Record<string, string>>
-
 /** Adds the names of the commands: with their fields, without them, or not at all, depending on the space left. */
 const withNames = (commands: Commands, attributes: Attributes): { all: Attributes; isComplete: boolean } => {
-  const taken = Object.entries(attributes).reduce((sum, [key, value]) => sum + key.length + value.length, 0)
+  const hasSpace = (text: string) => sizeOf(attributes) + Text.encode(text).length <= maxSize
   const advertise = (of: (fields: Fields) => ReadonlyArray<string> | null) =>
     encode(Object.fromEntries([...commands].map(([tag, fields]) => [tag, of(fields)])))
-  const withFields = advertise(namesOf)
-  const advertised = [withFields, advertise(() => null)].find((text) => taken + text.length <= maxSize)
+  const withFields = advertise((fields) => fields.isPartial === true ? null : namesOf(fields))
+  const advertised = [withFields, advertise(() => null)].find(hasSpace)
   if (advertised === undefined) return { all: attributes, isComplete: false }
   const requiring = [...commands].flatMap(([tag, { fields = [] }]) => {
     const required = RequiredFields.requirementsOf(fields)
     return required.length === 0 ? [] : [[tag, required] as const]
   })
   const required = encodeRequired(Object.fromEntries(requiring))
-  const fits = taken + advertised.length + required.length <= maxSize
+  const fits = hasSpace(advertised + required)
   const nests = [...commands.values()].some(({ hasNestedFields }) => hasNestedFields !== undefined)
   const all = {
     ...attributes,
-    [attribute]: advertised,
+    [commandsAttribute]: advertised,
     [marker[0]]: marker[1],
     ...(requiring.length > 0 && fits && { [requiredAttribute]: required }),
     ...(nests && { [nestedMarker[0]]: nestedMarker[1] })
   }
-  return { all, isComplete: fits && advertised === withFields }
+  const isPartial = [...commands.values()].some((command) => command.isPartial)
+  return { all, isComplete: fits && !isPartial && advertised === withFields }
 }
 
 /** Adds the commands to a node's attributes. */
 export const withCommands = (commands: Commands, attributes: Attributes = {}): Attributes => {
   const { all, isComplete } = withNames(commands, attributes)
-  if (isComplete && !CommandDigests.hasTaggedUnion(commands)) return all
-  const taken = Text.encode(Object.entries(all).flat().join("") + digestsAttribute).length
+  if (isComplete && !CommandDigests.hasAmbiguousNames(commands)) return all
+  const taken = sizeOf(all) + digestsAttribute.length
   const digests = CommandDigests.encode(commands, maxBytesWithDigests - taken)
   return digests === undefined ? all : { ...all, [digestsAttribute]: digests }
 }
@@ -163,7 +169,7 @@ interface Member {
 }
 
 const memberOf = ({ attributes, id }: OtherMember): ReadonlyArray<Member> =>
-  Option.match(decode(attributes[attribute]), {
+  Option.match(decode(attributes[commandsAttribute]), {
     onNone: () => [],
     onSome: (advertised) => [{
       id,

@@ -2,10 +2,10 @@
  * Command digests: a compact form of a node's commands and payload fields, for its peer metadata.
  *
  * The list of names (`commandCompatibility.ts`) does not fit for a large service, and cannot distinguish fields with
- * the same name in different members of a tagged union. A command's digest is a hash of its name, followed by a hash of
- * each struct and field in its payload. A field is compared only if both nodes have a struct at that position, so
- * changing the type that encloses a field does not cause any rejections. A hash collision can hide a difference between
- * two versions, but equal versions never appear to differ.
+ * the same name in different members of a tagged union or tuple. A command's digest is a hash of its name, followed by
+ * a hash of each struct and field in its payload. A field is compared only if both nodes have a struct at that
+ * position, so changing the type that encloses a field does not cause any rejections. A hash collision can hide a
+ * difference between two versions, but equal versions never appear to differ.
  */
 import { crc32 } from "../../../shared/Checksum.ts"
 import * as Text from "../../../shared/Text.ts"
@@ -72,9 +72,11 @@ export const decode = (text: string): Digests =>
     ])
   )
 
-/** Whether a payload has a field inside a member of a tagged union. */
-export const hasTaggedUnion = (commands: Commands): boolean =>
-  [...commands.values()].some(({ fields = [] }) => fields.some(({ steps }) => steps.some(isObject)))
+/** Whether a payload has a field inside a member of a tagged union or an element of a tuple. */
+export const hasAmbiguousNames = (commands: Commands): boolean =>
+  [...commands.values()].some(({ fields = [] }) =>
+    fields.some(({ steps }) => steps.some((step) => isObject(step) || typeof step === "number"))
+  )
 
 /** What a member does not support in one of this node's commands. */
 export type Difference =

@@ -6,6 +6,7 @@
  * than those of `requiredFields.ts`.
  */
 import type * as SchemaAST from "effect/SchemaAST"
+import { unlimited } from "./boundedFields.ts"
 import { contains } from "./requiredFields.ts"
 
 /** The path to a field. `wildcard` stands for the elements of an array or record. */
@@ -17,10 +18,18 @@ const wildcard = "*"
  * Returns the paths of all fields. Skips declarations, and expands a recursive schema only once. `ancestors` are the
  * enclosing schemas. If they are omitted, `Schema.suspend` is not followed.
  */
-export const fieldsOf = (ast: SchemaAST.AST, ancestors?: ReadonlyArray<SchemaAST.AST>): ReadonlyArray<Path> => {
+export const fieldsOf = (
+  ast: SchemaAST.AST,
+  ancestors?: ReadonlyArray<SchemaAST.AST>,
+  limit = unlimited
+): ReadonlyArray<Path> => {
   if (ancestors?.includes(ast) === true) return []
-  const nested = (name: string, type: SchemaAST.AST): ReadonlyArray<Path> =>
-    fieldsOf(type, ancestors && [...ancestors, ast]).map((path) => [name, ...path])
+  const nested = (name: string, type: SchemaAST.AST): ReadonlyArray<Path> => {
+    const next = limit()
+    return next === undefined
+      ? []
+      : fieldsOf(type, ancestors && [...ancestors, ast], next).map((path) => [name, ...path])
+  }
   switch (ast._tag) {
     case "Objects": {
       const named = ast.propertySignatures.flatMap(({ name, type }) =>
@@ -31,9 +40,9 @@ export const fieldsOf = (ast: SchemaAST.AST, ancestors?: ReadonlyArray<SchemaAST
     case "Arrays":
       return [...ast.elements, ...ast.rest].flatMap((type) => nested(wildcard, type))
     case "Union":
-      return ast.types.flatMap((type) => fieldsOf(type, ancestors))
+      return ast.types.flatMap((type) => fieldsOf(type, ancestors, limit))
     case "Suspend":
-      return ancestors === undefined ? [] : fieldsOf(ast.thunk(), ancestors)
+      return ancestors === undefined ? [] : fieldsOf(ast.thunk(), ancestors, limit)
     default:
       return []
   }

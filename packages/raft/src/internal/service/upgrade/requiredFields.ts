@@ -7,6 +7,7 @@
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
 import { isObject } from "../codec/shape.ts"
+import { unlimited } from "./boundedFields.ts"
 
 /**
  * A step towards a field: a field name, a tuple index, `null` for all elements of an array or record, or a discriminant
@@ -69,11 +70,18 @@ const asOptional = (field: Field): Field => field.presence === undefined ? field
  * Lists the structs and fields of a JSON schema. In a union without a discriminant, every field is optional. Skips
  * declarations, and expands a recursive schema only once.
  */
-export const fieldsOf = (ast: SchemaAST.AST, ancestors: ReadonlyArray<SchemaAST.AST> = []): ReadonlyArray<Field> => {
+export const fieldsOf = (
+  ast: SchemaAST.AST,
+  ancestors: ReadonlyArray<SchemaAST.AST> = [],
+  limit = unlimited
+): ReadonlyArray<Field> => {
   if (ancestors.includes(ast)) return []
-  const inner = (type: SchemaAST.AST) => fieldsOf(type, [...ancestors, ast])
-  const below = (step: Step, type: SchemaAST.AST) =>
-    inner(type).map((field) => ({ ...field, steps: [step, ...field.steps] }))
+  const inner = (type: SchemaAST.AST) => fieldsOf(type, [...ancestors, ast], limit)
+  const below = (step: Step, type: SchemaAST.AST) => {
+    const next = limit()
+    const fields = next === undefined ? [] : fieldsOf(type, [...ancestors, ast], next)
+    return fields.map((field) => ({ ...field, steps: [step, ...field.steps] }))
+  }
   switch (ast._tag) {
     case "Objects": {
       const [only, ...others] = ast.indexSignatures

@@ -1,0 +1,15 @@
+/**
+ * The peer metadata attributes that describe a node's commands (`commandCompatibility.ts`). The handshake omits them if
+ * the node's capabilities need the space, because peer metadata is limited to 4 KiB.
+ */
+import * as Text from "../../shared/Text.ts"
+
+export type Attributes = Readonly<Record<string, string>>
+
+export const commandsAttribute = "effect-raft/commands"
+export const requiredAttribute = "effect-raft/required"
+export const digestsAttribute = "effect-raft/digests"
+
+/** The size of the names and values in bytes, as transports count it. */
+export const sizeOf = (attributes: Attributes): number =>
+  Object.entries(attributes).flat().reduce((sum, text) => sum + Text.encode(text).length, 0)
