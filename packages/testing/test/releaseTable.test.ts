@@ -184,7 +184,7 @@ describe("a new value in an existing command", () => {
 })
 
 describe("a rollback", () => {
-  it.effect.each(["add a command", "add an optional field", "remove a field"])(
+  it.effect.each(["add a command", "add an optional field"])(
     "is possible after you %s",
     (name) =>
       Effect.gen(function*() {

@@ -282,3 +282,59 @@ it.effect("removing a collection without a migration fails if the old version en
     (message) => assert.match(message, /unknown to this version.*"users"/)
   )
 })
+
+describe("a payload that the old version rejects", () => {
+  type Codec = Schema.Codec<unknown, unknown>
+  const versionOf = (value: Codec) =>
+    Replicated.Service()("app/Values", {
+      state: Int,
+      commands: { Put: Replicated.command({ payload: { value } }) },
+      queries: {}
+    }).toLayer(0, { Put: (count: number) => [count + 1, undefined] })
+  const [a, ab] = [Struct({ a: Int }), Struct({ a: Int, b: optionalKey(Int) })]
+  const options = { rounds: 1 }
+  const values: Array<[string, Codec, Codec]> = [
+    ["a new literal", Schema.Literal("a"), Schema.Literals(["a", "b"])],
+    ["a longer string", Text.check(Schema.isMaxLength(5000)), Text.check(Schema.isMaxLength(5001))],
+    ["a longer array", Schema.Array(a).check(Schema.isMaxLength(100)), Schema.Array(a)],
+    ["a larger set", Schema.ReadonlySet(Text).check(Schema.isMaxSize(100)), Schema.ReadonlySet(Text)],
+    ["a larger record", Record(Text, Int).check(Schema.isMaxProperties(100)), Record(Text, Int)],
+    ["a larger number", Int.check(Schema.isLessThan(1e6)), Int.check(Schema.isLessThanOrEqualTo(1e6))]
+  ]
+
+  it.effect.each<[string, Codec, Codec]>([
+    ["a field in a JSON string", Schema.fromJsonString(a), Schema.fromJsonString(ab)],
+    ["a new record key", Record(Schema.Literals(["en", "de"]), optionalKey(Int)), Record(Text, Int)],
+    ["an index signature", a, Schema.StructWithRest(a, [Record(Text, Int)])],
+    ...values
+  ])("fails the test if the admission check misses it: %s", ([, before, after]) =>
+    Effect.gen(function*() {
+      assert.match(yield* messageOf(versionOf(before), versionOf(after), options), /old version stops applying/)
+      assert.strictEqual(yield* messageOf(versionOf(before), versionOf(before), options), "passes")
+    }))
+
+  it.effect.each<[string, Codec, Codec]>([
+    ["a tuple element", Schema.Tuple([a, ab]), Schema.Tuple([ab, ab])],
+    ["a map value", Schema.HashMap(ab, a), Schema.HashMap(ab, ab)]
+  ])(
+    "passes if the admission check rejects it: a field in %s",
+    ([, before, after]) =>
+      Effect.map(
+        messageOf(versionOf(before), versionOf(after), options),
+        (found) => assert.strictEqual(found, "passes")
+      )
+  )
+
+  it.effect.each(values)("prevents a rollback: %s", ([, before, after]) =>
+    Effect.map(
+      ReleaseTest.rollback(versionOf(before), versionOf(after), options),
+      ({ isPossible }) => assert.isFalse(isPossible)
+    ))
+
+  it.effect("prevents a rollback if it omits a field, unless callers still send the field", () =>
+    Effect.gen(function*() {
+      const versions = [versionOf(Int), versionOf(optionalKey(Int))] as const
+      assert.isFalse((yield* ReleaseTest.rollback(...versions)).isPossible)
+      assert.isTrue((yield* ReleaseTest.rollback(...versions, { payloads: { Put: [{ value: 1 }] } })).isPossible)
+    }))
+})
