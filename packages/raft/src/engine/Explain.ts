@@ -233,7 +233,7 @@ const diskMismatches = (state: State): ReadonlyArray<string> =>
 const blockedMembers = ({ role }: State<Leader>): ReadonlyArray<string> =>
   role.progress.filter(({ readiness }) => FollowerStatus.obstacleOf(readiness) === "Release").map(({ id, readiness }) =>
     `${id} has stopped applying its log after entry ${FollowerStatus.appliedOf(readiness)}, because it needs a ` +
-    `different application version or its state has diverged. Query ${id} for the cause`
+    `different application version or a rebuild of its state. Query ${id} for the cause`
   )
 
 const losses = (state: State): ReadonlyArray<string> =>

@@ -48,6 +48,9 @@ export const errorOf = <A, E, R>(effect: Effect.Effect<A, E, R>) => run(Effect.f
 export const eventually = <E>(condition: Effect.Effect<boolean, E>) =>
   until(Effect.map(condition, (holds) => holds ? Option.some(holds) : Option.none()))
 
+export const clearAlarms = (raft: Raft.Raft["Service"]) =>
+  run(Effect.provideService(Raft.clearAlarms(), Raft.Raft, raft))
+
 const handleOf = (id: string, disk: FakePart.FakeDisk, services: Context.Context<Raft.Raft>) => ({
   id,
   disk,

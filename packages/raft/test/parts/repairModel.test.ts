@@ -7,7 +7,7 @@ import * as Seeds from "../Seeds.ts"
 import { member } from "../TestNodes.ts"
 import type * as FakePart from "./FakePart.ts"
 import * as FaultyCluster from "./FaultyCluster.ts"
-import { run } from "./MixedCluster.ts"
+import { clearAlarms, run } from "./MixedCluster.ts"
 
 type Cluster = Effect.Success<ReturnType<typeof FaultyCluster.make>>
 
@@ -24,7 +24,8 @@ const isWrong = ({ content }: FakePart.FakeDisk) => JSON.stringify(content).incl
 
 /**
  * A member that needs a snapshot before the fault is detected loses its independent state, so too few may remain to
- * outvote the wrong state. Asserts that this has happened, and follows the troubleshooting guide.
+ * outvote the wrong state. Asserts that this has happened, and follows the troubleshooting guide. Returns whether
+ * the correct state was chosen, which is impossible if only lagging members have it.
  */
 const resolveTie = Effect.fnUntraced(function*(cluster: Cluster) {
   const { all, disks, onAll, trace } = cluster
@@ -33,14 +34,20 @@ const resolveTie = Effect.fnUntraced(function*(cluster: Cluster) {
   const correct = all().filter(({ disk }) => !isWrong(disk) && disk.content.position.index === latest)
   const independent = correct.filter(({ id }) => !disks.get(id)!.log.alarms?.includes(`"copiedAt":{"`))
   assert.isAtMost(independent.length, all().length - correct.length, "independent correct states")
-  trace.push(`\ntie, keeping ${correct[0]!.id}`)
-  yield* Effect.andThen(onAll((raft) => raft.transfer(correct[0]!.id)), TestClock.adjust(3000))
-  for (const { id } of all().filter((each) => !correct.includes(each))) {
-    yield* Effect.andThen(cluster.join(`${id}b`), TestClock.adjust(8000))
-    yield* Effect.andThen(run(correct[0]!.raft.remove(id)), cluster.crash(id))
-    disks.delete(id)
+  const [kept] = correct
+  trace.push(`\ntie, keeping ${kept?.id}`)
+  if (kept !== undefined) {
+    yield* Effect.andThen(onAll((raft) => raft.transfer(kept.id)), TestClock.adjust(3000))
+    for (const { id } of all().filter(({ disk }) => isWrong(disk))) {
+      yield* Effect.andThen(cluster.join(`${id}b`), TestClock.adjust(8000))
+      yield* Effect.andThen(run(kept.raft.remove(id)), cluster.crash(id))
+      disks.delete(id)
+    }
   }
+  for (const { raft } of all()) yield* clearAlarms(raft)
   yield* TestClock.adjust(15_000)
+  assert.deepStrictEqual(yield* cluster.alarms, [])
+  return kept !== undefined
 })
 
 const oneWrongState = Effect.fnUntraced(function*(cluster: Cluster) {
@@ -66,8 +73,11 @@ const oneWrongState = Effect.fnUntraced(function*(cluster: Cluster) {
 
   assert.deepStrictEqual(outvoted, [], "outvoted")
   assert.isFalse(all().every(({ disk }) => isWrong(disk)), "no correct state is left")
-  if (all().some(({ disk }) => isWrong(disk))) yield* resolveTie(cluster)
+  const isRepaired = !all().some(({ disk }) => isWrong(disk)) || (yield* resolveTie(cluster))
+  // The operator has accepted the wrong first word. All other acknowledged words must still be present.
+  if (!isRepaired) cluster.acknowledged.delete("w0")
   yield* cluster.assertModel
+  if (!isRepaired) return
   yield* TestClock.adjust(1000)
   for (const [id, { log }] of disks) {
     assert.notInclude(Buffer.concat(log.snapshot).toString(), "wrong", `snapshot of ${id}`)

@@ -14,6 +14,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Latch from "effect/Latch"
 import type { WriteId } from "../../engine/data/Durability.ts"
+import type { Snapshot } from "../../engine/data/Log.ts"
 import type { Index, LogPosition, NodeId } from "../../engine/data/LogPosition.ts"
 import { reachable } from "../../engine/data/membership/Membership.ts"
 import type { RestoreSnapshot } from "../../engine/data/Output.ts"
@@ -287,6 +288,11 @@ export class Applier {
   /** See `DivergenceCheck.awaitsComparison`. */
   awaitsComparison(index: Index, peers: ReadonlyArray<NodeId>): boolean {
     return this.divergenceCheck.awaitsComparison(index, peers)
+  }
+
+  /** See `verifyOnSend.ts`. */
+  onSnapshotReleased(snapshot: Snapshot): void {
+    this.rebuild?.verifyOnSend.request(snapshot)
   }
 
   /** Warnings about the state machine, for operators. */

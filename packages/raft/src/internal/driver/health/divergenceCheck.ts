@@ -15,7 +15,6 @@
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as Option from "effect/Option"
-import * as Schema from "effect/Schema"
 import type { Index, NodeId } from "../../../engine/data/LogPosition.ts"
 import type { Membership } from "../../../engine/data/membership/Membership.ts"
 import * as Quorum from "../../../engine/data/Quorum.ts"
@@ -24,9 +23,9 @@ import type { KeptState } from "../../../StateMachine.ts"
 import type { Notes } from "../../../Transport.ts"
 import type { EngineClock } from "../engineClock.ts"
 import type { ComparedMachines } from "../partSet.ts"
-import * as JsonChannel from "../peers/jsonChannel.ts"
 import type { Alarms } from "./alarms.ts"
 import { CopyMarks, type Options as MarkOptions } from "./copyMarks.ts"
+import { type Message, messages } from "./hashMessages.ts"
 import { hashState, maxStepMillis, sleepFactor } from "./hashState.ts"
 import { type Hashes, type MachineDivergence as Divergence, MachineHashes, sole } from "./machineHashes.ts"
 import type { OperatorStore } from "./operatorStore.ts"
@@ -88,28 +87,6 @@ const snapshotTimeout = 3000
 
 const never = Number.POSITIVE_INFINITY
 
-/**
- * A message of the divergence check:
- *
- * - With `isUrgent`, it requests that the leader start a check immediately.
- * - With `state` or `parts`, it reports the hashes at index `after`. `took` is the hashing time in milliseconds, and
- *   `isCopy` (for `state`) and `copies` (for `parts`) identify unconfirmed copies; see `stateHashes.ts`.
- * - Otherwise, it requests the hashes at index `after`.
- *
- * A node with several state machines reports their hashes in `parts`. Its `state` is then only for members that still
- * run a single state machine.
- */
-const Message = Schema.Struct({
-  after: Schema.Natural,
-  state: Schema.optionalKey(Schema.String),
-  parts: Schema.optionalKey(Schema.Array(Schema.Tuple([Schema.String, Schema.String]))),
-  took: Schema.optionalKey(Schema.Natural),
-  isCopy: Schema.optionalKey(Schema.Boolean),
-  copies: Schema.optionalKey(Schema.Array(Schema.String)),
-  isUrgent: Schema.optionalKey(Schema.Boolean)
-})
-const messages = JsonChannel.make<typeof Message.Type>(Message)
-
 interface HashReport {
   readonly after: Index
   readonly hashes: Hashes
@@ -136,6 +113,10 @@ const soleMachine = (keep: NonNullable<Options["keep"]>, repairs: boolean): Comp
 
 const advice = "Run the same version on all nodes, and make sure that handlers are deterministic. " +
   "A node that still diverges after a restart needs an empty disk"
+
+const tieAdvice = "Run the same version on all nodes, and make sure that handlers are deterministic. " +
+  "Then transfer leadership to an up-to-date voter whose state is correct, " +
+  "replace each member that has a wrong state with a node that has a new ID, and clear the alarm"
 
 const repairAdvice = "A member that differs from the majority rebuilds its state by itself"
 
@@ -285,10 +266,15 @@ export class DivergenceCheck {
       const previous = this.uncompared?.until ?? Number.NEGATIVE_INFINITY
       const timeout = snapshotTimeout + 2 * (1 + sleepFactor) * this.slowest.took
       this.uncompared = { index, until: now < previous + snapshotTimeout ? previous : now + timeout }
-      this.isUrgent = true
-      this.wakeup.openUnsafe()
+      this.compareSoon()
     }
     return now < this.uncompared.until
+  }
+
+  /** On the leader, starts the next check without waiting for the interval or the time budget. */
+  compareSoon(): void {
+    this.isUrgent = true
+    this.wakeup.openUnsafe()
   }
 
   /** Must be called between batches of commands, with the last applied index. */
@@ -490,7 +476,7 @@ export class DivergenceCheck {
       (took - before) / budgetFraction
   }
 
-  private send(message: typeof Message.Type): void {
+  private send(message: Message): void {
     const { id, notes } = this.options
     for (const member of this.members) if (member !== id) notes.send(member, messages.write(message))
   }
@@ -564,7 +550,7 @@ export class DivergenceCheck {
     const { after, machine, majority, members, message } = divergence
     const { alarms, id, onDiverged } = this.options
     const repairs = this.machines?.canRepair(machine) === true
-    const line = `${message}. ${repairs && majority !== undefined ? repairAdvice : advice}`
+    const line = `${message}. ${majority === undefined ? tieAdvice : repairs ? repairAdvice : advice}`
     if (majority !== undefined && members.includes(id)) onDiverged(line, majority, machine)
     else if (after <= this.resolvedAt) return Effect.void
     if (members.some((member) => member !== id)) this.options.onPeerDiverged?.(machine)

@@ -168,16 +168,20 @@ export class StateHashes {
 
 const formOf = (state: string): string | undefined => state.split(" ")[0]
 
-/** Compares all hashes that have the same form as `own`. */
+/**
+ * Compares all hashes that have the same form as `own`. Ignores removed members, whose old hashes would raise the alarm
+ * again after an operator has replaced them.
+ */
 const divergenceOf = (
   after: Index,
   comparison: Comparison,
   own: string,
   membership: Membership
 ): Divergence | undefined => {
-  const groups = [...groupsOf(comparison)].flatMap(([state, ids]) =>
-    formOf(state) === formOf(own) ? [ids.toSorted()] : []
-  )
+  const current = membersOf(membership).toSorted()
+  const groups = [...groupsOf(comparison)]
+    .map(([state, ids]) => formOf(state) === formOf(own) ? current.filter((id) => ids.includes(id)) : [])
+    .filter((group) => group.length > 0)
   if (groups.length < 2) return undefined
   const majority = groups.find((group) => isDecisive(group, comparison, membership))
   const members = groups.flatMap((group) => group === majority ? [] : group).sort()

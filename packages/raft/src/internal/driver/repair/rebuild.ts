@@ -20,6 +20,7 @@ import type { DivergenceCheck } from "../health/divergenceCheck.ts"
 import type { OperatorStore } from "../health/operatorStore.ts"
 import type { SnapshotExport } from "../snapshots/snapshotExport.ts"
 import { FetchFailed, PeerSnapshots } from "./peerSnapshots.ts"
+import { VerifyOnSend } from "./verifyOnSend.ts"
 
 /** The node's components that a rebuild uses. */
 export interface Parts {
@@ -44,7 +45,7 @@ export interface Options extends Parts {
   readonly members: () => ReadonlyArray<NodeId>
   readonly check: Pick<
     DivergenceCheck,
-    "awaitsComparison" | "isDisputedWithout" | "markAsCopy" | "needsVerify" | "onVerified"
+    "awaitsComparison" | "compareSoon" | "isDisputedWithout" | "markAsCopy" | "needsVerify" | "onVerified"
   >
   readonly applier: {
     readonly lastApplied: () => Index
@@ -76,6 +77,7 @@ const verifyDelay = 1000
 const verifyOf = ({ verify }: Repair) => verify && Effect.catchDefect(verify, () => Effect.succeed(false))
 
 export class Rebuild {
+  readonly verifyOnSend = new VerifyOnSend()
   private readonly options: Options
   private readonly peers: PeerSnapshots
   private readonly isWanted = Latch.makeUnsafe()
@@ -194,6 +196,7 @@ export class Rebuild {
   get run(): Effect.Effect<never> {
     return Effect.raceAllFirst([
       this.peers.run,
+      this.verifyOnSend.run(verifyOf(this.options.repair), () => this.options.check.compareSoon()),
       Effect.forever(this.verifyCopy),
       Effect.forever(this.replaceInstalled),
       Effect.forever(Effect.andThen(this.replaceSnapshot, this.rebuild))

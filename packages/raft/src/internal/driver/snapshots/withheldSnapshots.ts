@@ -26,10 +26,10 @@ const peersOf = (state: State, to: NodeId): ReadonlyArray<NodeId> => {
  * Whether a chunk is withheld from a member. A learner receives the snapshot even if the leader's state is disputed
  * (`Applier.snapshotTrust`), so that an operator can choose a state and copy it to replacement members. Until a
  * comparison has covered the snapshot, only the snapshot's last chunk is withheld, so the transfer and the comparison
- * overlap.
+ * overlap. Releasing that chunk to a voter triggers `Repair.verify`; see `verifyOnSend.ts`.
  */
 export const isWithheld = (
-  applier: Pick<Applier, "awaitsComparison" | "snapshotTrust">,
+  applier: Pick<Applier, "awaitsComparison" | "onSnapshotReleased" | "snapshotTrust">,
   state: State,
   to: NodeId,
   { length, offset, snapshot }: InstallSnapshot
@@ -37,5 +37,8 @@ export const isWithheld = (
   const [membership, trust] = [Log.membership(state.log), applier.snapshotTrust]
   if (isWitness(membership, to)) return false
   if (trust !== "Trusted") return trust === "Diverged" || isVoter(membership, to)
-  return applier.awaitsComparison(snapshot.index, peersOf(state, to)) && offset + length >= snapshot.size
+  const [peers, isLast] = [peersOf(state, to), offset + length >= snapshot.size]
+  if (applier.awaitsComparison(snapshot.index, peers)) return isLast
+  if (isLast && peers.length > 0 && isVoter(membership, to)) applier.onSnapshotReleased(snapshot)
+  return false
 }

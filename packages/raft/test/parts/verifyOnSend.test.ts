@@ -1,0 +1,90 @@
+/** The leader runs `Repair.verify` when it completes a snapshot transfer, and an operator can resolve a tie. */
+import { assert, it } from "@effect/vitest"
+import { Effect } from "effect"
+import * as MemoryStorage from "effect-raft/MemoryStorage"
+import { TestClock } from "effect/testing"
+import { member, seeded } from "../TestNodes.ts"
+import * as FakePart from "./FakePart.ts"
+import * as MixedCluster from "./MixedCluster.ts"
+
+const { clearAlarms, eventually, run } = MixedCluster
+
+const node = MixedCluster.mixed({ isSampled: true })
+
+/** A cluster in which the voter `behind` is down, and will need a snapshot. */
+const withLaggingVoter = Effect.fnUntraced(function*(wrong?: "leader" | "other") {
+  const config = { entriesKept: 1, electionTimeout: 1000, heartbeatInterval: 250 }
+  const cluster = yield* MixedCluster.make({ config, node })
+  const roles = { leader: cluster.leader, behind: cluster.followers[0]!, other: cluster.followers[1]! }
+  yield* cluster.stop(roles.behind.id)
+  yield* Effect.andThen(run(Effect.forEach(["a", "b", "c"], roles.leader.words.propose)), TestClock.adjust(2500))
+  if (wrong !== undefined) roles[wrong].disk.content.items[0] = "wrong"
+  for (const { raft } of cluster.all()) yield* run(raft.snapshot)
+  return { ...cluster, ...roles }
+})
+
+it.effect("a member that is down causes no scan, and catches up promptly when it returns", () =>
+  seeded(Effect.gen(function*() {
+    const { behind, leader, start } = yield* withLaggingVoter()
+    yield* TestClock.adjust(10_000)
+    assert.isUndefined(leader.disk.content.verified)
+    yield* Effect.andThen(start(behind.id), TestClock.adjust(1500))
+    assert.deepStrictEqual(behind.disk.content.items, ["a", "b", "c"])
+  })))
+
+it.effect("a scan that hangs does not delay the snapshot", () =>
+  seeded(Effect.gen(function*() {
+    const { all, behind, start } = yield* withLaggingVoter()
+    for (const { disk } of all()) disk.verifyDelay = 20_000
+    yield* Effect.andThen(start(behind.id), TestClock.adjust(1500))
+    assert.strictEqual(behind.disk.restores, 1)
+    yield* TestClock.adjust(45_000)
+  })))
+
+it.effect("a wrong leader does not overwrite both other members in a quick rolling restart", () =>
+  seeded(Effect.gen(function*() {
+    const { alarms, all, behind, leader, other, start, stop } = yield* withLaggingVoter("leader")
+    yield* Effect.andThen(start(behind.id), eventually(Effect.sync(() => behind.disk.restores === 1)))
+    yield* Effect.andThen(TestClock.adjust(300), stop(other.id))
+    yield* Effect.andThen(run(Effect.forEach(["d", "e", "f"], leader.words.propose)), TestClock.adjust(2500))
+    for (const { raft } of all()) yield* run(raft.snapshot)
+    yield* Effect.andThen(start(other.id), TestClock.adjust(10_000))
+    assert.deepStrictEqual(other.disk.content.items, ["a", "b", "c"])
+    assert.include((yield* alarms).join(), "no majority agrees")
+  })))
+
+it.effect.each(["leader", "other"] as const)(
+  "a lagging voter gets no snapshot during a tie, and catches up after the documented steps (wrong: %s)",
+  (role) =>
+    seeded(Effect.gen(function*() {
+      const cluster = yield* withLaggingVoter(role)
+      const { alarms, all, behind, disks, leader, other, start, stop } = cluster
+      const [wrong, correct] = [cluster[role], role === "leader" ? other : leader]
+      yield* Effect.andThen(run(leader.words.propose("verify")), TestClock.adjust(3000))
+      yield* Effect.andThen(start(behind.id), TestClock.adjust(10_000))
+      assert.strictEqual(behind.disk.restores, 0)
+      assert.include((yield* alarms).join(), "no majority agrees")
+
+      yield* Effect.andThen(run(leader.raft.transfer(correct.id)), TestClock.adjust(1000))
+      disks.set("n4", { log: MemoryStorage.makeDisk(), part: new FakePart.FakeDisk() })
+      yield* start("n4", (disk) => node(disk, { id: "n4" }))
+      const voters = [correct.id, behind.id, "n4"]
+      yield* run(correct.raft.changeMembership({ _tag: "Replace", members: voters.map(member), voters }))
+      yield* stop(wrong.id)
+      for (const { raft } of all()) yield* clearAlarms(raft)
+      yield* Effect.andThen(run(correct.words.propose("d")), TestClock.adjust(8000))
+      for (const { disk } of all()) assert.deepStrictEqual(disk.content.items, ["a", "b", "c", "d"])
+      assert.isEmpty(yield* alarms)
+    }))
+)
+
+it.effect("clearing the alarm releases the snapshot to a voter that the quorum needs", () =>
+  seeded(Effect.gen(function*() {
+    const { behind, leader, other, start, stop } = yield* withLaggingVoter("other")
+    yield* Effect.andThen(run(leader.words.propose("verify")), TestClock.adjust(3000))
+    yield* Effect.andThen(start(behind.id), TestClock.adjust(10_000))
+    yield* Effect.andThen(stop(other.id), TestClock.adjust(5000))
+    yield* Effect.andThen(clearAlarms(leader.raft), TestClock.adjust(5000))
+    yield* Effect.andThen(run(leader.words.propose("d")), TestClock.adjust(1000))
+    assert.deepStrictEqual(behind.disk.content.items, ["a", "b", "c", "d"])
+  })))
