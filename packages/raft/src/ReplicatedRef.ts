@@ -98,7 +98,8 @@ export const set: {
 
 /**
  * Atomically computes a result and a new value with an effectful function, and returns the result. If the effect fails,
- * the value is unchanged. If the function returns its argument unmodified, nothing is written.
+ * the value is unchanged. If the function returns its argument unmodified, nothing is written, unless the value
+ * contains an instance of a custom class other than a `Schema.Class`.
  *
  * @category mutations
  * @since 0.1.0

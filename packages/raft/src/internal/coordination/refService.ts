@@ -1,15 +1,17 @@
 /** The service behind a `ReplicatedRef`, and the caller's optimistic update loop. */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
+import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { Busy } from "../../RaftError.ts"
 import * as Replicated from "../../Replicated.ts"
 import * as InternalCommands from "../../shared/InternalCommands.ts"
+import * as Monotonic from "../../shared/Monotonic.ts"
 import * as Turns from "../../shared/Turns.ts"
 import * as PayloadCodecs from "../remote/protocol/payloadCodecs.ts"
-import { copyOf, wasMutated } from "../service/determinism/resultCopy.ts"
 import * as ClientStreams from "../service/watch/clientStreams.ts"
 import { releaseBestEffort } from "./bestEffortRelease.ts"
+import { trackMutation } from "./mutationCheck.ts"
 import * as RefState from "./refState.ts"
 
 type RequestError = Replicated.RequestError
@@ -111,9 +113,15 @@ const waitInQueue = <A>(ref: Ref<A>, ticket: string): Effect.Effect<void, Reques
     Effect.andThen(Effect.void)
   )
 
-/** Sends a keep-alive every second. A woken waiter expires after three seconds without a keep-alive. */
+/**
+ * Sends a keep-alive every second, without waiting for responses. A woken waiter expires after three seconds without a
+ * keep-alive. The request timeout bounds the number in flight.
+ */
 const keepAlive = <A>(ref: Ref<A>, ticket: string): Effect.Effect<never> =>
-  Effect.forever(Effect.delay(Effect.ignore(ref.Stay({ ticket })), "1 second"))
+  Effect.forever(Effect.delay(Effect.forkChild(Effect.ignore(ref.Stay({ ticket }))), "1 second"))
+
+/** With a longer round trip, in milliseconds, a woken waiter could expire before it has read and written the value. */
+const slowRoundTrip = 600
 
 export const modify = <A, B, E, R>(
   ref: Ref<A>,
@@ -126,25 +134,37 @@ export const modify = <A, B, E, R>(
       isQueued = true
       return Turns.requestProbes(ref).pipe(Effect.andThen(ref.Join(ticket)), Effect.andThen(waitInQueue(ref, name)))
     }))
-    const updateLoop = Effect.gen(function*() {
+    // A write that is rejected only for being out of turn is sent again without rerunning the function. Otherwise
+    // functions that block the process for longer than a turn would make each other rerun forever.
+    let computed: { readonly after: string; readonly reply: B; readonly next: A } | undefined
+    const updateLoop = Effect.fnUntraced(function*(scope: Scope.Scope) {
+      let isSlow = false
       while (true) {
+        const sentAt = yield* Monotonic.now
         const { isTurn, value, write } = yield* beforeWriting(ref.Read(ticket))
+        if (isQueued && !isSlow && (yield* Monotonic.now) - sentAt > slowRoundTrip) {
+          isSlow = true
+          yield* Effect.forkIn(keepAlive(ref, name), scope)
+        }
         if (isTurn) {
-          // The function may mutate its argument and return it.
-          const original = copyOf(value)
-          const computed = Effect.suspend(() => compute(value))
-          const [reply, next] = yield* isQueued ? Effect.raceFirst(computed, keepAlive(ref, name)) : computed
-          if (Object.is(next, value) && !wasMutated(value, original)) return reply
-          if (yield* ref.Write({ name, after: write, value: next })) {
+          if (computed?.after !== write) {
+            // The function may mutate its argument and return it.
+            const mayBeMutated = trackMutation(value)
+            const run = Effect.suspend(() => compute(value))
+            const [reply, next] = yield* isQueued && !isSlow ? Effect.raceFirst(run, keepAlive(ref, name)) : run
+            if (Object.is(next, value) && !mayBeMutated()) return reply
+            computed = { after: write, reply, next }
+          }
+          if (yield* ref.Write({ name, after: write, value: computed.next })) {
             isQueued = false
-            return reply
+            return computed.reply
           }
         }
         yield* joinQueue
       }
     })
     return Effect.ensuring(
-      updateLoop,
+      Effect.scopedWith(updateLoop),
       Effect.suspend(() => isQueued ? releaseBestEffort(ref.Leave(ticket)) : Effect.void)
     )
   })
