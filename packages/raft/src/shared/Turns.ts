@@ -22,6 +22,7 @@ import * as HashMap from "effect/HashMap"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as SessionKey from "../internal/commands/sessions/sessionKey.ts"
+import { Unknown } from "../RaftError.ts"
 import * as SortedMap from "../SortedMap.ts"
 import * as InternalCommands from "./InternalCommands.ts"
 
@@ -106,6 +107,50 @@ const maxExpired = 1000
  * @since 0.1.0
  */
 export const drawTicket: Effect.Effect<string> = SessionKey.generateClientId
+
+/**
+ * The ticket of a caller that requests a lease.
+ *
+ * A retry with the same ticket renews the lease, so a caller that receives no responses would hold the resource forever
+ * without using it. The caller therefore releases its ticket after two consecutive `Unknown` outcomes. It continues
+ * with a new ticket, because the release may be applied after later requests.
+ *
+ * @category models
+ * @since 0.1.0
+ */
+export interface LeaseTicket {
+  readonly current: () => string
+  /** Sends a request that may acquire the lease. */
+  readonly use: <A, E, R>(request: (ticket: string) => Effect.Effect<A, E, R>) => Effect.Effect<A, E, R>
+}
+
+const maxUnanswered = 2
+
+/**
+ * Creates a `LeaseTicket`. `release` gives up the lease or queue position of a ticket.
+ *
+ * @category constructors
+ * @since 0.1.0
+ */
+export const leaseTicket = (release: (ticket: string) => Effect.Effect<void>): Effect.Effect<LeaseTicket> =>
+  Effect.map(drawTicket, (first): LeaseTicket => {
+    let [ticket, unanswered] = [first, 0]
+    const replace = Effect.flatMap(drawTicket, (next) => {
+      const previous = ticket
+      ticket = next
+      unanswered = 0
+      return release(previous)
+    })
+    return {
+      current: () => ticket,
+      use: (request) =>
+        Effect.suspend(() => unanswered < maxUnanswered ? Effect.void : replace).pipe(
+          Effect.flatMap(() => request(ticket)),
+          Effect.tap(() => Effect.sync(() => unanswered = 0)),
+          Effect.tapError((error) => Effect.sync(() => unanswered += error instanceof Unknown ? 1 : 0))
+        )
+    }
+  })
 
 const queueRange = (name: string): SortedMap.Range => ({ from: [name], to: [`${name}\u0000`] })
 
