@@ -43,9 +43,9 @@ describe("a lease", () => {
     Effect.gen(function*() {
       let [requests, isCaughtUp] = [0, false]
       const barrier = Effect.suspend(() => isCaughtUp ? Effect.void : Effect.fail("lagging"))
-      const send = LeaseRequests.make({ barrier, maxAge: 1000 })
+      const send = LeaseRequests.make(barrier)
       const request = Effect.suspend(() => (requests++, Effect.fail(new RaftError.Unknown({ position: undefined }))))
-      const attempt = Effect.ignore(send(request, () => true))
+      const attempt = Effect.ignore(send(request))
       yield* Effect.replicateEffect(attempt, 3)
       assert.strictEqual(requests, 1)
       isCaughtUp = true

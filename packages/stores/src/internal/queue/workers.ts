@@ -7,7 +7,6 @@ import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as PersistedQueue from "effect/persistence/PersistedQueue"
-import * as Schedule from "effect/Schedule"
 import * as Semaphore from "effect/Semaphore"
 import * as Stream from "effect/Stream"
 import { millisOf } from "../durations.ts"
@@ -40,6 +39,9 @@ const resultOf = Effect.fnUntraced(function*(
 /** How long an interrupted worker waits for a response, in milliseconds. Its process may be shutting down. */
 const shutdownTimeout = 1000
 
+/** How much one slow response can extend a lease, in milliseconds. The process may only have been paused. */
+const maxExtension = 30_000
+
 /** The workers of this process. */
 export class Workers {
   private readonly queues: Queues["Service"]
@@ -60,18 +62,19 @@ export class Workers {
     const semaphore = this.semaphores.get(name) ?? Semaphore.makeUnsafe(1)
     this.semaphores.set(name, semaphore)
     return yield* Effect.uninterruptibleMask(Effect.fnUntraced({ self: this }, function*(restore) {
-      const ticket = yield* Turns.drawTicket
+      const leaseTicket = yield* Turns.leaseTicket((ticket) => this.leave(name, ticket))
       let hasRequested = false
       const next = Effect.suspend(() => {
         hasRequested = true
-        return this.next(options, ticket)
+        return this.next(options, leaseTicket)
       })
-      const { attempts, id, text } = yield* Effect.onInterrupt(
+      const { attempts, id, lease, text } = yield* Effect.onInterrupt(
         restore(semaphore.withPermits(1)(next)),
-        () => hasRequested ? this.leave(name, ticket) : Effect.void
+        () => hasRequested ? this.leave(name, leaseTicket.current()) : Effect.void
       )
+      const ticket = leaseTicket.current()
       // Renewal continues until the cluster has recorded the result.
-      yield* Effect.forkScoped(Effect.interruptible(this.renew(ticket)))
+      yield* Effect.forkScoped(Effect.interruptible(this.renew(ticket, lease)))
       yield* Effect.addFinalizer((exit) =>
         Effect.flatMap(resultOf(exit, attempts, options), (outcome) => this.settle({ ticket, ...outcome })).pipe(
           // The lease is no longer renewed, so the element will be redelivered.
@@ -84,31 +87,42 @@ export class Workers {
   })
 
   /** Requests an element until one is available. An outage only delays the worker. */
-  private readonly next = Effect.fnUntraced({ self: this }, function*({ maxAttempts, name }: Options, ticket: string) {
-    const { lease, queues } = this
-    const limit = maxAttempts < Number.MAX_SAFE_INTEGER ? Math.ceil(maxAttempts) : Number.MAX_SAFE_INTEGER
-    const request = { queue: name, ticket, lease, maxAttempts: limit }
-    const taken = Effect.map(queues.Next(request), (element) => ({ element, isWaiting: true }))
-    const fallback = Effect.map(queues.Take(request), (element) => ({ element, isWaiting: false }))
-    let attempt = orFallback(taken, fallback)
-    // A grant must leave time for the first renewal, which starts after a third of the lease duration.
-    const send = LeaseRequests.make({ barrier: queues.IsReady({ queue: name }), maxAge: lease / 2 })
-    while (true) {
-      const granted = send(attempt, ({ element }) => element !== null)
-      const { value: { element, isWaiting } } = yield* call(granted, Number.POSITIVE_INFINITY)
-      if (element !== null) return element
-      // Once in the wait queue, never fall back to `Take`: the worker's entry would remain and be notified again.
-      if (isWaiting) attempt = taken
-      if (isWaiting) yield* Turns.requestProbes(queues)
-      const notifications = isWaiting
-        ? Replicated.watch(Queues, "MustAsk", { queue: name, ticket })
-        : Replicated.watch(Queues, "IsReady", { queue: name })
-      yield* call(Stream.runHead(Stream.filter(notifications, (response) => response)), Number.POSITIVE_INFINITY).pipe(
-        Effect.provideService(Queues, queues),
-        Effect.timeoutOption(Turns.patience)
-      )
+  private readonly next = Effect.fnUntraced(
+    { self: this },
+    function*({ maxAttempts, name }: Options, ticket: Turns.LeaseTicket) {
+      const { queues } = this
+      const limit = maxAttempts < Number.MAX_SAFE_INTEGER ? Math.ceil(maxAttempts) : Number.MAX_SAFE_INTEGER
+      let [lease, isQueued, isRepeat] = [this.lease, false, false]
+      const attempt = ticket.use((ticket) => {
+        const request = { queue: name, ticket, lease, maxAttempts: limit }
+        const taken = Effect.map(queues.Next(request), (element) => ({ element, isWaiting: true }))
+        // Unlike `Next`, a repeated `Take` does not renew the lease.
+        const take = Effect.andThen(isRepeat ? queues.Renew({ ticket, lease }) : Effect.void, queues.Take(request))
+        isRepeat = true
+        // Once in the wait queue, never fall back to `Take`: the worker's entry would remain and be notified again.
+        return isQueued ? taken : orFallback(taken, Effect.map(take, (element) => ({ element, isWaiting: false })))
+      })
+      const send = LeaseRequests.make(queues.IsReady({ queue: name }))
+      while (true) {
+        const { age, value: { element, isWaiting } } = yield* call(send(attempt), Number.POSITIVE_INFINITY)
+        // A grant must leave time for the first renewal, which starts after a third of the lease duration.
+        if (element !== null && age < lease / 2) return { ...element, lease }
+        lease = this.nextLease(lease, age)
+        if (element !== null) continue
+        isQueued = isWaiting
+        isRepeat = false
+        if (isWaiting) yield* Turns.requestProbes(queues)
+        const notifications = isWaiting
+          ? Replicated.watch(Queues, "MustAsk", { queue: name, ticket: ticket.current() })
+          : Replicated.watch(Queues, "IsReady", { queue: name })
+        yield* call(Stream.runHead(Stream.filter(notifications, (response) => response)), Number.POSITIVE_INFINITY)
+          .pipe(
+            Effect.provideService(Queues, queues),
+            Effect.timeoutOption(Turns.patience)
+          )
+      }
     }
-  })
+  )
 
   private leave(queue: string, ticket: string) {
     const request = withRetries(this.queues.Leave({ queue, ticket }), shutdownTimeout)
@@ -130,10 +144,19 @@ export class Workers {
     }
   })
 
-  private renew(ticket: string) {
-    return Effect.ignore(withRetries(this.queues.Renew({ ticket, lease: this.lease }), this.lease)).pipe(
+  /** The lease to request next. It lasts at least three round trips, so that a slow worker can use and renew it. */
+  private nextLease(previous: number, roundTrip: number): number {
+    return Math.max(this.lease, Math.min(Math.ceil(3 * roundTrip), previous + maxExtension))
+  }
+
+  private renew(ticket: string, granted: number) {
+    let lease = granted
+    const request = LeaseRequests.timed(Effect.suspend(() => this.queues.Renew({ ticket, lease })))
+    return withRetries(request, this.lease).pipe(
+      Effect.map(({ age }) => lease = this.nextLease(lease, age)),
+      Effect.ignore,
       Effect.delay(this.lease / 3),
-      Effect.repeat(Schedule.forever)
+      Effect.forever
     )
   }
 }

@@ -1,6 +1,6 @@
 /** Effect's `RunnerStorage`, backed by the `Mailboxes` service. */
 import * as InternalCommands from "effect-raft/shared/InternalCommands"
-import type { PersistenceError } from "effect/cluster/ClusterError"
+import { PersistenceError } from "effect/cluster/ClusterError"
 import * as RunnerStorage from "effect/cluster/RunnerStorage"
 import { ShardingConfig } from "effect/cluster/ShardingConfig"
 import * as Duration from "effect/Duration"
@@ -62,14 +62,21 @@ const fromMemory = Effect.fnUntraced(
 const locking = (mailboxes: Mailboxes["Service"], self: LocalRunner["Service"]) => {
   const { requests: { call, bestEffortOnShutdown }, lockExpiration: millis, locks, nameOf } = self
   // Effect trusts a grant until its next renewal has timed out, which takes up to two thirds of the expiration time.
-  const send = LeaseRequests.make({ barrier: mailboxes.Runners(undefined, leaseRead), maxAge: millis / 3 })
+  const maxAge = millis / 3
+  const send = LeaseRequests.make(mailboxes.Runners(undefined, leaseRead))
   const lease = (command: "Acquire" | "Refresh"): Lease =>
     Effect.fnUntraced(function*(address, shards) {
       const runner = nameOf(address)
       const request = mailboxes[command]({ address: runner, shards, millis })
-      const { sentAt, value: held } = yield* call(send(request, (held) => held.length > 0))
-      locks.record(runner, shards, held, sentAt)
-      return [...held]
+      // A late grant is requested again only once, because each request renews locks that the runner cannot use.
+      for (let attempt = 0; attempt < 2; attempt++) {
+        const { age, sentAt, value: held } = yield* call(send(request))
+        if (held.length > 0 && age >= maxAge) continue
+        locks.record(runner, shards, held, sentAt)
+        return [...held]
+      }
+      const cause = new Error(`shard lock requests take over ${Math.floor(maxAge)} ms; increase lockExpiration`)
+      return yield* new PersistenceError({ cause })
     })
   const renew = lease("Refresh")
   const release = (address: string, shard: string | null) => {
