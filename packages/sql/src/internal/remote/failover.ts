@@ -190,7 +190,7 @@ export const make = (options: HttpClientOptions<Duration.Input>): Failover => {
     }
     const isCommand = head._tag === "Commit"
     let end = (yield* Monotonic.now) + requestTimeout
-    let [denials, isInDoubt, canExtend] = [0, false, head._tag === "CommitOnce"]
+    let [denials, isInDoubt, canExtend] = [0, false, !isCommand]
     const queryEnd = queries.has(head._tag) ? end + ((yield* currentOverride) ?? 0) : Infinity
     // Leave time to fail over from a silent member, but only once: the request itself may be slow.
     let canFailOver = !isCommand && only === undefined && urls.length > 1
@@ -209,8 +209,8 @@ export const make = (options: HttpClientOptions<Duration.Input>): Failover => {
       if (isDenied(result)) denials++
       if (result === timedOut) canFailOver = false
       if (canExtend && wasAlive && !("head" in result)) {
-        // The member was lost during a long commit. Another member may have its outcome.
-        end = (yield* Monotonic.now) + requestTimeout
+        // The member was lost during a long request. Another member can repeat it, or may have a commit's outcome.
+        end = Math.min((yield* Monotonic.now) + requestTimeout, queryEnd)
         canExtend = false
       }
       const delay = Backoff.after(backoff, Math.floor(failures / urls.length))

@@ -3,6 +3,8 @@ import { Busy, Unknown } from "effect-raft/RaftError"
 import * as Monotonic from "effect-raft/shared/Monotonic"
 import * as Turns from "effect-raft/shared/Turns"
 import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
 import { type Backend, type Contention, type Failure, optimisticRead, Transaction } from "../client/backend.ts"
 import { describeFailure } from "../client/errors.ts"
 import { Conflict } from "../database/openTransaction.ts"
@@ -157,10 +159,17 @@ export const make = Effect.fnUntraced(function*(members: Failover) {
     }),
     view: Effect.fnUntraced(function*(options) {
       const view = `${name}.${++lastViewId}`
-      const { member } = yield* Effect.acquireRelease(
-        send({ _tag: "Keep", view, options }, []),
-        ({ member }) => Effect.ignore(send({ _tag: "Release", view }, [], member))
+      // An interrupted caller waits for neither request. They finish in the background, so that no view stays open.
+      const opening = yield* Effect.acquireRelease(
+        Effect.forkIn(send({ _tag: "Keep", view, options }, []), scope),
+        (fiber, exit) => {
+          const release = Effect.flatMap(Fiber.join(fiber), ({ member }) => send({ _tag: "Release", view }, [], member))
+          return Exit.hasInterrupts(exit) || fiber.pollUnsafe() === undefined
+            ? Effect.forkIn(release, scope)
+            : Effect.exit(release)
+        }
       )
+      const { member } = yield* Fiber.join(opening)
       return {
         read: (request) => Effect.map(send({ _tag: "ReadKept", view }, [request], member), outcomeOf),
         chunk: (request, number) =>
