@@ -188,3 +188,18 @@ describe("on a partitioned node", () => {
         assert.include(String(yield* Effect.flip(stale("100 millis"))), "nothing was written")
       })))
 })
+
+it.effect("a write that is overdue in a stuck entry is not promised to take effect", () =>
+  Effect.gen(function*() {
+    const slow = new SlowApply(yield* Clock.Clock)
+    const machine = slow.observe({
+      ...makeMachine({ apply: () => {}, read: () => {}, snapshot: () => new Uint8Array(), restore: () => {} }),
+      apply: () => Effect.never
+    })
+    yield* Effect.forkChild(machine.apply([]))
+    const committed = Effect.fail(new Unknown({ position: undefined, reason: "will take effect" }))
+    const propose = slow.extend(() => Effect.delay(committed, 5000), 5000, Effect.succeed(true))
+    const caller = yield* Effect.forkChild(Effect.flip(propose(Uint8Array.of(1))))
+    yield* TestClock.adjust(10_000)
+    assert.include((yield* Fiber.join(caller)).message, "may or may not take effect")
+  }))

@@ -4,7 +4,7 @@
  * machine.
  */
 import type { Raft } from "effect-raft/Raft"
-import type { Unknown } from "effect-raft/RaftError"
+import { Unknown } from "effect-raft/RaftError"
 import * as Monotonic from "effect-raft/shared/Monotonic"
 import type { Command, StateMachine } from "effect-raft/StateMachine"
 import type * as Clock from "effect/Clock"
@@ -19,6 +19,9 @@ const slowBatch = 100
 
 /** The maximum additional wait of a caller, in milliseconds. It matters only if the apply is stuck. */
 const maxWait = 10 * 60_000
+
+const stillApplying = "the write may or may not take effect: this node is still applying a slow entry, "
+  + "which an operator may skip; run `effect-raft alarms` for details"
 
 interface Batch {
   /** Counts the batches from 1. */
@@ -117,7 +120,9 @@ export class SlowApply {
         if (Option.isSome(reply)) return reply.value
         if (yield* isOverdue) break
       }
-      return yield* error
+      if (!this.#wasSlow(timeout)) return yield* error
+      // Raft's error may promise that the command will take effect, but an operator can skip a stuck entry.
+      return yield* new Unknown({ position: error.position, reason: stillApplying })
     })
     return Effect.ensuring(wait, Effect.sync(() => this.#waiters.delete(waiter)))
   }
