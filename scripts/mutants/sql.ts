@@ -221,8 +221,8 @@ export const sql: ReadonlyArray<Row> = [
   {
     name: "abandoned-statement-keeps-running",
     file: "sql/workerClient.ts",
-    find: "if (millis >= Math.min(timeout, grace))",
-    replace: "if (millis >= timeout)",
+    find: "hasTimedOut || isPastGrace",
+    replace: "hasTimedOut",
     removes: "cancels a statement whose caller was interrupted",
     test: "packages/sql/test/readerScheduling.test.ts"
   },

@@ -107,3 +107,14 @@ it.effect("a verdict that times out ends no view, and its reader stops when idle
     yield* TestClock.adjust("1 minute")
     assert.strictEqual(alive(), views.length)
   }).pipe(Effect.scoped))
+
+it.effect("the statement of a released view gets the long grace period while another view shares its reader", () =>
+  Effect.gen(function*() {
+    const { alive, fork, pool, processes } = yield* make
+    yield* Effect.replicateEffect(pool.view, 2)
+    yield* Fiber.interrupt(yield* fork(Effect.scoped(Effect.flatMap(pool.view, ({ read }) => read(request("slow"))))))
+    processes[0]!.report(4999)
+    assert.strictEqual(alive(), 2)
+    processes[0]!.report(5000)
+    assert.strictEqual(alive(), 1)
+  }).pipe(Effect.scoped))

@@ -4,7 +4,7 @@ import { Effect } from "effect"
 import { type Backend, Transaction } from "../src/internal/client/backend.ts"
 import { inThread } from "../src/internal/workers/calls.ts"
 import { withTrials } from "../src/internal/workers/writeTrial.ts"
-import { OneDatabase, request } from "./OneDatabase.ts"
+import { command, OneDatabase, request } from "./OneDatabase.ts"
 import { endlessIf } from "./runaway.ts"
 
 const make = () => {
@@ -60,7 +60,7 @@ it.effect("only statements that are neither proven nor executed on this member c
         Effect.as(Effect.sync(() => steps.push({ ...step, resultDigest: "d" })), { rows: [] }),
       commit: () => Effect.as(Effect.sync(() => calls.push("log")), { resultSets: [] })
     }
-    const [proven, unproven] = ["DELETE FROM t", "DELETE FROM child"]
+    const [proven, unproven] = ["DELETE FROM t WHERE n LIKE ?", "DELETE FROM child"]
     const backend = withTrials(inner, {
       proven: new Set([proven]),
       whyBlocked: () => undefined,
@@ -68,12 +68,15 @@ it.effect("only statements that are neither proven nor executed on this member c
     })
     const callsOf = (transaction: Transaction) => Effect.map(backend.commit(transaction), () => calls.splice(0))
     const transaction = new Transaction(false)
-    transaction.steps.push(request(proven))
+    transaction.steps.push(request(proven, "a"))
     yield* backend.execute(transaction, request(unproven))
     assert.deepStrictEqual(yield* callsOf(transaction), ["log"])
     // A digest shows only that the statement has run on some member, in some state.
     transaction.steps.push({ ...request(unproven), resultDigest: "d" })
     assert.deepStrictEqual(yield* callsOf(transaction), ["catchUp", "trial", "log"])
+    // The proof does not cover large parameters.
+    yield* backend.commit(command(request(proven, "a".repeat(20_000))))
+    assert.deepStrictEqual(calls, ["catchUp", "trial", "log"])
   }))
 
 it("a trial continues after an error that the client has handled, and does not prove that statement", () => {

@@ -17,8 +17,15 @@ import { pack, type PackedCommands, unpack } from "../protocol/packedCommands.ts
 import type { Command, FormatVersion, LogCommand, Outcome, Reply, Request } from "../protocol/statement.ts"
 import { type Position, type Sampled, secondOf } from "./appliedIndex.ts"
 import { allNames } from "./catalog.ts"
-import { type Denied, type EncodedCommand, type Entry, type Executed, Executor } from "./executor.ts"
-import { Conflict, OpenTransaction, type TransactionState, unknownTransaction } from "./openTransaction.ts"
+import { type Denied, type EncodedCommand, type Entry, Executor } from "./executor.ts"
+import {
+  Conflict,
+  type Executed,
+  OpenTransaction,
+  type TransactionState,
+  unknownTransaction
+} from "./openTransaction.ts"
+import { ReplyBudget } from "./replyBudget.ts"
 import type { Inspection, Replacement, Store } from "./store.ts"
 import { runTrial } from "./trial.ts"
 
@@ -40,7 +47,7 @@ export const batchOf = (commands: ReadonlyArray<CommittedCommand>): Batch => ({
 /** The outcome of applying an entry. */
 export type Result =
   | Reply
-  /** The database already contained the entry. */
+  /** The database already contained the entry, or `ReplyBudget` dropped the reply. */
   | { readonly alreadyApplied: true }
   /** The bytes are not a valid command. */
   | { readonly broken: string }
@@ -80,9 +87,13 @@ export interface SetAside {
   readonly category: Category
 }
 
-/** Hooks that detect and skip a stuck entry. */
+/** Hooks and limits that keep a statement from stopping the node. */
 export interface Supervision {
   readonly onEntry?: (index: number) => void
+  /** See `Executor.onStatement`. */
+  readonly onStatement?: (isReplay: boolean) => void
+  /** Overrides the limit of `ReplyBudget`. */
+  readonly maxReplyBytes?: number
   /** The log indexes whose commands are rejected without running them. */
   readonly skipped?: ReadonlyArray<number>
   /** A monotonic clock in milliseconds, for measuring statements. By default, all durations are 0. */
@@ -213,12 +224,13 @@ export class Database {
     // The file check runs only once per second, because it adds a sixth to the cost of a single write.
     if (secondOf(times.at(-1) ?? 0) > this.#executor.appliedIndex.sampled.second) this.#store.assertInPlace()
     if (entries.length > 0) this.#hasApplied = true
-    const { replies, tables } = this.#applyEntries(entries)
+    const isRepeated = results.some((result) => "alreadyApplied" in result)
+    const { replies, tables } = this.#applyEntries(entries, new ReplyBudget(this.#supervision.maxReplyBytes))
     replies.forEach((reply, at) => results[offsets[at] ?? 0] = reply)
     const { appliedIndex } = this.#executor
     const sampled = appliedIndex.index === indexes.at(-1) ? appliedIndex.sampled : undefined
     // A previous writer process may have applied these entries without reporting what they changed.
-    if (results.some((result) => "alreadyApplied" in result)) {
+    if (isRepeated) {
       return { results, tables: [...tables, ...allNames(this.#database)], sampled, hasChangedSchema: true }
     }
     const costs = this.#executor.takeCostChange() && { hasChangedCosts: true } as const
@@ -226,12 +238,12 @@ export class Database {
   }
 
   /** Each `vacuum` command replaces the database, and with it the executor. */
-  #applyEntries(entries: ReadonlyArray<Entry>): ReturnType<Executor["apply"]> {
+  #applyEntries(entries: ReadonlyArray<Entry>, budget: ReplyBudget): ReturnType<Executor["apply"]> {
     const { now = () => 0, onEntry } = this.#supervision
     const apply = (some: ReadonlyArray<Entry>) => {
       const startedAt = now()
       this.#executor.onEntry = onEntry
-      const applied = this.#executor.apply(some)
+      const applied = this.#executor.apply(some, budget)
       // A checkpoint changes the file's `Stamp`. Refresh the stamp now, so that queries need not wait for the writer.
       if (now() - startedAt >= checkpointMillis) this.#store.assertInPlace()
       return applied
@@ -243,7 +255,7 @@ export class Database {
     onEntry?.(entry.index)
     // If the process crashes before the entry is recorded, the vacuum runs again, which is harmless.
     const command = { kind: "vacuum", failure: this.#vacuum() } as const
-    const parts = [before, apply([{ ...entry, command }]), this.#applyEntries(entries.slice(at + 1))]
+    const parts = [before, apply([{ ...entry, command }]), this.#applyEntries(entries.slice(at + 1), budget)]
     return { replies: parts.flatMap(({ replies }) => replies), tables: parts.flatMap(({ tables }) => tables) }
   }
 
@@ -285,7 +297,7 @@ export class Database {
       if (!("steps" in command)) return undefined
       commands.push({ command, bytes })
     }
-    const replies = this.#executor.speculate(commands)
+    const replies = this.#executor.speculate(commands, new ReplyBudget(this.#supervision.maxReplyBytes))
     return replies && { base: this.#executor.appliedIndex.index, replies }
   }
 
@@ -449,7 +461,9 @@ export class Database {
   #open(): { readonly database: DatabaseSync; readonly executor: Executor } {
     if (this.#opened !== undefined) return this.#opened
     const database = this.#store.open()
-    return this.#opened = { database, executor: new Executor(database, this.#supervision.now) }
+    const executor = new Executor(database, this.#supervision.now)
+    executor.onStatement = this.#supervision.onStatement
+    return this.#opened = { database, executor }
   }
 
   #closeDatabase(): void {

@@ -36,7 +36,8 @@ import type {
 import { AppliedIndex, secondOf } from "./appliedIndex.ts"
 import { defersWork } from "./catalog.ts"
 import { cancelled, CommitTable } from "./commitTable.ts"
-import { Conflict, describeStatement, type OpenTransaction } from "./openTransaction.ts"
+import { Conflict, describeStatement, type Executed, type OpenTransaction } from "./openTransaction.ts"
+import { type KeptReply, ReplyBudget } from "./replyBudget.ts"
 import { maxResultBytes, memoryOfRows, ResultTooLarge } from "./rowChunks.ts"
 import { reachesRowIdLimit } from "./rowIdProbe.ts"
 import { rolledBack, SqliteConnection } from "./sqliteConnection.ts"
@@ -55,21 +56,9 @@ export interface Entry extends EncodedCommand {
 }
 
 export interface Applied {
-  readonly replies: ReadonlyArray<Reply>
+  readonly replies: ReadonlyArray<KeptReply>
   /** The tables that may have changed and the views on them, each as it was defined and in lower case. */
   readonly tables: ReadonlyArray<string>
-}
-
-/** The result of executing a statement in a transaction. */
-export interface Executed {
-  readonly outcome: Outcome
-  readonly resultDigest: string
-  /** Whether the statement ended the transaction. */
-  readonly hasEnded: boolean
-  /** Whether the commit is certain to succeed, provided that no other command precedes it. */
-  readonly isFinal: boolean
-  /** The milliseconds that the statement took, and that each replay of it takes again. */
-  readonly replayCost: number
 }
 
 /** A statement that must not be logged. It has no effect, and its transaction must end. */
@@ -105,6 +94,8 @@ const slowWrite = 1
 export class Executor {
   /** Called before each entry is applied. */
   onEntry: ((index: number) => void) | undefined
+  /** Called before each optimistic statement. `isReplay` is whether its client already has its result. */
+  onStatement: ((isReplay: boolean) => void) | undefined
   readonly #connection: SqliteConnection
   readonly appliedIndex: AppliedIndex
   readonly #sample: ContentSample
@@ -232,7 +223,8 @@ export class Executor {
   }
 
   /** Runs a statement that is not in the log, unless an earlier statement has ended SQLite's transaction. */
-  #runOptimistically(transaction: OpenTransaction, request: Request): Outcome {
+  #runOptimistically(transaction: OpenTransaction, request: Step): Outcome {
+    this.onStatement?.(request.resultDigest !== undefined)
     const { internalReads } = this.#connection
     const outcome = this.#isTransaction ? this.#run(request) : rolledBack
     transaction.readsInternals ||= this.#connection.internalReads > internalReads
@@ -325,9 +317,9 @@ export class Executor {
 
   /**
    * Executes commands as if they were the next entries, and keeps the changes until something else needs the
-   * connection. Returns undefined if the replies are uncertain.
+   * connection. Returns undefined if the replies are uncertain or exceed the budget.
    */
-  speculate(commands: ReadonlyArray<EncodedCommand>): ReadonlyArray<Reply> | undefined {
+  speculate(commands: ReadonlyArray<EncodedCommand>, budget = new ReplyBudget()): ReadonlyArray<Reply> | undefined {
     const { index } = this.appliedIndex
     // A client has seen entries that this node has not applied yet.
     if (commands.some(({ command }) => "base" in command && command.base > index)) return undefined
@@ -338,10 +330,11 @@ export class Executor {
     this.#connection.touched = new Set()
     const before = this.#changed
     try {
-      const replies = this.#executeBatch(commands, ({ command }) => {
+      const kept = this.#executeBatch(commands, budget, ({ command }) => {
         this.appliedIndex.persist()
         return this.#executeAt(index + 1, command)
       })
+      const replies = kept?.every((reply): reply is Reply => !("alreadyApplied" in reply)) ? kept : undefined
       this.#speculated = replies && { commands, replies }
       return replies
     } finally {
@@ -360,17 +353,19 @@ export class Executor {
   // ---- applying the log ----
 
   /** Applies the entries in order. The caller must exclude entries that are already applied. */
-  apply(entries: ReadonlyArray<Entry>): Applied {
-    const reused = this.#commitAhead(entries)
+  apply(entries: ReadonlyArray<Entry>, budget = new ReplyBudget()): Applied {
+    const reused = this.#commitAhead(entries).map((reply) => budget.keep(reply))
     if (reused.length === 0) {
       this.rollBack()
       this.#connection.touched = new Set()
     }
     const remaining = entries.slice(reused.length)
     // Faster: with no entries there is nothing to commit.
-    const batched = remaining.length === 0 ? [] : this.#executeBatch(remaining, (entry) => this.#applyEntry(entry))
+    const batched = remaining.length === 0
+      ? []
+      : this.#executeBatch(remaining, budget, (entry) => this.#applyEntry(entry))
     if (this.#isTransaction) this.#commit()
-    const replies = batched ?? remaining.map((entry) => this.#applyAlone(entry))
+    const replies = batched ?? remaining.map((entry) => budget.keep(this.#applyAlone(entry)))
     return { replies: [...reused, ...replies], tables: this.#connection.schema.withViews(this.#connection.touched) }
   }
 
@@ -411,17 +406,19 @@ export class Executor {
    */
   #executeBatch<A extends EncodedCommand>(
     all: ReadonlyArray<A>,
+    budget: ReplyBudget,
     executeCommand: (each: A) => Reply
-  ): ReadonlyArray<Reply> | undefined {
+  ): ReadonlyArray<KeptReply> | undefined {
     if (this.#defersWork || all.some((each) => needsOwnTransaction(each.command) || this.#upgrades(each))) {
       return undefined
     }
     const [before, rewind] = [this.#changed, this.appliedIndex.mark()]
     this.#connection.control("BEGIN IMMEDIATE")
-    const replies: Array<Reply> = []
+    const { used } = budget
+    const replies: Array<KeptReply> = []
     for (const each of all) {
       try {
-        replies.push(executeCommand(each))
+        replies.push(budget.keep(executeCommand(each)))
         // A statement such as INSERT OR ROLLBACK also rolls back the preceding commands, and one that writes statistics
         // changes the query plans of the following commands.
         if (this.#isTransaction && !this.#connection.hasChangedPlans) continue
@@ -429,6 +426,7 @@ export class Executor {
         // A log entry is retried alone, so that `#beginAndApply` can find the cause.
         if (!isFull(error) || !("index" in each)) throw error
       }
+      budget.used = used
       this.rollBack()
       rewind()
       this.#changed = before

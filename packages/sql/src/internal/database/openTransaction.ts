@@ -1,6 +1,6 @@
 /** The node-side state of an open optimistic transaction, and the conflict that can abort it. */
 import { isDeepStrictEqual } from "node:util"
-import type { Command, Request, Step } from "../protocol/statement.ts"
+import type { Command, Outcome, Request, Step } from "../protocol/statement.ts"
 
 /** The statements that a transaction has executed so far. */
 export interface TransactionState {
@@ -8,6 +8,18 @@ export interface TransactionState {
   /** The applied index at which all results were valid. */
   readonly base: number
   readonly ignoresForeignKeys: boolean
+}
+
+/** The result of executing a statement in a transaction. */
+export interface Executed {
+  readonly outcome: Outcome
+  readonly resultDigest: string
+  /** Whether the statement ended the transaction. */
+  readonly hasEnded: boolean
+  /** Whether the commit is certain to succeed, provided that no other command precedes it. */
+  readonly isFinal: boolean
+  /** The milliseconds that the statement took, and that each replay of it takes again. */
+  readonly replayCost: number
 }
 
 /** Whether two statements are identical. The seed should suffice, but a remote client could reuse one. */

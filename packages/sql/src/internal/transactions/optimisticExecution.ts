@@ -7,7 +7,7 @@ import type { Database } from "../database/database.ts"
 import { Conflict, type TransactionState, unknownTransaction } from "../database/openTransaction.ts"
 import type { Outcome, Request } from "../protocol/statement.ts"
 import type { Call } from "../workers/calls.ts"
-import { catchStopped } from "../workers/statementTimeout.ts"
+import { allowReplay, catchStopped } from "../workers/statementTimeout.ts"
 import { GroupCommit } from "./groupCommit.ts"
 
 /** A lower bound on the size of a statement in the log, in bytes. */
@@ -105,7 +105,7 @@ export class OptimisticExecution {
     transaction: Transaction,
     call: (id: number, state: TransactionState | undefined) => Effect.Effect<A>
   ): Effect.Effect<A> {
-    const called = Effect.suspend(() => call(...this.#register(transaction)))
+    const called = Effect.suspend(() => allowReplay(call(...this.#register(transaction)), transaction.replayCost))
     return Effect.catchDefect(
       Effect.onError(called, () => this.forget(transaction)),
       (defect) =>

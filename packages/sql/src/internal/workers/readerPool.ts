@@ -201,7 +201,7 @@ class Pool {
       const views = new Set<number>()
       const worker = new WorkerClient(this.#options.start, {
         onExit: () => views.clear(),
-        grace: () => views.size > 1 ? sharedGrace : defaultGrace
+        grace: ({ args: [own] }) => [...views].some((each) => each !== own) ? sharedGrace : defaultGrace
       })
       reader = { worker, views, queries: new Set(), wasUsed: true }
       this.#viewReaders.push(reader)

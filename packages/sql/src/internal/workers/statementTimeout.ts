@@ -16,6 +16,19 @@ export type Limit = number | "statementTimeout"
 
 export const TimeoutLimit = Context.Reference<Limit>("@effect-raft/sql/TimeoutLimit", { defaultValue: () => Infinity })
 
+/**
+ * The milliseconds that each replayed statement of a transaction may take beyond the current timeout. The statement may
+ * first have run under a longer timeout.
+ */
+export const ReplayAllowance = Context.Reference<number>("@effect-raft/sql/ReplayAllowance", { defaultValue: () => 0 })
+
+/** A transaction that has run for fewer milliseconds replays before the watchdog can notice it. */
+const minReplayCost = 10
+
+/** Lets a call replay a transaction whose statements took `replayCost` milliseconds, even at a quarter of the speed. */
+export const allowReplay = <A>(call: Effect.Effect<A>, replayCost: number): Effect.Effect<A> =>
+  replayCost < minReplayCost ? call : Effect.provideService(call, ReplayAllowance, 4 * replayCost)
+
 /** Converts the `statementTimeout` option to milliseconds. An invalid value is a defect. */
 export const fromOption = (option: Duration.Input = "30 seconds"): Effect.Effect<number> =>
   Effect.sync(() => toMillis(option))

@@ -16,7 +16,7 @@ import type { LogCommand } from "../protocol/statement.ts"
 /** An entry counts as stuck after `statementTimeout`, clamped to this range of milliseconds. */
 const [minStuckMillis, maxStuckMillis] = [1000, 15_000] as const
 
-/** An entry is stuck after it has crashed this many processes, not counting the first. */
+/** An entry is stuck after its batch has crashed this many processes, not counting the first. */
 const maxCrashes = 2
 
 /** The number of characters of SQL in a description. */
@@ -73,6 +73,8 @@ export class StuckApply implements StuckEntries {
   readonly stuckMillis: number
   readonly #worker: Worker
   #last: Running | undefined
+  /** Crashes are counted per call, because a batch that runs out of memory may crash in a different entry each time. */
+  #crashed = { call: 0, count: 0 }
 
   constructor(worker: Worker, statementTimeout: number) {
     this.#worker = worker
@@ -124,6 +126,8 @@ export class StuckApply implements StuckEntries {
 
   /** Records that a call has been applying an entry for this long. */
   onProgress(call: number, index: number, millis: number): void {
+    // After a crash, the new process repeats the earlier entries of the batch. That is not progress.
+    if (this.#last?.call === call && this.#last.crashes > 0 && index < this.#last.position.index) return
     const running = this.#track(call, index)
     if (running !== undefined) running.millis = Math.max(running.millis, millis)
   }
@@ -131,7 +135,8 @@ export class StuckApply implements StuckEntries {
   onCrash(call: number, index: number, cause: string): void {
     const running = this.#track(call, index)
     if (running === undefined) return
-    running.crashes++
+    running.crashes = this.#crashed.call === call ? this.#crashed.count + 1 : 1
+    this.#crashed = { call, count: running.crashes }
     running.cause = `it crashes SQLite (${cause.slice(0, 80)})`
   }
 

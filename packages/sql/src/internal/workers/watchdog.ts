@@ -15,6 +15,8 @@ export interface Progress {
   readonly entry: number
   /** How long the call has been running, or how long it has been applying `entry`. */
   readonly millis: number
+  /** How long the current replayed statement has been running, or else the time since the last replay ended. */
+  readonly statement?: { readonly millis: number; readonly isReplay: boolean }
   /** Whether the watchdog is killing the process during this call. */
   readonly isKilled: boolean
 }
@@ -34,6 +36,7 @@ const state = require("node:worker_threads").workerData
 const kill = () => process.kill(process.pid, "SIGKILL")
 const socket = new (require("node:net").Socket)({ fd: ${descriptors.watchdog} })
 let last = { id: 0, entry: 0, millis: 0, isKilled: false }
+let statement = { replay: 0n, start: 0 }
 let checkedAt = performance.now()
 const report = (progress, done) => socket.write(JSON.stringify(progress) + "\\n", done)
 socket.on("error", kill).on("end", kill)
@@ -46,12 +49,15 @@ setInterval(() => {
   const isSame = id > 0 && id === last.id && entry === last.entry
   last = { id, entry, millis: isSame ? last.millis + Math.min(now - checkedAt, 1000) : 0, isKilled: false }
   checkedAt = now
-  if (isSame) report(last)
+  const replay = Atomics.load(state, 2)
+  if (!isSame || replay !== statement.replay) statement = { replay, start: last.millis }
+  if (isSame) report({ ...last, statement: { millis: last.millis - statement.start, isReplay: replay > 0n } })
 }, ${interval})`
 
 export class Watchdog {
-  /** The ID of the running call, and the log index that it is applying. */
-  readonly #state = new BigInt64Array(new SharedArrayBuffer(16))
+  /** The ID of the running call, the log index that it is applying, and the number of its replayed statement or 0. */
+  readonly #state = new BigInt64Array(new SharedArrayBuffer(24))
+  #replays = 0n
 
   constructor() {
     new Worker(source, { eval: true, workerData: this.#state, execArgv: [], env: {} })
@@ -66,9 +72,15 @@ export class Watchdog {
     Atomics.store(this.#state, 1, BigInt(index))
   }
 
+  /** Times each replayed statement separately. Consecutive new statements, as in a script, are timed together. */
+  startStatement(isReplay: boolean): void {
+    Atomics.store(this.#state, 2, isReplay ? ++this.#replays : 0n)
+  }
+
   /** Never returns if the watchdog has decided to kill the process, so that no later call is cut short. */
   leave(): void {
     this.setEntry(0)
+    this.startStatement(false)
     if (Atomics.exchange(this.#state, 0, idle) === killed) Atomics.wait(this.#state, 0, idle)
   }
 }

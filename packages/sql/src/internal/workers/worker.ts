@@ -125,7 +125,12 @@ const targetOf = ({ file, scans, skipped = [], transfers, writes }: Role, onEntr
   if (transfers === true) return new TransferTasks()
   if (scans === true) return new SnapshotReader(file, connect)
   if (!writes) return new ReadConnections(connect)
-  return new Database(new FileStore(file), { onEntry, skipped, now: () => Number(process.hrtime.bigint()) / 1e6 })
+  return new Database(new FileStore(file), {
+    onEntry,
+    onStatement: (isReplay) => watchdog.startStatement(isReplay),
+    skipped,
+    now: () => Number(process.hrtime.bigint()) / 1e6
+  })
 }
 
 /** The calls that are allowed while the writer waits for a snapshot to replace a stuck entry. */

@@ -20,6 +20,8 @@ interface Pending {
   resume: Resume<never> | undefined
   /** In milliseconds. Undefined if the call is not a statement. */
   readonly timeout: number | undefined
+  /** See `ReplayAllowance`. */
+  readonly replayAllowance: number
 }
 
 export interface Hooks {
@@ -33,7 +35,7 @@ export interface Hooks {
   /** Called when a call other than a statement crashes a second process. The hook must eventually call `restart`. */
   readonly onCrash?: (call: Started, cause: string, restart: () => void) => void
   /** How long an abandoned statement may run, in milliseconds. */
-  readonly grace?: () => number
+  readonly grace?: (call: CallRequest) => number
 }
 
 /** How long an abandoned statement may run before it is killed, in milliseconds: about one process startup. */
@@ -80,7 +82,13 @@ export class WorkerClient {
   }
 
   /** Buffers a call until the next flush. */
-  enqueue<A>(name: string, args: ReadonlyArray<unknown>, resume: Resume<A>, timeout?: number): number {
+  enqueue<A>(
+    name: string,
+    args: ReadonlyArray<unknown>,
+    resume: Resume<A>,
+    timeout?: number,
+    replayAllowance = 0
+  ): number {
     const id = ++this.#lastId
     if (this.failure !== undefined) {
       resume({ id, ...this.failure })
@@ -89,7 +97,7 @@ export class WorkerClient {
     // Like an open file, the process keeps the node alive only while a call is in flight.
     if (this.#pending.size === 0) this.#process?.keepAlive(true)
     const request = { id, name, args, isRepeatable: timeout !== undefined, isSuspect: false }
-    this.#pending.set(id, { request, resume, timeout })
+    this.#pending.set(id, { request, resume, timeout, replayAllowance })
     this.#unsent.push(request)
     return id
   }
@@ -181,13 +189,14 @@ export class WorkerClient {
   }
 
   #onProgress(progress: Progress): void {
-    const { id, isKilled, millis } = progress
+    const { id, isKilled, millis, statement = { millis, isReplay: false } } = progress
     if (isKilled) return void (this.#killed = id)
     const pending = this.#pending.get(id)
     if (pending === undefined) return
-    const { resume, timeout = Number.POSITIVE_INFINITY } = pending
-    const grace = resume === undefined ? this.#hooks.grace?.() ?? defaultGrace : timeout
-    if (millis >= Math.min(timeout, grace)) this.restartDuring(id)
+    const { replayAllowance, request, resume, timeout = Number.POSITIVE_INFINITY } = pending
+    const hasTimedOut = statement.millis >= timeout + (statement.isReplay ? replayAllowance : 0)
+    const isPastGrace = resume === undefined && millis >= (this.#hooks.grace?.(request) ?? defaultGrace)
+    if (hasTimedOut || isPastGrace) this.restartDuring(id)
     this.#hooks.onProgress?.(progress)
   }
 

@@ -9,17 +9,25 @@
 import { Busy } from "effect-raft/RaftError"
 import * as Effect from "effect/Effect"
 import { type Backend, optimisticRead, Transaction } from "../client/backend.ts"
-import type { Command } from "../protocol/statement.ts"
-import { orBusy } from "../transactions/optimisticExecution.ts"
-import { catchStopped } from "./statementTimeout.ts"
+import type { Command, Step } from "../protocol/statement.ts"
+import { orBusy, sizeOf } from "../transactions/optimisticExecution.ts"
+import { allowReplay, catchStopped } from "./statementTimeout.ts"
 import type { Writer } from "./writer.ts"
+
+/**
+ * A statement whose parameters exceed this many bytes gets a trial even if its SQL is proven. Functions such as `LIKE`
+ * and `instr` take quadratic time on some values, so a fast trial with other values of that size proves nothing.
+ */
+const maxProvenBytes = 16 * 1024
 
 /** Adds trials to a member's backend. */
 export const withTrials = (backend: Backend, writer: Pick<Writer, "call" | "proven" | "whyBlocked">): Backend => {
+  const isProven = (step: Step): boolean =>
+    writer.proven.has(step.sql) && sizeOf(step) - step.sql.length <= maxProvenBytes
   const needsTrial = (command: Command): boolean => {
     if (command instanceof Transaction && command.needsTrial) return true
     const executed = new Set(command instanceof Transaction ? command.executed : undefined)
-    return command.steps.some((step) => !executed.has(step) && !writer.proven.has(step.sql))
+    return command.steps.some((step) => !executed.has(step) && !isProven(step))
   }
   const tryAndCommit = Effect.fnUntraced(function*(command: Command) {
     // Catch up first. On a stale schema, the trial could fail immediately, although the logged statement would run
@@ -27,7 +35,10 @@ export const withTrials = (backend: Backend, writer: Pick<Writer, "call" | "prov
     yield* backend.catchUp(optimisticRead)
     const { ignoresForeignKeys, steps } = command
     const trial = Effect.map(
-      writer.call("trial", { ignoresForeignKeys, steps }),
+      allowReplay(
+        writer.call("trial", { ignoresForeignKeys, steps }),
+        command instanceof Transaction ? command.replayCost : 0
+      ),
       (result) => "rejection" in result ? result : undefined
     )
     const stopped = yield* orBusy(catchStopped(trial, (rejection) => ({ rejection })))

@@ -12,7 +12,7 @@ import type { Scope } from "effect/Scope"
 import type { Applied, Batch, Database } from "../database/database.ts"
 import { ApplyPipeline } from "./applyPipeline.ts"
 import type { Call, NameIn } from "./calls.ts"
-import { isOverdue, timeoutIn } from "./statementTimeout.ts"
+import { isOverdue, ReplayAllowance, timeoutIn } from "./statementTimeout.ts"
 import { awaitsRestore, StuckApply } from "./stuckApply.ts"
 import type { CallResponse } from "./worker.ts"
 import { effectOf, type Resume, WorkerClient } from "./workerClient.ts"
@@ -167,7 +167,8 @@ export class Writer {
         if (timeout !== undefined && this.#isRestoring) {
           return resume(Effect.die(new Error("this node is restoring a snapshot")))
         }
-        const id = this.#enqueue(name, args, (response: CallResponse<A>) => resume(effectOf(response)), timeout)
+        const respond = (response: CallResponse<A>) => resume(effectOf(response))
+        const id = this.#enqueue(name, args, respond, timeout, fiber.getRef(ReplayAllowance))
         this.worker.scheduleFlush()
         return Effect.sync(() => this.worker.abandon(id))
       })
@@ -181,18 +182,30 @@ export class Writer {
     return name === "speculate" ? this.stuck.stuckMillis : timeoutIn(fiber, this.#timeout)
   }
 
-  #enqueue<A>(name: string, args: ReadonlyArray<unknown>, resume: Resume<A>, timeout?: number): number {
+  #enqueue<A>(
+    name: string,
+    args: ReadonlyArray<unknown>,
+    resume: Resume<A>,
+    timeout?: number,
+    replayAllowance?: number
+  ): number {
     if (name === "bindToDisk") this.diskId = Number(args[0])
     if (name === "beginRestore") this.#isRestoring = true
-    const id = this.worker.enqueue(name, args, (response: CallResponse<A>) => {
-      this.#batches.delete(response.id)
-      this.onResponse?.(response)
-      if ("value" in response) {
-        this.#applied = response.applied ?? this.#applied
-        this.#observe(name, response.value)
-      } else if (response.thrown === awaitsRestore) this.pipeline.failure = awaitsRestore
-      resume(response)
-    }, timeout)
+    const id = this.worker.enqueue(
+      name,
+      args,
+      (response: CallResponse<A>) => {
+        this.#batches.delete(response.id)
+        this.onResponse?.(response)
+        if ("value" in response) {
+          this.#applied = response.applied ?? this.#applied
+          this.#observe(name, response.value)
+        } else if (response.thrown === awaitsRestore) this.pipeline.failure = awaitsRestore
+        resume(response)
+      },
+      timeout,
+      replayAllowance
+    )
     const [batch] = args
     if (name === "apply" && isBatch(batch) && this.worker.failure === undefined) this.#batches.set(id, batch)
     return id
