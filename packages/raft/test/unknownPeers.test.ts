@@ -1,4 +1,5 @@
 /** Tests what a node stores about peers that are not members, which can have any number of IDs. */
+import * as Handshake from "@effect-raft/transport/Handshake"
 import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect } from "effect"
 import * as Text from "effect-raft/shared/Text"
@@ -56,7 +57,7 @@ describe("a node with many peers", () => {
       const given = { a: "x".repeat(size), "effect-raft/commands": "{}", "effect-raft/required": "{}" }
       const { attributes, warnings } = new PeerHandshake({ state: node() }, () => {}, given, 1, capabilities)
       const words = (attributes["effect-raft"] ?? "").split(" ").map(decodeURIComponent)
-      assert.isAtMost(Object.entries(attributes).flat().join("").length, 4096)
+      assert.isUndefined(Handshake.fault({ attributes, cluster: "raft", incarnation: 1, node: "n1" }))
       if (size <= 4050) assert.includeMembers(words, ["1", "app/A+due"])
       if (capabilities.some((each) => !words.includes(each))) assert.match(warnings.join(), /Shorten `attributes`/)
       if (size === 3900) assert.isEmpty(warnings)

@@ -10,6 +10,6 @@ export const commandsAttribute = "effect-raft/commands"
 export const requiredAttribute = "effect-raft/required"
 export const digestsAttribute = "effect-raft/digests"
 
-/** The size of the names and values in bytes, as transports count it. */
+/** The size of the names and values in bytes, each with the two-byte length prefix that the TCP transport counts. */
 export const sizeOf = (attributes: Attributes): number =>
-  Object.entries(attributes).flat().reduce((sum, text) => sum + Text.encode(text).length, 0)
+  Object.entries(attributes).flat().reduce((sum, text) => sum + 2 + Text.encode(text).length, 0)
