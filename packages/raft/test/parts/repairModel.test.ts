@@ -146,7 +146,10 @@ const oneRecovery = Effect.fnUntraced(function*(cluster: Cluster) {
 
 const seeds = Seeds.several(12, 150)
 
-it.effect.each(seeds)(
+/** With these seeds, only a lagging voter keeps the correct state. */
+const laggingSeeds = [1014, 1152]
+
+it.effect.each([...new Set([...seeds, ...laggingSeeds])])(
   "a wrong state is repaired, and survives in no snapshot (seed %i)",
   (seed) => simulate(seed, { isSampled: seed % 2 === 0 }, oneWrongState),
   60_000

@@ -175,6 +175,8 @@ export class DivergenceCheck {
   private readonly marks: CopyMarks
   /** The last index at which this node has started to hash its state. */
   private lastHashed: Index = 0
+  /** The highest index at which any member has reported a hash. */
+  private lastReported: Index = 0
   /** The last snapshot whose state has not been compared yet, and the deadline for that comparison. */
   private uncompared: { readonly index: Index; readonly until: number } | undefined
   /** The last snapshot index at which this node dropped its hash, and whether it must still recapture the state. */
@@ -364,7 +366,8 @@ export class DivergenceCheck {
     if (ownDivergence === undefined || alarms.has("state", ownDivergence.members.join(", "))) return Effect.void
     if (ownDivergence.majority !== undefined) return this.report(ownDivergence)
     this.ownDivergence = undefined
-    return Effect.sync(() => this.send({ after: this.lastApplied }))
+    // A lagging node must not repeat an old comparison: the new alarm would withhold the snapshot that it needs.
+    return Effect.sync(() => this.send({ after: Math.max(this.lastApplied, this.lastReported) }))
   }
 
   /** Resumes the waiters whose state is agreed. Returns the milliseconds until the next urgent request. */
@@ -454,6 +457,7 @@ export class DivergenceCheck {
   private recordHash(id: NodeId, { after, hashes, took = 0 }: HashReport, copies: ReadonlyArray<string>): void {
     const now = this.options.clock.now()
     this.hashes.add(after, id, hashes, now, copies)
+    this.lastReported = Math.max(this.lastReported, after)
     this.chargeBudget(after, took, now)
   }
 
