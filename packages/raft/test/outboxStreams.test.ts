@@ -3,7 +3,6 @@ import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, it } from "@effect/vitest"
 import { Effect, Logger, Schedule, Schema, Stream } from "effect"
 import { Locks, Outbox, type Raft, Replicated } from "effect-raft"
-import { Unknown } from "effect-raft/RaftError"
 
 class Mails extends Replicated.Service<Mails>()("app/Mails", {
   state: Schema.Array(Schema.String),
@@ -35,7 +34,7 @@ const remove = (item: string) => Mails.use(({ Sent }) => Sent({ item: item.repla
 const run = Effect.fnUntraced(
   function*(
     items: ReadonlyArray<string>,
-    parts: Partial<Outbox.Parts<string, unknown, Mails, unknown>>,
+    parts: Partial<Outbox.Parts<string, unknown, Mails>>,
     options?: Outbox.Options<string, unknown>
   ) {
     const attempts: Array<string> = []
@@ -130,33 +129,3 @@ it.effect.each([3, 15])(
 
 it.effect("a failing item that changes with each attempt is retried with backoff", () =>
   Effect.map(run(["bad"], { work: failsVisibly }), ({ length }) => assert.isBelow(length, 10)))
-
-const unknown = new Unknown({ position: undefined })
-
-/** A `done` that runs `first` instead of its first removal. */
-const doneAfter = (first: Effect.Effect<unknown, unknown, Mails>) => {
-  let calls = 0
-  return (item: string) => calls++ === 0 ? first : remove(item)
-}
-
-it.effect.each<readonly [string, Effect.Effect<unknown, unknown>]>([
-  ["Unknown", Effect.fail(unknown)],
-  ["a defect", Effect.die(unknown)],
-  ["a wrapped error", Effect.die(new Error("not removed", { cause: unknown }))],
-  ["a timeout", Effect.timeout(Effect.never, 100)]
-])(
-  "each item is processed once if done is applied but ends with %s",
-  ([, failure]) =>
-    Effect.forEach([["a", "a", "b"], ["a", "b"]], (items) =>
-      Effect.map(
-        run(items, { done: doneAfter(Effect.andThen(remove("a"), failure)) }),
-        (attempts) => assert.deepStrictEqual(attempts, items)
-      ))
-)
-
-it.effect("an item is repeated after a done that had no effect only if the outcome was unknown", () =>
-  Effect.gen(function*() {
-    const next = Stream.changes(watch)
-    assert.deepStrictEqual(yield* run(["a", "b"], { next, done: doneAfter(Effect.fail(unknown)) }), ["a", "a", "b"])
-    assert.deepStrictEqual(yield* run(["a", "b"], { next, done: doneAfter(Effect.fail("busy")) }), ["a", "b"])
-  }))

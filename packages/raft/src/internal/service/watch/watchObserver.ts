@@ -51,12 +51,13 @@ export class WatchObserver {
     }
   }
 
-  /** Whether `element` is the last result of a watch whose query now has another result. */
-  isOutdated(element: unknown): Effect.Effect<boolean, unknown> {
+  /** Whether `element` is the last result of a watch whose query now has another result. False if the query fails. */
+  isOutdated(element: unknown): Effect.Effect<boolean> {
     return Effect.suspend(() => {
       const source = [...this.watches].find(({ last }) => Equal.equals(last, element))
       return source === undefined ? Effect.succeed(false) : source.current.pipe(
-        Effect.map(Option.exists((result) => !Equal.equals(result, element)))
+        Effect.map(Option.exists((result) => !Equal.equals(result, element))),
+        Effect.orElseSucceed(() => false)
       )
     })
   }
