@@ -52,7 +52,7 @@ const late = ({ position, waiters: { part } }: QueuedReply) =>
   Effect.fail(
     new Unknown({
       position,
-      reason: `the command is committed and will take effect, but ${part} has not applied it yet`
+      reason: `the command is committed, but ${part} has not applied it yet`
     })
   )
 
