@@ -80,11 +80,20 @@ it.effect.each([
 it.effect("an item that done does not remove is repeated with backoff", () =>
   Effect.map(run(["a"], { done: () => Effect.void }), ({ length }) => assert.closeTo(length, 20, 3)))
 
-it.effect("a failing item is not retried once it has been removed from the state", () =>
+it.effect("by default, an item is retried although work has claimed it and the query no longer returns it", () =>
+  Effect.gen(function*() {
+    let calls = 0
+    const work = (item: string) => calls++ === 0 ? Effect.andThen(remove(item), Effect.fail("no")) : Effect.void
+    assert.deepStrictEqual(yield* run(["a", "b"], { work }), ["a", "a", "b"])
+  }))
+
+const skipping = { skipsOutdated: true }
+
+it.effect("with skipsOutdated, a failing item is not retried once it has been removed from the state", () =>
   Effect.gen(function*() {
     let failures = 0
     const fail = Effect.suspend(() => Effect.andThen(++failures === 2 ? remove("bad") : Effect.void, Effect.fail("no")))
-    const attempts = yield* run(["bad", "a"], { work: (item) => item === "bad" ? fail : Effect.void })
+    const attempts = yield* run(["bad", "a"], { work: (item) => item === "bad" ? fail : Effect.void }, skipping)
     assert.deepStrictEqual(attempts, ["bad", "bad", "a"])
   }))
 
@@ -93,7 +102,7 @@ it.effect("removed items do not block later items, although the retry schedule n
     const attempts = yield* run(
       ["bad1", "bad2", "bad3", "a"],
       { work: (item) => item === "a" ? Effect.void : Effect.andThen(remove(item), Effect.fail("no")) },
-      { retry: Schedule.spaced("100 millis"), deadLetter: () => Effect.void }
+      { ...skipping, retry: Schedule.spaced("100 millis"), deadLetter: () => Effect.void }
     )
     assert.strictEqual(attempts.at(-1), "a")
   }))
@@ -103,7 +112,7 @@ it.effect("a failing item from another source is retried although a watch has ch
     let failures = 0
     const next = Stream.merge(Stream.drain(watch), Stream.make("x"))
     const work = () => failures++ === 0 ? Effect.andThen(remove("a"), Effect.fail("no")) : Effect.void
-    assert.deepStrictEqual(yield* run(["a"], { next, work }), ["x", "x"])
+    assert.deepStrictEqual(yield* run(["a"], { next, work }, skipping), ["x", "x"])
   }))
 
 /** Each attempt changes the item, so the query never returns it again. */
@@ -121,11 +130,11 @@ it.effect.each([3, 15])(
           work: failsVisibly,
           done: () => Mails.use(({ Next }) => Effect.flatMap(Next(), (item) => remove(item ?? "")))
         },
-        { retry: Schedule.recurs(retries), deadLetter: (item) => Effect.sync(() => letters.push(item)) }
+        { ...skipping, retry: Schedule.recurs(retries), deadLetter: (item) => Effect.sync(() => letters.push(item)) }
       )
       assert.deepStrictEqual([letters.length, attempts.at(-1)], [1, "a"])
     })
 )
 
 it.effect("a failing item that changes with each attempt is retried with backoff", () =>
-  Effect.map(run(["bad"], { work: failsVisibly }), ({ length }) => assert.isBelow(length, 10)))
+  Effect.map(run(["bad"], { work: failsVisibly }, skipping), ({ length }) => assert.isBelow(length, 10)))
