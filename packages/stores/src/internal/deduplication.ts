@@ -14,7 +14,7 @@ const { Finite, HashSet: Hashed, optionalKey, String: Text, Struct } = Schema
 export const RecentIds = Struct({
   /** How long a command may be retried, in milliseconds. */
   millis: Finite,
-  /** When the `newer` generation started. On rotation it replaces `older`. */
+  /** When `newer` started. On rotation, that generation replaces `older`. */
   since: Finite,
   newer: Hashed(Text),
   older: Hashed(Text)
@@ -32,7 +32,7 @@ export type Once = typeof Once.Type
 export const has = ({ spent }: Holder, name: string): boolean =>
   spent !== undefined && (HashSet.has(spent.newer, name) || HashSet.has(spent.older, name))
 
-/** Drops expired IDs. Without `millis`, it does not add the field to a state that lacks it. */
+/** Drops expired IDs. A state that lacks `spent` gains it only if `millis` is given. */
 export const refresh = <S extends Holder>(state: S, now: number, millis = state.spent?.millis): S => {
   if (millis === undefined) return state
   const { newer, older, since } = state.spent ?? { newer: HashSet.empty<string>(), older: HashSet.empty(), since: now }

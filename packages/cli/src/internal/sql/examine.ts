@@ -48,7 +48,7 @@ export const hasLostHeader = (path: string): boolean => {
 const unlessLog = "  These steps do not apply to the file of a SqliteStorage, which is the log itself. "
   + "In that case, replace the member or restore a backup."
 
-/** `mayBeLog` means that the file is too corrupt to distinguish it from the file of a `SqliteStorage`. */
+/** `mayBeLog` means that the file is so corrupt that it could also be a `SqliteStorage` file. */
 export const print = ({ detail, path, state }: Examined, mayBeLog = false): ReadonlyArray<string> => {
   switch (state) {
     case "intact":
