@@ -9,10 +9,11 @@ import * as Equal from "effect/Equal"
 import * as Option from "effect/Option"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
+import { classCodecOf } from "../codec/classCodec.ts"
 import { isObject } from "../codec/shape.ts"
 import { setField } from "../codec/strictJson.ts"
 
-/** Objects deeper than this are tracked, because a result may be cyclic. Few results are that deep. */
+/** A deeper result may be cyclic, so it is copied again with every object tracked. Few results are that deep. */
 const untrackedDepth = 6
 
 /** Objects deeper than this are not copied, so that the stack cannot overflow. */
@@ -20,29 +21,62 @@ const maxDepth = 1000
 
 const isUrl = (value: object): boolean => Reflect.get(value, Symbol.toStringTag) === "URL"
 
-type Seen = Set<object> | undefined
-
-export const copyOf = (result: unknown): unknown => copyAt(result, 0, undefined)
-
-const copyAt = (value: unknown, depth: number, seen: Seen): unknown => {
-  if (!isObject(value) || depth > maxDepth || seen?.has(value) === true) return value
-  const ancestors = depth < untrackedDepth ? undefined : (seen ?? new Set<object>()).add(value)
-  const copy = copyObject(value, depth + 1, ancestors)
-  ancestors?.delete(value)
-  return copy
+interface Pass {
+  /** The copy of each visited object. Undefined in the first pass. */
+  readonly copies: Map<object, unknown> | undefined
+  /** Set when the first pass exceeds `untrackedDepth`. */
+  isAborted: boolean
 }
 
-const copyFields = (value: object, depth: number, seen: Seen): object => {
+export const copyOf = (result: unknown): unknown => {
+  if (!isObject(result)) return result
+  const first: Pass = { copies: undefined, isAborted: false }
+  const copy = copyAt(result, 0, first)
+  return first.isAborted ? copyAt(result, 0, { copies: new Map(), isAborted: false }) : copy
+}
+
+const copyAt = (value: unknown, depth: number, pass: Pass): unknown => {
+  if (!isObject(value) || depth > maxDepth) return value
+  const { copies } = pass
+  if (copies === undefined) {
+    pass.isAborted ||= depth > untrackedDepth
+    return pass.isAborted ? value : copyObject(value, depth + 1, pass)
+  }
+  if (!copies.has(value)) {
+    // Until the copy exists, a cycle leads back to the original.
+    copies.set(value, value)
+    copies.set(value, copyObject(value, depth + 1, pass))
+  }
+  return copies.get(value)
+}
+
+const copyFields = (value: object, depth: number, pass: Pass): object => {
   const fields: Record<string, unknown> = { ...value }
-  for (const name in fields) if (isObject(fields[name])) setField(fields, name, copyAt(fields[name], depth, seen))
+  pass.copies?.set(value, fields)
+  for (const name in fields) if (isObject(fields[name])) setField(fields, name, copyAt(fields[name], depth, pass))
   return fields
 }
 
-const copyObject = (value: object, depth: number, seen: Seen): unknown => {
+type Construct = (fields: object) => unknown
+
+const decoders = new WeakMap<object, Construct | undefined>()
+
+/**
+ * Returns the decoder of a class, which unlike its constructor does not visit the contents of the fields. A plain
+ * subclass has no decoder of its own.
+ */
+const decoderOf = (type: Schema.Top): Construct | undefined => {
+  if (!decoders.has(type)) {
+    decoders.set(type, Object.hasOwn(Object.getPrototypeOf(type), "ast") ? classCodecOf(type.ast)?.decode : undefined)
+  }
+  return decoders.get(type)
+}
+
+const copyObject = (value: object, depth: number, pass: Pass): unknown => {
   const prototype: unknown = Object.getPrototypeOf(value)
-  if (prototype === Object.prototype) return copyFields(value, depth, seen)
-  if (prototype === null) return Object.setPrototypeOf(copyFields(value, depth, seen), null)
-  const copy = (part: unknown) => copyAt(part, depth, seen)
+  if (prototype === Object.prototype) return copyFields(value, depth, pass)
+  if (prototype === null) return Object.setPrototypeOf(copyFields(value, depth, pass), null)
+  const copy = (part: unknown) => copyAt(part, depth, pass)
   if (Array.isArray(value)) return value.map(copy)
   if (value instanceof Date) return new Date(value)
   // `Buffer.slice` would return a view.
@@ -54,31 +88,33 @@ const copyObject = (value: object, depth: number, seen: Seen): unknown => {
   if (isUrl(value)) return Reflect.construct(value.constructor, [String(value)])
   if (value instanceof Error || !Schema.isSchema(value.constructor)) return value
   try {
-    const fields = copyFields(value, depth, seen)
-    const instance: object = Reflect.construct(value.constructor, [fields, { disableChecks: true }])
+    const entries = Object.keys(Object(Reflect.get(value.constructor, "fields")))
+      .filter((name) => Object.hasOwn(value, name)).map((name) => [name, copy(Reflect.get(value, name))] as const)
+    const fields = Object.fromEntries(entries)
+    const decoded = decoderOf(value.constructor)?.(fields)
+    const instance: object = isObject(decoded) && Object.getPrototypeOf(decoded) === prototype
+      ? decoded
+      : Reflect.construct(value.constructor, [fields, { disableChecks: true }])
     // The constructor parses the fields again, and a union in them would select its first matching member.
-    for (const name of Object.keys(Object(Reflect.get(value.constructor, "fields")))) {
-      if (Object.hasOwn(fields, name) && !Reflect.set(instance, name, Reflect.get(fields, name))) return value
-    }
-    return instance
+    return entries.every(([name, field]) => Reflect.set(instance, name, field)) ? instance : value
   } catch {
     // The instance does not match its schema.
     return value
   }
 }
 
-/** Whether a value differs from an earlier copy of it. Unlike `Equal.equals`, this also compares the order of keys. */
-export const wasMutated = (value: unknown, copy: unknown): boolean =>
-  !Equal.equals(copy, value) || isReordered(value, copy)
+/** Returns the keys and values of an object, in order. */
+const partsOf = (value: object): ReadonlyArray<unknown> =>
+  value instanceof Set ? [...value] : (value instanceof Map ? [...value] : Object.entries(value)).flat()
 
-const entriesOf = (value: object): ReadonlyArray<readonly [unknown, unknown]> =>
-  value instanceof Map || value instanceof Set ? [...value.entries()] : Object.entries(value)
-
-/** Compares the order of keys in two equal values. */
-const isReordered = (value: unknown, copy: unknown): boolean => {
-  if (value === copy || !isObject(value) || !isObject(copy) || ArrayBuffer.isView(value)) return false
-  const copied = entriesOf(copy)
-  return entriesOf(value).some(([key, part], i) =>
-    !Equal.equals(copied[i]?.[0], key) || isReordered(part, copied[i]?.[1])
-  )
+/**
+ * Whether a value differs from an earlier copy of it. Unlike `Equal.equals`, this also compares the order of keys, and
+ * the fields that a custom equality ignores.
+ */
+export const wasMutated = (value: unknown, copy: unknown): boolean => {
+  if (Object.is(value, copy)) return false
+  if (!isObject(value) || !isObject(copy) || !Equal.equals(copy, value)) return true
+  if (ArrayBuffer.isView(value)) return false
+  const [parts, copied] = [partsOf(value), partsOf(copy)]
+  return parts.length !== copied.length || parts.some((part, index) => wasMutated(part, copied[index]))
 }
