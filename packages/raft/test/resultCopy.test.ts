@@ -48,7 +48,8 @@ it("copies a cyclic result without unrolling the cycle", () => {
 
 it("copies a class instance without parsing its fields again", () => {
   let parses = 0
-  class Box extends Schema.Class<Box>("Box")({ item: Schema.declare((_): _ is unknown => ++parses > 0) }) {}
+  const item = Schema.declare((value): value is unknown => ++parses > 0 && value !== undefined)
+  class Box extends Schema.Class<Box>("Box")({ item }) {}
   class Crate extends Box {}
   assert.instanceOf(copyOf(new Crate({ item: 1 })), Crate)
   const box = new Box({ item: [1] })

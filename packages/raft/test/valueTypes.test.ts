@@ -284,6 +284,11 @@ it.effect("exact-types does not rebuild a restored state without Void, which wou
     assert.strictEqual(checks, 0)
   }))
 
+it("a union does not visit each byte of a byte array", () => {
+  const bytes = Object.defineProperty(Uint8Array.of(1), "probe", { enumerable: true, get: () => assert.fail() })
+  assert.strictEqual(LosslessCodec.make(Schema.Union([Schema.Uint8Array, Narrow])).encode(bytes), "AQ==")
+})
+
 it("a watch compares each occurrence of a shared object", () => {
   const shared = new Set("ab")
   assert.isFalse(isSameResult([shared, shared], [new Set("ba"), new Set("ab")]))

@@ -269,8 +269,7 @@ it.effect("a changed range of values stops the version with the smaller range", 
   })
 })
 
-it.effect("removing a collection without a migration fails if the old version enabled exact-types", () => {
-  class User extends Schema.Class<User>("User")({ id: Int }) {}
+it.effect("removing a collection without a migration fails", () => {
   const versionOf = (fields: Readonly<Record<string, Schema.Codec<unknown, unknown>>>) =>
     Replicated.Service()("app/Shop", { state: Struct(fields), commands: { Order }, queries: {} }).toLayer(
       Object.fromEntries(Object.keys(fields).map((name) => [name, []])),
@@ -278,7 +277,7 @@ it.effect("removing a collection without a migration fails if the old version en
     )
   const orders = Schema.Array(Int)
   return Effect.map(
-    messageOf(versionOf({ orders, users: Schema.Array(User) }), versionOf({ orders })),
+    messageOf(versionOf({ orders, users: Schema.Array(Int) }), versionOf({ orders })),
     (message) => assert.match(message, /unknown to this version.*"users"/)
   )
 })

@@ -20,6 +20,7 @@ import { MutationCheck } from "./determinism/mutationCheck.ts"
 import type { StableRule } from "./determinism/stabilize.ts"
 import {
   capability,
+  fieldCapability,
   findingsFor,
   Rejection,
   ruleFor,
@@ -406,6 +407,7 @@ export const make = (options: Options, normalizes = true): StateMachine.StateMac
     abilities: [
       ...options.abilities ?? [],
       normalizes ? capability : `-${capability}`,
+      normalizes ? fieldCapability : `-${fieldCapability}`,
       normalizes && options.hasLossyInitial === true ? stableCapability : `-${stableCapability}`,
       normalizes && options.codecs.hasAmbiguousUnion ? unionCapability : `-${unionCapability}`,
       normalizes && options.codecs.hasEncodedTag ? tagCapability : `-${tagCapability}`,

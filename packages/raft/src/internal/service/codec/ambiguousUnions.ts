@@ -11,7 +11,17 @@ import * as SchemaParser from "effect/SchemaParser"
 import { isExhaustion } from "../resourceErrors.ts"
 import { collect } from "../snapshot/collectionBuilder.ts"
 import { isCollection } from "./isCollection.ts"
-import { hasOverlap, idOf, isEncodedLiteral, membersOf, partsOf, some, someLinked, structOf } from "./schemaAst.ts"
+import {
+  hasCheckedKeyParts,
+  hasOverlap,
+  idOf,
+  isEncodedLiteral,
+  membersOf,
+  partsOf,
+  some,
+  someLinked,
+  structOf
+} from "./schemaAst.ts"
 import { isObject, kindOf } from "./shape.ts"
 import { type Options, stackSafe } from "./stackSafe.ts"
 import { wrappedIn } from "./wrappedValues.ts"
@@ -178,6 +188,11 @@ const typesAt = (ast: AST, name: string): ReadonlyArray<AST> => {
   return (declared.length > 0 ? declared : struct.indexSignatures).map(({ type }) => type)
 }
 
+/** Whether a type may declare the elements of a byte array as fields. Otherwise the bytes need not be visited. */
+const mayDeclareIndexes = (ast: AST): boolean =>
+  typesAt(ast, "0").length > 0
+  || (ast._tag === "Objects" && ast.propertySignatures.some(({ name }) => /^\d+$/.test(String(name))))
+
 /** The type of a collection's elements. A map's elements are pairs. */
 const elementOf = (ast: AST): ReadonlyArray<AST> => {
   if (ast._tag !== "Declaration") return []
@@ -211,6 +226,8 @@ interface Counting {
   readonly countsTypes?: boolean
   /** Whether to count the value of each primitive too. */
   readonly countsValues?: boolean
+  /** The cause to report for a loss, if it is not a union. */
+  readonly reason?: string
 }
 
 const allowsUndefined = (ast: AST): boolean =>
@@ -269,7 +286,7 @@ const countFields = (ast: AST, root: unknown, counting: Counting, ids: Array<AST
     } else if ((isCollection(whole) && !Array.isArray(whole)) || Chunk.isChunk(whole)) {
       const elements = matching.flatMap(elementOf)
       for (const element of whole) visit(elements, element, `${path}.*`, areCounted)
-    } else if (!(countsValues && ArrayBuffer.isView(whole))) {
+    } else if (!ArrayBuffer.isView(whole) || (!countsValues && matching.some(mayDeclareIndexes))) {
       for (const [name, field] of Object.entries(whole)) {
         visit(matching.flatMap((type) => typesAt(type, name)), field, `${path}.${name}`, areCounted)
       }
@@ -291,6 +308,7 @@ const finderOf = (counting: Counting): Finder => (ast, value, result) => {
   const [path] = lost.find(([path]) => !path.includes(typeMark)) ?? lost[0] ?? []
   if (path === undefined) return undefined
   const [field = "", type] = path.split(typeMark)
+  if (counting.reason !== undefined) return `would lose ${field.slice(1)}, because ${counting.reason}`
   if (countsValues) {
     const what = field === "" ? "its value" : `the value of ${field.slice(1)}`
     return `would lose ${what}, because another member of a union has the same JSON. Use tagged members`
@@ -357,6 +375,18 @@ export const findChangedValue = lossFinderOf(mayChangeValue, {
  * This function's results must never change, because logged entries depend on them.
  */
 export const findShadowedField = finderOf({ isAtRisk: matchesSeveral, countsTags: false })
+
+/** Describes an entry that a record drops, because a part of its template literal key fails a check. */
+export const findLostKey = finderOf({
+  isAtRisk: (_types, _members, matching) => matching.some(isCheckedRecord),
+  countsTags: false,
+  countsTypes: true,
+  reason: "the key fails a check"
+})
+
+const isCheckedRecord = cached((ast) =>
+  ast._tag === "Objects" && ast.indexSignatures.length > 0 && hasCheckedKeyParts(ast)
+)
 
 /** Creates a conservative test for whether several members of a union match some part of a schema's JSON. */
 export const choiceTest = (ast: AST, jsonAst: AST): (json: unknown) => boolean => {

@@ -24,7 +24,8 @@ import {
   withoutUndeclared
 } from "./ambiguousUnions.ts"
 import * as CompiledParsers from "./compiledParsers.ts"
-import { hasCheckedKeys } from "./schemaAst.ts"
+import { hasJsonString } from "./jsonStrings.ts"
+import { hasCheckedKeyParts, hasCheckedKeys } from "./schemaAst.ts"
 import { closestIn, type Codec } from "./uncheckedCodec.ts"
 
 type AnySchema = Schema.Codec<unknown, unknown>
@@ -121,7 +122,7 @@ const selectingBest = (input: SchemaAST.AST, parse: CompiledParsers.Parse): Conv
 
 /** Makes an encoder reject a record key that fails its check. Effect's codecs would drop that entry. */
 const rejectingInvalidKeys = (schema: AnySchema, encoder: CompiledParsers.Parse, encode: Convert): Convert => {
-  if (!hasCheckedKeys(schema.ast)) return encode
+  if (!hasCheckedKeys(schema.ast) && !hasCheckedKeyParts(schema.ast)) return encode
   const parse = closestIn(schema, encoder, isAmbiguous(schema.ast))
   return (value) => {
     if (JSON.stringify([parse(value)]).length < JSON.stringify([parse(value, { disableChecks: true })]).length) {
@@ -160,7 +161,11 @@ export const toSchema = <A>(
   schema: Schema.Codec<A, unknown>,
   derive: Derive = Schema.toCodecJson
 ): Schema.Codec<A, unknown> => {
-  if (![mayLoseContent, mayChangeValue, hasCheckedKeys].some((test) => test(schema.ast))) {
+  if (
+    ![mayLoseContent, mayChangeValue, hasCheckedKeys, hasCheckedKeyParts, hasJsonString].some((test) =>
+      test(schema.ast)
+    )
+  ) {
     return Schema.make(derive(schema).ast)
   }
   const { decode, encode } = make(schema, derive)

@@ -167,3 +167,15 @@ export const hasCheckedKeys = (ast: SchemaAST.AST): boolean =>
   some(ast, (each) =>
     each._tag === "Objects"
     && each.indexSignatures.some(({ parameter }) => some(parameter, ({ checks }) => checks !== undefined)))
+
+const hasCheckedPart = (key: SchemaAST.AST): boolean =>
+  some(key, (each) =>
+    each._tag === "TemplateLiteral"
+    && each.parts.some((part) => hasCheckedPart(part) || some(part, ({ checks }) => checks !== undefined)))
+
+/** Like `hasCheckedKeys`, for checks on the parts of a template literal. */
+export const hasCheckedKeyParts = (ast: SchemaAST.AST): boolean =>
+  some(
+    ast,
+    (each) => each._tag === "Objects" && each.indexSignatures.some(({ parameter }) => hasCheckedPart(parameter))
+  )

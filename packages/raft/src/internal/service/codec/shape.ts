@@ -66,6 +66,10 @@ export const canGrow = (ast: AST): boolean =>
 
 export const isObject = (value: unknown): value is object => typeof value === "object" && value !== null
 
+/** Whether Effect's codecs see a field. They read inherited fields too, except those of `Object.prototype`. */
+export const hasField = (struct: object, name: string): boolean =>
+  Object.hasOwn(struct, name) || (name in struct && !(name in Object.prototype))
+
 export const shapeOf = (ast: AST): Shape => {
   const struct = structOf(ast)
   if (struct !== undefined) return { _tag: "Class", struct }

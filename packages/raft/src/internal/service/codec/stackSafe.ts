@@ -4,7 +4,7 @@
  * Effect's parsers recurse on the call stack, by a dozen frames per level in an untagged union, and would overflow the
  * stack even on values within the depth limit. This module copies a schema and wraps the parser of each
  * `Schema.suspend`. That parser is not part of Effect's public API. If another Effect version changes it, a self-test
- * disables the wrapper.
+ * disables the wrapper. The copy also gets the JSON parser of `jsonStrings.ts`.
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -13,6 +13,7 @@ import * as SchemaAST from "effect/SchemaAST"
 import * as SchemaIssue from "effect/SchemaIssue"
 import { isExhaustion } from "../resourceErrors.ts"
 import { tooDeep } from "./depthLimit.ts"
+import { hasJsonString, parseJson, parsesJson } from "./jsonStrings.ts"
 import { membersOf, someLinked, structOf, tagOf } from "./schemaAst.ts"
 import { isObject } from "./shape.ts"
 
@@ -113,13 +114,19 @@ const changesOf = (ast: AST): object => {
   }
 }
 
+const wrappedLink = (link: SchemaAST.Link): SchemaAST.Link =>
+  copy(link, {
+    to: wrapped(link.to),
+    transformation: parsesJson(link) ? copy(link.transformation, { decode: parseJson }) : link.transformation
+  })
+
 const copies = new WeakMap<AST, AST>()
 
 const wrapped = (ast: AST): AST => {
   const known = copies.get(ast)
   if (known !== undefined) return known
-  const safe = someLinked(ast, SchemaAST.isSuspend)
-    ? copy(ast, { ...changesOf(ast), encoding: ast.encoding?.map((link) => copy(link, { to: wrapped(link.to) })) })
+  const safe = someLinked(ast, SchemaAST.isSuspend) || hasJsonString(ast)
+    ? copy(ast, { ...changesOf(ast), encoding: ast.encoding?.map(wrappedLink) })
     : ast
   copies.set(ast, safe)
   return safe

@@ -19,7 +19,7 @@ import { classCodecOf } from "../codec/classCodec.ts"
 import * as CompiledParsers from "../codec/compiledParsers.ts"
 import { isCollection } from "../codec/isCollection.ts"
 import { hasOverlap } from "../codec/schemaAst.ts"
-import { isObject, type Of, type Shape, shapeOf } from "../codec/shape.ts"
+import { hasField, isObject, type Of, type Shape, shapeOf } from "../codec/shape.ts"
 import { setField } from "../codec/strictJson.ts"
 import { lengthOf } from "../snapshot/streamingEncoder.ts"
 import { normalizeArray, normalizeCollection } from "./collections.ts"
@@ -47,7 +47,7 @@ const ofShape = (ast: SchemaAST.AST, shape: Shape): Accept => {
     case "Record":
       return ofRecord(shape)
     case "Array":
-      return ofArray(shape)
+      return shape.elements.some(mayBeOmitted) ? ofShortenedTuple(ofOpaque(ast), ofArray(shape)) : ofArray(shape)
     case "Collection":
       return normalizeCollection(shape.kind, make(shape.key), shape.value && make(shape.value))
     case "Option":
@@ -84,6 +84,9 @@ const fieldsOf = (value: unknown, what: string): Fields => {
   return Object(value)
 }
 
+const has = (struct: Fields, name: string, { keepsFields }: Findings): boolean =>
+  keepsFields === true ? hasField(struct, name) : Object.hasOwn(struct, name)
+
 /** Normalizes one field of `after` into `kept`. */
 type Field = (before: Fields, after: Fields, kept: Fields, findings: Findings) => void
 
@@ -105,7 +108,7 @@ const ofField = (signature: SchemaAST.PropertySignature): Field => {
   const accept = make(type)
   const isOptional = SchemaAST.isOptional(type)
   return (before, after, kept, findings) => {
-    if (Object.hasOwn(after, name)) setField(kept, name, within(name, accept, before[name], after[name], findings))
+    if (has(after, name, findings)) setField(kept, name, within(name, accept, before[name], after[name], findings))
     else if (!isOptional) throw new Rejection(`${name}: is missing`)
   }
 }
@@ -114,7 +117,7 @@ const ofField = (signature: SchemaAST.PropertySignature): Field => {
 const ofEncodedField = (name: string, signature: SchemaAST.PropertySignature): Field => {
   const accept = ofOpaque(new SchemaAST.Objects([signature], []))
   return (before, after, kept, findings) => {
-    const isPresent = Object.hasOwn(after, name)
+    const isPresent = has(after, name, findings)
     const isSame = isPresent && Object.hasOwn(before, name) && Object.is(before[name], after[name])
     const restored = isSame ? after : Object(accept(undefined, isPresent ? { [name]: after[name] } : {}, findings))
     if (Object.hasOwn(restored, name)) setField(kept, name, restored[name])
@@ -153,6 +156,12 @@ const ofArray = (shape: Of<"Array">): Accept => {
       : kept.concat(normalizeArray(rest, old.slice(length), after.slice(length), findings))
   }
 }
+
+const mayBeOmitted = (element: SchemaAST.AST): boolean => SchemaAST.isOptional(SchemaAST.toEncoded(element))
+
+/** An element that a transformation omits from the JSON can only round-trip inside its tuple. */
+const ofShortenedTuple = (acceptWhole: Accept, acceptParts: Accept): Accept => (before, after, findings) =>
+  (findings.keepsFields === true ? acceptWhole : acceptParts)(before, after, findings)
 
 const ofOption = (accept: Accept): Accept => (before, after, findings) => {
   if (!Option.isOption(after)) throw new Rejection("is not an Option")
@@ -235,9 +244,9 @@ const byRoundTrip = (ast: SchemaAST.AST): Accept => {
 }
 
 /** Returns the normalized value, or nothing if it is rejected. */
-const attempt = (accept: Accept, value: unknown, { checksTypes }: Findings): ReadonlyArray<unknown> => {
+const attempt = (accept: Accept, value: unknown, { checksTypes, keepsFields }: Findings): ReadonlyArray<unknown> => {
   try {
-    return [accept(undefined, value, { invalid: undefined, checksTypes })]
+    return [accept(undefined, value, { invalid: undefined, checksTypes, keepsFields })]
   } catch (error) {
     if (error instanceof Rejection) return []
     throw error

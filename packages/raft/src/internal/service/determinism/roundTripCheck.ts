@@ -9,10 +9,11 @@ import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
 import * as Json from "../../../shared/Json.ts"
 import { lineOf } from "../../primitives/defects.ts"
+import { findLostKey } from "../codec/ambiguousUnions.ts"
 import * as CompiledParsers from "../codec/compiledParsers.ts"
 import { isTooDeep, tooDeep } from "../codec/depthLimit.ts"
 import * as KnownFields from "../codec/knownFields.ts"
-import { hasCheckedKeys, isUnbounded, tagOf } from "../codec/schemaAst.ts"
+import { hasCheckedKeyParts, hasCheckedKeys, isUnbounded, tagOf } from "../codec/schemaAst.ts"
 import { isObject } from "../codec/shape.ts"
 import * as StrictJson from "../codec/strictJson.ts"
 import * as UncheckedCodec from "../codec/uncheckedCodec.ts"
@@ -74,11 +75,14 @@ export const restorer = (ast: SchemaAST.AST): (value: unknown, findings: Finding
   const validate: CompiledParsers.Parse = (value) => typed(value, { onExcessProperty: "error" })
   const withoutExcess = UncheckedCodec.retainingKeys(schema, typed)
   const [needsDepthCheck, needsKeyCheck] = [isUnbounded(ast), hasCheckedKeys(ast)]
+  const mayDropKeys = hasCheckedKeyParts(ast)
   const roundTrip = (value: unknown, findings: Findings): unknown => {
     if (needsDepthCheck && isTooDeep(value, findings.checksTypes === false)) throw new Rejection(tooDeep)
     const declared = withoutExcess(value)
     const restored = codec.decode(Json.parse(StrictJson.write(codec.encode(value))))
-    const change = findChange(declared, restored, "")
+    const change = findChange(declared, restored, "") ?? (mayDropKeys && findings.keepsFields === true
+      ? findLostKey(ast, typed(value, { disableChecks: true }), declared)
+      : undefined)
     if (change !== undefined) throw new Rejection(change)
     if (!isValid(restored)) findings.invalid = whyInvalid(typed, restored)
     else if (needsKeyCheck && !succeeds(validate, restored)) findings.invalid = whyInvalid(validate, restored)

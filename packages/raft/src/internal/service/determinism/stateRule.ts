@@ -35,6 +35,13 @@ export const tagCapability = "effect-raft/encoded-tags"
  */
 export const typeCapability = "effect-raft/exact-types"
 
+/**
+ * Once this capability is enabled, a state keeps inherited fields, such as getters, and may have a tuple element that
+ * its JSON omits. A command fails if a template literal would drop a record key. A snapshot with an unknown field is
+ * always rejected. Every node requests the capability, because any struct may be affected.
+ */
+export const fieldCapability = "effect-raft/exact-fields"
+
 /** A state that a snapshot cannot restore. The message starts with the path of the offending value. */
 export class Rejection extends Error {
   readonly #isRejection = true
@@ -54,6 +61,8 @@ export interface Findings {
   readonly checksTags?: boolean
   /** Whether `typeCapability` is enabled. Undefined for an initial state, which gets only the corrected depth test. */
   readonly checksTypes?: boolean | undefined
+  /** Whether `fieldCapability` is enabled. */
+  readonly keepsFields?: boolean | undefined
 }
 
 /**
@@ -74,7 +83,8 @@ export interface Rules {
 
 /** Derives the rule `lossless` or `tagged` from `normalize`. */
 export const rejectingLostFields = (normalize: Accept, checksTags = false): Accept => (before, after, findings) => {
-  const own: Findings = { invalid: findings.invalid, checksTags, checksTypes: findings.checksTypes }
+  const { checksTypes, invalid, keepsFields } = findings
+  const own: Findings = { invalid, checksTags, checksTypes, keepsFields }
   const kept = normalize(before, after, own)
   if (own.lostField !== undefined) throw new Rejection(own.lostField)
   findings.invalid = own.invalid
@@ -84,7 +94,8 @@ export const rejectingLostFields = (normalize: Accept, checksTags = false): Acce
 /** Creates empty findings for the capabilities that the cluster has enabled. */
 export const findingsFor = (agreed: ReadonlyArray<string>): Findings => ({
   invalid: undefined,
-  checksTypes: agreed.includes(typeCapability)
+  checksTypes: agreed.includes(typeCapability),
+  keepsFields: agreed.includes(fieldCapability)
 })
 
 const strictestOf = (agreed: ReadonlyArray<string>): keyof Rules =>

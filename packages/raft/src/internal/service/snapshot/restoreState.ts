@@ -7,7 +7,7 @@ import { SnapshotUnsupported } from "../../../StateMachine.ts"
 import { lineOf } from "../../primitives/defects.ts"
 import { Unsupported } from "../codec/codecs.ts"
 import { UnknownField } from "../codec/strictDecoder.ts"
-import { typeCapability } from "../determinism/stateRule.ts"
+import { fieldCapability, typeCapability } from "../determinism/stateRule.ts"
 import { isExhaustion } from "../resourceErrors.ts"
 import type { StateCodec } from "../upgrade/stateMigrations.ts"
 import { JsonScanner } from "./jsonScanner.ts"
@@ -75,7 +75,9 @@ const readChunks = Effect.fnUntraced(
     yield* Stream.runForEach(chunks, proceed)
     const { value } = yield* proceed(undefined)
     const capabilities = yield* SnapshotCapabilities
-    if (source.unknownField !== undefined && capabilities().includes(typeCapability)) {
+    // Older versions allowed a service to remove such a field without a migration, and their snapshots must still open.
+    const isStrict = capabilities().some((name) => name === fieldCapability || name === typeCapability)
+    if (source.unknownField !== undefined && isStrict) {
       return yield* Effect.die(new UnknownField(`unexpected key ${JSON.stringify(source.unknownField)}`))
     }
     if (source.loss !== undefined) {

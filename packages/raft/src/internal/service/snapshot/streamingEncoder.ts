@@ -9,7 +9,7 @@ import * as Chunk from "effect/Chunk"
 import * as Predicate from "effect/Predicate"
 import * as Text from "../../../shared/Text.ts"
 import { isCollection } from "../codec/isCollection.ts"
-import { isObject } from "../codec/shape.ts"
+import { hasField, isObject } from "../codec/shape.ts"
 import * as StrictJson from "../codec/strictJson.ts"
 import type { Elements, Entries, Fields, Plan } from "./chunkPlan.ts"
 
@@ -128,9 +128,7 @@ function* inBatches<A>(
  * closest member of a union.
  */
 const smallFieldsOf = (struct: object, { large, names }: Fields): object => {
-  // Like Effect's codecs, this reads inherited fields too.
-  const has = (name: string) => name in Object.prototype ? Object.hasOwn(struct, name) : name in struct
-  const small = names.filter((name) => !large.has(name) && has(name))
+  const small = names.filter((name) => !large.has(name) && hasField(struct, name))
   return Object.fromEntries(small.map((name) => [name, Reflect.get(struct, name)]))
 }
 

@@ -72,7 +72,7 @@ export const make = (
     try {
       const migrated = earlier.migrate(state)
       try {
-        return codecs.rules.tagged(undefined, migrated, { invalid: undefined, checksTypes: true })
+        return codecs.rules.tagged(undefined, migrated, { invalid: undefined, checksTypes: true, keepsFields: true })
       } catch (error) {
         if (!Rejection.is(error)) throw error
         source.loss ??= `in the result of ${what}, ${error.message}`
