@@ -1,42 +1,6 @@
 import { assert, it } from "@effect/vitest"
-import { Equal, Hash, Schema } from "effect"
-import { copyOf, wasMutated } from "../src/internal/service/determinism/resultCopy.ts"
-
-class User extends Schema.Class<User>("User")({
-  id: Schema.Int,
-  name: Schema.mutableKey(Schema.optionalKey(Schema.String)),
-  seen: Schema.Date
-}) {
-  [Equal.symbol](other: Equal.Equal) {
-    return other instanceof User && other.id === this.id
-  }
-  [Hash.symbol]() {
-    return this.id
-  }
-}
-
-it("detects a mutation that a custom equality ignores", () => {
-  const mutations: ReadonlyArray<(user: User) => unknown> = [
-    (user) => user.name = "new",
-    (user) => delete user.name,
-    (user) => user.seen.setTime(1)
-  ]
-  const wrappers: ReadonlyArray<(user: User) => unknown> = [
-    (user) => user,
-    (user) => [{ user }],
-    (user) => new Set([user]),
-    (user) => new Map([[user, 1]])
-  ]
-  for (const wrap of wrappers) {
-    for (const mutate of [undefined, ...mutations]) {
-      const user = new User({ id: 1, name: "old", seen: new Date(0) })
-      const value = wrap(user)
-      const copy = copyOf(value)
-      mutate?.(user)
-      assert.strictEqual(wasMutated(value, copy), mutate !== undefined)
-    }
-  }
-})
+import { Schema } from "effect"
+import { copyOf } from "../src/internal/service/determinism/resultCopy.ts"
 
 it("copies a cyclic result without unrolling the cycle", () => {
   const root = { children: new Array<object>() }

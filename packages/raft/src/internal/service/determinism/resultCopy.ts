@@ -5,7 +5,6 @@
  * their size. Instances of classes other than `Schema.Class` are also returned as they are, because there is no generic
  * way to copy them.
  */
-import * as Equal from "effect/Equal"
 import * as Option from "effect/Option"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
@@ -101,20 +100,4 @@ const copyObject = (value: object, depth: number, pass: Pass): unknown => {
     // The instance does not match its schema.
     return value
   }
-}
-
-/** Returns the keys and values of an object, in order. */
-const partsOf = (value: object): ReadonlyArray<unknown> =>
-  value instanceof Set ? [...value] : (value instanceof Map ? [...value] : Object.entries(value)).flat()
-
-/**
- * Whether a value differs from an earlier copy of it. Unlike `Equal.equals`, this also compares the order of keys, and
- * the fields that a custom equality ignores.
- */
-export const wasMutated = (value: unknown, copy: unknown): boolean => {
-  if (Object.is(value, copy)) return false
-  if (!isObject(value) || !isObject(copy) || !Equal.equals(copy, value)) return true
-  if (ArrayBuffer.isView(value)) return false
-  const [parts, copied] = [partsOf(value), partsOf(copy)]
-  return parts.length !== copied.length || parts.some((part, index) => wasMutated(part, copied[index]))
 }
