@@ -55,34 +55,41 @@ const transactionsOf = (statements: ReadonlyArray<Parsed>): ReadonlyMap<number, 
   return ends
 }
 
-/** The offsets of the statements that the string itself rolls back. */
-const rolledBackIn = (statements: ReadonlyArray<Parsed>): ReadonlySet<number> => {
-  const offsets = new Set<number>()
+interface Nesting {
+  /** The offsets of the statements that the string itself rolls back. */
+  readonly rolledBack: ReadonlySet<number>
+  /** Maps the offset of each outermost `SAVEPOINT`, which starts a transaction, to the offset of its `RELEASE`. */
+  readonly releases: ReadonlyMap<number, number>
+}
+
+const nestingOf = (statements: ReadonlyArray<Parsed>): Nesting => {
+  const [rolledBack, releases] = [new Set<number>(), new Map<number, number>()]
   // The open savepoints. A `BEGIN` has no name.
-  const open: Array<{ readonly name: string | undefined; from: number }> = []
+  const open: Array<{ readonly name: string | undefined; readonly start: number; from: number }> = []
   for (const [at, { control, sql }] of statements.entries()) {
     if (control === undefined && kindOf(sql) !== "savepoint") continue
     const tokens = tokensOf(sql)
     const [verb, name] = [tokens[0]?.word, control === undefined ? unquoted(tokens.at(-1)) : undefined]
     if (verb === "begin" || verb === "savepoint") {
-      open.push({ name, from: at })
+      open.push({ name, start: at, from: at })
       continue
     }
     const depth = open.findLastIndex((each) => each.name === name)
     const target = open[depth]
     if (target === undefined) continue
-    if (verb === "rollback") { while (target.from < at) offsets.add(target.from++) }
+    if (verb === "rollback") { while (target.from < at) rolledBack.add(target.from++) }
+    if (verb === "release" && depth === 0) releases.set(target.start, at)
     open.length = verb === "rollback" && name !== undefined ? depth + 1 : depth
   }
-  return offsets
+  return { releases, rolledBack }
 }
 
 export const withoutTransactions = (
   statements: ReadonlyArray<Parsed>,
   enclosing: Enclosing | undefined
 ): ReadonlyArray<Parsed> => {
-  const [ends, rolledBack] = [transactionsOf(statements), rolledBackIn(statements)]
-  if (ends.size === 0 && rolledBack.size === 0) return statements
+  const [ends, { releases, rolledBack }] = [transactionsOf(statements), nestingOf(statements)]
+  if (ends.size === 0 && releases.size === 0 && rolledBack.size === 0) return statements
   const pragmas = new KeyPragmas(statements.some(({ sql }) => /foreign_keys/i.test(sql)) ? enclosing?.earlier() : [])
   const inheritsDeferral = pragmas.isDeferred
   const lastReset = statements.findLastIndex(({ sql }) => assignedTo("defer_foreign_keys", sql) === false)
@@ -93,12 +100,15 @@ export const withoutTransactions = (
   }
   const add = (sql: string) => emit(plain(sql + mark))
   const endsDeferral = () => pragmas.isDeferred && !inheritsDeferral
+  const restoreKeys = (beganOff: boolean) => {
+    if (pragmas.isOff && !beganOff) add("PRAGMA foreign_keys = ON")
+  }
   // Turning deferral off discards pending violations, so a commit checks them first, and a rollback restores them.
   const commit = (at: number, beganOff: boolean) => {
     const mayViolate = pragmas.hasEnforcedWrite && !beganOff && enclosing?.ignoresForeignKeys !== true
     if (mayViolate && (endsDeferral() || at < lastReset)) add(checkKeys(pragmas.isDeferred))
     if (endsDeferral() && (mayViolate || !pragmas.hasEnforcedWrite)) add("PRAGMA defer_foreign_keys = OFF")
-    if (pragmas.isOff && !beganOff) add("PRAGMA foreign_keys = ON")
+    restoreKeys(beganOff)
   }
   const rollBack = () => {
     if (endsDeferral()) add("PRAGMA defer_foreign_keys = OFF")
@@ -106,12 +116,16 @@ export const withoutTransactions = (
   }
   let open: { readonly end: number; readonly beganOff: boolean } | undefined
   for (const [at, statement] of statements.entries()) {
-    const end = ends.get(at)
+    const end = ends.get(at) ?? releases.get(at)
     if (end !== undefined) {
       open = { end, beganOff: pragmas.isOff }
-      if (statements[end]?.control === "rollback") emit(plain(`SAVEPOINT ${savepoint}`))
+      if (statement.control === undefined) emit(statement)
+      else if (statements[end]?.control === "rollback") emit(plain(`SAVEPOINT ${savepoint}`))
     } else if (at === open?.end) {
-      if (statement.control === "rollback") rollBack()
+      if (statement.control === undefined) {
+        emit(statement)
+        restoreKeys(open.beganOff)
+      } else if (statement.control === "rollback") rollBack()
       // If nothing can follow, the command's own commit checks the keys and ends the pragmas.
       else if (enclosing !== undefined || at < statements.length - 1) commit(at, open.beganOff)
       open = undefined
