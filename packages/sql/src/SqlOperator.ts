@@ -111,8 +111,8 @@ export const cancel = (operator: Operator.Connected, node: string, id: string): 
   call(operator, node, Operations.cancel, id)
 
 /**
- * Makes every member hash all its rows at one log position, through one of `nodes`. Returns the index of that
- * position, for `hashAt`. Writes wait for one scan of the database, and so does this call, so give it a timeout.
+ * Sends a command through one of `nodes` that makes every member hash all its rows. Returns the command's log index,
+ * for `hashAt`. Writes wait for one scan of the database, and so does this call, so give it a timeout.
  *
  * @category comparison
  * @since 0.1.0

@@ -88,7 +88,7 @@ export class ClientTransaction {
       return hasFailed && steps.length > 0 ? this.#check(options) : Effect.void
     })
     const commit = this.#whileOpen(() => {
-      // A commit that fails may still take effect, so only a conflict may be retried from here on.
+      // A commit that fails may still take effect, so from here on only a conflict allows a retry.
       this.needsKeylessRetry = false
       this.#isClosed = true
       const { steps } = this.state

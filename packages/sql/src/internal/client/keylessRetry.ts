@@ -2,8 +2,8 @@
  * The rules for retrying a transaction with SQLite's own foreign key enforcement off.
  *
  * `semantics/foreignKeys.ts` only emulates `PRAGMA foreign_keys = OFF`, and cannot run some statements, such as a write
- * to a table whose parent key gets its unique index later. SQLite's own setting covers a whole transaction, so while
- * the pragma is on, the retry accepts only writes that no foreign key can affect.
+ * to a table whose parent key gets its unique index later. SQLite's own setting cannot change within a transaction. So
+ * wherever the application has foreign keys on, the retry accepts only writes that no foreign key can affect.
  */
 import { tokensOf, unquoted } from "../parsing/scanner.ts"
 import type { Rejection } from "../protocol/statement.ts"

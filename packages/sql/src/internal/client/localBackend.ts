@@ -45,7 +45,7 @@ export const replyOf = (reply: unknown): Effect.Effect<Reply, Unknown> => {
   return Effect.flatMap(Effect.catchDefect(reply.reply, unapplied), replyOf)
 }
 
-/** How often a read is retried during a leader change, and the delay in milliseconds. */
+/** How many times a read is retried during a leader change, and the delay in milliseconds. */
 const [readRetries, readRetryDelay] = [50, 20] as const
 
 export const make = (

@@ -1,7 +1,7 @@
 /**
  * Rewrites the transactions within a SQL string. The whole string runs atomically, so a `BEGIN` and its `COMMIT` are
- * dropped, and a `BEGIN` and its `ROLLBACK` become a savepoint. Added statements end the foreign key pragmas where the
- * string's transaction ends. An unmatched `BEGIN` is left in place, and the member rejects it.
+ * dropped, and a `BEGIN` and its `ROLLBACK` become a savepoint. Where such a transaction ends, this module adds
+ * statements that reset the foreign key pragmas. An unmatched `BEGIN` is left in place, and the member rejects it.
  */
 import type { Slot } from "../parsing/parameters.ts"
 import { tokensOf, unquoted } from "../parsing/scanner.ts"
@@ -28,7 +28,7 @@ export const plain = (sql: string): Parsed => ({ sql, slots: [] })
 const savepoint = "rolled_back_by_script"
 const mark = " /* end of the string's transaction */"
 
-/** Whether this module added the statement to end a pragma. Such a statement never supplies the string's result. */
+/** Whether this module added the statement to reset a pragma. Such a statement never supplies the string's result. */
 export const isAdded = ({ sql }: Observed): boolean => sql.endsWith(mark)
 
 export const commitViolation = "FOREIGN KEY constraint failed: the database has a violation at a COMMIT in the string"

@@ -45,7 +45,6 @@ export const CurrentPurpose = Context.Reference<Purpose>("@effect-raft/sql/Curre
   defaultValue: () => "ordinary"
 })
 
-/** Runs an effect in a transaction with this purpose. */
 export const withPurpose = <A, E, R>(
   purpose: Purpose,
   effect: Effect.Effect<A, E, R>

@@ -25,8 +25,9 @@ const checksumOf = ({ index, term }: Position): number => 2 + term % checksumMod
 
 /**
  * Checks a stored position against the column `unverified`. A wrong position would repeat or skip commands. The column
- * holds 1 for `isUnverified`, and otherwise a checksum, or 0 if an older version wrote the row. A column of its own
- * would change `sqlite_schema`, which applications can read and which must be equal on members of all versions.
+ * normally holds a checksum of the position. It holds 1 if `isUnverified` is set, and 0 if an older version wrote the
+ * row. A separate checksum column would change `sqlite_schema`, which applications can read and which must be equal on
+ * members of all versions.
  *
  * The column `format`, if it exists, always holds 2. Another value means that a corrupt record header has shifted the
  * columns, which can make the checksum appear absent.

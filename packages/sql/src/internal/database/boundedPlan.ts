@@ -15,7 +15,7 @@ export interface Instruction {
 /** The opcodes that end a loop over a table or an index. */
 const scanEnds = new Set(["Next", "Prev", "SorterNext"])
 
-/** The opcodes that run code elsewhere, so that addresses do not show which loops are nested. */
+/** The opcodes that run code elsewhere. With these, addresses do not show which loops are nested. */
 const calls = new Set(["Gosub", "Yield", "Program"])
 
 export const bytecodeOf = (database: DatabaseSync, sql: string): ReadonlyArray<Instruction> =>
@@ -25,7 +25,7 @@ export const bytecodeOf = (database: DatabaseSync, sql: string): ReadonlyArray<I
     target: Number(p2)
   }))
 
-/** `sql` must be a query or change rows: SQLite runs some pragmas while it compiles them. */
+/** `sql` must be a query or DML: SQLite runs some pragmas while it compiles them. */
 export const hasBoundedPlan = (database: DatabaseSync, sql: string): boolean => {
   const bytecode = bytecodeOf(database, sql)
   const scans: Array<{ readonly start: number; readonly end: number }> = []

@@ -141,7 +141,9 @@ export class Database {
     return this.#store.setAside(category)
   }
 
-  /** Binds the database to the log with this disk ID, and returns whether it has content. See `files/ownership.ts`. */
+  /**
+   * Binds the database to the log with this disk ID. Returns false if the database is empty. See `files/ownership.ts`.
+   */
   bindToDisk(log: number): boolean {
     this.#executor.appliedIndex.log = log
     return this.#executor.appliedIndex.index > 0
@@ -152,7 +154,7 @@ export class Database {
     return this.#executor.appliedIndex.now
   }
 
-  /** The format version of the database, and whether it has applied no command. */
+  /** `isEmpty` means that the database has applied no command. */
   format(): { readonly version: FormatVersion; readonly isEmpty: boolean } {
     return { version: this.#executor.version, isEmpty: this.#executor.appliedIndex.index === 0 }
   }
@@ -347,7 +349,6 @@ export class Database {
     }
   }
 
-  /** The log position and the format version of the current state. */
   describe(): Described {
     this.#executor.rollBack()
     this.#store.assertInPlace()

@@ -116,7 +116,8 @@ export class Executor {
 
   /** Applies each kind of control command, inside a SQLite transaction. `index` is the command's log index. */
   readonly #controls: { readonly [Kind in ControlKind]: (command: ControlCommand<Kind>, index: number) => Reply } = {
-    // The skip command has no effect at its own index. `Database` also substitutes it for the skipped entry.
+    // The skip command has no effect at its own index. It takes effect when `Database` runs it in place of the skipped
+    // entry.
     skip: ({ id, index: target }, index) => {
       if (target !== index) return { resultSets: [] }
       const firstReply = id === undefined ? undefined : this.#commits.find(id)
@@ -504,8 +505,8 @@ export class Executor {
   }
 
   #record({ id }: Command, reply: Reply): void {
-    // The second of the latest content sample is the same on all members. That also holds for speculative work, which
-    // is discarded if its commands commit in a later second.
+    // The record takes its time from the latest content sample, which is the same on all members. That also holds for
+    // speculative work, which is discarded if its commands commit in a later second.
     if (id !== undefined) this.#commits.record(id, reply, this.appliedIndex.sampled.second)
   }
 
@@ -556,7 +557,6 @@ export class Executor {
     return "rejection" in outcome ? outcome : { resultSets: [outcome] }
   }
 
-  /** Executes the statements atomically. */
   #executeAtomically(base: number, steps: ReadonlyArray<Step>): Reply {
     this.#connection.control(`SAVEPOINT ${ownTable}`)
     const isUnchanged = base >= this.#changed

@@ -16,7 +16,6 @@ import type { FormatVersion } from "../protocol/statement.ts"
 import { quote } from "./catalog.ts"
 import { commitSchema } from "./commitTable.ts"
 
-/** Reads the version of a database. */
 export const storedVersion = (database: DatabaseSync): FormatVersion =>
   database.prepare(`PRAGMA table_info(${ownTable})`).all().some(({ name }) => name === "format") ? 2 : 1
 

@@ -36,8 +36,9 @@ export const reachesRowIdLimit = (connection: SqliteConnection, steps: ReadonlyA
 }
 
 /**
- * Runs a statement with triggers that abort if one of `tables` needs a new row ID while it contains the largest one. If
- * they do not abort, the statement's changes stay in the transaction, which the caller must roll back.
+ * Runs a statement with triggers that abort if one of `tables` needs a new row ID while it contains the largest
+ * possible row ID. If no trigger aborts, the statement's changes stay in the transaction, which the caller must roll
+ * back.
  */
 export const drawsRandomRowId = (
   connection: SqliteConnection,

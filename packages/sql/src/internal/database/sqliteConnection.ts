@@ -41,8 +41,8 @@ const returningSavepoint = "effect_raft_statement"
 const rowWrites = new Set([constants.SQLITE_INSERT, constants.SQLITE_UPDATE, constants.SQLITE_DELETE])
 
 /**
- * Whether FTS5 may be compiling the statement that stores an option. It caches that statement, but only until
- * `restorePlans`.
+ * Whether FTS5 may be compiling the statement that stores an option. FTS5 caches that statement, but compiles it again
+ * after `restorePlans`.
  */
 const storesOption = ({ action, first }: Action): boolean =>
   action === constants.SQLITE_INSERT && first?.endsWith("_config") === true
@@ -148,12 +148,11 @@ export class SqliteConnection {
     }
   }
 
-  /** The format version whose semantics statements have. */
+  /** The format version, which determines the semantics of statements. */
   get version(): FormatVersion {
     return this.#version
   }
 
-  /** Classifies a statement by the rules of this database's format version. */
   kindOf(sql: string): StatementKind {
     return kindAt(this.#version, sql)
   }
@@ -260,7 +259,6 @@ export class SqliteConnection {
     this.database.exec(`CREATE TEMP TRIGGER ${definition}`)
   }
 
-  /** Runs an internal query. */
   rowsOf(sql: string): ReadonlyArray<Readonly<Record<string, Value>>> {
     return this.database.prepare(sql).all()
   }
@@ -276,8 +274,8 @@ export class SqliteConnection {
   /** Commits the SQLite transaction. Returns any error, such as a deferred foreign key violation. */
   commit(): { readonly rejection: Rejection } | undefined {
     try {
-      // A schema change makes other connections reload the statistics. It may allocate a page, and page numbers are
-      // visible to applications, so this condition must be deterministic.
+      // A schema change makes other connections reload the statistics. That change may allocate a page, and page
+      // numbers are visible to applications, so this condition must be deterministic.
       if (this.#hasChangedPlans && hasStatistics(this.database)) this.database.exec(changeSchema)
       this.control("COMMIT")
       return undefined
@@ -335,7 +333,6 @@ export class SqliteConnection {
     )
   }
 
-  /** Prepares a statement and marks it as running. */
   #start(request: Request, source: "log" | "query", isAlone: boolean, isCached = true): PreparedStatement {
     const prepared = this.#prepare(request.sql, source, isCached)
     const { altered, named, previousStatementFunction, tables } = prepared.access

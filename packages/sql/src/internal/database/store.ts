@@ -35,7 +35,7 @@ export interface Store {
   readonly replacement: () => Replacement
   /** Writes a copy without free pages and with the same row IDs, for the next `open`. Rejects corrupt pages. */
   readonly compact: (database: DatabaseSync) => void
-  /** Opens a read transaction under this ID, which checkpoints cannot pass. The next `open` ends it. */
+  /** Opens a read transaction under this ID, so that checkpoints copy no later writes. The next `open` ends it. */
   readonly pin: (id: number) => void
   /** Ends a read transaction, and returns whether the pinned file is unchanged. */
   readonly unpin: (id: number) => boolean

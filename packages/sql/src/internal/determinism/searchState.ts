@@ -142,7 +142,7 @@ export class SearchState {
     return callsAuxiliary && program.some(({ p4 }) => isDebugQuery(p4)) ? { denial: debugDenial } : { callsAuxiliary }
   }
 
-  /** A write that passed its check before the trigger existed may follow the trigger in the log, and fire it. */
+  /** A write that passed its check before the trigger existed may fire it, so the trigger is checked too. */
   #inspectTrigger(sql: string): Verdict {
     return withTrigger(this.#database, sql, (sandbox, writes) => {
       const state = new SearchState(sandbox)

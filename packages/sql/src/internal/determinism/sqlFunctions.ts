@@ -140,7 +140,7 @@ const realOf = (value: SQLOutputValue): number => {
   return typeof text === "string" ? Number.parseFloat(text.replace("Infinity", "")) || 0 : Number(text)
 }
 
-/** Calls a binary function with the edge cases of SQLite and C. */
+/** Calls a binary function, and handles edge cases as SQLite and C do. */
 const callBinary = (name: string, first: SQLOutputValue, second: SQLOutputValue): number => {
   const [x, y] = [numberOf(first), name === "log" ? realOf(second) : numberOf(second)]
   if (Number.isNaN(x) || Number.isNaN(y)) return Number.NaN

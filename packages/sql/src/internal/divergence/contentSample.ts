@@ -24,7 +24,7 @@ const hashToUnit = (...values: ReadonlyArray<string | number>): number =>
   hash("sha256", values.join(" "), "buffer").readUInt32LE() / 2 ** 32
 
 /**
- * Selects all tables except internal and virtual tables, whose content may differ between SQLite versions. Without
+ * Selects the ordinary tables. Internal and virtual tables may differ between SQLite versions. Without
  * `temp.`, an application table that has the name of a pragma function would hide the function.
  */
 export const tablesOf = `SELECT name, wr FROM temp.pragma_table_list

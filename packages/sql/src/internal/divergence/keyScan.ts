@@ -43,7 +43,7 @@ export function* firstRows(
         ORDER BY 1 ${direction} LIMIT 1`
       const [next] = connection.iterate(search, ...values, ...last)
       if (next === undefined) return
-      // An altered string would not match the stored value as a parameter, sort the remaining rows.
+      // An altered string would not match the stored value as a parameter, so SQLite must sort the remaining rows.
       if (isAltered(next)) break
       last = [next["value"] ?? null]
       yield* withPrefix([...values, ...last])

@@ -96,7 +96,7 @@ export class SelfRepair {
     Deferred.doneUnsafe(this.#raft, Effect.succeed(raft))
     if (hadContent) this.#needsSample.openUnsafe()
     const next = Effect.andThen(this.#needsSample.await, this.#needsSample.close)
-    // The next write samples a database that is too large to scan.
+    // If the database is too large to scan, the comparison waits for the next write's sample.
     const sampler = this.orVerifyOnLeader(raft, () => diskBytes() <= maxRoutineBytes)
     return Effect.forever(Effect.andThen(next, StartupSample.request(sampler)))
   }

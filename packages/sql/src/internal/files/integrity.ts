@@ -15,8 +15,8 @@ const corruptionCodes = [11, 26]
 const [corruptVirtualTable, shortRead] = [267, 522] as const
 
 /**
- * The maximum number of findings in the first and the second pass. The second pass runs only if harmless findings reach
- * the first limit. SQLite joins all findings about pages into one string, which a high limit could make huge. The
+ * The maximum number of findings in each of the check's two passes. The second pass runs only if harmless findings
+ * reach the first limit. SQLite joins all findings about pages into one string, which a high limit could make huge. The
  * second limit is safe because the first pass has shown that the pages are intact.
  */
 const findingLimits = [10_000, 2 ** 31 - 1]

@@ -83,7 +83,6 @@ export class InlineConnection {
     return prepared
   }
 
-  /** Discards the compiled queries. */
   forget(): void {
     this.#prepared.clear()
   }

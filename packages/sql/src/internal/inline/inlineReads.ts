@@ -33,7 +33,7 @@ const maxDrains = 2
 /** How many runs of a query go to a reader after an inline run of that query has failed or timed out. */
 const runsAfterGivingUp = 32
 
-/** The delay before the next verdict, in milliseconds per page read. It limits scanning to about 5 % of the time. */
+/** The delay before the next verdict, in milliseconds per page read. It limits table scans to about 5 % of the time. */
 const pausePerPage = 0.1
 
 /** Common table expressions are excluded, because nested ones can take exponential time to compile. */

@@ -80,7 +80,6 @@ export class StatementStats {
     this.#threshold = threshold
   }
 
-  /** Receives each statement that has ended. */
   readonly onEnd: Listener = (statement, millis, exit) => {
     const kind = kinds[statement.kind]
     this.latency[kind].add(millis)

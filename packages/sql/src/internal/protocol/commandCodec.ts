@@ -132,10 +132,8 @@ export const decode = (bytes: Uint8Array): LogCommand | undefined => {
   return id === "" ? command : { ...command, id }
 }
 
-/** Whether the bytes are a `vacuum` command. */
 export const isVacuum = (bytes: Uint8Array): boolean => bytes[3] === controls.vacuum.code && versionOf(bytes) === 2
 
-/** Whether the bytes are a `verify` command. */
 export const isVerify = (bytes: Uint8Array): boolean => bytes[3] === controls.verify.code && versionOf(bytes) === 2
 
 /** Decodes a reservation command. Returns undefined for any other bytes, without decoding them. */

@@ -63,7 +63,7 @@ export interface Command {
   readonly ignoresForeignKeys: boolean
   /** Identifies the command for deduplication. Format version 1 does not store it. */
   readonly id?: string | undefined
-  /** Whether members also compare the rows that it writes. It needs format version 2. */
+  /** Whether members also compare the rows that the command writes. Needs format version 2. */
   readonly isChecked?: boolean | undefined
 }
 

@@ -1,8 +1,8 @@
 /**
  * The messages of `messages.ts` over the connection of `Replicated.client`, as requests to the SQL part.
  *
- * Commits are requests too, not commands of the client's session. So they get the member's trial, reservations and
- * version checks, and the commit table deduplicates them.
+ * Commits are requests too, not commands of the client's session. The member therefore applies its trials, reservations
+ * and version checks to them, and the commit table deduplicates them.
  *
  *     request:  statement timeout in milliseconds, or nothing │ space │ Base64 message
  *     response: Base64 message

@@ -153,8 +153,8 @@ const isDenied = (result: object): boolean =>
   "status" in result && typeof result.status === "number" && HttpFailure.isDenial(result.status)
 
 /**
- * The statuses with which a server responds if it lacks the route or runs another version. A retrying proxy may have
- * reached such a server.
+ * The statuses of a server that lacks the route or runs another version. They leave a commit in doubt, because a proxy
+ * may have tried another server first.
  */
 const ofOtherServers: ReadonlyArray<number | undefined> = [400, 404, 405, 415, 421]
 

@@ -106,7 +106,6 @@ export const maxRequestBytes: number = 16 * 1024 * 1024
 /** The maximum response size. The outcome of a command is exempt. */
 const maxResponseBytes: number = 64 * 1024 * 1024
 
-/** Builds the codec for messages with the given head schema and item encoding. */
 const makeCodec = <Head, Item>(
   schema: Schema.Codec<Head, unknown>,
   writeItem: (writer: Writer, item: Item) => void,

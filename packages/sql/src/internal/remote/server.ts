@@ -55,7 +55,6 @@ export interface Server {
   readonly handle: (head: RequestHead, steps: ReadonlyArray<Step>, mayReserve: boolean) => Effect.Effect<Reply>
 }
 
-/** Handles the requests that belong to a transaction. */
 const transactionHandler = (member: Member, cache: TransactionCache, name: string) => {
   const { backend } = member
   const commitForOlderClient = OlderCommits.make(member)

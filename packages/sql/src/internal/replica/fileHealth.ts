@@ -6,7 +6,8 @@
  * startup.
  *
  * If a statement's error suggests corruption, the integrity check must confirm it first. Otherwise a statement could
- * take members out of service. For a log entry, it is also enough that other members have applied the entry.
+ * take members out of service. If a log entry fails here but other members have applied it, that also confirms
+ * corruption.
  */
 import { CommandUnsupported, type FileControl, type RepairControl, type StateMachine } from "effect-raft/StateMachine"
 import * as Cause from "effect/Cause"

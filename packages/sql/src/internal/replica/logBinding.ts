@@ -10,8 +10,8 @@ import { logSetAside } from "./logSetAside.ts"
 import type { Replica } from "./replica.ts"
 
 /**
- * Handles an unreadable file at the path that the log has recorded. It is probably the log's database, but that cannot
- * be proven.
+ * Handles an unreadable file at the path that the log has recorded. The file is probably the log's database, but that
+ * cannot be proven.
  */
 const forUnreadable: Decision = { action: "setAside", category: "orphaned", reason: "it is corrupt" }
 

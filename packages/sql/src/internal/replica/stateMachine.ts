@@ -66,7 +66,7 @@ const receive = Effect.fnUntraced(function*<E>(call: Replica["call"], snapshot: 
 
 type Parts = Pick<Replica, "call" | "image" | "onReplaced" | "pipeline" | "stuck" | "untilImageOpen">
 
-/** Reads the stored sample of a database at `position`. Repeating the last index executes nothing, but reports it. */
+/** Reads the stored sample of a database at `position`. Reapplying that index only reports the sample. */
 const storedSample = (call: Replica["call"], position: Position): Effect.Effect<Sampled | undefined> =>
   position.index === 0
     ? Effect.undefined

@@ -35,8 +35,8 @@ export const limitQueries = (
 const computing = /^(?:Add|Subtract|Multiply|Divide|Bit.+|Shift.+|Cast|Concat|Function)$/
 
 /**
- * Whether a statement may insert several rows with computed `AUTOINCREMENT` keys. It can then exhaust the table from
- * any counter without mentioning the limit, so it needs a trial on every call.
+ * Whether a statement may insert several rows with computed `AUTOINCREMENT` keys. It can then exhaust the table without
+ * mentioning the limit, however low the counter is, so it needs a trial on every call.
  */
 export const computesKeys = (bytecode: ReadonlyArray<Instruction>): boolean => {
   const opcodes = bytecode.map(({ opcode }) => opcode)

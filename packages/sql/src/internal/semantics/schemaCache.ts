@@ -147,7 +147,7 @@ export class SchemaCache {
 
   /**
    * Whether this is the shadow table with the row IDs of an R*Tree table. The statement that first uses an R*Tree table
-   * on a connection appears to write it, even if it only reads.
+   * on a connection appears to write the shadow table, even if the statement only reads.
    */
   #isOfRTree(table: string): boolean {
     const isShadow = "SELECT 1 FROM temp.pragma_table_list(?) WHERE type = 'shadow'"

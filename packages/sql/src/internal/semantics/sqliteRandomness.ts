@@ -17,8 +17,8 @@ export const checksumOfRowIds = ({ rows }: Internal, tables: ReadonlyArray<RowId
 
 /**
  * Call this before a write. After the write, the returned function lists the tables that may have got a random row ID.
- * A write can insert the largest row ID and remove it again. That is suspected if a table gets its first large row ID,
- * or if it has a large row ID and either the table or the request contains a number near the largest one.
+ * A write can insert the largest row ID and remove it again. A table is suspect if it gets its first large row ID. A
+ * table that already had one is suspect if the table or the request contains a number near the limit.
  * `transientRowIds.ts` covers computed row IDs.
  */
 export const watchRowIds = (

@@ -1,6 +1,7 @@
 /**
- * Finds the writes that could store the largest row ID, get a random row ID, and remove the largest one again. The rows
- * before and after such a write do not show that, so its trial watches each insert: see `database/rowIdProbe.ts`.
+ * Finds the writes that could store the largest possible row ID temporarily. Meanwhile SQLite picks new row IDs at
+ * random. The rows before and after such a write do not show that, so the write's trial watches each insert: see
+ * `database/rowIdProbe.ts`.
  */
 import type { StatementAccess } from "../database/statementAccess.ts"
 import { listAt, type Token, tokensOf, unquoted } from "../parsing/scanner.ts"

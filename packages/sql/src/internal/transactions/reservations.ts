@@ -29,7 +29,7 @@ export interface Options {
 
 const defaultLease = 5000
 
-/** The replay budget of a transaction, in milliseconds. It takes a reservation before exceeding the budget. */
+/** The replay budget of a transaction, in milliseconds. The transaction reserves before exceeding it. */
 const maxReplay = 20
 
 /** A reservation is renewed three times per lease, for at most 120 leases. */

@@ -23,7 +23,7 @@ export interface Write {
   readonly index: number
   /**
    * When its last statement was sent, by the sender's clock, in milliseconds since the epoch. A `VACUUM` stores no
-   * time, so it has that of the previous write, or `NaN` if the log has none.
+   * time, so it gets the previous write's time, or `NaN` if the log has no earlier write.
    */
   readonly time: number
   /** Its statements, without the reads. */

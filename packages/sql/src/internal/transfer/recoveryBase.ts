@@ -30,7 +30,7 @@ const outOfRange = (detail: string) => new SqlFileError({ reason: "OutOfRange", 
 
 const tryOthers = "Try another node, or start from an older backup that the log still reaches"
 
-/** Returns a backup as a snapshot, if the log continues it. */
+/** Returns a backup as a snapshot, if the log reaches back to the backup's last entry. */
 export const fromBackup = (
   { log, owner }: RetainedLog,
   { bytes, description: { cluster, index, madeAt, origin, term } }: Backup

@@ -11,7 +11,7 @@ export const StatementTimeout = Context.Reference<Duration.Input | undefined>("@
   defaultValue: () => undefined
 })
 
-/** The upper limit of a remote client's timeout: milliseconds, or the value of the option. */
+/** The upper limit of a remote client's timeout: milliseconds, or the member's `statementTimeout`. */
 export type Limit = number | "statementTimeout"
 
 export const TimeoutLimit = Context.Reference<Limit>("@effect-raft/sql/TimeoutLimit", { defaultValue: () => Infinity })
@@ -22,7 +22,7 @@ export const TimeoutLimit = Context.Reference<Limit>("@effect-raft/sql/TimeoutLi
  */
 export const ReplayAllowance = Context.Reference<number>("@effect-raft/sql/ReplayAllowance", { defaultValue: () => 0 })
 
-/** A transaction that has run for fewer milliseconds replays before the watchdog can notice it. */
+/** A replay shorter than this many milliseconds ends before the watchdog can notice it. */
 const minReplayCost = 10
 
 /** Lets a call replay a transaction whose statements took `replayCost` milliseconds, even at a quarter of the speed. */
@@ -51,7 +51,7 @@ export const currentOverride: Effect.Effect<number | undefined> = Effect.withFib
   Effect.succeed(overrideIn(fiber))
 )
 
-/** The timeout of a fiber's statements, in milliseconds. `fallback` is the value of the option. */
+/** The timeout of a fiber's statements, in milliseconds. `fallback` is the `statementTimeout` option. */
 export const timeoutIn = (fiber: Fiber.Fiber<unknown, unknown>, fallback: number): number => {
   const limit = fiber.getRef(TimeoutLimit)
   return Math.min(overrideIn(fiber) ?? fallback, limit === "statementTimeout" ? fallback : limit)

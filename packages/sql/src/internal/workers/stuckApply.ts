@@ -1,8 +1,9 @@
 /**
  * Detects a log entry that the writer cannot finish, and skips it once the log has an operator's `skip` command for it.
  *
- * That command follows the stuck entry in the log, so the node passes it to `lookAhead` before it is applied. A member
- * that finishes the entry first ignores the command. If members then differ, the divergence check finds the minority.
+ * That command follows the stuck entry in the log, so the node cannot apply it yet, and passes it to `lookAhead`. A
+ * member that finishes the entry first ignores the command. If members then differ, the divergence check finds the
+ * minority.
  *
  * An entry that the writer has suspended (`determinism/corruptEntry.ts`) is stuck too. If other members apply that
  * entry, the corruption is local, and the node rebuilds its file without an operator.

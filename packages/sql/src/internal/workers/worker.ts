@@ -145,7 +145,7 @@ class Server {
   readonly #target: ReturnType<typeof targetOf>
   /** After a node-local error in `apply`, such as a full disk, calls fail, so that no command is skipped. */
   #broken: unknown
-  /** The response to calls if the file was damaged when this process started, until the file is set aside. */
+  /** Set if the file was damaged when this process started. Calls get this response until the file is set aside. */
   #damaged: { readonly thrown: string; readonly damage: Damage } | undefined
   #awaitsRestore = false
   #hasExternalWrite = false

@@ -11,7 +11,6 @@ import type { Progress } from "./watchdog.ts"
 import type { CallRequest, CallResponse, Started } from "./worker.ts"
 import type { Events, WorkerProcess } from "./workerProcess.ts"
 
-/** The callback for a call's response. */
 export type Resume<A> = (response: CallResponse<A>) => void
 
 interface Pending {
@@ -132,7 +131,6 @@ export class WorkerClient {
     queueMicrotask(() => this.flush())
   }
 
-  /** Sends the buffered calls immediately. */
   flush(): void {
     const calls = this.#unsent
     this.#isFlushScheduled = false
@@ -242,7 +240,6 @@ export class WorkerClient {
   }
 }
 
-/** Converts a response to an effect. */
 export const effectOf = <A>(response: CallResponse<A>): Effect.Effect<A> => {
   if (!("thrown" in response)) return Effect.succeed(response.value)
   const { errcode, thrown: message } = response
