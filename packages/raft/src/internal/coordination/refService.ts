@@ -120,7 +120,7 @@ const waitInQueue = <A>(ref: Ref<A>, ticket: string): Effect.Effect<void, Reques
 const keepAlive = <A>(ref: Ref<A>, ticket: string): Effect.Effect<never> =>
   Effect.forever(Effect.delay(Effect.forkChild(Effect.ignore(ref.Stay({ ticket }))), "1 second"))
 
-/** With a longer round trip, in milliseconds, a woken waiter could expire before it has read and written the value. */
+/** If a round trip exceeds this many milliseconds, a woken waiter could expire before it has updated the value. */
 const slowRoundTrip = 600
 
 export const modify = <A, B, E, R>(
@@ -134,8 +134,8 @@ export const modify = <A, B, E, R>(
       isQueued = true
       return Turns.requestProbes(ref).pipe(Effect.andThen(ref.Join(ticket)), Effect.andThen(waitInQueue(ref, name)))
     }))
-    // A write that is rejected only for being out of turn is sent again without rerunning the function. Otherwise
-    // functions that block the process for longer than a turn would make each other rerun forever.
+    // A write that is rejected only for being out of turn is sent again without rerunning `compute`. Otherwise callers
+    // whose `compute` blocks the process until their turn expires would make each other retry forever.
     let computed: { readonly after: string; readonly reply: B; readonly next: A } | undefined
     const updateLoop = Effect.fnUntraced(function*(scope: Scope.Scope) {
       let isSlow = false

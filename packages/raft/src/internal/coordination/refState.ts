@@ -9,7 +9,6 @@ import * as Schema from "effect/Schema"
 import * as Turns from "../../shared/Turns.ts"
 import * as SortedMap from "../../SortedMap.ts"
 
-/** Builds the state's schema from the value's schema. */
 export const stateOf = <A>(value: Schema.Codec<A, unknown>) =>
   Schema.Struct({
     value,

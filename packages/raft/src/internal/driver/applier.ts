@@ -230,7 +230,7 @@ export class Applier {
 
   /** Requests a restore from a snapshot. Pending entries that the snapshot covers are dropped. */
   restore(output: RestoreSnapshot): void {
-    // A snapshot from the leader waits for a write. The node's own snapshot, restored at startup, does not.
+    // Only a leader's snapshot waits for a disk write (`after`). The node's own snapshot is already durable.
     if (output.after > 0) {
       if (this.rebuild === undefined) this.divergenceCheck.markAsCopy(output.snapshot.index)
       else this.rebuild.onInstall(output.snapshot)
@@ -317,14 +317,12 @@ export class Applier {
     return Effect.catchDefect(all, (defect) => Effect.fail(toFatal(defect)))
   }
 
-  /** Starts the applier if there is new work. */
   start(): void {
     if (!this.hasWork) return
     this.hasWork = false
     this.tasks.start()
   }
 
-  /** Returns the next task, or undefined when there is none. */
   private next(): Effect.Effect<void, Fatal | StorageError> | undefined {
     const lines = this.log.flush() ?? this.defect
     if (lines !== undefined) return lines
@@ -374,7 +372,6 @@ export class Applier {
       })
   }
 
-  /** Returns the next batch from entries that were read from disk. */
   private nextBatchOf(read: Entries.Entries): Entries.Entries {
     return Entries.within(Entries.slice(read, this.lastApplied + 1, Entries.last(read)), this.batchBytes)
   }

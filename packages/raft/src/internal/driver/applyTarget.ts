@@ -1,6 +1,6 @@
 /**
- * The interface between the applier and a state machine that consumes log entries. It is all that the applier and the
- * snapshot modules see of commands.
+ * The interface between the applier and a state machine that consumes log entries. The applier and the snapshot modules
+ * have no other access to commands.
  */
 import type * as Effect from "effect/Effect"
 import type * as Stream from "effect/Stream"

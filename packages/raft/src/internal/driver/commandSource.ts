@@ -1,4 +1,4 @@
-/** The interface through which the loop gets commands. It is all that the loop and its outputs see of them. */
+/** The interface through which the loop gets commands. The loop has no other access to commands. */
 import type { Input } from "../../engine/data/Input.ts"
 import type { Index, Term } from "../../engine/data/LogPosition.ts"
 import type { Accepted, Refused } from "../../engine/data/Output.ts"

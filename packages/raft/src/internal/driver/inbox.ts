@@ -122,7 +122,6 @@ export class Inbox {
     this.wake()
   }
 
-  /** Reports that the snapshot at `index` failed. */
   readonly snapshotFailed = (index: Index): void => {
     this.taken = { index, size: 0, checksum: 0, isFailed: true }
     this.wake()

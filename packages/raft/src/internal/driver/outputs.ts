@@ -52,7 +52,6 @@ const write = (output: Write, parts: Parts): void => {
   parts.writer.push(output.write, { boundary, hardState, truncateAfter, entries, chunk, snapshot, isRepaired })
 }
 
-/** Executes one output. */
 export const perform = (output: Output, parts: Parts, now: number, state: State): void => {
   const { applier, commands, operations, reads, sender } = parts
   switch (output._tag) {

@@ -122,7 +122,7 @@ const decode = (bytes: Uint8Array): string => {
   }
 }
 
-/** Like a state machine's `apply`, but may apply the commands synchronously. The node then runs the effect. */
+/** Like a state machine's `apply`, but may apply the commands before the node runs the returned effect. */
 export type ApplyPacked = (commands: PackedCommands) => Effect.Effect<ReadonlyArray<unknown>>
 
 /**

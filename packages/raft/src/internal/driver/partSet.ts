@@ -31,7 +31,6 @@ export interface QueueEvents {
 
 /** The state machines that the divergence check compares separately. */
 export interface ComparedMachines {
-  /** The IDs of all state machines. */
   readonly ids: ReadonlyArray<string>
   /** The IDs of the state machines that have a state to compare. An alarm ends only when all of them agree. */
   readonly inUse: () => ReadonlyArray<string>
@@ -87,7 +86,9 @@ export interface PartSet {
   readonly restored: () => void
   /** Whether a part kept its disk instead of restoring its section of the last snapshot. */
   readonly hasKeptDisk: () => boolean
-  /** How often a snapshot has started to replace a part's state since startup. Undefined for the typed services. */
+  /**
+   * How many times a snapshot has started to replace a part's state since startup. Undefined for the typed services.
+   */
   readonly restoresOf: (id: string) => number | undefined
   readonly status: (applied: Index) => ReadonlyArray<PartStatus>
   /** The calls in flight. Excludes restores, and calls to parts that report stuck entries themselves. */

@@ -20,9 +20,9 @@ export const isInLog = (log: Log.Log, position: LogPosition): boolean =>
   position.index < log.boundary.index && epochOf(position.term) === epochOf(log.boundary.term)
 
 /**
- * Whether a disk at `position` may keep dropped commands when it receives a snapshot of `epoch`. The snapshot contains
- * every surviving command of earlier epochs. `entry` is the part's last command in the snapshot, if known. A disk that
- * is behind `entry` keeps nothing, because the snapshot replaces its state.
+ * Whether a disk at `position` could keep commands that a disaster recovery dropped, even after it receives a snapshot
+ * of `epoch`. The snapshot contains every surviving command of earlier epochs. `entry` is the part's last command in
+ * the snapshot, if known. A disk that is behind `entry` keeps nothing, because the snapshot replaces its state.
  */
 export const mayKeepDropped = (position: LogPosition, epoch: number, entry: Entry | undefined): boolean =>
   position.index > 0 && epochOf(position.term) < epoch &&

@@ -58,12 +58,13 @@ export class HostedPart {
   readonly #isConfirmed = Latch.makeUnsafe(true)
   #unconfirmed: LogPosition | undefined
   /**
-   * The disk's last command, if the log had it at startup, until it commits or is lost. Calls proceed meanwhile, so
-   * that stale reads need no quorum. `hasSkipped` is set once the part may have skipped a command or a snapshot.
+   * The disk's last command, if the log had it at startup. Cleared once that command commits or is lost. Calls proceed
+   * meanwhile, so that stale reads need no quorum. `hasSkipped` is set once the part may have skipped a command or a
+   * snapshot.
    */
   #presumed: { readonly position: LogPosition; readonly lastTerm: Term; hasSkipped: boolean } | undefined
   #raft: Raft["Service"] | undefined
-  /** Whether the reset of a lost history also drops skipped commands. Only a restore or a restart recovers them. */
+  /** Set if the disk needs a reset after the part has skipped commands. Only a restore or a restart recovers them. */
   #needsRestore = false
   /**
    * The disk's last command, if the log cannot confirm it. The next call resets the state, unless that call
@@ -83,7 +84,6 @@ export class HostedPart {
     this.#report = report
   }
 
-  /** Records the last command that the node has dispatched. */
   dispatched({ index, term }: LogPosition): void {
     this.last = index
     this.#lastTerm = term

@@ -32,7 +32,7 @@ export interface Target {
 
 const unavailable = (reason: string) => Effect.die(new SnapshotUnavailable({ reason }))
 
-/** Restores each state machine. The first target that `reads` a snapshot without sections receives it. */
+/** Restores each state machine. A snapshot without sections goes to the first target whose `reads` accepts it. */
 export const restore = Effect.fnUntraced(
   function*<E>(targets: ReadonlyArray<Target>, snapshot: Stream.Stream<Uint8Array, E>) {
     const opened = yield* SnapshotSections.open(snapshot)
@@ -61,7 +61,6 @@ export const restore = Effect.fnUntraced(
 export class OpenSnapshot {
   readonly #scope = Scope.makeUnsafe()
 
-  /** Takes the snapshot of a part. */
   take(part: HostedPart): Effect.Effect<Stream.Stream<Uint8Array>> {
     const pull = part.call(({ snapshot }) =>
       this.#scope.state._tag === "Closed"

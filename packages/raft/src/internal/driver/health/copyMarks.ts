@@ -31,7 +31,8 @@ export class CopyMarks {
     this.options = options
     const stored = options.record?.read("copiedAt")
     const entries = Object.entries(isStored(stored) ? stored : {})
-    // A state machine's ID changes when its node gains or loses other services. An unknown ID therefore marks them all.
+    // A state machine's ID changes when its node gains or loses other services. An unknown ID therefore marks all
+    // machines.
     this.marks = new Map(
       entries.every(([machine]) => machines.includes(machine))
         ? entries

@@ -228,7 +228,7 @@ export class DivergenceCheck {
 
   /**
    * Must be called before this node restores another member's snapshot; see `stateHashes.ts` for the rule. Comparisons
-   * from `index` on can confirm the copy. With `needsVerify`, they must also follow `onVerified`.
+   * from `index` on can confirm the copy. With `needsVerify`, only comparisons after `onVerified` can.
    */
   markAsCopy(index: Index, needsVerify = false): void {
     if (this.machines === undefined) return
@@ -360,7 +360,7 @@ export class DivergenceCheck {
     return delay === never ? this.wakeup.await : Effect.timeoutOption(this.wakeup.await, Math.max(1, delay))
   }
 
-  /** Handles a cleared alarm. An outvoted node raises it again. If no majority agreed, requests a new comparison. */
+  /** If the alarm was cleared, an outvoted node raises it again. After a tie, the node requests a new comparison. */
   private renewAlarm(): Effect.Effect<void> {
     const { options: { alarms }, ownDivergence } = this
     if (ownDivergence === undefined || alarms.has("state", ownDivergence.members.join(", "))) return Effect.void
@@ -411,8 +411,8 @@ export class DivergenceCheck {
   }
 
   /**
-   * Requests the hashes of the state that this node replayed at startup or copied, until a new entry follows or all
-   * members have responded. Returns the milliseconds until the next request.
+   * After this node has replayed its log at startup or copied a snapshot, requests the members' hashes until a new
+   * entry follows or all members have responded. Returns the milliseconds until the next request.
    */
   private requestWhileIdle(): number {
     const { lastApplied: after, machines, options: { clock, id, lastAtStart } } = this

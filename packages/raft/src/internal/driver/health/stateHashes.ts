@@ -1,7 +1,7 @@
 /**
  * Collects the state hashes that members report, and finds the members that have diverged.
  *
- * The safety rule of the divergence check and of rebuilds: only independent states can outvote a state.
+ * The safety rule of the divergence check and of rebuilds: only independently computed states can outvote a member.
  * A state that was restored from another member's snapshot repeats that member's errors, so it is a copy and does not
  * count until a later comparison confirms it. `isDecisive` enforces the rule.
  */

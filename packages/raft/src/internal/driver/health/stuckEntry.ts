@@ -47,7 +47,7 @@ const stuckSeconds = 30
 
 /**
  * The advice if a snapshot from the leader covers the stuck entry. Skipping cannot help, because the snapshot has
- * replaced the log and any skip command in it. The snapshot cannot be restored while the entry is stuck.
+ * replaced the log and any skip command in it. The snapshot cannot be restored either while the entry is stuck.
  */
 const restartAdvice = "restart this node, which then restores a later snapshot"
 

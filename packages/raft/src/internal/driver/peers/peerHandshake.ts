@@ -47,7 +47,7 @@ const maxWarnings = 256
 /** Advertises the admission check on forwarded commands. Capabilities are URI-encoded, so none has this name. */
 const admissionFlag = "@door"
 
-/** Whether a capability enables a stricter rule of the library. Services also run without such a capability. */
+/** Whether a capability enables a stricter rule of the library. No service needs such a capability to run. */
 const isRule = (capability: string): boolean => /^-?effect-raft\/[a-z-]+$/.test(capability)
 
 /**
@@ -285,7 +285,6 @@ export class PeerHandshake {
     this.peerAttributes.delete(evicted)
   }
 
-  /** Records a peer's metadata. */
   recordPeer(peer: Peer): void {
     this.peerAttributes.set(peer.id, peer.attributes)
     this.cached = undefined

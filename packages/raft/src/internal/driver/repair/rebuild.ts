@@ -58,7 +58,7 @@ export interface Options extends Parts {
   }
 }
 
-/** The delay between attempts, in milliseconds. It also separates the rebuilds of a state that keeps diverging. */
+/** The delay between attempts, in milliseconds. It also applies between rebuilds if the state keeps diverging. */
 const backoffLimits = { first: 1000, longest: 300_000 }
 
 /** The interval at which log and snapshot progress is checked, in milliseconds. */
@@ -97,8 +97,8 @@ export class Rebuild {
   private suspectUpTo: Index = -1
   /**
    * The index of a leader's snapshot that no comparison covers; 0 if there is none. Members compare states, not
-   * snapshots. If a part keeps its disk during an install, its section can be wrong although this node's state is
-   * correct.
+   * snapshots. If a part keeps its disk during an install, its section of the snapshot can be wrong although this
+   * node's state is correct.
    */
   private installedAt: Index
   /** Open from the restore of the snapshot at `installedAt` until this node has replaced that snapshot. */
@@ -151,7 +151,10 @@ export class Rebuild {
     else this.setInstalledAt(0)
   }
 
-  /** Must be called when another member's state machine `id` may have diverged. It may be the source of an install. */
+  /**
+   * Must be called when another member's state machine `id` may have diverged. That member may have supplied the
+   * installed snapshot.
+   */
   onPeerDiverged(id: string): void {
     if (this.options.machine.parts?.restoresOf(id) !== undefined) this.suspectInstalled()
   }
@@ -172,8 +175,9 @@ export class Rebuild {
   }
 
   /**
-   * Replaces the snapshot at `installedAt` once a later entry is applied. It does not wait for a divergence, because
-   * this node may be down when the source is outvoted. Point-in-time recovery then treats the old snapshot as suspect.
+   * Replaces the snapshot at `installedAt` once a later entry is applied. This is a precaution: the snapshot's sender
+   * may be found to have diverged while this node is down. Point-in-time recovery treats the replaced snapshot as
+   * suspect.
    */
   private readonly replaceInstalled = Effect.gen({ self: this }, function*() {
     const { applier, current, takeSnapshot } = this.options

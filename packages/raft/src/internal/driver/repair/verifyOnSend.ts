@@ -1,10 +1,10 @@
 /**
- * Runs `Repair.verify` as soon as the leader has released a snapshot to a voter. The install overwrites an independent
- * state, so the remaining states must be compared before they are overwritten too. The receiver also runs `verify`, but
- * only after it has caught up. By then, a rolling restart may have stopped the next member.
+ * Runs `Repair.verify` as soon as the leader has released a snapshot to a voter. The install replaces the voter's own
+ * state with a copy, so the other members' states must be compared before they are overwritten too. The receiver also
+ * runs `verify`, but only after it has caught up. By then, a rolling restart may have stopped the next member.
  *
- * The snapshot does not wait for the result. A tie would then block the receiver, although the cluster may need the
- * receiver to form a quorum or to break that tie.
+ * The snapshot does not wait for the result. If it did, a tie would block the receiver, although the cluster may need
+ * the receiver to form a quorum or to break that tie.
  */
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"

@@ -78,7 +78,6 @@ const snapshotExit = (outcome: Outcome): Exit.Exit<Index, Unknown> =>
 const isNotLeader = (outcome: Outcome): boolean =>
   (outcome._tag === "ChangeRefused" || outcome._tag === "TransferFailed") && outcome.reason === "NotLeader"
 
-/** The status of this node's snapshots. */
 export interface SnapshotStatus {
   /** A counter that changes while a snapshot makes progress. */
   readonly progress: () => number

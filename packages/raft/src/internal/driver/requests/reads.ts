@@ -2,8 +2,8 @@
  * The read path. A read waits until the engine has confirmed a read index (ReadIndex), and then until the state machine
  * has applied the log up to that index. Stale reads skip both steps.
  *
- * Reads that arrive between two loop iterations share one round of messages. Reads have no side effects, so every error
- * here means the same: there is no result.
+ * Reads that arrive between two loop iterations share one round of messages. Reads have no side effects, so an error
+ * means only that there is no result.
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -148,7 +148,6 @@ export class Reads {
     return isAwaited ? none : confirmed.flatMap((consistency) => this.group(consistency, now))
   }
 
-  /** Combines the queued reads into one group. */
   private group(consistency: Confirmed, now: number): ReadonlyArray<Input> {
     const requests = this.waiting[consistency].filter(isPending)
     this.waiting[consistency] = []
