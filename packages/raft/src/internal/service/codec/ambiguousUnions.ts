@@ -22,9 +22,9 @@ import {
   someLinked,
   structOf
 } from "./schemaAst.ts"
-import { isObject, kindOf } from "./shape.ts"
+import { hasField, isObject, kindOf } from "./shape.ts"
 import { type Options, stackSafe } from "./stackSafe.ts"
-import { wrappedIn } from "./wrappedValues.ts"
+import { mapWrapped, wrappedIn } from "./wrappedValues.ts"
 
 type AST = SchemaAST.AST
 
@@ -188,6 +188,16 @@ const typesAt = (ast: AST, name: string): ReadonlyArray<AST> => {
   return (declared.length > 0 ? declared : struct.indexSignatures).map(({ type }) => type)
 }
 
+/** Adds to `names` the other fields of `value` that the structs among `types` declare, such as getters. */
+const withDeclared = (
+  names: ReadonlyArray<string>,
+  types: ReadonlyArray<AST>,
+  value: object
+): ReadonlyArray<string> => {
+  const declared = types.flatMap((type) => type._tag === "Objects" ? type.propertySignatures : [])
+  return [...new Set([...names, ...declared.map(({ name }) => String(name)).filter((name) => hasField(value, name))])]
+}
+
 /** Whether a type may declare the elements of a byte array as fields. Otherwise the bytes need not be visited. */
 const mayDeclareIndexes = (ast: AST): boolean =>
   typesAt(ast, "0").length > 0
@@ -226,6 +236,9 @@ interface Counting {
   readonly countsTypes?: boolean
   /** Whether to count the value of each primitive too. */
   readonly countsValues?: boolean
+  /** Whether to visit inherited and non-enumerable fields too, as Effect's codecs do. */
+  readonly readsInherited?: boolean
+  readonly onInherited?: (path: string) => void
   /** The cause to report for a loss, if it is not a union. */
   readonly reason?: string
 }
@@ -287,7 +300,10 @@ const countFields = (ast: AST, root: unknown, counting: Counting, ids: Array<AST
       const elements = matching.flatMap(elementOf)
       for (const element of whole) visit(elements, element, `${path}.*`, areCounted)
     } else if (!ArrayBuffer.isView(whole) || (!countsValues && matching.some(mayDeclareIndexes))) {
-      for (const [name, field] of Object.entries(whole)) {
+      const own = Object.keys(whole)
+      for (const name of counting.readsInherited === true ? withDeclared(own, matching, whole) : own) {
+        const field: unknown = Reflect.get(whole, name)
+        if (!Object.hasOwn(whole, name)) counting.onInherited?.(`${path}.${name}`)
         visit(matching.flatMap((type) => typesAt(type, name)), field, `${path}.${name}`, areCounted)
       }
     }
@@ -301,8 +317,8 @@ type Finder = (ast: AST, value: unknown, result: unknown) => string | undefined
 const finderOf = (counting: Counting): Finder => (ast, value, result) => {
   const ids: Array<AST> = []
   const declared = countFields(ast, value, counting, ids)
-  const { countsTypes = false, countsValues = false } = counting
-  const all = { isAtRisk: () => true, countsTags: true, countsTypes, countsValues }
+  const { countsTypes = false, countsValues = false, readsInherited = false } = counting
+  const all = { isAtRisk: () => true, countsTags: true, countsTypes, countsValues, readsInherited }
   const retained = declared.size === 0 ? declared : countFields(ast, result, all, ids)
   const lost = [...declared].filter(([path, count]) => (retained.get(path) ?? 0) < count)
   const [path] = lost.find(([path]) => !path.includes(typeMark)) ?? lost[0] ?? []
@@ -358,6 +374,17 @@ export const findLostField = lossFinderOf(isAmbiguous)
  */
 export const findLostContent = lossFinderOf(mayLoseContent, { countsTypes: true })
 
+/** Like `findLostContent`, but includes inherited fields. Entries logged after `fieldCapability` depend on it. */
+export const findAnyLoss = lossFinderOf(mayLoseContent, { countsTypes: true, readsInherited: true })
+
+/** Returns the path of the first declared field that is inherited, such as a getter of a class. */
+export const findInheritedField = (ast: AST, value: unknown): string | undefined => {
+  let first: string | undefined
+  const onInherited = (path: string) => void (first ??= path.slice(1))
+  countFields(ast, value, { isAtRisk: () => false, countsTags: false, readsInherited: true, onInherited })
+  return first
+}
+
 /** Whether a type's own union has a collision, or a union that its transformation encodes to. */
 const isColliding = cached((ast) =>
   [ast, ...alternativesOf(ast)].some((each) => hasCollision(each) || linksOf(each).some(mayChangeValue))
@@ -367,7 +394,8 @@ const isColliding = cached((ast) =>
 export const findChangedValue = lossFinderOf(mayChangeValue, {
   isAtRisk: (types) => types.some(isColliding),
   countsTypes: true,
-  countsValues: true
+  countsValues: true,
+  readsInherited: true
 })
 
 /**
@@ -381,6 +409,7 @@ export const findLostKey = finderOf({
   isAtRisk: (_types, _members, matching) => matching.some(isCheckedRecord),
   countsTags: false,
   countsTypes: true,
+  readsInherited: true,
   reason: "the key fails a check"
 })
 
@@ -416,7 +445,8 @@ const strip = (types: ReadonlyArray<AST>, value: unknown, stripping: Stripping):
 }
 
 const keeps = (types: ReadonlyArray<AST>, field: unknown, stripping: Stripping): boolean => {
-  if (types.length === 0) return false
+  // A method or getter may read an undeclared field.
+  if (types.length === 0) return stripping.omitted !== undefined
   if (stripping.omitted === undefined || field !== undefined || !types.every(isOptionalNullable)) return true
   stripping.omitted++
   return false
@@ -437,20 +467,37 @@ const stripParts = (types: ReadonlyArray<AST>, value: unknown, stripping: Stripp
     collection.add(Array.from(value, stripElement))
     return collection.end()
   }
-  if ((structOf(first) ?? first)._tag !== "Objects" && !Option.isOption(value) && !Result.isResult(value)) return value
-  const fields = Object.getOwnPropertyNames(value).filter((name) =>
-    keeps(typesOf(name), Reflect.get(value, name), stripping)
-  )
+  if ((structOf(first) ?? first)._tag !== "Objects" && !Option.isOption(value) && !Result.isResult(value)) {
+    return mapWrapped(
+      value,
+      (part, index) => strip(matching.flatMap((type) => partsOf(type)[index] ?? []), part, stripping)
+    )
+  }
+  // A struct is copied to a plain object. Its getters run on the original, which may have private fields.
+  const isStruct = matching.every(({ _tag }) => _tag === "Objects")
+  const fields = withDeclared(Object.getOwnPropertyNames(value), matching, value)
+    .filter((name) => keeps(typesOf(name), Reflect.get(value, name), stripping))
     .map((name) => [name, {
       value: strip(typesOf(name), Reflect.get(value, name), stripping),
-      enumerable: Object.prototype.propertyIsEnumerable.call(value, name)
+      enumerable: Object.getOwnPropertyDescriptor(value, name)?.enumerable ?? isStruct
     }])
-  return Object.create(Object.getPrototypeOf(value), Object.fromEntries(fields))
+  return Object.create(isStruct ? Object.prototype : Object.getPrototypeOf(value), Object.fromEntries(fields))
 }
 
 /** Copies a value, keeping only the fields that a matching union member declares. */
 export const withoutUndeclared = (ast: AST, value: unknown): unknown => strip([ast], value, { memo: new Map() })
 
 /** Makes an encoder omit an optional field that is undefined, if the field would otherwise be decoded as null. */
-export const omittingUndefined = (ast: AST, encode: (value: unknown) => unknown): typeof encode =>
-  some(ast, isOptionalNullable) ? (value) => encode(strip([ast], value, { memo: new Map(), omitted: 0 })) : encode
+export const omittingUndefined = (ast: AST, encode: (value: unknown) => unknown): typeof encode => {
+  if (!some(ast, isOptionalNullable)) return encode
+  return (value) => {
+    const copy = strip([ast], value, { memo: new Map(), omitted: 0 })
+    try {
+      return encode(copy)
+    } catch (error) {
+      if (copy === value || isExhaustion(error)) throw error
+      // A check or transformation may read a private field, which only the original has.
+      return encode(value)
+    }
+  }
+}

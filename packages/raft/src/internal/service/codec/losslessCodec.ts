@@ -14,8 +14,8 @@ import { messageOf } from "../../primitives/defects.ts"
 import { isExhaustion } from "../resourceErrors.ts"
 import {
   choiceTest,
+  findAnyLoss,
   findChangedValue,
-  findLostContent,
   findLostField,
   isAmbiguous,
   mayChangeValue,
@@ -62,7 +62,7 @@ export const checked = (
   checksTypes = false
 ): Codec => {
   if (!(checksTypes ? mayLoseContent : isAmbiguous)(schema.ast)) return codec
-  const find = checksTypes ? findLostContent : findLostField
+  const find = checksTypes ? findAnyLoss : findLostField
   // A value that cannot be converted back is not reported here, because its receiver rejects it.
   const lostIn: typeof find = (ast, sent, received) => received === failed ? undefined : find(ast, sent, received)
   const encodedAst = SchemaAST.toEncoded(derive(schema).ast)

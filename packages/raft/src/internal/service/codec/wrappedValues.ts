@@ -30,3 +30,18 @@ export const wrappedIn = (value: object): Iterable<unknown> | undefined => {
   if (Cause.isReason(value)) return ofReason(value)
   return "~effect/Graph" in value ? ofGraph(value) : undefined
 }
+
+/**
+ * Maps the content of a `Redacted`, `Exit` or `Cause`, except defects. Returns other objects unchanged. `index` is the
+ * position of the part's type among the schema's type parameters.
+ */
+export const mapWrapped = (value: object, map: (part: unknown, index: number) => unknown): unknown => {
+  if (Object.getPrototypeOf(value) === Object.prototype) return value
+  if (Redacted.isRedacted(value)) return Redacted.make(map(Redacted.value(value), 0), { label: value.label })
+  if (Exit.isExit(value)) {
+    return Exit.isSuccess(value)
+      ? Exit.succeed(map(value.value, 0))
+      : Exit.failCause(Cause.map(value.cause, (error) => map(error, 1)))
+  }
+  return Cause.isCause(value) ? Cause.map(value, (error) => map(error, 0)) : value
+}

@@ -1,5 +1,11 @@
-/** Detects content of an initial state that a union drops; see `losslessCodec.ts`. */
-import { findLostContent, findLostField, isAmbiguous, mayLoseContent } from "../codec/ambiguousUnions.ts"
+/** Detects content of an initial state that normalization drops. */
+import {
+  findInheritedField,
+  findLostContent,
+  findLostField,
+  isAmbiguous,
+  mayLoseContent
+} from "../codec/ambiguousUnions.ts"
 import type { Described } from "../registry.ts"
 import { isExhaustion } from "../resourceErrors.ts"
 import type { StateCodec } from "../upgrade/stateMigrations.ts"
@@ -20,9 +26,20 @@ export const findInitialLoss = (service: Service): string | undefined =>
  * prevent a bootstrap, because older versions allow it.
  */
 export const findToleratedLoss = (service: Service): string | undefined =>
-  mayLoseContent(service.described.state.ast) && findInitialLoss(service) === undefined
+  (mayLoseContent(service.described.state.ast) && findInitialLoss(service) === undefined
     ? findWith(findLostContent, service)
-    : undefined
+    : undefined) ?? findInherited(service)
+
+/** Normalization cannot keep such a field, because another member may have restored an older snapshot that lacks it. */
+const findInherited = ({ described: { id, state }, initial }: Service): string | undefined => {
+  try {
+    const path = findInheritedField(state.ast, initial)
+    return path && `the initial state of ${id} may lose ${path}, which is a getter or inherited. Use a plain object`
+  } catch {
+    // The state is too deep, or a getter throws, so the state cannot be encoded either.
+    return undefined
+  }
+}
 
 const findWith = (find: typeof findLostField, { described, initial, snapshots }: Service): string | undefined => {
   const { codecs, id, state: { ast } } = described

@@ -9,6 +9,7 @@ import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
 import {
+  findAnyLoss,
   findLostContent,
   findShadowedField,
   hasAmbiguousUnion,
@@ -120,7 +121,7 @@ const ofEncodedField = (name: string, signature: SchemaAST.PropertySignature): F
     const isPresent = has(after, name, findings)
     const isSame = isPresent && Object.hasOwn(before, name) && Object.is(before[name], after[name])
     const restored = isSame ? after : Object(accept(undefined, isPresent ? { [name]: after[name] } : {}, findings))
-    if (Object.hasOwn(restored, name)) setField(kept, name, restored[name])
+    if (isSame || Object.hasOwn(restored, name)) setField(kept, name, restored[name])
   }
 }
 
@@ -219,7 +220,8 @@ const ofOpaque = (ast: SchemaAST.AST): Accept => {
     const kept = accept(before, after, findings)
     const shadowed = mayShadow ? findShadowedField(ast, after, kept) : undefined
     if (shadowed !== undefined) findings.lostField = shadowed
-    const lost = findings.checksTypes === true ? findLostContent(ast, after, kept) : undefined
+    const find = findings.keepsFields === true ? findAnyLoss : findLostContent
+    const lost = findings.checksTypes === true ? find(ast, after, kept) : undefined
     if (lost !== undefined) throw new Rejection(lost)
     return kept
   }

@@ -2,13 +2,14 @@
  * Copies a result for a caller on the same node, so that mutating the result cannot change the node's state.
  *
  * `HashMap`, `HashSet` and `SortedMap` are returned as they are, because a query would otherwise take time linear in
- * their size. Instances of classes other than `Schema.Class` are also returned as they are, because there is no generic
- * way to copy them.
+ * their size. Instances of classes other than `Schema.Class`, and instances with private fields, are also returned as
+ * they are, because there is no generic way to copy them.
  */
 import * as Option from "effect/Option"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import { classCodecOf } from "../codec/classCodec.ts"
+import { hasPrivateFields } from "../codec/privateFields.ts"
 import { isObject } from "../codec/shape.ts"
 import { setField } from "../codec/strictJson.ts"
 
@@ -71,10 +72,30 @@ const decoderOf = (type: Schema.Top): Construct | undefined => {
   return decoders.get(type)
 }
 
+/** Whether an object is a map, set or date with extra properties, or belongs to a subclass of these or of `Array`. */
+export const extendsBuiltIn = (value: object): boolean => {
+  const type = builtIns.find((each) => value instanceof each)
+  return type !== undefined
+    && (Object.getPrototypeOf(value) !== type.prototype || (type !== Array && Object.keys(value).length > 0))
+}
+
+const builtIns = [Array, Map, Set, Date]
+
+/** Gives `instance` the properties of `value` that are not among its `fields`. Returns whether that was possible. */
+const copyExtras = (value: object, instance: object, fields: object, copy: (part: unknown) => unknown): boolean => {
+  const names = Reflect.ownKeys(value)
+  return names.every((name) => {
+    if (Object.hasOwn(fields, name)) return true
+    const property = Reflect.getOwnPropertyDescriptor(value, name) ?? {}
+    return "value" in property && Reflect.defineProperty(instance, name, { ...property, value: copy(property.value) })
+  }) && Reflect.ownKeys(instance).length === names.length
+}
+
 const copyObject = (value: object, depth: number, pass: Pass): unknown => {
   const prototype: unknown = Object.getPrototypeOf(value)
   if (prototype === Object.prototype) return copyFields(value, depth, pass)
   if (prototype === null) return Object.setPrototypeOf(copyFields(value, depth, pass), null)
+  if (prototype !== Array.prototype && extendsBuiltIn(value)) return value
   const copy = (part: unknown) => copyAt(part, depth, pass)
   if (Array.isArray(value)) return value.map(copy)
   if (value instanceof Date) return new Date(value)
@@ -85,7 +106,7 @@ const copyObject = (value: object, depth: number, pass: Pass): unknown => {
   if (Option.isOption(value)) return Option.map(value, copy)
   if (Result.isResult(value)) return Result.mapBoth(value, { onFailure: copy, onSuccess: copy })
   if (isUrl(value)) return Reflect.construct(value.constructor, [String(value)])
-  if (value instanceof Error || !Schema.isSchema(value.constructor)) return value
+  if (value instanceof Error || !Schema.isSchema(value.constructor) || hasPrivateFields(value)) return value
   try {
     const entries = Object.keys(Object(Reflect.get(value.constructor, "fields")))
       .filter((name) => Object.hasOwn(value, name)).map((name) => [name, copy(Reflect.get(value, name))] as const)
@@ -95,7 +116,10 @@ const copyObject = (value: object, depth: number, pass: Pass): unknown => {
       ? decoded
       : Reflect.construct(value.constructor, [fields, { disableChecks: true }])
     // The constructor parses the fields again, and a union in them would select its first matching member.
-    return entries.every(([name, field]) => Reflect.set(instance, name, field)) ? instance : value
+    const hasFields = entries.every(([name, field]) => Reflect.set(instance, name, field))
+    return hasFields && Object.getPrototypeOf(instance) === prototype && copyExtras(value, instance, fields, copy)
+      ? instance
+      : value
   } catch {
     // The instance does not match its schema.
     return value

@@ -4,7 +4,9 @@
  */
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
+import { hasPrivateFields } from "../codec/privateFields.ts"
 import { isObject } from "../codec/shape.ts"
+import { extendsBuiltIn } from "../determinism/resultCopy.ts"
 import type { QueryRequest } from "../localQueries.ts"
 
 /** The maximum number of values in a payload with a shared key. The limit also ends the traversal of a cycle. */
@@ -22,6 +24,7 @@ const idOf = (value: object): number => {
 
 /** The content of an object, in order. Undefined if the object may have hidden content. */
 const partsOf = (value: object, prototype: object | null): ReadonlyArray<unknown> | undefined => {
+  if (hasPrivateFields(value) || extendsBuiltIn(value)) return undefined
   if (Array.isArray(value)) return value
   if (value instanceof Map || value instanceof Set || value instanceof Uint8Array) return [...value]
   if (value instanceof Date) return [value.getTime()]
