@@ -1,7 +1,7 @@
 /** Tests how browser tabs share the browser's limited connections. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Fiber, Scope } from "effect"
-import * as BrowserTabs from "../src/internal/remote/client/browserTabs.ts"
+import * as BrowserTabs from "../src/internal/remote/client/http/browserTabs.ts"
 
 /** The locks that all tabs of a browser share. */
 const makeLocks = () => {

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Equal, Hash, HashMap, HashSet, Option } from "effect"
-import type { Kind } from "../src/internal/service/codec/shape.ts"
+import type { Kind } from "../src/internal/service/codec/schema/shape.ts"
 import { changesOf } from "../src/internal/service/determinism/collectionDiff.ts"
 import { SeededRandom } from "./SeededRandom.ts"
 

@@ -4,7 +4,7 @@ import { Clock, Effect, Exit, Fiber } from "effect"
 import { Busy, NotLeader } from "effect-raft/RaftError"
 import { TestClock } from "effect/testing"
 import * as Failover from "../src/internal/remote/client/failover.ts"
-import * as LongPoll from "../src/internal/remote/client/longPoll.ts"
+import * as LongPoll from "../src/internal/remote/client/http/longPoll.ts"
 import {
   type Call,
   readRequest,

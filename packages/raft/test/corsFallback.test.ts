@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import * as CorsFallback from "../src/internal/remote/client/corsFallback.ts"
+import * as CorsFallback from "../src/internal/remote/client/http/corsFallback.ts"
 
 const here = "http://n1.example:8101"
 const other = "http://n2.example:8101/raft"

@@ -3,7 +3,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { afterEach, vi } from "vitest"
 import * as Deadlines from "../src/internal/primitives/deadlines.ts"
-import * as HttpEndpoints from "../src/internal/remote/client/httpEndpoints.ts"
+import * as HttpEndpoints from "../src/internal/remote/client/http/httpEndpoints.ts"
 import * as HttpFailure from "../src/shared/HttpFailure.ts"
 
 const systemError = (syscall: string, code: string) => Object.assign(new Error(`${syscall} ${code}`), { code, syscall })

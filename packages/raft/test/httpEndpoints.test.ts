@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect, Latch } from "effect"
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http"
 import * as Deadlines from "../src/internal/primitives/deadlines.ts"
-import * as HttpEndpoints from "../src/internal/remote/client/httpEndpoints.ts"
+import * as HttpEndpoints from "../src/internal/remote/client/http/httpEndpoints.ts"
 
 /** Runs a server, and returns its URL. */
 const serve = (answer: (text: string, response: ServerResponse, request: IncomingMessage) => void) =>

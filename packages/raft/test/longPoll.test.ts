@@ -2,9 +2,9 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Latch } from "effect"
 import { TestClock } from "effect/testing"
-import type { BrowserTabs } from "../src/internal/remote/client/browserTabs.ts"
 import * as Failover from "../src/internal/remote/client/failover.ts"
-import * as LongPoll from "../src/internal/remote/client/longPoll.ts"
+import type { BrowserTabs } from "../src/internal/remote/client/http/browserTabs.ts"
+import * as LongPoll from "../src/internal/remote/client/http/longPoll.ts"
 import {
   type AwaitAny,
   readRequest,

@@ -2,7 +2,7 @@
 import { assert, it } from "@effect/vitest"
 import { DatabaseSync } from "node:sqlite"
 import * as Seeds from "../../raft/test/Seeds.ts"
-import { ReadConnections } from "../src/internal/database/readConnections.ts"
+import { ReadConnections } from "../src/internal/database/connection/readConnections.ts"
 import type { Command } from "../src/internal/protocol/statement.ts"
 import { command, OneDatabase, request } from "./OneDatabase.ts"
 import { seededRandom } from "./statements.ts"

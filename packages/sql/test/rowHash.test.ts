@@ -4,14 +4,14 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
-import { SqliteConnection } from "../src/internal/database/sqliteConnection.ts"
+import { SqliteConnection } from "../src/internal/database/connection/sqliteConnection.ts"
 import { RowHash } from "../src/internal/divergence/rowHash.ts"
 
 const source = (path: string) => JSON.stringify(new URL(`../src/internal/${path}`, import.meta.url).href)
 
 const program = `
 import { DatabaseSync } from "node:sqlite"
-import { SqliteConnection } from ${source("database/sqliteConnection.ts")}
+import { SqliteConnection } from ${source("database/connection/sqliteConnection.ts")}
 import { RowHash } from ${source("divergence/rowHash.ts")}
 const database = new DatabaseSync(":memory:")
 database.exec(\`CREATE TABLE t AS WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 60000)

@@ -8,7 +8,7 @@
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { type Raft } from "../../Raft.ts"
-import { wait } from "../remote/client/longPoll.ts"
+import { wait } from "../remote/client/http/longPoll.ts"
 import * as ClientMessages from "../remote/protocol/clientMessages.ts"
 import * as LosslessCodec from "../service/codec/losslessCodec.ts"
 import * as Registry from "../service/registry.ts"

@@ -3,8 +3,8 @@ import type { ReadOptions } from "effect-raft/Raft"
 import type { Busy, Fatal, NotLeader, Unknown } from "effect-raft/RaftError"
 import type * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
+import type { Chunk } from "../database/connection/rowChunks.ts"
 import type { Conflict, TransactionState } from "../database/openTransaction.ts"
-import type { Chunk } from "../database/rowChunks.ts"
 import type { Command, Outcome, Reply, Request, Step } from "../protocol/statement.ts"
 
 /** The errors of a request to a member. */

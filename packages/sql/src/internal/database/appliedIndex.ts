@@ -3,7 +3,7 @@
  * updated in the same SQLite transaction as the data.
  */
 import { ownTable } from "../determinism/authorizer.ts"
-import type { SqliteConnection } from "./sqliteConnection.ts"
+import type { SqliteConnection } from "./connection/sqliteConnection.ts"
 
 export interface Position {
   readonly term: number

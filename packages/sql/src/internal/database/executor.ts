@@ -36,11 +36,11 @@ import type {
 import { AppliedIndex, secondOf } from "./appliedIndex.ts"
 import { defersWork } from "./catalog.ts"
 import { cancelled, CommitTable } from "./commitTable.ts"
+import { maxResultBytes, memoryOfRows, ResultTooLarge } from "./connection/rowChunks.ts"
+import { rolledBack, SqliteConnection } from "./connection/sqliteConnection.ts"
 import { Conflict, describeStatement, type Executed, type OpenTransaction } from "./openTransaction.ts"
 import { type KeptReply, ReplyBudget } from "./replyBudget.ts"
-import { maxResultBytes, memoryOfRows, ResultTooLarge } from "./rowChunks.ts"
 import { reachesRowIdLimit } from "./rowIdProbe.ts"
-import { rolledBack, SqliteConnection } from "./sqliteConnection.ts"
 
 /** A command and its encoding in the log. */
 export interface EncodedCommand {

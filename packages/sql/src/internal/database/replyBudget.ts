@@ -5,7 +5,7 @@
  */
 import { getHeapStatistics } from "node:v8"
 import type { Reply } from "../protocol/statement.ts"
-import { memoryOfRows } from "./rowChunks.ts"
+import { memoryOfRows } from "./connection/rowChunks.ts"
 
 /** Replaces the reply of a successful command. The caller learns that the command committed and its result was lost. */
 export const dropped = { alreadyApplied: true } as const

@@ -4,7 +4,7 @@ import type { Step } from "../protocol/statement.ts"
 import { limitQueries, nearLimit } from "../semantics/autoincrement.ts"
 import type { TableFacts } from "../semantics/schemaCache.ts"
 import { quote } from "./catalog.ts"
-import type { SqliteConnection } from "./sqliteConnection.ts"
+import type { SqliteConnection } from "./connection/sqliteConnection.ts"
 
 const marker = `${ownTable}_row_id_limit`
 

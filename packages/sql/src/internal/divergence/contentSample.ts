@@ -7,8 +7,8 @@
  */
 import { hash } from "node:crypto"
 import { quote } from "../database/catalog.ts"
-import { sizeOf } from "../database/rowChunks.ts"
-import type { SqliteConnection } from "../database/sqliteConnection.ts"
+import { sizeOf } from "../database/connection/rowChunks.ts"
+import type { SqliteConnection } from "../database/connection/sqliteConnection.ts"
 import { digest } from "../protocol/resultDigest.ts"
 import type { Outcome, Row, Value } from "../protocol/statement.ts"
 import { firstRows } from "./keyScan.ts"

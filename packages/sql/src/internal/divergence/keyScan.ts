@@ -5,7 +5,7 @@
  * possibly millions. This module queries one owner at a time instead, so that SQLite can use the primary key.
  */
 import { quote } from "../database/catalog.ts"
-import type { SqliteConnection } from "../database/sqliteConnection.ts"
+import type { SqliteConnection } from "../database/connection/sqliteConnection.ts"
 import type { Value } from "../protocol/statement.ts"
 
 type Rows = Iterable<Readonly<Record<string, Value>>>

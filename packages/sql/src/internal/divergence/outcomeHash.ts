@@ -7,7 +7,7 @@
  */
 import { hash } from "node:crypto"
 import type { AppliedIndex } from "../database/appliedIndex.ts"
-import type { SqliteConnection } from "../database/sqliteConnection.ts"
+import type { SqliteConnection } from "../database/connection/sqliteConnection.ts"
 import { digest } from "../protocol/resultDigest.ts"
 import type { Outcome, Reply, Request } from "../protocol/statement.ts"
 

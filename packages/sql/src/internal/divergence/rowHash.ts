@@ -6,7 +6,7 @@
  */
 import { hash } from "node:crypto"
 import { quote } from "../database/catalog.ts"
-import type { SqliteConnection } from "../database/sqliteConnection.ts"
+import type { SqliteConnection } from "../database/connection/sqliteConnection.ts"
 import { ownTable } from "../determinism/authorizer.ts"
 import type { Command, Value } from "../protocol/statement.ts"
 import { written } from "../protocol/valueCodec.ts"

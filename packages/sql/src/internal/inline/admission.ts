@@ -4,7 +4,7 @@
  * This runs in a reader process, because compiling a query and measuring a table can both be slow.
  */
 import type { DatabaseSync } from "node:sqlite"
-import { bytecodeOf, type Instruction } from "../database/boundedPlan.ts"
+import { bytecodeOf, type Instruction } from "../database/connection/boundedPlan.ts"
 import { ownTable } from "../determinism/authorizer.ts"
 
 /** The largest row or index key that a query may visit. SQLite reads through a large value to reach later columns. */

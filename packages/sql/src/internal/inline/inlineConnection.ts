@@ -3,8 +3,8 @@
  * after any error.
  */
 import { DatabaseSync, type StatementSync } from "node:sqlite"
-import { isArray } from "../database/preparedStatement.ts"
-import { recordOf } from "../database/rowChunks.ts"
+import { isArray } from "../database/connection/preparedStatement.ts"
+import { recordOf } from "../database/connection/rowChunks.ts"
 import type { Request, ResultSet, Row } from "../protocol/statement.ts"
 import { maxRowBytes } from "./admission.ts"
 

@@ -2,8 +2,8 @@
  * Distinguishes an exhausted `AUTOINCREMENT` table from a full disk. SQLite reports both as `SQLITE_FULL` and may roll
  * back the whole transaction, so the table's counter must be read before the statement runs.
  */
-import type { Instruction } from "../database/boundedPlan.ts"
 import { quote } from "../database/catalog.ts"
+import type { Instruction } from "../database/connection/boundedPlan.ts"
 import { tokensOf } from "../parsing/scanner.ts"
 import type { Request, Value } from "../protocol/statement.ts"
 

@@ -1,6 +1,6 @@
 /** Runs the statements of commands and transactions with the semantics of format version 2. */
 import { constants } from "node:sqlite"
-import type { PreparedStatement } from "../database/preparedStatement.ts"
+import type { PreparedStatement } from "../database/connection/preparedStatement.ts"
 import type { Action } from "../determinism/authorizer.ts"
 import { dateFunctions } from "../determinism/sqlFunctions.ts"
 import type { TimeAndSeed } from "../determinism/timeAndSeed.ts"

@@ -3,7 +3,7 @@
  * random. The rows before and after such a write do not show that, so the write's trial watches each insert: see
  * `database/rowIdProbe.ts`.
  */
-import type { StatementAccess } from "../database/statementAccess.ts"
+import type { StatementAccess } from "../database/connection/statementAccess.ts"
 import { listAt, type Token, tokensOf, unquoted } from "../parsing/scanner.ts"
 import type { Internal, SchemaCache, TableFacts } from "./schemaCache.ts"
 

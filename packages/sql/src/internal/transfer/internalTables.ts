@@ -2,7 +2,7 @@
 import type { DatabaseSync } from "node:sqlite"
 import { AppliedIndex, type Position } from "../database/appliedIndex.ts"
 import { foldCase, quote } from "../database/catalog.ts"
-import { SqliteConnection } from "../database/sqliteConnection.ts"
+import { SqliteConnection } from "../database/connection/sqliteConnection.ts"
 import { ownTable } from "../determinism/authorizer.ts"
 import { Rejection } from "./rejection.ts"
 

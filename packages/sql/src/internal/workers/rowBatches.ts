@@ -2,7 +2,7 @@
  * Sends a large result from a worker in batches of rows. The node decodes one batch per event loop iteration, whereas
  * decoding 200,000 rows in one message would block it for over 100 ms.
  */
-import { take } from "../database/rowChunks.ts"
+import { take } from "../database/connection/rowChunks.ts"
 import type { ResultSet, Row } from "../protocol/statement.ts"
 
 /** Rows of the result of call `rowsOf`. Its response directly follows the last batch. */

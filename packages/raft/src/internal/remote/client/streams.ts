@@ -14,7 +14,7 @@ import {
 } from "../protocol/clientMessages.ts"
 import type { Operation } from "../protocol/payloadCodecs.ts"
 import type { Failover } from "./failover.ts"
-import { type Request, wait } from "./longPoll.ts"
+import { type Request, wait } from "./http/longPoll.ts"
 import * as PendingCalls from "./pendingCalls.ts"
 import * as ReplyDecoder from "./replyDecoder.ts"
 import { RetryPolicy } from "./retryPolicy.ts"

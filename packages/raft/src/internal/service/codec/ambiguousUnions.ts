@@ -10,7 +10,7 @@ import * as SchemaAST from "effect/SchemaAST"
 import * as SchemaParser from "effect/SchemaParser"
 import { isExhaustion } from "../resourceErrors.ts"
 import { collect } from "../snapshot/collectionBuilder.ts"
-import { isCollection } from "./isCollection.ts"
+import { isCollection } from "./schema/isCollection.ts"
 import {
   hasCheckedKeyParts,
   hasOverlap,
@@ -21,10 +21,10 @@ import {
   some,
   someLinked,
   structOf
-} from "./schemaAst.ts"
-import { hasField, isObject, kindOf } from "./shape.ts"
+} from "./schema/schemaAst.ts"
+import { hasField, isObject, kindOf } from "./schema/shape.ts"
+import { mapWrapped, wrappedIn } from "./schema/wrappedValues.ts"
 import { type Options, stackSafe } from "./stackSafe.ts"
-import { mapWrapped, wrappedIn } from "./wrappedValues.ts"
 
 type AST = SchemaAST.AST
 

@@ -26,8 +26,8 @@ import { isMisjudged, isTooDeep, tooDeep } from "./depthLimit.ts"
 import * as FastCommandCodec from "./fastCommandCodec.ts"
 import * as LosslessCodec from "./losslessCodec.ts"
 import * as PayloadEncoder from "./payloadEncoder.ts"
-import { idOf, isTrusted, isUnbounded, isUserDeclared, partsOf, some, structOf } from "./schemaAst.ts"
-import { hasEncodedTag } from "./shape.ts"
+import { idOf, isTrusted, isUnbounded, isUserDeclared, partsOf, some, structOf } from "./schema/schemaAst.ts"
+import { hasEncodedTag } from "./schema/shape.ts"
 import * as StrictDecoder from "./strictDecoder.ts"
 
 // Schema fingerprints. Members compare their states only if their fingerprints match, because another version of the

@@ -6,9 +6,9 @@
  * node. Parsers would need a larger stack; see `stackSafe.ts`.
  */
 import type * as SchemaAST from "effect/SchemaAST"
-import { isCollection } from "./isCollection.ts"
-import { idOf, isUnbounded, some } from "./schemaAst.ts"
-import { wrappedIn } from "./wrappedValues.ts"
+import { isCollection } from "./schema/isCollection.ts"
+import { idOf, isUnbounded, some } from "./schema/schemaAst.ts"
+import { wrappedIn } from "./schema/wrappedValues.ts"
 
 const maxLevels = 1000
 

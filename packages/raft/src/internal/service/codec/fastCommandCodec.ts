@@ -9,7 +9,7 @@ import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
 import * as Text from "../../../shared/Text.ts"
 import * as CompiledParsers from "./compiledParsers.ts"
-import { isTrusted } from "./schemaAst.ts"
+import { isTrusted } from "./schema/schemaAst.ts"
 
 export interface FastCommandCodec {
   /** Encodes the command. Returns undefined if the payload does not match its schema. */

@@ -4,7 +4,7 @@ import type * as SchemaAST from "effect/SchemaAST"
 import * as SchemaGetter from "effect/SchemaGetter"
 import * as SchemaIssue from "effect/SchemaIssue"
 import * as Json from "../../../shared/Json.ts"
-import { someLinked } from "./schemaAst.ts"
+import { someLinked } from "./schema/schemaAst.ts"
 
 /** Effect describes an encoder's output under this key, which is not part of its public API. */
 const content = Symbol.for("~effect/Schema/content")

@@ -1,7 +1,7 @@
 /** Fast test that a value has no fields unknown to its schema. */
 import * as SchemaAST from "effect/SchemaAST"
 import { isExhaustion } from "../resourceErrors.ts"
-import { idOf } from "./schemaAst.ts"
+import { idOf } from "./schema/schemaAst.ts"
 
 /** Conservative: also returns `false` if the result cannot be determined. */
 export type Test = (json: unknown) => boolean

@@ -25,7 +25,7 @@ import {
 } from "./ambiguousUnions.ts"
 import * as CompiledParsers from "./compiledParsers.ts"
 import { hasJsonString } from "./jsonStrings.ts"
-import { hasCheckedKeyParts, hasCheckedKeys } from "./schemaAst.ts"
+import { hasCheckedKeyParts, hasCheckedKeys } from "./schema/schemaAst.ts"
 import { closestIn, type Codec } from "./uncheckedCodec.ts"
 
 type AnySchema = Schema.Codec<unknown, unknown>

@@ -8,8 +8,8 @@
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
 import * as LosslessCodec from "./losslessCodec.ts"
-import { some } from "./schemaAst.ts"
-import { isObject } from "./shape.ts"
+import { some } from "./schema/schemaAst.ts"
+import { isObject } from "./schema/shape.ts"
 
 type Codec = Schema.Codec<unknown, unknown>
 

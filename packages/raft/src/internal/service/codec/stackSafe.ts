@@ -14,8 +14,8 @@ import * as SchemaIssue from "effect/SchemaIssue"
 import { isExhaustion } from "../resourceErrors.ts"
 import { tooDeep } from "./depthLimit.ts"
 import { hasJsonString, parseJson, parsesJson } from "./jsonStrings.ts"
-import { membersOf, someLinked, structOf, tagOf } from "./schemaAst.ts"
-import { isObject } from "./shape.ts"
+import { membersOf, someLinked, structOf, tagOf } from "./schema/schemaAst.ts"
+import { isObject } from "./schema/shape.ts"
 
 type AST = SchemaAST.AST
 

@@ -11,7 +11,7 @@ import { lineOf } from "../../primitives/defects.ts"
 import { isExhaustion } from "../resourceErrors.ts"
 import * as CompiledParsers from "./compiledParsers.ts"
 import * as KnownFields from "./knownFields.ts"
-import { isTransparent } from "./schemaAst.ts"
+import { isTransparent } from "./schema/schemaAst.ts"
 
 /** The JSON matches the schema but has an undeclared field. The message contains the field's path. */
 export class UnknownField extends Error {}

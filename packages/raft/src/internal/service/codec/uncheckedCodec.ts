@@ -7,7 +7,7 @@
 import * as Schema from "effect/Schema"
 import { isExhaustion } from "../resourceErrors.ts"
 import * as CompiledParsers from "./compiledParsers.ts"
-import { hasCheckedKeys, hasOverlap } from "./schemaAst.ts"
+import { hasCheckedKeys, hasOverlap } from "./schema/schemaAst.ts"
 import * as StrictDecoder from "./strictDecoder.ts"
 
 type Convert = (input: unknown) => unknown

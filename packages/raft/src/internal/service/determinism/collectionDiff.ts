@@ -13,7 +13,7 @@ import * as Predicate from "effect/Predicate"
 import { newMembers } from "../../sortedMap/arrayDiff.ts"
 import { newEntries } from "../../sortedMap/mapDiff.ts"
 import { empty, SortedMap } from "../../sortedMap/sortedMap.ts"
-import type { Kind } from "../codec/shape.ts"
+import type { Kind } from "../codec/schema/shape.ts"
 
 /** A new element and the element it replaced, if known. Map elements are key-value pairs. */
 type Change = readonly [before: unknown, after: unknown]

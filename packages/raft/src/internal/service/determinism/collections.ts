@@ -12,7 +12,7 @@ import * as Sorted from "../../../SortedMap.ts"
 import { finder } from "../../sortedMap/arrayDiff.ts"
 import { newEntries } from "../../sortedMap/mapDiff.ts"
 import { SortedMap } from "../../sortedMap/sortedMap.ts"
-import { isObject, type Of } from "../codec/shape.ts"
+import { isObject, type Of } from "../codec/schema/shape.ts"
 import { keyMapOf, newLeaves } from "./collectionDiff.ts"
 import { type Accept, type Findings, Rejection } from "./stateRule.ts"
 

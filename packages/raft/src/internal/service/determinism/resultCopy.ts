@@ -10,7 +10,7 @@ import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import { classCodecOf } from "../codec/classCodec.ts"
 import { hasPrivateFields } from "../codec/privateFields.ts"
-import { isObject } from "../codec/shape.ts"
+import { isObject } from "../codec/schema/shape.ts"
 import { setField } from "../codec/strictJson.ts"
 
 /** A deeper result may be cyclic, so it is copied again with every object tracked. Few results are that deep. */

@@ -8,7 +8,7 @@
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
 import { isAmbiguous } from "../codec/ambiguousUnions.ts"
-import { type Kind, kindOf } from "../codec/shape.ts"
+import { type Kind, kindOf } from "../codec/schema/shape.ts"
 import type { Codec } from "../codec/uncheckedCodec.ts"
 import { type Conversion, make as codecOf } from "./partCodec.ts"
 

@@ -3,7 +3,7 @@ import * as HashMap from "effect/HashMap"
 import * as HashSet from "effect/HashSet"
 import * as SortedMap from "../../../SortedMap.ts"
 import type { Key } from "../../sortedMap/keyOrder.ts"
-import type { Kind } from "../codec/shape.ts"
+import type { Kind } from "../codec/schema/shape.ts"
 
 interface Collection {
   readonly add: (elements: ReadonlyArray<unknown>) => void

@@ -8,8 +8,8 @@
 import * as Chunk from "effect/Chunk"
 import * as Predicate from "effect/Predicate"
 import * as Text from "../../../shared/Text.ts"
-import { isCollection } from "../codec/isCollection.ts"
-import { hasField, isObject } from "../codec/shape.ts"
+import { isCollection } from "../codec/schema/isCollection.ts"
+import { hasField, isObject } from "../codec/schema/shape.ts"
 import * as StrictJson from "../codec/strictJson.ts"
 import type { Elements, Entries, Fields, Plan } from "./chunkPlan.ts"
 

@@ -5,7 +5,7 @@
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import { hasPrivateFields } from "../codec/privateFields.ts"
-import { isObject } from "../codec/shape.ts"
+import { isObject } from "../codec/schema/shape.ts"
 import { extendsBuiltIn } from "../determinism/resultCopy.ts"
 import type { QueryRequest } from "../localQueries.ts"
 

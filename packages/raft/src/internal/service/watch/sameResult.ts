@@ -8,9 +8,9 @@ import * as HashSet from "effect/HashSet"
 import * as Option from "effect/Option"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
-import { isCollection } from "../codec/isCollection.ts"
-import { isObject } from "../codec/shape.ts"
-import { wrappedIn } from "../codec/wrappedValues.ts"
+import { isCollection } from "../codec/schema/isCollection.ts"
+import { isObject } from "../codec/schema/shape.ts"
+import { wrappedIn } from "../codec/schema/wrappedValues.ts"
 
 /** Returns the parts of a value in order. The values of a `HashMap` are in the order of the keys of `first`. */
 const partsOf = (value: object, first: object): ReadonlyArray<unknown> => {

@@ -1,7 +1,7 @@
 /** Read-only connections, which serve queries and views concurrently with the write connection. */
 import type { DatabaseSync } from "node:sqlite"
-import * as Admission from "../inline/admission.ts"
-import type { Outcome, Request } from "../protocol/statement.ts"
+import * as Admission from "../../inline/admission.ts"
+import type { Outcome, Request } from "../../protocol/statement.ts"
 import type { Chunk } from "./rowChunks.ts"
 import { SqliteConnection } from "./sqliteConnection.ts"
 

@@ -2,7 +2,7 @@
 import * as Predicate from "effect/Predicate"
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
-import { schemaId } from "../../sortedMap/sortedMap.ts"
+import { schemaId } from "../../../sortedMap/sortedMap.ts"
 
 /** Returns the child schemas: fields, elements, union members, and the target of `Schema.suspend`. */
 export const partsOf = (ast: SchemaAST.AST): ReadonlyArray<SchemaAST.AST> => {

@@ -1,8 +1,8 @@
 /** A compiled application statement: binds its parameters and reads its result. */
 import type { StatementSync } from "node:sqlite"
-import type { StatementKind } from "../parsing/statementKind.ts"
-import type { Request, ResultSet, Row, Value } from "../protocol/statement.ts"
-import type { TransientRowIds } from "../semantics/transientRowIds.ts"
+import type { StatementKind } from "../../parsing/statementKind.ts"
+import type { Request, ResultSet, Row, Value } from "../../protocol/statement.ts"
+import type { TransientRowIds } from "../../semantics/transientRowIds.ts"
 import { maxResultBytes, memoryOf, recordOf, ResultTooLarge } from "./rowChunks.ts"
 import type { StatementAccess } from "./statementAccess.ts"
 

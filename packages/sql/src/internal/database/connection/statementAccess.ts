@@ -1,7 +1,7 @@
 /** What a statement accesses, as SQLite reports it to the authorizer while compiling the statement. */
 import { constants } from "node:sqlite"
-import { type Action, ownTable } from "../determinism/authorizer.ts"
-import { textOf, tokensOf, unquoted } from "../parsing/scanner.ts"
+import { type Action, ownTable } from "../../determinism/authorizer.ts"
+import { textOf, tokensOf, unquoted } from "../../parsing/scanner.ts"
 
 const { SQLITE_DELETE, SQLITE_INSERT, SQLITE_UPDATE } = constants
 

@@ -1,10 +1,10 @@
 /** Endpoints that reach members over HTTP. */
 import * as Effect from "effect/Effect"
-import * as HttpFailure from "../../../shared/HttpFailure.ts"
-import type { Deadlines } from "../../primitives/deadlines.ts"
-import { readResponse } from "../protocol/clientMessages.ts"
+import * as HttpFailure from "../../../../shared/HttpFailure.ts"
+import type { Deadlines } from "../../../primitives/deadlines.ts"
+import { readResponse } from "../../protocol/clientMessages.ts"
+import { type Attempt, cancelled, type Endpoints, type Failure, failureOf } from "../failover.ts"
 import * as CorsFallback from "./corsFallback.ts"
-import { type Attempt, cancelled, type Endpoints, type Failure, failureOf } from "./failover.ts"
 
 type Headers = Readonly<Record<string, string>>
 

@@ -1,6 +1,6 @@
 /** Bounds the memory of results: caps a whole result while it is built, and splits a streamed result into chunks. */
 import { Buffer } from "node:buffer"
-import type { Outcome, Row, Value } from "../protocol/statement.ts"
+import type { Outcome, Row, Value } from "../../protocol/statement.ts"
 
 export interface Chunk {
   readonly outcome: Outcome

@@ -5,7 +5,7 @@
  * separately. A schema is `Opaque` if its JSON may differ from the combined JSON of its parts.
  */
 import * as SchemaAST from "effect/SchemaAST"
-import { schemaId } from "../../sortedMap/sortedMap.ts"
+import { schemaId } from "../../../sortedMap/sortedMap.ts"
 import { idOf, isEncodedLiteral, partsOf, some, structOf, tagOf } from "./schemaAst.ts"
 
 type AST = SchemaAST.AST
