@@ -72,6 +72,33 @@ it.live(
   60_000
 )
 
+it.live(
+  "corrupt snapshots do not prevent a search of a compacted log, or a recovery by time",
+  () =>
+    Effect.gen(function*() {
+      const { path, run, start, succeed } = yield* SqlNodes.make
+      const { directory, raft, sql, stop } = yield* start("app", { snapshotsKept: 2, config: { entriesKept: 3 } })
+      yield* sql`CREATE TABLE accounts AS SELECT 'first' AS name`
+      for (const _ of Array(4)) yield* sql`UPDATE accounts SET name = name`
+      yield* raft.snapshot
+      yield* Effect.andThen(sql`INSERT INTO accounts VALUES ('second')`, raft.snapshot)
+      yield* succeed("backup", directory, path("app.backup"))
+      const time = new Date(yield* Effect.delay(Clock.currentTimeMillis, 5)).toISOString()
+      yield* Effect.andThen(sql`DELETE FROM accounts`, stop)
+      const snapshots = readdirSync(directory).filter((name) => name.endsWith(".snapshot")).toSorted()
+      assert.lengthOf(snapshots, 2)
+      for (const [at, name] of snapshots.entries()) {
+        corrupt(directory, name, 5000)
+        assert.include(yield* succeed("sql", "log", directory), "DELETE FROM accounts")
+        const backup = at === 0 ? [] : ["--backup", path("app.backup")]
+        const { code, err } = yield* run("sql", "recover", directory, path(`${at}.db`), "--before", time, ...backup)
+        assert.strictEqual(code, 0, err)
+        assert.deepStrictEqual(namesIn(path(`${at}.db`)), ["first", "second"])
+      }
+    }),
+  60_000
+)
+
 it.live("a backup replaces the snapshot that a SqliteStorage no longer has, if the log continues it", () =>
   Effect.gen(function*() {
     const { path, reject, start, succeed } = yield* SqlNodes.make

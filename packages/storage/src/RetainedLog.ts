@@ -28,7 +28,10 @@ type Index = LogPosition.Index
  */
 export interface Snapshot extends RetainedSnapshot {
   readonly bytes: Stream.Stream<Uint8Array, StorageError>
-  /** Whether the snapshot's state may be wrong, because the node has since diverged or rebuilt its state. */
+  /**
+   * Whether the snapshot's state may be wrong: the node has since diverged or rebuilt its state, or it received the
+   * snapshot from the leader and never compared it.
+   */
   readonly isSuspect?: boolean
 }
 

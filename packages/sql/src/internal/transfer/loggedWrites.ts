@@ -67,17 +67,29 @@ export const commandsBetween = (
     (entries) => Effect.try({ try: () => replay.commands(entries), catch: failed })
   )
 
+/** Loads the earliest readable session table. Entries after `start` can be deduplicated with it. */
+const earliestReplay = Effect.fnUntraced(function*({ log: { boundary, last }, snapshots }: RetainedLog) {
+  if (boundary.index === 0) return { replay: LogReplay.make(), start: 0 }
+  for (const { bytes, index } of snapshots) {
+    const replay = LogReplay.make()
+    const isIntact = yield* Stream.runHead(replay.state(bytes)).pipe(
+      Effect.as(true),
+      Effect.catchReason("StorageError", "Corrupt", () => Effect.succeed(false)),
+      Effect.catchDefect(failed)
+    )
+    if (isIntact) return { replay, start: Math.min(last, index) }
+  }
+  return { replay: LogReplay.make(), start: last }
+})
+
 /**
- * Streams all writes in the log. Writes before the oldest snapshot are not deduplicated, because deduplication needs
- * the session table from an earlier snapshot.
+ * Streams all writes in the log. Writes before the oldest intact snapshot are not deduplicated, because deduplication
+ * needs the session table from an earlier snapshot.
  */
 export const writesIn = (retained: RetainedLog): Stream.Stream<Write, StorageError | SqlFileError> =>
   Stream.unwrap(Effect.gen(function*() {
-    const { log: { boundary, last }, snapshots: [oldest] } = retained
-    const replay = LogReplay.make()
-    const base = boundary.index === 0 ? undefined : oldest
-    if (base !== undefined) yield* Effect.catchDefect(Stream.runHead(replay.state(base.bytes)), failed)
-    const start = boundary.index === 0 ? 0 : Math.min(last, base?.index ?? last)
+    const { boundary, last } = retained.log
+    const { replay, start } = yield* earliestReplay(retained)
     const earlier = Stream.map(retained.entries(boundary.index + 1, start), Entries.commandsIn)
     return Stream.concat(earlier, commandsBetween(retained, replay, start + 1, last)).pipe(
       Stream.flattenIterable,

@@ -118,8 +118,8 @@ const mayLackRows = "no snapshot is readable, so the file is built from the log 
 const warningsAbout = ({ index, isSuspect }: Snapshot): ReadonlyArray<string> =>
   isSuspect === true
     ? [
-      `the file may have wrong rows: it is based on the snapshot at entry ${index}, and this node's state was later `
-      + `found to be diverged or damaged. ${tryOthers}`
+      `the file may have wrong rows: it is based on the snapshot at entry ${index}. Either this node later `
+      + `diverged or was damaged, or it received the snapshot and never compared its rows. ${tryOthers}`
     ]
     : []
 
