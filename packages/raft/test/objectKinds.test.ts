@@ -19,6 +19,7 @@ class Getter {
     return this.source
   }
 }
+// @effect-diagnostics overriddenSchemaConstructor:off
 class Subclass extends Base {
   readonly x: unknown
   constructor(fields: Base, x: unknown) {
