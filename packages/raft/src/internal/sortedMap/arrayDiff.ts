@@ -35,7 +35,8 @@ export const finder = <A>(array: ReadonlyArray<A>) => {
   let remaining = maxSearches
   let indexes: Map<A, number> | undefined
   return (element: A, expected: number): number => {
-    // A primitive past the end is usually new, so skip the search. At worst, the caller checks an old value again.
+    // A primitive beyond the previous array's length is usually new, so skip the search. At worst, an existing value is
+    // reported as new.
     if (expected >= array.length && typeof element !== "object") return -1
     if (expected > 0 && array[expected - 1] === element) return expected - 1
     if (remaining-- > 0) return array.indexOf(element)

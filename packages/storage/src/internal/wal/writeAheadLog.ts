@@ -40,7 +40,7 @@ export interface WriteAheadLog extends WriteBatch.Tail {
   readonly scope: Scope.Scope
   /** The segments, oldest first. Records are appended to the last one. */
   readonly segments: Array<Segment.Segment>
-  /** Lost data that no write has marked as repaired yet. */
+  /** The extent of the data loss. Cleared by a write with `isRepaired`. */
   damaged: Damaged | undefined
   /** Set while the corrupt part of the log is still on disk. The first write removes it. */
   damagedLog: LogRecovery.RecoveredLog | undefined

@@ -43,7 +43,7 @@ export interface ScenarioCluster<Services> {
   /** Restarts a node from its disk. */
   readonly start: (id: string) => Effect.Effect<void>
   readonly resume: (id: string) => Effect.Effect<void>
-  /** Undoes every `isolate` and any other change to the links of `network`. */
+  /** Undoes every `isolate`, `network.partition` and `network.cut`. Loss and delay from `network.change` remain. */
   readonly heal: Effect.Effect<void>
   /** The network, for delaying, dropping and duplicating messages, and for connecting remote clients. */
   readonly network: MemoryNetwork.MemoryNetwork["Service"]
