@@ -11,30 +11,38 @@ import { DatabaseSync } from "node:sqlite"
 import { errcodeOf } from "../database/errcode.ts"
 import { busyTimeout, targetOf } from "../database/fileStore.ts"
 import { findCorruption } from "../files/integrity.ts"
+import { ownTable } from "./authorizer.ts"
 
 /** `SQLITE_CORRUPT`. */
 const corrupt = 11
 
-const isIntact = (file: string): boolean => {
+const inspect = <A>(file: string, read: (database: DatabaseSync) => A): A => {
   const database = new DatabaseSync(file, { readOnly: true, timeout: busyTimeout })
   try {
-    return findCorruption(database) === undefined
+    return read(database)
   } finally {
     database.close()
   }
 }
 
+const diskIdOf = (database: DatabaseSync): string =>
+  String(database.prepare(`SELECT log FROM ${ownTable} WHERE id = 0`).get()?.["log"])
+
 /**
  * Returns true if the file passes the integrity check, or if the node has already rebuilt the file because of this
- * entry or a later one. Otherwise records the entry's index, and the caller must rebuild the file.
+ * entry or a later entry of the same log. Otherwise records the entry's index and the log's disk ID,
+ * and the caller must rebuild the file.
  */
 export const mayFailEverywhere = (error: Error, file: string, index: number): boolean => {
   if ((errcodeOf(error) & 0xff) !== corrupt) return false
   try {
     // Losing this record costs only one more rebuild, so it needs no fsync.
     const record = `${targetOf(file)}-raft-failed`
-    if (existsSync(record) && index <= Number(readFileSync(record, "utf8")) || isIntact(file)) return true
-    writeFileSync(record, String(index), { mode: 0o600 })
+    const diskId = inspect(file, diskIdOf)
+    const [failedIndex, failedDiskId] = existsSync(record) ? readFileSync(record, "utf8").split(" ") : []
+    const hasRebuilt = failedDiskId === diskId && index <= Number(failedIndex)
+    if (hasRebuilt || inspect(file, findCorruption) === undefined) return true
+    writeFileSync(record, `${index} ${diskId}`, { mode: 0o600 })
   } catch {
     // A file that cannot be checked is rebuilt.
   }
