@@ -44,6 +44,10 @@ it.live.each([
   `BEGIN; INSERT INTO lazy VALUES (9); COMMIT; ${undefer}`,
   `INSERT INTO lazy VALUES (9) | BEGIN; ${defer}; ROLLBACK`,
   `INSERT INTO lazy VALUES (9) | BEGIN; ${defer}; COMMIT`,
+  `SAVEPOINT a; ${defer}; ${orphan}; RELEASE a | ${undefer}`,
+  `${defer}; ${orphan} | ${undefer}`,
+  `INSERT INTO lazy VALUES (9) | ${undefer}`,
+  `BEGIN; ${defer}; ${orphan}; ROLLBACK | ${undefer}`,
   "BEGIN IMMEDIATE TRANSACTION x; DELETE FROM c; END TRANSACTION 'a b'"
 ])("a string, a batch and a remote migration match SQLite: %s", (text) =>
   Effect.gen(function*() {
@@ -99,4 +103,17 @@ it.live.each([
     assert.isFalse(yield* Queue.take(results))
     yield* sql.unsafe(text)
     assert.isTrue(yield* Queue.take(results))
+  }).pipe(Effect.scoped))
+
+it.live("foreign_keys = OFF ends with the nested transaction or string that fails", () =>
+  Effect.gen(function*() {
+    const member = yield* setup
+    for (const sql of [member, yield* clientOf({ urls: [yield* serve(member)], requestTimeout: 30_000 })]) {
+      const nested = sql.withTransaction(Effect.andThen(sql.unsafe(off), sql`DELETE FROM missing`))
+      for (const failing of [nested, sql.unsafe(`${off}; DELETE FROM missing`)]) {
+        const error = yield* sql.withTransaction(Effect.andThen(Effect.flip(failing), Effect.flip(sql.unsafe(orphan))))
+        assert.strictEqual(error.reason._tag, "ConstraintError")
+      }
+    }
+    assert.isEmpty(yield* member`PRAGMA foreign_key_check`)
   }).pipe(Effect.scoped))

@@ -14,7 +14,7 @@ import { Permit } from "../transactions/permit.ts"
 import type { Backend, Failure, Transaction } from "./backend.ts"
 import * as Errors from "./errors.ts"
 import * as KeylessRetry from "./keylessRetry.ts"
-import { KeyPragmas } from "./keyPragmas.ts"
+import { KeyPragmas, restoringPragma } from "./keyPragmas.ts"
 import type { Enclosing } from "./scriptTransactions.ts"
 
 export class ClientTransaction {
@@ -61,7 +61,7 @@ export class ClientTransaction {
     // The statements' own savepoints may outlast or release an enclosing one, so a failure aborts the transaction.
     if (kinds.has("savepoint")) return this.#permit.hold(Effect.onError(all, this.#abort))
     const control = (verb: string) =>
-      this.#execute({ ...first, sql: `${verb} sql_string`, params: [], form: "rows", seed: `${first.seed}.${verb}` })
+      this.#control({ ...first, sql: `${verb} sql_string`, params: [], form: "rows", seed: `${first.seed}.${verb}` })
     const end = (isFailure: boolean) =>
       Effect.catchCause(Effect.forEach(isFailure ? ["ROLLBACK TO", "RELEASE"] : ["RELEASE"], control), this.#abort)
     return this.#permit.hold(
@@ -74,7 +74,16 @@ export class ClientTransaction {
    * commit, so its next statement and its commit both fail with that error. A caller therefore cannot ignore it.
    */
   endSavepoint(request: Request): Effect.Effect<void> {
-    return this.#permit.hold(Effect.catchCause(Effect.asVoid(this.#execute(request)), this.#abort))
+    return this.#permit.hold(Effect.catchCause(this.#control(request), this.#abort))
+  }
+
+  /** Executes a savepoint statement. A rollback also undoes `PRAGMA foreign_keys`, which would otherwise outlast it. */
+  #control(request: Request): Effect.Effect<void, SqlError.SqlError> {
+    return Effect.flatMap(this.#execute(request), () => {
+      const sql = restoringPragma(this.state.steps, request.sql)
+      if (sql === undefined) return Effect.void
+      return Effect.asVoid(this.#execute({ ...request, sql, seed: `${request.seed}.restore` }))
+    })
   }
 
   readonly #abort = (cause: Cause.Cause<SqlError.SqlError>) => Effect.sync(() => void (this.#aborted ??= cause))

@@ -18,6 +18,7 @@ import { cascades } from "../semantics/foreignKeys.ts"
 import { isDropTable } from "../semantics/textRules.ts"
 import { foreignKeyFailed } from "./errors.ts"
 import { keysSetBy } from "./expandSql.ts"
+import { assignedTo } from "./keyPragmas.ts"
 
 /** The authorizer sees neither the parent of a foreign key nor a table's new name. */
 const usesReservedName = ({ sql }: Step): boolean =>
@@ -44,7 +45,8 @@ const errors = new Map<string, Rejection>([
   [violationTag, {
     errcode: foreignKeyFailed,
     message: "FOREIGN KEY constraint failed: a table with deferred keys has a violation before a write under "
-      + "PRAGMA foreign_keys = OFF. Resolve the violation first, or use Sql.withoutForeignKeys"
+      + "PRAGMA foreign_keys = OFF, or at PRAGMA defer_foreign_keys = OFF. "
+      + "Resolve the violation first, or use Sql.withoutForeignKeys"
   }],
   [nameTag, {
     errcode: forbidden,
@@ -79,7 +81,8 @@ export const hasSideEffects = (
 
 /**
  * Builds the assertion that no deferred foreign key is violated. It precedes an unenforced write (a write under
- * `foreign_keys = OFF`), which resets SQLite's count of violations. If the earlier, enforced writes were all plain
+ * `foreign_keys = OFF`) and `defer_foreign_keys = OFF`, which both reset
+ * SQLite's count of violations. If the earlier, enforced writes were all plain
  * inserts, `targets` lists their tables. If those inserts cannot violate a deferred key, the assertion passes even if
  * the database already had orphan rows.
  */
@@ -111,6 +114,15 @@ const unrecognizedNames = (insertTarget: string | undefined): string =>
     ? `${nameTag} ${cascades} AND child.name GLOB '*[${allCapitals()}]*' LIMIT 1`
     : `${nameTag} ${cascades} AND child.name GLOB '*[${capitalRanges}]*' LIMIT ${hasSideEffects([insertTarget])}`
 
+const endsDeferral = (sql: string): boolean => assignedTo("defer_foreign_keys", sql) === false
+
+const isRollback = (step: Step | undefined): boolean =>
+  step !== undefined && kindOf(step.sql) === "savepoint" && tokensOf(step.sql)[0]?.word === "rollback" &&
+  !isDigestOfError(step.resultDigest)
+
+const turnsPragmaOff = (step: Step): boolean =>
+  kindOf(step.sql) === "schema" && (keysSetBy(step) === false || endsDeferral(step.sql))
+
 /** Follows the foreign key pragmas through a command, as `semantics/foreignKeys.ts` does when it is applied. */
 class Enforcement {
   #isOff = false
@@ -132,8 +144,8 @@ class Enforcement {
   #areNamesChecked = false
   readonly #checkedTargets = new Set<string>()
 
-  /** Returns the assertions that must precede the next statement. */
-  assertionsBefore({ resultDigest, sql }: Step): ReadonlyArray<string> {
+  /** Returns the assertions that must precede a statement. `next` is the statement after it. */
+  assertionsBefore({ resultDigest, sql }: Step, next: Step | undefined): ReadonlyArray<string> {
     const kind = kindOf(sql)
     if (kind === "read") return []
     if (kind === "savepoint") {
@@ -151,7 +163,16 @@ class Enforcement {
     if (pragma.name === "defer_foreign_keys") this.#isDeferred = isOn(pragma.argument ?? "")
     if (pragma.name === "foreign_keys") this.#isOff = !isOn(pragma.argument ?? "")
     this.#wasOff ||= this.#isOff
-    return []
+    // A rollback restores the violations that the pragma has discarded.
+    return endsDeferral(sql) && !isRollback(next) ? this.#beforeDiscard() : []
+  }
+
+  /** Returns the assertions that must precede a statement that discards SQLite's pending violations. */
+  #beforeDiscard(): ReadonlyArray<string> {
+    const assertions = this.#mayHaveViolation ? [violations(this.#hasDeferredAll, this.#targets)] : []
+    this.#mayHaveViolation = false
+    this.#targets = new Set()
+    return assertions
   }
 
   #beforeWrite(sql: string): ReadonlyArray<string> {
@@ -159,9 +180,7 @@ class Enforcement {
     const assertions: Array<string> = []
     const target = plainInsertTarget(sql)
     if (this.#isOff || this.#wasOff && isDropTable(sql)) {
-      if (this.#mayHaveViolation) assertions.push(violations(this.#hasDeferredAll, this.#targets))
-      this.#mayHaveViolation = false
-      this.#targets = new Set()
+      assertions.push(...this.#beforeDiscard())
       // The cascades of `DROP TABLE` are also recognized by the name of the parent.
       const isSafe = isDropTable(sql) ? !hasCapital(sql) : target !== undefined && this.#checkedTargets.has(target)
       if (changesRows && !isSafe && !this.#areNamesChecked) {
@@ -195,14 +214,15 @@ const assertionOf = (sql: string): Step => ({
   resultDigest: digest({ rows: [] })
 })
 
-/** Adds assertions against the cases in which `PRAGMA foreign_keys = OFF` would hide a violation or delete rows. */
+/** Adds assertions against the cases in which a foreign key pragma would hide a violation or delete rows. */
 export const withAssertions = (command: Command): Command => {
   const { id, ignoresForeignKeys, isChecked, steps } = command
-  if (ignoresForeignKeys || !steps.some((step) => kindOf(step.sql) === "schema" && keysSetBy(step) === false)) {
-    return command
-  }
+  if (ignoresForeignKeys || !steps.some(turnsPragmaOff)) return command
   const enforcement = new Enforcement()
-  const extended = steps.flatMap((step) => [...enforcement.assertionsBefore(step).map(assertionOf), step])
+  const extended = steps.flatMap((
+    step,
+    at
+  ) => [...enforcement.assertionsBefore(step, steps[at + 1]).map(assertionOf), step])
   // Base 0 makes members validate every result.
   return { id, ignoresForeignKeys, isChecked, base: 0, steps: extended }
 }

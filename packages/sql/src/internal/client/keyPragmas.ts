@@ -1,6 +1,6 @@
 /** Predicts from a transaction's SQL which of its statements need foreign key enforcement. */
 import { isOn, pragmaOf } from "../parsing/pragma.ts"
-import { tokensOf } from "../parsing/scanner.ts"
+import { tokensOf, unquoted } from "../parsing/scanner.ts"
 import { kindOf } from "../parsing/statementKind.ts"
 import { isDigestOfError } from "../protocol/resultDigest.ts"
 import type { Step } from "../protocol/statement.ts"
@@ -58,4 +58,24 @@ export const turnsForeignKeysOff = (statements: ReadonlyArray<Observed>): boolea
     const readsPragma = kindOf(sql) === "read" && /foreign_keys/i.test(sql)
     return !pragmas.hasEnforcedWrite && (pragmas.isOff || !readsPragma)
   })
+}
+
+const savepointOf = (verb: "rollback" | "savepoint", sql: string): string | undefined => {
+  const tokens = kindOf(sql) === "savepoint" ? tokensOf(sql) : []
+  return tokens[0]?.word === verb ? unquoted(tokens.at(-1)) : undefined
+}
+
+/**
+ * If `sql` rolls back to a savepoint, returns the pragma that restores `foreign_keys` to its value at that savepoint.
+ * Returns undefined if the value has not changed since.
+ */
+export const restoringPragma = (earlier: ReadonlyArray<Observed>, sql: string): string | undefined => {
+  const name = savepointOf("rollback", sql)
+  if (name === undefined) return undefined
+  const start = earlier.findLastIndex((step) => savepointOf("savepoint", step.sql) === name)
+  if (start < 0 || earlier.slice(start).every((step) => assignedTo("foreign_keys", step.sql) === undefined)) {
+    return undefined
+  }
+  const { isOff } = new KeyPragmas(earlier.slice(0, start))
+  return isOff === new KeyPragmas(earlier).isOff ? undefined : `PRAGMA foreign_keys = ${isOff ? "OFF" : "ON"}`
 }
