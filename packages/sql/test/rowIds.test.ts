@@ -172,3 +172,50 @@ it.live(
     }).pipe(Effect.scoped),
   60_000
 )
+
+const throughTrigger = (module: string, key: string) => [
+  `CREATE VIRTUAL TABLE v USING ${module}`,
+  `INSERT INTO v (${key}, a, b) VALUES (1 << 60, 0, 0)`,
+  `CREATE TRIGGER fills AFTER INSERT ON t BEGIN
+    INSERT INTO v (${key}, a, b) VALUES (~(1 << new.n), 1, 1); INSERT INTO v (a, b) VALUES (2, 2);
+    DELETE FROM v WHERE a = 1; END`
+]
+
+it.each([
+  [
+    "CREATE TRIGGER up BEFORE INSERT ON t BEGIN UPDATE t SET id = ~(1 << new.n) WHERE n = 9; END",
+    "CREATE TRIGGER down AFTER INSERT ON t BEGIN UPDATE t SET id = 1 << 60 WHERE n = 9; END"
+  ],
+  throughTrigger("fts5 (a, b)", "rowid"),
+  throughTrigger("fts4 (a, b)", "docid"),
+  throughTrigger("rtree (id, a, b)", "id")
+])("a trial finds the random row ID of a single insert after %s", (...setup) => {
+  const one = new OneDatabase(undefined, 2)
+  one.run(...largeTable, ...setup)
+  const trial = (bits: number) => one.database.trial(command(request("INSERT OR IGNORE INTO t (n) VALUES (?)", bits)))
+  assert.deepStrictEqual(trial(3), [])
+  assert.include(JSON.stringify(trial(63)), "maximum row id")
+  assert.deepStrictEqual(trial(3), [])
+})
+
+it("the usual triggers of a full-text index need no probe", () => {
+  const one = new OneDatabase(undefined, 2)
+  one.run(...largeTable, "CREATE VIRTUAL TABLE v USING fts5 (n)")
+  one.run(`CREATE TRIGGER sync AFTER UPDATE ON t BEGIN
+    DELETE FROM v WHERE rowid = old.id; INSERT INTO v (rowid, n) VALUES (new.id, new.n); END`)
+  const state = { steps: [], base: 0, ignoresForeignKeys: false }
+  const executed = one.database.execute(1, state, request("UPDATE t SET n = 2"))
+  assert.nestedProperty(executed, "outcome.rows")
+  assert.notProperty(executed, "needsTrial")
+})
+
+it("a probe's statements are timed as a replay", () => {
+  const database = new DatabaseSync(":memory:")
+  database.exec(largeTable.join(";"))
+  const executor = new Executor(database)
+  const replays: Array<boolean> = []
+  executor.onStatement = (isReplay) => void replays.push(isReplay)
+  const step = request("REPLACE INTO t VALUES (1, 1), (2, 2)")
+  runTrial(executor, database, command(step, step))
+  assert.deepStrictEqual(replays, [false, false, true, true])
+})

@@ -3,14 +3,13 @@ import type { DatabaseSync } from "node:sqlite"
 import { denied } from "../determinism/errorClassification.ts"
 import { kindOf } from "../parsing/statementKind.ts"
 import { tokenize } from "../parsing/tokenizer.ts"
-import type { Command, Step } from "../protocol/statement.ts"
+import type { Command } from "../protocol/statement.ts"
 import { computesKeys } from "../semantics/autoincrement.ts"
-import type { TableFacts } from "../semantics/schemaCache.ts"
 import { randomRowIdDenial } from "../semantics/sqliteRandomness.ts"
 import { bytecodeOf, hasBoundedPlan } from "./connection/boundedPlan.ts"
 import type { Denied, Executor } from "./executor.ts"
 import { OpenTransaction } from "./openTransaction.ts"
-import { drawsRandomRowId } from "./rowIdProbe.ts"
+import { drawsRandomRowId, type Probe } from "./rowIdProbe.ts"
 
 /** A statement whose trial takes at least this many nanoseconds gets a trial on every call. */
 const maxProvenNanos = 100_000_000n
@@ -22,17 +21,14 @@ const isExplainable = (sql: string): boolean =>
 const probeRowIds = (
   executor: Executor,
   { base, ignoresForeignKeys }: OpenTransaction,
-  probes: ReadonlyArray<readonly [Step, ReadonlyArray<TableFacts>]>
+  probes: ReadonlyArray<Probe>
 ): string | undefined => {
-  const needed = probes.slice(0, probes.findLastIndex(([, tables]) => tables.length > 0) + 1)
+  const needed = probes.slice(0, probes.findLastIndex(({ tables }) => tables.length > 0) + 1)
   if (needed.length === 0) return undefined
   executor.resume(new OpenTransaction({ steps: [], base, ignoresForeignKeys }))
-  const { connection } = executor
-  return needed.some(([step, tables]) =>
-      connection.database.isTransaction && drawsRandomRowId(connection, step, tables)
-    )
-    ? randomRowIdDenial
-    : undefined
+  // The statements have already met their timeout, so they are timed as a replay.
+  const onStatement = () => executor.onStatement?.(true)
+  return drawsRandomRowId(executor.connection, needed, onStatement) ? randomRowIdDenial : undefined
 }
 
 /** Returns the SQL strings that need no further trial: they were fast, and no parameter can make them endless. */
@@ -43,7 +39,7 @@ export const runTrial = (
 ): ReadonlyArray<string> | Denied => {
   const transaction = new OpenTransaction({ steps: [], base: executor.appliedIndex.index, ignoresForeignKeys })
   const fast = new Set<string>()
-  const probes: Array<readonly [Step, ReadonlyArray<TableFacts>]> = []
+  const probes: Array<Probe> = []
   try {
     for (const step of steps) {
       const start = process.hrtime.bigint()
@@ -51,8 +47,8 @@ export const runTrial = (
       if ("rejection" in executed) return executed
       const { hasEnded, outcome, resultDigest } = executed
       const tables = executor.connection.tablesToProbe(step.sql)
-      const isCaught = "rejection" in outcome && outcome.rejection.message === randomRowIdDenial
-      probes.push([step, isCaught ? [] : tables ?? []])
+      const error = "rejection" in outcome ? outcome.rejection.message : undefined
+      probes.push({ step, tables: error === randomRowIdDenial ? [] : tables ?? [], error })
       // The logged command would fail at the same statement.
       const fails = step.resultDigest === undefined ? "rejection" in outcome : resultDigest !== step.resultDigest
       if (fails || hasEnded) break

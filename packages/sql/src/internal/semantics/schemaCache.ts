@@ -17,6 +17,7 @@ export const largeRowId = 2n ** 32n
 
 /** Queries on the row IDs of a table. */
 export interface RowIdQueries {
+  readonly table: string
   /** A name of the row ID that no other column hides. */
   readonly column: string
   /** Returns a row if the table contains the largest row ID. */
@@ -44,6 +45,7 @@ export interface TableFacts {
 }
 
 const rowIdQueries = (table: string, column: string): RowIdQueries => ({
+  table,
   column,
   hasLargest: `SELECT 1 FROM main.${quote(table)} WHERE ${column} = ${largestRowId}`,
   hasLarge: `SELECT 1 FROM main.${quote(table)} WHERE ${column} >= ${largeRowId} LIMIT 1`,

@@ -15,18 +15,18 @@ export interface TransientRowIds {
 
 export const none: TransientRowIds = { tables: [], mayLeak: false }
 
-/** For each `INTO table`, whether its columns may include one of `keys`. */
-const insertsInto = (
-  tokens: ReadonlyArray<Token>,
-  table: string,
-  keys: ReadonlyArray<string>
-): ReadonlyArray<boolean> =>
+/** For each `INTO table`, the tokens from after the table's name to the end of the statement. */
+const insertsInto = (tokens: ReadonlyArray<Token>, table: string): ReadonlyArray<ReadonlyArray<Token>> =>
   tokens.flatMap((token, at) => {
     const isTarget = tokens[tokens[at - 1]?.word === "." ? at - 3 : at - 1]?.word === "into"
     if (!isTarget || unquoted(token) !== table.toLowerCase()) return []
-    if (tokens[at + 1]?.word !== "(") return [true]
-    return [tokens.slice(at + 1, listAt(tokens, at + 1).close).some((column) => keys.includes(unquoted(column)))]
+    const end = tokens.findIndex(({ word }, offset) => offset > at && word === ";")
+    return [tokens.slice(at + 1, end < 0 ? undefined : end)]
   })
+
+/** Whether the columns of an insert may include one of `names`. */
+const maySet = (insert: ReadonlyArray<Token>, names: ReadonlyArray<string>): boolean =>
+  insert[0]?.word !== "(" || insert.slice(0, listAt(insert, 0).close).some((column) => names.includes(unquoted(column)))
 
 const hasSeveralRows = (tokens: ReadonlyArray<Token>): boolean =>
   tokens.some(({ word }, at) =>
@@ -34,37 +34,78 @@ const hasSeveralRows = (tokens: ReadonlyArray<Token>): boolean =>
     word === "," && tokens[at - 1]?.word === ")" && tokens[at + 1]?.word === "("
   )
 
-const triggerSql = "SELECT sql FROM sqlite_schema WHERE type = 'trigger' AND name = ?"
+const triggerSql = "SELECT sql, tbl_name FROM sqlite_schema WHERE type = 'trigger' AND name = ?"
 const uniqueIndexes = `SELECT origin FROM temp.pragma_index_list(?) WHERE "unique"`
 const keyColumns = "SELECT name FROM temp.pragma_table_info(?) WHERE pk"
+const firstColumn = "SELECT name FROM temp.pragma_table_info(?) LIMIT 1"
+const rowIdNames = ["rowid", "_rowid_", "oid"]
+
+/** The columns that are aliases of the row ID. A virtual table has no `columns`. */
+const aliasesOf = ({ rows }: Internal, { columns, name, rowIds }: TableFacts): ReadonlyArray<string> => {
+  const namesOf = (query: string) => rows(query, name).map((column) => String(column["name"]).toLowerCase())
+  const isRTree = rowIds.some(({ table }) => table === `${name}_rowid`)
+  if (columns.length === 0) return isRTree ? namesOf(firstColumn) : ["docid"]
+  // A primary key without an index is an alias of the row ID.
+  return rows(uniqueIndexes, name).some(({ origin }) => origin === "pk") ? [] : namesOf(keyColumns)
+}
+
+/**
+ * Whether a trigger's insert takes its row ID from the row that fired the trigger, as the usual triggers of a full-text
+ * index do. SQLite then picks no row ID. The key must be the first column, or follow a command such as `'delete'`.
+ */
+const copiesRowId = (
+  insert: ReadonlyArray<Token>,
+  keys: ReadonlyArray<string>,
+  sourceKeys: ReadonlyArray<string>
+): boolean => {
+  if (insert[0]?.word !== "(" || hasSeveralRows(insert)) return false
+  const values = insert.slice(listAt(insert, 0).close + 3)
+  const skipped = values[1]?.word === "," ? 2 : 0
+  const [row, dot, column, end] = values.slice(skipped)
+  return keys.includes(unquoted(insert[1 + skipped])) && ["new", "old"].includes(unquoted(row)) && dot?.word === "." &&
+    sourceKeys.includes(unquoted(column)) && end?.word === ","
+}
 
 export const find = (
-  { rows }: Internal,
+  internal: Internal,
   schema: SchemaCache,
   sql: string,
   access: StatementAccess
 ): TransientRowIds => {
   const { deleted, functions, hasOtherWrites, inserted, triggers, updated } = access
-  // A virtual table has no `columns`, and cannot have a trigger.
+  const { rows } = internal
   const targets = [...inserted].map((name) => schema.table(name))
     .filter(({ columns, mayReplace, rowIds }) =>
-      columns.length > 0 && rowIds.length > 0 && (hasOtherWrites || mayReplace || /replace/i.test(sql))
+      rowIds.length > 0 && (columns.length === 0 || hasOtherWrites || mayReplace || /replace/i.test(sql))
     )
   if (targets.length === 0) return none
   const own = tokensOf(sql)
-  const fired = [...triggers].flatMap((name) => tokensOf(String(rows(triggerSql, name)[0]?.["sql"] ?? "")))
-  const all = [...own, ...fired]
+  const fired = [...triggers].flatMap((name) => rows(triggerSql, name))
+    .map((row) => ({ tokens: tokensOf(String(row["sql"])), source: schema.table(String(row["tbl_name"])) }))
+  const all = [...own, ...fired.flatMap(({ tokens }) => tokens)]
+  const keysOf = (table: TableFacts) => {
+    const visible = rowIdNames.filter((name) => !table.columns.some((column) => column.toLowerCase() === name))
+    return table.rowIds.length === 0 ? [] : [...visible, ...aliasesOf(internal, table)]
+  }
   const replaces = all.some(({ word }, at) => word === "replace" && all[at + 1]?.word !== "(")
-  const tables = targets.filter(({ mayReplace, name }) => {
-    if (!hasSeveralRows(own) && insertsInto(fired, name, []).length === 0) return false
-    const indexes = rows(uniqueIndexes, name)
-    // A primary key without an index is an alias of the row ID.
-    const alias = indexes.some(({ origin }) => origin === "pk") ? [] : rows(keyColumns, name)
-    const keys = ["rowid", "_rowid_", "oid", ...alias.map((column) => String(column["name"]).toLowerCase())]
-    if (keys.some((key) => updated.has(`${name}.${key}`))) return true
-    const mayRemove = deleted.has(name) || (replaces || mayReplace) && indexes.length > 0
-    const hasKey = alias.length > 0 || all.some((token) => keys.includes(unquoted(token)))
-    return mayRemove && hasKey && insertsInto(all, name, keys).includes(true)
+  const tables = targets.filter((table) => {
+    const { columns, mayReplace, name } = table
+    if (!hasSeveralRows(own) && fired.length === 0) return false
+    const keys = keysOf(table)
+    const copiesAll = insertsInto(own, name).length === 0 &&
+      fired.every(({ source, tokens }) =>
+        insertsInto(tokens, name).every((insert) => copiesRowId(insert, keys, keysOf(source)))
+      )
+    if (copiesAll) return false
+    if (["rowid", ...keys].some((key) => updated.has(`${name}.${key}`))) return true
+    if (!hasSeveralRows(own) && fired.every(({ tokens }) => insertsInto(tokens, name).length === 0)) return false
+    const inserts = insertsInto(all, name)
+    // An insert into the column that is named after a full-text table is a command, such as 'delete'.
+    const mayRemove = deleted.has(name) || (columns.length === 0
+      ? inserts.some((insert) => insert[0]?.word === "(" && maySet(insert, [name.toLowerCase()]))
+      : (replaces || mayReplace) && rows(uniqueIndexes, name).length > 0)
+    const hasKey = aliasesOf(internal, table).length > 0 || all.some((token) => keys.includes(unquoted(token)))
+    return mayRemove && hasKey && inserts.some((insert) => maySet(insert, keys))
   })
   return { tables, mayLeak: hasOtherWrites || functions.has("last_insert_rowid") || /returning/i.test(sql) }
 }

@@ -102,8 +102,7 @@ export class SqliteConnection {
     this.database = database
     this.searchState = new SearchState(database)
     this.#version = storedVersion(database)
-    // Prevents writes to the shadow tables of virtual tables. Available since Node 24.12.
-    if ("enableDefensive" in database) database.enableDefensive(true)
+    this.setDefensive(true)
     this.#installFunctions(this.#version)
     database.setAuthorizer((action, first, second, schema, trigger) =>
       this.#authorize({ action, first, second, schema, trigger })
@@ -251,6 +250,11 @@ export class SqliteConnection {
     this.#logged.endTransaction()
     this.#openedIndexes = new OpenedIndexes()
     this.#hasChangedPlans = this.#hasSetOption = false
+  }
+
+  /** Defensive mode prevents writes to the shadow tables of virtual tables. Available since Node 24.12. */
+  setDefensive(isOn: boolean): void {
+    if ("enableDefensive" in this.database) this.database.enableDefensive(isOn)
   }
 
   /** Creates a trigger that the caller will roll back. `restorePlans` then discards whatever was compiled with it. */
