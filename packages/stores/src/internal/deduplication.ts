@@ -14,7 +14,7 @@ const { Finite, HashSet: Hashed, optionalKey, String: Text, Struct } = Schema
 export const RecentIds = Struct({
   /** How long a command may be retried, in milliseconds. */
   millis: Finite,
-  /** When `newer` started. On rotation, that generation replaces `older`. */
+  /** When the `newer` generation of IDs started. On rotation, `newer` replaces `older`. */
   since: Finite,
   newer: Hashed(Text),
   older: Hashed(Text)

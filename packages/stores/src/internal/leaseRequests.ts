@@ -2,7 +2,7 @@
  * Requests that acquire or renew a lease. Two rules prevent a caller from relying on an expired lease, or from
  * holding one without knowing it:
  *
- * - A grant that arrives late may have expired, so each response has its age for the caller to check.
+ * - A grant that arrives late may have expired, so each response includes its age, for the caller to check.
  * - A node that does not apply its log may still forward commands. Retries would then renew a lease that the caller
  *   never learns of. After a request without a response, the next request therefore waits until a query succeeds.
  */

@@ -10,8 +10,8 @@ import type * as Duration from "effect/Duration"
 export interface Options {
   /**
    * How long an unresponsive Effect Cluster runner keeps its shards. Must equal `shardLockExpiration` in the runner's
-   * `ShardingConfig`. It must outlast an election, so less than 6 seconds is rejected. Default: 35 seconds, as in
-   * `ShardingConfig`.
+   * `ShardingConfig`. A shard lock must outlast an election, so less than 6 seconds is rejected. Default: 35 seconds,
+   * as in `ShardingConfig`.
    */
   readonly lockExpiration?: Duration.Input | undefined
   /**
@@ -21,8 +21,8 @@ export interface Options {
   readonly lease?: Duration.Input | undefined
   /**
    * How long finished workflows and cron job runs are retained. After that, executing the same workflow starts a new
-   * run. For a workflow with children, set it above the total run time. `Duration.infinity` disables deletion.
-   * Default: 30 days.
+   * run. For a workflow with children, set the retention above the parent's total run time. `Duration.infinity`
+   * disables deletion. Default: 30 days.
    */
   readonly workflowRetention?: Duration.Input | undefined
   /**

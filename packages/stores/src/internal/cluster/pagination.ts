@@ -18,8 +18,8 @@ type Consistency = typeof leaseRead | typeof staleRead
 const maxCharacters = 64 * 1024 * 1024
 
 /**
- * The maximum number of IDs per query. A response may cover only a few, and the rest are sent again. The limit for
- * replies is higher because most requests have none yet.
+ * The maximum number of IDs per query. A response may cover only a few IDs, and the remaining IDs are sent again. The
+ * limit is higher for reply queries because most requests have no reply yet.
  */
 const maxIds = { messages: 1000, replies: 10_000 }
 

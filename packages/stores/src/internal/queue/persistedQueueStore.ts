@@ -25,7 +25,8 @@ const offerTo = (queues: Queues["Service"]): Store["offer"] =>
     const isRenewable = deduplicate === "untilExecuted"
     const offer = queues.Offer({ ...offered, isRenewable })
     if (isCustomId) {
-      // The ticket deduplicates a retry that arrives after the element has been processed and deleted.
+      // The ticket, a unique ID for this offer, deduplicates a retry that arrives after the element has been processed
+      // and deleted.
       const ticket = yield* Turns.drawTicket
       return yield* call(orFallback(queues.Offer({ ...offered, isRenewable, ticket }), offer))
     }

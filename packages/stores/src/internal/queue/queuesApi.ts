@@ -43,7 +43,8 @@ export const commands = {
   Next: Replicated.command({ payload: Work, success: Taken, error: TicketTaken }),
   /** Removes the worker from the wait queue, and requeues any element that it was assigned. */
   Leave: Replicated.command({ payload: { queue: Text, ticket: Text } }),
-  // Enables probes of the wait queues, which remove any number of dead workers in one round.
+  // Enables probes. A probe wakes waiting workers and removes those that do not retry, so that any number of dead
+  // workers expire in one round.
   ...InternalCommands.hide({ EnableProbes: Replicated.command({}) }),
   /** Renews the worker's lease. */
   Renew: Replicated.command({ payload: { ticket: Text, lease: Finite }, success: Void }),

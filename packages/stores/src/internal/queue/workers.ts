@@ -39,7 +39,10 @@ const resultOf = Effect.fnUntraced(function*(
 /** How long an interrupted worker waits for a response, in milliseconds. Its process may be shutting down. */
 const shutdownTimeout = 1000
 
-/** How much one slow response can extend a lease, in milliseconds. The process may only have been paused. */
+/**
+ * How much one slow response can extend a lease, in milliseconds. The extension is capped because the delay may come
+ * from a pause of this process rather than a slow cluster.
+ */
 const maxExtension = 30_000
 
 /** The workers of this process. */

@@ -12,7 +12,7 @@ import { isOutage } from "../mailboxRequests.ts"
 /** How long a batch waits for the previous batch, in milliseconds. In an outage, callers must not block each other. */
 const maxDelay = 50
 
-/** The approximate size limit of a batch, in characters. A single item may exceed it. */
+/** The approximate size limit of a batch, in characters. A single item may exceed the limit. */
 const maxCharacters = 100_000
 
 /** The maximum number of yields before a batch is sent, because callers may keep arriving. */
@@ -31,8 +31,8 @@ interface Pending<A, B, E> {
 }
 
 /**
- * Stores a batch. If it is rejected, stores each item separately so that a bad item fails only its own caller. An
- * outage fails all callers, because another attempt would double their wait and hide that the batch may have been
+ * Stores a batch. If the batch is rejected, stores each item separately so that a bad item fails only its own caller.
+ * An outage fails all callers, because another attempt would double their wait and hide that the batch may have been
  * stored.
  */
 const storeAll = <A, B, E>(store: Options<A, B, E>["store"], batch: ReadonlyArray<Pending<A, B, E>>) => {

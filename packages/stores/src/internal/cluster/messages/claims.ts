@@ -36,7 +36,8 @@ export class Claims {
   private readonly entities = new Map<string, Set<string>>()
   private readonly positions = new IndexSet()
   /**
-   * Whether the runner has handed messages back since its last read. It does so when it has no entity to process them.
+   * Whether the runner has handed messages back since its last read. A runner releases a message in this way when it
+   * has no entity to process the message.
    */
   hasReturnedMessages = false
 

@@ -15,7 +15,10 @@ const Current = Context.Reference<Transaction | undefined>("effect-raft/stores/P
   defaultValue: () => undefined
 })
 
-/** The buffer of the innermost open transaction. A forked fiber may outlive the transaction in its context. */
+/**
+ * The buffer of the innermost open transaction. A forked fiber may still have a transaction in its context after that
+ * transaction has ended.
+ */
 const bufferOf = (transaction: Transaction | undefined): Array<Reply.Encoded> | undefined =>
   transaction === undefined || transaction.isOpen ? transaction?.replies : bufferOf(transaction.outer)
 

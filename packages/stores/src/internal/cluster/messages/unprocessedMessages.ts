@@ -63,8 +63,9 @@ const unprocessedMessages = (options: Options): Encoded["unprocessedMessages"] =
       claimed?.push([envelope.requestId, place])
     }
     localReads.markRead(found)
-    // If the entities are at capacity, Effect keeps the IDs and reads more only at its next poll. Poll now so that
-    // other messages are not delayed, unless the runner has handed messages back: a poll would only read those again.
+    // If the entities are at capacity, Effect keeps the message IDs and reads more only at its next poll. Poll now so
+    // that other messages are not delayed, unless the runner has handed messages back: a poll would only read those
+    // again.
     const isFull = limit !== null && found.length >= limit && !claims.hasReturnedMessages
     claims.hasReturnedMessages = false
     if (hasMore || isFull) yield* localReads.readAgain

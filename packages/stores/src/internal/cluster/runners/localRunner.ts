@@ -80,8 +80,8 @@ const findMemberStart = Effect.fnUntraced(function*(processId: string): Effect.f
 })
 
 /**
- * Whether a runner certainly holds these locks. After a third of the expiration time this is false, so that the caller
- * contacts the cluster and renews them.
+ * Whether a runner certainly holds these locks. Returns false once a third of the expiration time has passed since
+ * their last renewal, so that the caller contacts the cluster and renews the locks.
  */
 export const holdsLocks = (
   { lockExpiration, locks }: LocalRunner["Service"],

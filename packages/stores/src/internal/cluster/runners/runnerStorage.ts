@@ -68,7 +68,8 @@ const locking = (mailboxes: Mailboxes["Service"], self: LocalRunner["Service"]) 
     Effect.fnUntraced(function*(address, shards) {
       const runner = nameOf(address)
       const request = mailboxes[command]({ address: runner, shards, millis })
-      // A late grant is requested again only once, because each request renews locks that the runner cannot use.
+      // If a grant arrives too late to use, retry only once: each request renews the locks, which keeps other runners
+      // from acquiring them.
       for (let attempt = 0; attempt < 2; attempt++) {
         const { age, sentAt, value: held } = yield* call(send(request))
         if (held.length > 0 && age >= maxAge) continue
@@ -134,8 +135,8 @@ export const make = Effect.gen(function*() {
       const once = yield* name
       yield* call(orFallback(InternalCommands.send(mailboxes, "RotateIds"), Effect.void))
       const machine = yield* call(orFallback(mailboxes.Register({ ...runner, once }), mailboxes.Register(runner)))
-      // Evict after registering, so that the machine ID differs from the previous process's. The clock may have been
-      // set back.
+      // Evict after registering, so that the machine ID differs from the previous process's. With the same machine ID,
+      // message IDs could repeat if the clock was set back.
       yield* takeOverAddress(address)
       yield* Effect.sleep(registrationDelay)
       return machine

@@ -61,7 +61,7 @@ const NewRequest = {
   tag: Text,
   key: NullOr(Text),
   deliverAt: Finite,
-  /** Rejects the request if this many are already stored; null for requests that continue existing work. */
+  /** Rejects the request if this many requests are already stored; null for requests that continue existing work. */
   limit: NullOr(Finite)
 }
 

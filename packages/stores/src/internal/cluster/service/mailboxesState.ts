@@ -1,7 +1,7 @@
 /**
  * The replicated state for Effect Cluster: entity messages, runners and shard locks.
  *
- * They share one state because a reply is accepted only while its runner holds the shard's lock.
+ * All three share one state because a reply is accepted only while its runner holds the shard's lock.
  */
 import * as SortedMap from "effect-raft/SortedMap"
 import * as HashMap from "effect/HashMap"

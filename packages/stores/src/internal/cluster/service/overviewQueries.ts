@@ -26,7 +26,7 @@ const statusOf = (state: MailboxesState, request: Request, time: number, now: nu
   return failureOf(request) === undefined ? "done" : "failed"
 }
 
-/** A workflow's other requests are not counted separately from its run. */
+/** A workflow is counted once, by its `run` request. */
 const isCounted = (request: Request): boolean => !isOfWorkflow(request) || isRun(request)
 
 export const count = (state: MailboxesState, { after, time }: Query<"Count">, now: number): Response<"Count"> => {

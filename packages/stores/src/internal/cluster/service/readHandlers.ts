@@ -6,8 +6,8 @@ import type { Payload } from "./mailboxesApi.ts"
 import type { MailboxesState, Request } from "./mailboxesState.ts"
 
 /**
- * The approximate size limit of a response, in characters. Its first item may exceed it. A character can take six bytes
- * in JSON, and a transport message is limited to 16 MiB.
+ * The approximate size limit of a response, in characters. The first item may exceed the limit. A character can take
+ * six bytes in JSON, and a transport message is limited to 16 MiB.
  */
 const maxCharacters = 1024 * 1024
 

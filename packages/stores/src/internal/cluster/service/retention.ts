@@ -3,7 +3,7 @@
  *
  * Effect deletes entity requests itself through `MessageRetention`, but keeps workflow and cron job requests forever,
  * because a resumed workflow reads all of its requests. The cluster therefore deletes a workflow's requests together,
- * once none is needed for its result.
+ * once none of them is needed for the workflow's result.
  */
 import * as SortedMap from "effect-raft/SortedMap"
 import * as Option from "effect/Option"
@@ -20,8 +20,8 @@ const sweepSize = 100
 const sweepDelay = 50
 
 /**
- * Returns the expiry of a request that has an exit. A suspended workflow's exit is not final, so its run gets no
- * expiry; its activities do.
+ * Returns the expiry of a request that has an exit. A suspended workflow's exit is not final, so its `run` request gets
+ * no expiry. The workflow's activities do get an expiry.
  */
 export const keepUntil = (request: Request, isFinal: boolean, until: number): number | null => {
   if (isOfCronJob(request)) return until
@@ -41,7 +41,8 @@ export const deleteFinished = (state: MailboxesState, request: Payload<"DeleteFi
 }
 
 /**
- * The IDs of all requests of the same workflow, with the run last. While the run exists, the workflow cannot restart.
+ * The IDs of all requests of the same workflow, with the `run` request last. While `run` exists, the workflow cannot
+ * restart.
  */
 const workflowRequestsOf = (state: MailboxesState, expired: Request, id: string): ReadonlyArray<string> => {
   if (!isOfWorkflow(expired)) return [id]

@@ -22,7 +22,7 @@ const machineIdRetention = 86_400_000
 export const ownerOf = (state: MailboxesState, shard: string, now: number): string | undefined =>
   Option.getOrUndefined(Option.filter(HashMap.get(state.locks, shard), ({ until }) => until > now))?.owner
 
-/** Returns the lowest unused machine ID. Entries before `RotateIds` replay with this rule. */
+/** Returns the lowest unused machine ID. Log entries before `RotateIds` replay with this rule. */
 const freeMachine = (runners: MailboxesState["runners"]): number => {
   const taken = new Set(Array.from(HashMap.values(runners), ({ machine }) => machine))
   let machine = 1

@@ -119,7 +119,8 @@ export const reply = (state: MailboxesState, { replies, retention, runner }: Pay
     }
     next = putRequest(next, each.request, withReply(request, each, now + retention))
   }
-  // Older versions store the remaining replies of the batch, so fail only if nothing was stored.
+  // Older versions skip a rejected reply and store the rest of the batch. To reach the same state, fail only if nothing
+  // was stored.
   if (rejected !== undefined && next === state) return Result.fail(new AlreadyAnswered({ request: rejected }))
   return [next, undefined] as const
 }
