@@ -7,6 +7,7 @@ import { FileHealth } from "../../src/internal/replica/fileHealth.ts"
 import * as GuardedFile from "../../src/internal/replica/guardedFile.ts"
 import * as Machine from "../../src/internal/replica/stateMachine.ts"
 import { ApplyPipeline } from "../../src/internal/workers/applyPipeline.ts"
+import { StatementStopped } from "../../src/internal/workers/statementTimeout.ts"
 import * as Writer from "../../src/internal/workers/writer.ts"
 import { startMember } from "../singleMember.ts"
 import { temporaryDirectory } from "../temporaryDirectory.ts"
@@ -65,4 +66,19 @@ it.effect("a suspicious error soon after a clean integrity check causes another 
       yield* TestClock.adjust(millis)
     }
     assert.strictEqual(checks, 2)
+  }))
+
+it.effect.each([
+  { cause: Cause.die(new Error("vtable constructor failed: f")), expected: 1 },
+  { cause: Cause.die(new StatementStopped({ errcode: 9, message: "cancelled" })), expected: 0 },
+  { cause: Cause.interrupt(), expected: 0 }
+])("only a node-local read failure causes an integrity check: %#", ({ cause, expected }) =>
+  Effect.gen(function*() {
+    let checks = 0
+    const health = yield* withStuckWriter(Effect.sync(() => void checks++))
+    const { files } = health.extend(Machine.make({ call: () => Effect.never, onReplaced: ignore }, ignore))
+    yield* Effect.forkChild(files?.watch?.({ isAlone: () => true, raise: () => Effect.void }) ?? Effect.void)
+    health.onFailure(cause)
+    yield* TestClock.adjust(1000)
+    assert.strictEqual(checks, expected)
   }))

@@ -11,6 +11,7 @@ import { closeSync, openSync, readSync, statSync } from "node:fs"
 import type { DatabaseSync } from "node:sqlite"
 import { ownTable } from "../determinism/authorizer.ts"
 import { headerBytes, pageSizeIn } from "./scrub.ts"
+import { findLostPage } from "./truncation.ts"
 
 /** The database file is no longer the one that the node has written. */
 export class FileReplaced extends Error {}
@@ -85,6 +86,7 @@ export class FileGuard {
   readonly #file: string
   readonly #database: DatabaseSync
   readonly #descriptor: number
+  readonly #walIndex: number
   #rootPage: number | undefined
   #binding: Binding | undefined
   /**
@@ -101,6 +103,7 @@ export class FileGuard {
     // The first query creates the WAL and its index.
     this.#findRootPage()
     this.#descriptor = openSync(file, "r")
+    this.#walIndex = openSync(`${file}-shm`, "r")
     this.stamp = stampOf(file)
     this.#binding = this.#readBinding(this.#read(0, headerBytes))
     this.#ownLog = this.#binding && database.prepare(`SELECT abs(log) AS log FROM ${ownTable}`).get()?.["log"]
@@ -112,9 +115,10 @@ export class FileGuard {
     if (isSame(stamp, this.stamp)) return
     if (stamp.identity !== this.stamp.identity) throw this.#error("or its -wal or -shm file was deleted or replaced")
     const header = this.#read(0, headerBytes)
-    if (!hasAutoVacuum(header)) {
-      if (stamp.size < this.stamp.size) throw this.#error("was truncated or overwritten")
-    } else if (this.#rootPage !== this.#findRootPage()) this.#binding = undefined
+    if (!hasAutoVacuum(header) && stamp.size < this.stamp.size || this.#hasLostPage()) {
+      throw this.#error("was truncated or overwritten")
+    }
+    if (hasAutoVacuum(header) && this.#rootPage !== this.#findRootPage()) this.#binding = undefined
     const [before, now] = [this.#binding, this.#readBinding(header)]
     const isBehind = before !== undefined &&
       (now === undefined || ![before.log, this.#ownLog].includes(now.log) || now.index < before.index)
@@ -126,10 +130,24 @@ export class FileGuard {
   /** Call it only once the database is closed: closing a descriptor releases SQLite's locks. */
   close(): void {
     closeSync(this.#descriptor)
+    closeSync(this.#walIndex)
   }
 
   #error(what: string): FileReplaced {
     return new FileReplaced(`${this.#file} ${what} while the node was running`)
+  }
+
+  /** Reads the layout without SQLite, whose page count includes uncommitted pages. */
+  #hasLostPage(): boolean {
+    const readLayout = () => {
+      const [header, walIndex] = [this.#read(0, headerBytes), new Uint32Array(25)]
+      readSync(this.#walIndex, walIndex, { position: 0 })
+      // `nPage` and `nBackfill` in https://sqlite.org/walformat.html. `nPage` is 0 until the WAL has a commit.
+      const { 5: committed = 0, 24: checkpointed = 0 } = walIndex
+      const pageCount = Math.min(header.readUInt32BE(28), committed === 0 ? Infinity : committed)
+      return { pageSize: Math.max(512, pageSizeIn(header)), pageCount, checkpointed }
+    }
+    return findLostPage(this.#file, readLayout) !== undefined
   }
 
   #findRootPage(): number | undefined {

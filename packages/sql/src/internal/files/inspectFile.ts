@@ -7,6 +7,7 @@ import { isIntact, type Position } from "../database/appliedIndex.ts"
 import { ownTable } from "../determinism/authorizer.ts"
 import { findCorruption, isCorruption } from "./integrity.ts"
 import { headerBytes } from "./scrub.ts"
+import { findTruncation } from "./truncation.ts"
 
 /** A database that this package has written. */
 export interface OwnDatabase {
@@ -98,7 +99,13 @@ const read = (file: string, isCorrupt: boolean): Found => {
     const hadTables = first?.["name"] !== ownTable || position.index === 0 && hasTables && !columns.includes("format")
     return position.index === 0 && !hadTables && !isCorrupt
       ? emptyUnlessCorrupt(database)
-      : { kind: "replica", log, position, isAdopted: hadTables, isCorrupt }
+      : {
+        kind: "replica",
+        log,
+        position,
+        isAdopted: hadTables,
+        isCorrupt: isCorrupt || findTruncation(database) !== undefined
+      }
   } finally {
     database.close()
   }

@@ -7,13 +7,14 @@
  * commands.
  */
 import { Buffer } from "node:buffer"
-import { openSync, readSync } from "node:fs"
+import { fstatSync, openSync, readSync, statSync } from "node:fs"
 import { DatabaseSync } from "node:sqlite"
 import { pathToFileURL } from "node:url"
 import { ownTable } from "../determinism/authorizer.ts"
 import { type Found, inspectFile, urlOf } from "./inspectFile.ts"
-import { findCorruption } from "./integrity.ts"
+import { findCorruption, isCorruption } from "./integrity.ts"
 import { prepare, Scrubber } from "./scrub.ts"
+import { findTruncation, frameHeaderBytes, walHeaderBytes } from "./truncation.ts"
 import type { Frames } from "./wal.ts"
 
 export interface Examined {
@@ -21,8 +22,6 @@ export interface Examined {
   /** The first corruption in a database of this package. */
   readonly finding: string | undefined
 }
-
-const [walHeaderBytes, frameHeaderBytes] = [32, 24] as const
 
 const chunkBytes = 1024 * 1024
 
@@ -40,6 +39,7 @@ export class SnapshotReader {
   /** The WAL offsets of uncheckpointed pages, by page number. */
   readonly #inWal = new Map<number, number>()
   #scrubber: Scrubber | undefined
+  #checkpointed = 0
   #nextPage = 1
 
   constructor(file: string, connect: () => DatabaseSync) {
@@ -71,6 +71,7 @@ export class SnapshotReader {
    */
   locate({ checkpointed, total }: Frames): void {
     const { database, descriptors, pageCount, pageSize } = this.#state
+    this.#checkpointed = checkpointed
     const pageNumber = Buffer.alloc(4)
     for (let frame = checkpointed; frame < total; frame++) {
       const offset = walHeaderBytes + frame * (frameHeaderBytes + pageSize)
@@ -95,12 +96,21 @@ export class SnapshotReader {
 
   /** Describes the first corruption in this state, if there is one. */
   check(): string | undefined {
-    return findCorruption(this.#state.database)
+    const { database, descriptors } = this.#state
+    const truncation = findTruncation(database, this.#checkpointed)
+    // After a restore or `VACUUM`, the path refers to another file, whose size says nothing about this state.
+    const isInPlace = fstatSync(descriptors.main).ino === statSync(this.#file, { throwIfNoEntry: false })?.ino
+    return (isInPlace ? truncation : undefined) ?? findCorruption(database)
   }
 
   /** Checks the current state on a new connection, because `open` fails on some corrupt files. */
   checkCurrent(): string | undefined {
-    return findCorruption(this.#connect())
+    try {
+      return findCorruption(this.#connect())
+    } catch (error) {
+      if (isCorruption(error)) return error.message
+      throw error
+    }
   }
 
   /** Checks a file that may be of any kind, without changing it or creating files next to it. */
@@ -134,7 +144,7 @@ const examineOnce = (file: string): Examined => {
   if (found.kind !== "replica") return { found, finding: undefined }
   const database = new DatabaseSync(urlOf(file), { readOnly: true })
   try {
-    return { found, finding: findCorruption(database) }
+    return { found, finding: findCorruption(database) ?? findTruncation(database) }
   } finally {
     database.close()
   }

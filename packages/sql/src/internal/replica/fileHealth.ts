@@ -19,6 +19,7 @@ import type { View } from "../client/backend.ts"
 import { ExternalWrites } from "../divergence/externalWrites.ts"
 import { diskUsage, lackOfSpace } from "../files/diskUsage.ts"
 import { type Damage, type Files, hasStamp, type Stamp } from "../files/fileGuard.ts"
+import { StatementStopped } from "../workers/statementTimeout.ts"
 import type { Writer } from "../workers/writer.ts"
 import { logSetAside } from "./logSetAside.ts"
 
@@ -40,12 +41,6 @@ const pollInterval = 1000
 
 /** The delay after an integrity check that has found nothing, in milliseconds. */
 const checkInterval = 60_000
-
-/**
- * SQLite's messages for invalid content. Messages are matched because workers report no result codes for node-local
- * errors.
- */
-const suspicious = /malformed|not a database|unsupported file format|disk I\/O error/
 
 interface Found {
   readonly kind: Damage
@@ -79,7 +74,7 @@ export class FileHealth {
       if ("value" in response && response.hasExternalWrite === true) this.externalWrites.onDetected()
       if ("value" in response) this.#onStamp(response.stamp)
       else if (response.damage !== undefined) this.#onDamage(response.damage, response.thrown)
-      else if (suspicious.test(response.thrown)) this.#isSuspect.openUnsafe()
+      else if (response.mayBeCorrupt === true) this.#isSuspect.openUnsafe()
     }
   }
 
@@ -97,9 +92,9 @@ export class FileHealth {
     }
   }
 
-  /** Starts an integrity check if the failure of a read suggests corruption. */
+  /** Starts an integrity check after any node-local failure of a read, because corruption has many messages. */
   readonly onFailure = (cause: Cause.Cause<unknown>): void => {
-    if (suspicious.test(String(Cause.squash(cause)))) this.#isSuspect.openUnsafe()
+    if (Cause.hasDies(cause) && !(Cause.squash(cause) instanceof StatementStopped)) this.#isSuspect.openUnsafe()
   }
 
   /** Raises an alarm for a corrupt file that was set aside at startup. */

@@ -8,6 +8,7 @@ import { quote } from "../database/catalog.ts"
 import { errcodeOf } from "../database/errcode.ts"
 import { inexactIndexes } from "../files/inexactDefault.ts"
 import { type Check, findCorruption, findingsOf, isCorruption, uncheckedTable } from "../files/integrity.ts"
+import { findTruncation } from "../files/truncation.ts"
 import { addInternalTables, markAsReplicated, removeInternalTables } from "./internalTables.ts"
 import { isCausedByContent, listOf, maxListed, messageOf, type Reason, Rejection } from "./rejection.ts"
 import { checkSchema, contentlessTables, findUnreadableIndexes } from "./schemaCheck.ts"
@@ -109,6 +110,8 @@ const assertIntact = (database: DatabaseSync, check: Check): ReadonlyArray<strin
   // SQLite stops at its limit of findings, so warnings may hide corruption.
   const hidden = problems.length === 0 && findings.length > 0 ? findCorruption(database, check) : undefined
   if (hidden !== undefined) problems.push(hidden)
+  const truncation = findTruncation(database)
+  if (truncation !== undefined) problems.push(truncation)
   if (problems.length > 0) throw new Rejection("Corrupt", `the database is corrupt:${listOf(problems)}`)
   return findings
 }

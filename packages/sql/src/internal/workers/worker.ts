@@ -9,6 +9,7 @@ import { Socket } from "node:net"
 import { DatabaseSync } from "node:sqlite"
 import { ReadConnections } from "../database/connection/readConnections.ts"
 import { Database } from "../database/database.ts"
+import { errcodeOf } from "../database/errcode.ts"
 import { busyTimeout, FileStore } from "../database/fileStore.ts"
 import { mayFailEverywhere } from "../determinism/corruptEntry.ts"
 import { messageOf } from "../determinism/errorClassification.ts"
@@ -66,6 +67,8 @@ export type CallResponse<A> =
     readonly id: number
     readonly thrown: string
     readonly isLocked?: boolean
+    /** Whether the error calls for an integrity check. */
+    readonly mayBeCorrupt?: boolean
     /** The SQLite result code for the caller, if the call timed out or crashed its process. */
     readonly errcode?: number
     /** Present if the writer's file must be rebuilt. */
@@ -106,10 +109,14 @@ const waitUntilKilled = (): void => void Atomics.wait(new Int32Array(new SharedA
 /** A call is slow if it takes this many nanoseconds. Responses are also buffered for at most this long. */
 const slowNanos = 1_000_000n
 
+/** `SQLITE_IOERR`. */
+const ioError = 10
+
 const failureOf = (id: number, error: unknown): CallResponse<never> => ({
   id,
   thrown: messageOf(error),
-  isLocked: isBusy(error)
+  isLocked: isBusy(error),
+  mayBeCorrupt: isCorruption(error) || (errcodeOf(error) & 0xff) === ioError
 })
 
 /** The damage that prevents a new writer process from resuming. Rethrows any other error. */
