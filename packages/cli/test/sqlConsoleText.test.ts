@@ -83,4 +83,5 @@ it("compare does not call the larger group correct, because it may consist of co
   const { text } = judge(7, [{ id: "n1", hash: "a" }, { id: "n2", hash: "b" }, { id: "n4", hash: "a" }])
   assert.include(text, "The rows of n2 differ from those of n1, n4 at entry 7.")
   assert.include(text, "before you replace a member")
+  assert.include(text, "effect-raft doctor")
 })

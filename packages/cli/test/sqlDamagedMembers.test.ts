@@ -97,3 +97,21 @@ it.live(
     }),
   120_000
 )
+
+it.live("a backup exits with code 1 if the node withholds its snapshot in a tie", () =>
+  Effect.gen(function*() {
+    const { flags, nodes: [first, second], path, run, start, succeed } = yield* makeCluster({ isWitness: true })
+    yield* succeed("backup", path("sound"), "--from", "n2", ...flags)
+    yield* second.stop
+    writeFileSync(second.file, readFileSync(second.file, "latin1").replace("CORRECT", "BORRECT"), "latin1")
+    yield* (yield* start("n2")).sql`PRAGMA user_version = 1`
+    yield* Effect.andThen(first.sql`SELECT 1`, run("compare", ...flags))
+    let attempts = 0
+    const backUp = Effect.suspend(() =>
+      run("backup", path(`attempt${++attempts}`), "--from", `n${1 + attempts % 2}`, ...flags)
+    )
+    const { code } = yield* Effect.repeat(Effect.delay(backUp, 200), {
+      until: ({ err }) => err.includes("may have diverged")
+    })
+    assert.strictEqual(code, 1)
+  }), 120_000)

@@ -30,6 +30,9 @@ const candidates = Effect.fnUntraced(function*(cluster: Cluster) {
 const backupFailed = (code: 1 | 2, reason: string) =>
   new Failure({ code, sentence: `Nothing was backed up: ${reason}` })
 
+/** Whether the node withholds a possibly diverged snapshot. Only the message distinguishes this refusal from others. */
+const isDiverged = ({ message }: Error): boolean => message.includes("exports no snapshot")
+
 /** Makes the node take a snapshot that includes index `atLeast`, and starts reading the snapshot. */
 const readFrom = Effect.fnUntraced(function*(cluster: Cluster, id: string, atLeast: LogPosition.Index) {
   yield* Snapshot.untilApplied(cluster, id, atLeast, {
@@ -42,7 +45,10 @@ const readFrom = Effect.fnUntraced(function*(cluster: Cluster, id: string, atLea
     "Unknown",
     ({ reason = "check its logs" }) => Effect.fail(backupFailed(1, `${id} did not finish its snapshot: ${reason}`))
   )
-  const read = yield* node.readSnapshot
+  const read = yield* Effect.mapError(
+    node.readSnapshot,
+    (error) => isDiverged(error) ? backupFailed(1, error.message) : error
+  )
   if (read.snapshot.index >= atLeast) return read
   // The node had applied entry `atLeast`, so an older snapshot means that the node has restarted since.
   return yield* backupFailed(1, `the snapshot of ${id} lacks acknowledged entry ${atLeast}. Run the command again`)
