@@ -104,6 +104,8 @@ describe("Sql.layerClient", () => {
         for (const write of [insert, sql.withTransaction(insert), sql`SELECT 1; DROP TABLE t`]) {
           assert.strictEqual((yield* Effect.flip(write)).reason._tag, "AuthorizationError")
         }
+        assert.include((yield* Effect.flip(sql`selec 1`)).message, "check it for a typo")
+        assert.notInclude((yield* Effect.flip(sql`/* old */ DROP TABLE t`)).message, "typo")
         assert.strictEqual((yield* Effect.flip(raw.propose(encode(command(request("DROP TABLE t"))))))._tag, "Busy")
         assert.strictEqual((yield* Effect.flip(raw.read(undefined)))._tag, "Busy")
         assert.isTrue(Exit.hasDies(yield* Effect.exit(raw.request("not a message"))))

@@ -1,4 +1,5 @@
 /** Authorization of the statements of remote clients. */
+import { scan } from "../parsing/scanner.ts"
 import { kindOf, type StatementKind } from "../parsing/statementKind.ts"
 import type { Rejection, Step } from "../protocol/statement.ts"
 import type { RequestHead } from "./messages.ts"
@@ -29,6 +30,18 @@ export const mayReserve = (allowed: Allowed | undefined): boolean =>
 /** Whether a client may receive the names of changed tables. A predicate always allows that. */
 export const mayWatch = (allowed: Allowed): boolean => typeof allowed === "function" || allowed.includes("read")
 
+/** The keywords that start a valid statement of the kind `schema`. */
+const schemaKeyword = /^(?:alter|analyze|attach|begin|commit|create|detach|drop|end|pragma|reindex|vacuum)$/
+
+/** A misspelled first keyword gives a statement the kind `schema`, so the policy rejects it before SQLite parses it. */
+const hintFor = (sql: string): string => {
+  if (kindOf(sql) !== "schema") return ""
+  for (const { word } of scan(sql)) {
+    if (word !== ";") return schemaKeyword.test(word) ? "" : " (its first keyword is unknown; check it for a typo)"
+  }
+  return ""
+}
+
 /** Returns the rejection for the first forbidden statement, or undefined if all are allowed. */
 export const rejectionOf = (
   allowed: Allowed,
@@ -44,5 +57,9 @@ export const rejectionOf = (
     return typeof allowed === "function" ? allowed({ kind, sql }) === true : allowed.includes(kind)
   }
   const rejected = [...ignoresKeys ? [withoutKeys] : [], ...steps].find((step) => !isAllowed(step))
-  return rejected && { errcode: forbidden, message: `${judge} does not allow: ${rejected.sql.trim().slice(0, 300)}` }
+  return rejected &&
+    {
+      errcode: forbidden,
+      message: `${judge} does not allow: ${rejected.sql.trim().slice(0, 300)}${hintFor(rejected.sql)}`
+    }
 }
