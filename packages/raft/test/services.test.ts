@@ -39,6 +39,14 @@ class Likes extends Replicated.Service<Likes>()("app/Likes", definition) {
   static readonly layer = Likes.toLayer(empty, functions(20_000), expiry)
 }
 
+class Flag extends Replicated.Service<Flag>()("app/Flag", {
+  state: Schema.Boolean,
+  commands: { Raise: Replicated.command({}) },
+  queries: {}
+}) {
+  static readonly layer = Flag.toLayer(false, { Raise: () => [true, undefined] })
+}
+
 const both = (options: Raft.Options) => Replicated.node([Votes.layer, Likes.layer], options)
 
 const seeded = <A, E, R>(effect: Effect.Effect<A, E, R>) => Random.withSeed(effect, "services")
@@ -76,7 +84,10 @@ describe("a service that is added to a cluster", () => {
       assert.deepInclude(JSON.parse(received), { not: "now", pause: 1000 })
       const startedAt = yield* Clock.currentTimeMillis
       const { message } = yield* Effect.flip(like(one, 1))
-      assert.strictEqual(message, "app/Likes is unavailable until all members run it; try again in 1000 ms")
+      assert.strictEqual(
+        message,
+        "app/Likes is unavailable until all members run it: n3 does not advertise the service; try again in 1000 ms"
+      )
       assert.isAtLeast((yield* Clock.currentTimeMillis) - startedAt, 5000)
 
       // Until then a rollback is possible, even after a snapshot.
@@ -97,6 +108,29 @@ describe("a service that is added to a cluster", () => {
       for (const raft of rafts()) yield* settle(raft.snapshot)
       for (const id of ids) assert.deepStrictEqual(yield* totals(yield* start(id, both)), [6, 7])
     })))
+
+  it.effect.each(
+    [
+      ["no command", /n2 appears to list app\/Votes first, but this node lists app\/Flag first/],
+      ["a command", /is a command of app\/Votes\. Move the original first typed service back before app\/Flag/],
+      ["a snapshot", /If app\/Flag was not always the first typed service, restore the original order/]
+    ] as const
+  )("reports the wrong order if it is listed first: %s", ([stored, advice]) => {
+    const { layer, lines } = logged()
+    return seeded(Effect.gen(function*() {
+      const { rafts, start } = yield* TypedCluster.make()
+      const add = (services: Context.Context<Votes>) => settle(Context.get(services, Votes).Add({ amount: 1 }))
+      const [one] = yield* Effect.forEach(ids, (id) => start(id, Votes.layer))
+      yield* TestClock.adjust("2 seconds")
+      if (stored !== "no command") yield* add(one ?? assert.fail())
+      if (stored === "a snapshot") yield* Effect.forEach(rafts(), (raft) => settle(raft.snapshot))
+      const wrong = yield* start("n1", (options) => Replicated.node([Flag.layer, Votes.layer], options))
+      assert.match((yield* Effect.flip(add(wrong))).message, advice)
+      if (stored !== "no command") assert.match(lines.join("\n"), advice)
+      const right = yield* start("n1", (options) => Replicated.node([Votes.layer, Flag.layer], options))
+      assert.strictEqual(yield* add(right), stored === "no command" ? 1 : 2)
+    })).pipe(Effect.provide(layer))
+  })
 
   it.effect("must be run by every member from then on", () => {
     const { layer, lines } = logged()

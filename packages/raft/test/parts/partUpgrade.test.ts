@@ -58,6 +58,7 @@ it.effect("typed commands wait until all members run them, on members and remote
     const remotely = Effect.provide(Counter.use(({ Add }) => Add({ amount: 1 })), Layer.provide(client, transport))
     assert.strictEqual(yield* run(words.propose("b")), 2)
     assert.deepInclude(yield* errorOf(counter.Add({ amount: 1 })), { _tag: "Busy", kind: "ServicePending" })
+    assert.include((yield* errorOf(counter.Add({ amount: 1 }))).message, ": n3 does not advertise the service;")
     assert.strictEqual((yield* errorOf(raft.propose(`["Add",{"amount":1}]`)))._tag, "Busy")
     assert.notStrictEqual((yield* result(remotely))._tag, "Success")
     assert.deepStrictEqual(get("n3").disk.content.items, ["a", "b"])

@@ -7,7 +7,7 @@ import type { Scope } from "effect/Scope"
 import * as Stream from "effect/Stream"
 import * as Raft from "../../Raft.ts"
 import { RaftConfig } from "../../RaftConfig.ts"
-import { Busy, type Fatal, type NotLeader } from "../../RaftError.ts"
+import type { Busy, Fatal, NotLeader } from "../../RaftError.ts"
 import * as Text from "../../shared/Text.ts"
 import { StateMachine } from "../../StateMachine.ts"
 import { Storage } from "../../Storage.ts"
@@ -36,12 +36,14 @@ import type { Described } from "../service/registry.ts"
 import type { Description, NodeLayer } from "../service/serviceDefinition.ts"
 import * as Machine from "../service/stateMachine.ts"
 import * as CommandCompatibility from "../service/upgrade/commandCompatibility.ts"
+import { diagnoseLater } from "../service/upgrade/missingService.ts"
 import * as ChangeStream from "../service/watch/changeStream.ts"
 import * as ClientStreams from "../service/watch/clientStreams.ts"
 import * as WatchScheduler from "../service/watch/watchScheduler.ts"
 import * as WatchStream from "../service/watch/watchStream.ts"
 import * as ForeignLog from "./foreignLog.ts"
 import * as NodeAccess from "./nodeAccess.ts"
+import * as PendingService from "./pendingService.ts"
 
 /** Serves remote clients until the scope closes. */
 export const serve = Effect.fnUntraced(
@@ -67,9 +69,6 @@ export const serve = Effect.fnUntraced(
 
 /** Maps each layer to its service, for `together`. The layer of a retired service maps to the service ID. */
 const described = Attachment.make<HostedService | string>("HostedService")
-
-/** The `retryAfter` of a command whose service does not run on all members yet, in milliseconds. */
-const retryAfter = 1000
 
 /** The commands of all services, keyed by their names in the log. */
 const commandsOf = (parts: HostedServices) =>
@@ -131,8 +130,10 @@ const clientsOf = Effect.fnUntraced(function*(
       : Effect.timeoutOrElse(feed.untilAgreed(serviceCapability(id, parts)), {
         duration: requestTimeout,
         orElse: () =>
-          Effect.fail(
-            new Busy({ kind: "ServicePending", retryAfter, reason: `${id} is unavailable until all members run it` })
+          PendingService.fail(
+            raft,
+            `${id} is unavailable until all members run it`,
+            diagnoseLater(part.described, parts.first.described)
           )
       })
     const callOf = CallSpans.ofService(id, "internal", CallSpans.attributesOf(node))

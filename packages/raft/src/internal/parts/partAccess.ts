@@ -5,10 +5,13 @@
 import * as Effect from "effect/Effect"
 import type { Raft } from "../../Raft.ts"
 import { Busy, type Fatal, NotLeader } from "../../RaftError.ts"
+import { typedId } from "../../shared/SnapshotSections.ts"
 import * as Text from "../../shared/Text.ts"
 import type { ChangeNotifier } from "../commands/changes/changeNotifier.ts"
 import * as Readiness from "../driver/requests/readiness.ts"
+import * as PendingService from "../hosting/pendingService.ts"
 import type { Gate } from "../hosting/serviceNode.ts"
+import { diagnoseFirst } from "../service/upgrade/missingService.ts"
 import type { ApplyQueue } from "./applyQueue.ts"
 import type { Access } from "./contract.ts"
 import type { HostedPart } from "./hostedPart.ts"
@@ -33,7 +36,7 @@ export const gateOf = ({ feed, raft, requestTimeout, router }: Options, id: stri
   const opened: Effect.Effect<void, Fatal> = Effect.suspend(() =>
     isOpen() ? Effect.void : feed.stopped ?? Effect.andThen(feed.changed(feed.version), opened)
   )
-  const orElse = () => Effect.fail(new Busy({ kind: "ServicePending", retryAfter, reason: pendingReason(id) }))
+  const orElse = () => PendingService.fail(raft, pendingReason(id), id === typedId ? diagnoseFirst : undefined)
   // A witness applies no entries, so its gates never open.
   const wait: Gate["wait"] = Effect.flatMap(
     raft.status,

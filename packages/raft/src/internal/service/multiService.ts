@@ -8,6 +8,7 @@
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Text from "../../shared/Text.ts"
+import { lineOf } from "../primitives/defects.ts"
 import * as Codecs from "./codec/codecs.ts"
 import { findToleratedLoss } from "./determinism/initialState.ts"
 import { stabilize, type StableRule } from "./determinism/stabilize.ts"
@@ -15,6 +16,8 @@ import { type Accept, Rejection, type Rules } from "./determinism/stateRule.ts"
 import { DueHandlers } from "./dueHandlers.ts"
 import * as HandlerResult from "./handlerResult.ts"
 import type { Described } from "./registry.ts"
+import { isExhaustion } from "./resourceErrors.ts"
+import type { Reading } from "./snapshot/jsonScanner.ts"
 import type { Apply, Options, RunQuery } from "./stateMachine.ts"
 import type { StateCodec } from "./upgrade/stateMigrations.ts"
 import * as Selector from "./watch/selector.ts"
@@ -287,6 +290,20 @@ const handlersOf = (parts: HostedServices, replace: Replace): object => {
 /** The tag that replaces commands of retired services. */
 const ignored = ""
 
+/** Returns the error for a command that has no prefix and that only later services declare. */
+const misorderedCommand = ({ first, others }: HostedServices, text: string): Codecs.Unsupported | undefined => {
+  const tagIn = ({ described }: HostedService) =>
+    Object.keys(described.commands).find((tag) => text.startsWith(`[${JSON.stringify(tag)},`))
+  const owners = others.filter((part) => tagIn(part) !== undefined)
+  if (owners[0] === undefined || tagIn(first) !== undefined) return undefined
+  const [tag, id, owner] = [tagIn(owners[0]), first.described.id, owners.map((part) => part.described.id).join(" or ")]
+  return new Codecs.Unsupported(
+    `${tag} was logged for the first typed service, but is a command of ${owner}. ` +
+      `Move the original first typed service back before ${id} in Replicated.node. ` +
+      `If the order has not changed, start the node with a version that has ${id}.${tag}`
+  )
+}
+
 const codecsOf = (parts: HostedServices, replace: Replace): Codecs.Codecs => {
   const all = [parts.first, ...parts.others]
   const commands = Object.fromEntries(
@@ -305,8 +322,15 @@ const codecsOf = (parts: HostedServices, replace: Replace): Codecs.Codecs => {
     }, statesOf(after))
   return {
     ...codecs,
-    decodeCommand: (text, isStrict) =>
-      retired.some((head) => text.startsWith(head)) ? [ignored, undefined] : codecs.decodeCommand(text, isStrict),
+    decodeCommand: (text, isStrict) => {
+      try {
+        return retired.some((head) => text.startsWith(head))
+          ? [ignored, undefined]
+          : codecs.decodeCommand(text, isStrict)
+      } catch (error) {
+        throw error instanceof Codecs.Unsupported ? misorderedCommand(parts, text) ?? error : error
+      }
+    },
     rules: {
       normalize: acceptBy("normalize"),
       lossless: acceptBy("lossless"),
@@ -317,6 +341,20 @@ const codecsOf = (parts: HostedServices, replace: Replace): Codecs.Codecs => {
     hasVoidMember: all.some(({ described }) => described.codecs.hasVoidMember),
     hasEncodedTag: all.some(({ described }) => described.codecs.hasEncodedTag),
     hasAmbiguousUnion: all.some(({ described }) => described.codecs.hasAmbiguousUnion)
+  }
+}
+
+/** Reads a snapshot without service IDs. A failure may mean that another service was first and wrote the snapshot. */
+function* withOrderHint({ described: { id } }: HostedService, reading: Reading<unknown>): Reading<unknown> {
+  try {
+    return yield* reading
+  } catch (cause) {
+    if (isExhaustion(cause)) throw cause
+    const hint = `If ${id} was not always the first typed service, restore the original order in Replicated.node`
+    const message = cause instanceof Codecs.Unsupported
+      ? `${cause.message}. ${hint}`
+      : `${lineOf(cause)}. ${hint}. Otherwise list the earlier state in toLayer`
+    throw new Codecs.Unsupported(message, { cause })
   }
 }
 
@@ -332,7 +370,8 @@ const snapshotsOf = ({ first, others, retired }: HostedServices, replace: Replac
   function* read(...[source, conversion]: Parameters<StateCodec["read"]>): ReturnType<StateCodec["read"]> {
     let states = new States(new Map())
     if (!(yield* source.startsWith(opening))) {
-      return replace(states, first, yield* first.snapshots.read(source, conversion))
+      const reading = first.snapshots.read(source, conversion)
+      return replace(states, first, yield* others.length === 0 ? reading : withOrderHint(first, reading))
     }
     yield* source.expect("[")
     yield* source.value()

@@ -180,6 +180,10 @@ const memberOf = ({ attributes, id }: OtherMember): ReadonlyArray<Member> =>
     }]
   })
 
+/** The log names of a member's commands; undefined if the member does not advertise them. */
+export const advertisedNames = (member: OtherMember): ReadonlyArray<string> | undefined =>
+  memberOf(member).map(({ advertised }) => Object.keys(advertised))[0]
+
 const untilUpgraded = (id: string): string => `is rejected until ${id} runs a version of the service that has it`
 
 /** The service ID in a prefixed command name. */
@@ -192,7 +196,8 @@ const serviceOf = (name: string): string => name.slice(0, Math.max(0, name.lastI
 const gapsOf = ({ id, hasJsonNames, advertised }: Member, { commands, first, nameOf }: Options): ReadonlyArray<Gap> => {
   const isMisordered = Object.keys(advertised).some((name) => !commands.has(name) && serviceOf(name) === first)
   const why = isMisordered
-    ? `is rejected because ${id} lists ${first} after another service. It must remain the first`
+    ? `is rejected because ${id} lists ${first} after another service. ` +
+      "The original first typed service must remain the first in Replicated.node"
     : untilUpgraded(id)
   return [...commands].flatMap(([tag, { inCode, inJson }]): ReadonlyArray<Gap> => {
     if (isMisordered || !Object.hasOwn(advertised, tag)) {

@@ -1,0 +1,23 @@
+/** Explains from a member's advertised commands why the cluster has not enabled a typed service. */
+import type { OtherMember } from "../../../StateMachine.ts"
+import { commandsAttribute, digestsAttribute } from "../../primitives/peerAttributes.ts"
+import type { Described } from "../registry.ts"
+import { advertisedNames } from "./commandCompatibility.ts"
+
+const lacks = ({ id }: OtherMember): string => `${id} does not advertise the service`
+
+/** Reports a member without any typed service. */
+export const diagnoseFirst = (member: OtherMember): string | undefined =>
+  commandsAttribute in member.attributes || digestsAttribute in member.attributes ? undefined : lacks(member)
+
+/** Reports a member that lacks `service` or lists it first. `first` is this node's first service. */
+export const diagnoseLater = (service: Described, first: Described) => (member: OtherMember): string | undefined => {
+  const names = advertisedNames(member)
+  if (names === undefined) return diagnoseFirst(member)
+  const has = ({ commands }: Described, prefix = "") =>
+    Object.keys(commands).some((tag) => names.includes(prefix + tag))
+  if (has(service, `${service.id}/`)) return undefined
+  if (!has(service) || has(first)) return lacks(member)
+  return `${member.id} appears to list ${service.id} first, but this node lists ${first.id} first. ` +
+    "Keep the original first typed service first in Replicated.node"
+}
