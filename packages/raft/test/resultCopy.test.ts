@@ -24,3 +24,31 @@ it("copies a class instance without parsing its fields again", () => {
   assert.deepStrictEqual(copy, box)
   assert.notStrictEqual(Object(copy).item, box.item)
 })
+
+const items = Schema.Array(Schema.Struct({ count: Schema.mutableKey(Schema.Int) }))
+
+class Arrow extends Schema.Class<Arrow>("Arrow")({ items }) {
+  readonly first = () => this.items[0]
+}
+class Indexed extends Schema.Class<Indexed>("Indexed")({ items }) {
+  readonly index = new Map(this.items.entries())
+  first() {
+    return this.index.get(0)
+  }
+}
+class Cached extends Schema.Class<Cached>("Cached")({ items }) {
+  readonly #first = this.items[0]
+  first() {
+    return this.#first
+  }
+}
+class Formatted extends Arrow {
+  readonly pattern = "0.##"
+}
+
+it.each([Arrow, Indexed, Cached, Formatted])("the derived properties of a copy refer to the copy: %#", (Type) => {
+  const original = new Type({ items: [{ count: 0 }] })
+  const copy = Object(copyOf(original))
+  copy.first().count++
+  assert.deepStrictEqual([original.items, copy.items], [[{ count: 0 }], [{ count: 1 }]])
+})

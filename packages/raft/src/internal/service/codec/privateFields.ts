@@ -1,7 +1,7 @@
 /** Detects private fields, which can be neither copied nor compared. Only the source text of a class reveals them. */
 
 /** Matches a use of a private field, also as compiled by TypeScript, Babel, SWC or esbuild. */
-const privateAccess = /\.#|_classPrivateField|_class_private_field|__privateGet/
+const privateAccess = /\.#[\p{L}_$]|_classPrivateField|_class_private_field|__privateGet/u
 
 const results = new WeakMap<object, boolean>()
 

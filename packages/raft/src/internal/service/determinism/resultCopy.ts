@@ -2,8 +2,8 @@
  * Copies a result for a caller on the same node, so that mutating the result cannot change the node's state.
  *
  * `HashMap`, `HashSet` and `SortedMap` are returned as they are, because a query would otherwise take time linear in
- * their size. Instances of classes other than `Schema.Class`, and instances with private fields, are also returned as
- * they are, because there is no generic way to copy them.
+ * their size. Instances of classes other than `Schema.Class`, and of its plain subclasses with private fields, are also
+ * returned as they are, because there is no generic way to copy them.
  */
 import * as Option from "effect/Option"
 import * as Result from "effect/Result"
@@ -24,7 +24,7 @@ const isUrl = (value: object): boolean => Reflect.get(value, Symbol.toStringTag)
 interface Pass {
   /** The copy of each visited object. Undefined in the first pass. */
   readonly copies: Map<object, unknown> | undefined
-  /** Set when the first pass exceeds `untrackedDepth`. */
+  /** Set when the first pass exceeds `untrackedDepth`, or finds a property that may share objects with a field. */
   isAborted: boolean
 }
 
@@ -82,12 +82,17 @@ export const extendsBuiltIn = (value: object): boolean => {
 const builtIns = [Array, Map, Set, Date]
 
 /** Gives `instance` the properties of `value` that are not among its `fields`. Returns whether that was possible. */
-const copyExtras = (value: object, instance: object, fields: object, copy: (part: unknown) => unknown): boolean => {
+const copyExtras = (value: object, instance: object, fields: object, depth: number, pass: Pass): boolean => {
   const names = Reflect.ownKeys(value)
   return names.every((name) => {
     if (Object.hasOwn(fields, name)) return true
     const property = Reflect.getOwnPropertyDescriptor(value, name) ?? {}
-    return "value" in property && Reflect.defineProperty(instance, name, { ...property, value: copy(property.value) })
+    if (!("value" in property)) return false
+    // An arrow function is bound to its instance, so the copy keeps the function that its constructor created.
+    const created: unknown = Reflect.getOwnPropertyDescriptor(instance, name)?.value
+    if (typeof property.value === "function" && typeof created === "function") return true
+    pass.isAborted ||= isObject(property.value)
+    return Reflect.defineProperty(instance, name, { ...property, value: copyAt(property.value, depth, pass) })
   }) && Reflect.ownKeys(instance).length === names.length
 }
 
@@ -106,18 +111,22 @@ const copyObject = (value: object, depth: number, pass: Pass): unknown => {
   if (Option.isOption(value)) return Option.map(value, copy)
   if (Result.isResult(value)) return Result.mapBoth(value, { onFailure: copy, onSuccess: copy })
   if (isUrl(value)) return Reflect.construct(value.constructor, [String(value)])
-  if (value instanceof Error || !Schema.isSchema(value.constructor) || hasPrivateFields(value)) return value
+  if (value instanceof Error || !Schema.isSchema(value.constructor)) return value
   try {
+    // Decoding initializes private fields as it does for a remote caller. A plain subclass may need other arguments.
+    const decode = decoderOf(value.constructor)
+    if (decode === undefined && hasPrivateFields(value)) return value
     const entries = Object.keys(Object(Reflect.get(value.constructor, "fields")))
       .filter((name) => Object.hasOwn(value, name)).map((name) => [name, copy(Reflect.get(value, name))] as const)
     const fields = Object.fromEntries(entries)
-    const decoded = decoderOf(value.constructor)?.(fields)
+    const decoded = decode?.(fields)
     const instance: object = isObject(decoded) && Object.getPrototypeOf(decoded) === prototype
       ? decoded
       : Reflect.construct(value.constructor, [fields, { disableChecks: true }])
     // The constructor parses the fields again, and a union in them would select its first matching member.
     const hasFields = entries.every(([name, field]) => Reflect.set(instance, name, field))
-    return hasFields && Object.getPrototypeOf(instance) === prototype && copyExtras(value, instance, fields, copy)
+    return hasFields && Object.getPrototypeOf(instance) === prototype &&
+        copyExtras(value, instance, fields, depth, pass)
       ? instance
       : value
   } catch {
