@@ -44,6 +44,19 @@ it.effect.each(modes.flatMap((mode) => [2000, 4096].map((lost) => ({ mode, lost 
     })
 )
 
+it.effect("the checkpoint for a snapshot does not hide a truncation by extending the file", () =>
+  Effect.gen(function*() {
+    const file = yield* create("NONE")
+    const one = new OneDatabase(new FileStore(file), 2)
+    one.database.bindToDisk(7)
+    one.run("INSERT INTO docs VALUES (printf('%.*c', 100000, 'x'))")
+    one.database.checkpoint()
+    one.run("INSERT INTO other VALUES (1)")
+    truncateSync(file, statSync(file).size - 2000)
+    assert.throws(() => one.database.freeze(1), "was truncated")
+    one.database.close()
+  }))
+
 it.effect.each(modes)(
   "no mix of writes and partial checkpoints looks truncated with auto_vacuum = %s",
   (mode) =>

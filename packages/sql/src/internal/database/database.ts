@@ -364,6 +364,8 @@ export class Database {
   /** Copies as much of the WAL to the main file as the readers allow. */
   checkpoint(): Frames {
     this.#executor.rollBack()
+    // A checkpoint would hide a truncation, because it extends the file with zeros.
+    this.#store.assertInPlace()
     const frames = checkpoint(this.#database)
     this.#store.assertInPlace()
     return frames
