@@ -30,8 +30,8 @@ export const commands = {
     success: Void
   }),
   /**
-   * Adds an element with a generated ID. The element is deleted shortly after it is done. Returns false if a different
-   * element has the ID.
+   * Adds an element whose ID the client generated. The element is deleted shortly after it is done. Returns false if a
+   * different element has the ID.
    */
   Add: Replicated.command({ payload: { queue: Text, id: Text, text: Text, delay: Finite }, success: Flag }),
   /** Takes the first ready element. A retry with the same ticket returns the same element. */

@@ -35,7 +35,7 @@ export const addToLog = (
   return write(state, hardState === undefined ? { log, append } : { log, append, hardState })
 }
 
-/** Strips `lastChange`, which a new membership inherits if it was derived from the membership in the log boundary. */
+/** Strips `lastChange`, which belongs only in snapshots and in the last compacted entry. */
 const asEntry = (membership: Membership.Membership): Membership.Membership =>
   membership.lastChange === undefined ? membership : Struct.omit(membership, ["lastChange"])
 

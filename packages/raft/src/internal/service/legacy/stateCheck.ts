@@ -2,8 +2,8 @@
  * Validates the state for log entries from before the capability `effect-raft/normalized-states`. It checks the changed
  * parts of a state, and keeps them as the handler returned them.
  *
- * **Frozen.** Its verdicts, including the wrong ones, are part of the meaning of those entries, and members of older
- * versions reach the same verdicts. `test/compatible/verdicts.test.ts` compares them with the last release.
+ * **Frozen.** Replay must accept and reject the same states as older versions, even where those versions were
+ * wrong. `test/compatible/verdicts.test.ts` compares the verdicts with the last release.
  */
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
@@ -97,8 +97,8 @@ interface Field {
 
 /**
  * Fields that cannot grow and always round-trip are checked together. Every other field is checked only if it changed.
- * If one of these other fields cannot grow, it is wrapped in a struct for the check, so that the reason includes its
- * path.
+ * A field that cannot grow but may not round-trip is checked inside a one-field struct, so that the reason includes the
+ * field's path.
  */
 const ofStruct = ({ fields: propertySignatures }: Of<"Struct">): Check => {
   const isSimple = ({ type }: SchemaAST.PropertySignature) => RoundTripCheck.alwaysRoundTrips(type) && !canGrow(type)
