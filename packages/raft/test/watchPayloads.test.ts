@@ -1,7 +1,7 @@
 /** Tests that a watch returns the result for its own payload, although watches of the same query share their runs. */
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, it } from "@effect/vitest"
-import { Effect, Equal, Hash, Option, Schema, Stream } from "effect"
+import { BigDecimal, DateTime, Duration, Effect, Equal, Hash, Option, Schema, Stream } from "effect"
 import * as Replicated from "effect-raft/Replicated"
 import { inspect } from "node:util"
 import { keyOf } from "../src/internal/service/watch/queryKey.ts"
@@ -32,6 +32,9 @@ const values = (): ReadonlyArray<unknown> =>
     [{ a: 1, b: 1 }, { b: 1, a: 1 }, { a: undefined }, {}, [], [undefined], [[], 1], [[1]]],
     [0, -0, 0n, "0", null, undefined, Number.NaN, new Date(0), new Date(1), Uint8Array.of(1), Uint8Array.of(2)],
     [new Set([1, 2]), new Set([2, 1]), new Map([[1, 1], [2, 2]]), new Map([[2, 2], [1, 1]])],
+    [DateTime.makeUnsafe(0), DateTime.makeUnsafe(1), Duration.millis(1), Duration.nanos(1n), Duration.infinity],
+    [0, 3_600_000, "Europe/Rome", "Europe/Paris"].map((timeZone) => DateTime.makeZonedUnsafe(0, { timeZone })),
+    [BigDecimal.make(1n, 0), BigDecimal.make(1n, 1), BigDecimal.make(10n, 1)],
     [new User({ name: "ann" }), new User({ name: "bob" }), { name: "ann" }, Option.some(1), Option.none()]
   ].flat()
 

@@ -2,6 +2,9 @@
  * The cache key of a watched query. Two requests share a key only if a handler cannot tell their payloads apart.
  * `Equal.equals` is too weak for that: it ignores the order of keys, and a class can define its own equality.
  */
+import * as BigDecimal from "effect/BigDecimal"
+import * as DateTime from "effect/DateTime"
+import * as Duration from "effect/Duration"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import { hasPrivateFields } from "../codec/privateFields.ts"
@@ -28,9 +31,14 @@ const partsOf = (value: object, prototype: object | null): ReadonlyArray<unknown
   if (Array.isArray(value)) return value
   if (value instanceof Map || value instanceof Set || value instanceof Uint8Array) return [...value]
   if (value instanceof Date) return [value.getTime()]
-  return prototype === Object.prototype || Option.isOption(value) || Schema.isSchema(value.constructor)
-    ? Reflect.ownKeys(value).flatMap((name) => [name, Reflect.get(value, name)])
-    : undefined
+  if (prototype === Object.prototype || Option.isOption(value) || Schema.isSchema(value.constructor)) {
+    return Reflect.ownKeys(value).flatMap((name) => [name, Reflect.get(value, name)])
+  }
+  // The remaining properties of these types are derived from the listed ones.
+  if (DateTime.isDateTime(value)) return [value.epochMilliseconds, DateTime.isZoned(value) ? value.zone : undefined]
+  if (DateTime.isTimeZone(value)) return [DateTime.isTimeZoneNamed(value) ? value.id : value.offset]
+  if (BigDecimal.isBigDecimal(value)) return [value.value, value.scale]
+  return Duration.isDuration(value) ? [value.value] : undefined
 }
 
 /** Serializes a request breadth-first. Returns undefined if its payload is too large or cannot be inspected. */
