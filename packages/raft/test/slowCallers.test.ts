@@ -94,14 +94,38 @@ it.effect.each(sweep([0, 2400, 4500, 5500, 12_000], [100, 15_000]))(
 
 it.effect("a delayed release of an unanswered request does not release the caller's later lock", () =>
   run(Effect.gen(function*() {
-    const [locks, send] = [yield* Locks.Locks, yield* link(6000)]
+    const [locks, send] = [yield* Locks.Locks, yield* link(14_000)]
     const unknown = Effect.fail(new RaftError.Unknown({ position: undefined }))
-    let requests = 0
+    let [requests, releases] = [0, 0]
     const flaky: typeof locks = {
       ...locks,
       Acquire: (request) => Effect.tap(locks.Acquire(request), () => requests++ < 2 ? unknown : Effect.void),
-      Release: (request) => send(locks.Release(request))
+      // The first release arrives after its retry, while the work runs.
+      Release: (request) => releases++ === 0 ? send(locks.Release(request)) : locks.Release(request)
     }
     const work = Locks.withLockIfAvailable(Effect.sleep(10_000), "a", { maxWait: "1 minute" })
     assert.strictEqual((yield* Effect.provideService(work, Locks.Locks, flaky))._tag, "Some")
   })))
+
+it.effect.each([7000, 13_000, 28_000, 39_900])(
+  "a lock whose grant is lost in an outage of %i ms is used and released",
+  (outage) =>
+    run(Effect.gen(function*() {
+      const locks = yield* Locks.Locks
+      const unknown = Effect.delay(Effect.fail(new RaftError.Unknown({ position: undefined })), requestTimeout)
+      let [requests, isDown] = [0, true]
+      const send = <A, E>(request: Effect.Effect<A, E>) =>
+        Effect.suspend((): Effect.Effect<A, E | RaftError.Unknown> =>
+          requests++ === 0 ? Effect.andThen(request, unknown) : isDown ? unknown : request
+        )
+      const flaky: typeof locks = {
+        ...locks,
+        Acquire: (request) => send(locks.Acquire(request)),
+        Release: (request) => send(locks.Release(request))
+      }
+      yield* Effect.forkScoped(Effect.delay(Effect.sync(() => isDown = false), outage))
+      const work = Locks.withLockIfAvailable(Effect.void, "a", { maxWait: "40 seconds", lease: "10 minutes" })
+      assert.strictEqual((yield* Effect.provideService(work, Locks.Locks, flaky))._tag, "Some")
+      assert.isUndefined(yield* locks.Token({ name: "a" }))
+    }))
+)

@@ -72,3 +72,18 @@ it.effect.each([1500, 2500, 4500, 5500])(
       assert.strictEqual(yield* Effect.isSuccess(Fiber.join(slow)), latency < 2000)
     }).pipe(Effect.scoped, Effect.provide(RunningClock.layer))
 )
+
+it.effect("an element whose grant is lost in an outage is delivered before its lease expires", () =>
+  Effect.gen(function*() {
+    const queues = Context.get(yield* TestStores.singleNodeWithServices, Queues)
+    let isDown = true
+    const flaky: typeof queues = {
+      ...queues,
+      Next: (request) => Effect.suspend(() => delayed(queues.Next(request), isDown ? 2 * requestTimeout : 0)),
+      Leave: (request) => Effect.suspend(() => isDown ? delayed(Effect.never, 0) : queues.Leave(request))
+    }
+    yield* queues.Add({ queue: "q", id: "only", text: "1", delay: 0 })
+    yield* Effect.forkScoped(Effect.delay(Effect.sync(() => isDown = false), 13_000))
+    const take = new Workers(flaky, 600_000).take({ name: "q", maxAttempts: 1, retryDelay: () => Effect.die("unused") })
+    assert.strictEqual((yield* Effect.timeout(take, 30_000)).attempts, 1)
+  }).pipe(Effect.scoped, Effect.provide(RunningClock.layer)))

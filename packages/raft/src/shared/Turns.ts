@@ -112,16 +112,17 @@ export const drawTicket: Effect.Effect<string> = SessionKey.generateClientId
  * The ticket of a caller that requests a lease.
  *
  * A retry with the same ticket renews the lease, so a caller that receives no responses would hold the resource forever
- * without using it. The caller therefore releases its ticket after two consecutive `Unknown` outcomes. It continues
- * with a new ticket, because the release may be applied after later requests.
+ * without using it. The caller therefore releases its ticket after two consecutive `Unknown` outcomes. Once the
+ * release is acknowledged, the caller continues with a new ticket, because a duplicate release may still be in flight.
  *
  * @category models
  * @since 0.1.0
  */
-export interface LeaseTicket {
+export interface LeaseTicket<ReleaseError> {
+  /** The only ticket that may hold the lease. */
   readonly current: () => string
-  /** Sends a request that may acquire the lease. */
-  readonly use: <A, E, R>(request: (ticket: string) => Effect.Effect<A, E, R>) => Effect.Effect<A, E, R>
+  /** Sends a request that may acquire the lease. If a release is due and fails, the request is not sent. */
+  readonly use: <A, E, R>(request: (ticket: string) => Effect.Effect<A, E, R>) => Effect.Effect<A, E | ReleaseError, R>
 }
 
 const maxUnanswered = 2
@@ -132,19 +133,17 @@ const maxUnanswered = 2
  * @category constructors
  * @since 0.1.0
  */
-export const leaseTicket = (release: (ticket: string) => Effect.Effect<void>): Effect.Effect<LeaseTicket> =>
-  Effect.map(drawTicket, (first): LeaseTicket => {
+export const leaseTicket = <E>(release: (ticket: string) => Effect.Effect<void, E>): Effect.Effect<LeaseTicket<E>> =>
+  Effect.map(drawTicket, (first): LeaseTicket<E> => {
     let [ticket, unanswered] = [first, 0]
-    const replace = Effect.flatMap(drawTicket, (next) => {
-      const previous = ticket
+    const replace = Effect.map(drawTicket, (next) => {
       ticket = next
       unanswered = 0
-      return release(previous)
     })
     return {
       current: () => ticket,
       use: (request) =>
-        Effect.suspend(() => unanswered < maxUnanswered ? Effect.void : replace).pipe(
+        Effect.suspend(() => unanswered < maxUnanswered ? Effect.void : Effect.andThen(release(ticket), replace)).pipe(
           Effect.flatMap(() => request(ticket)),
           Effect.tap(() => Effect.sync(() => unanswered = 0)),
           Effect.tapError((error) => Effect.sync(() => unanswered += error instanceof Unknown ? 1 : 0))

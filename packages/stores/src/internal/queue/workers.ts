@@ -65,7 +65,9 @@ export class Workers {
     const semaphore = this.semaphores.get(name) ?? Semaphore.makeUnsafe(1)
     this.semaphores.set(name, semaphore)
     return yield* Effect.uninterruptibleMask(Effect.fnUntraced({ self: this }, function*(restore) {
-      const leaseTicket = yield* Turns.leaseTicket((ticket) => this.leave(name, ticket))
+      const leaseTicket = yield* Turns.leaseTicket((ticket) =>
+        orFallback(this.queues.Leave({ queue: name, ticket }), Effect.void)
+      )
       let hasRequested = false
       const next = Effect.suspend(() => {
         hasRequested = true
@@ -92,7 +94,7 @@ export class Workers {
   /** Requests an element until one is available. An outage only delays the worker. */
   private readonly next = Effect.fnUntraced(
     { self: this },
-    function*({ maxAttempts, name }: Options, ticket: Turns.LeaseTicket) {
+    function*({ maxAttempts, name }: Options, ticket: Turns.LeaseTicket<Replicated.RequestError>) {
       const { queues } = this
       const limit = maxAttempts < Number.MAX_SAFE_INTEGER ? Math.ceil(maxAttempts) : Number.MAX_SAFE_INTEGER
       let [lease, isQueued, isRepeat] = [this.lease, false, false]
