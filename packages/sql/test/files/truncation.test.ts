@@ -44,17 +44,34 @@ it.effect.each(modes.flatMap((mode) => [2000, 4096].map((lost) => ({ mode, lost 
     })
 )
 
-it.effect("the checkpoint for a snapshot does not hide a truncation by extending the file", () =>
-  Effect.gen(function*() {
-    const file = yield* create("NONE")
+/** A database with an uncheckpointed write, whose main file or WAL has just lost its end. */
+const truncated = (suffix: string) =>
+  Effect.map(create("NONE"), (file) => {
     const one = new OneDatabase(new FileStore(file), 2)
     one.database.bindToDisk(7)
     one.run("INSERT INTO docs VALUES (printf('%.*c', 100000, 'x'))")
-    one.database.checkpoint()
+    one.database.truncateWal()
     one.run("INSERT INTO other VALUES (1)")
-    truncateSync(file, statSync(file).size - 2000)
-    assert.throws(() => one.database.freeze(1), "was truncated")
+    truncateSync(file + suffix, statSync(file + suffix).size - 2000)
+    return { file, one }
+  })
+
+it.effect.each(["", "-wal"])(
+  "neither a snapshot nor a write hides a truncation by extending app.db%s",
+  (suffix) =>
+    Effect.gen(function*() {
+      const [{ one: frozen }, { one: written }] = [yield* truncated(suffix), yield* truncated(suffix)]
+      assert.throws(() => frozen.database.freeze(1), "was truncated")
+      assert.throws(() => written.run("INSERT INTO other VALUES (zeroblob(5000000))"), "was truncated")
+      for (const { database } of [frozen, written]) database.close()
+    })
+)
+
+it.effect("a shutdown leaves a truncation for the next start to find", () =>
+  Effect.map(truncated(""), ({ file, one }) => {
     one.database.close()
+    using connection = new DatabaseSync(file, { readOnly: true })
+    assert.match(String(findTruncation(connection)), /truncated/)
   }))
 
 it.effect.each(modes)(

@@ -223,8 +223,10 @@ export class Database {
       entries.push({ term, index, now: times[at] ?? 0, command: effective, bytes })
       offsets.push(at)
     }
-    // The file check runs only once per second, because it adds a sixth to the cost of a single write.
-    if (secondOf(times.at(-1) ?? 0) > this.#executor.appliedIndex.sampled.second) this.#store.assertInPlace()
+    // The full file check runs only once per second, because it adds a sixth to the cost of a single write. The sizes
+    // are checked every time, because a write can hide a truncation by extending the file with zeros.
+    const isCheckDue = secondOf(times.at(-1) ?? 0) > this.#executor.appliedIndex.sampled.second
+    if (isCheckDue || this.#store.mayBeTruncated?.() === true) this.#store.assertInPlace()
     if (entries.length > 0) this.#hasApplied = true
     const isRepeated = results.some((result) => "alreadyApplied" in result)
     const { replies, tables } = this.#applyEntries(entries, new ReplyBudget(this.#supervision.maxReplyBytes))
@@ -457,8 +459,20 @@ export class Database {
 
   close(): void {
     this.#replacement?.discard()
+    if (this.#opened !== undefined && this.#store.mayBeTruncated?.() === true) this.#preventFinalCheckpoint()
     this.#closeDatabase()
     this.#store.close()
+  }
+
+  /**
+   * Opens a reader, so that SQLite skips the checkpoint at close, which would hide a truncation from the next start.
+   */
+  #preventFinalCheckpoint(): void {
+    try {
+      this.#store.pin(-1)
+    } catch {
+      // The file is unreadable, which the next start also detects.
+    }
   }
 
   #open(): { readonly database: DatabaseSync; readonly executor: Executor } {

@@ -135,6 +135,10 @@ export class FileStore implements Store {
     this.#guard?.check()
   }
 
+  mayBeTruncated(): boolean {
+    return this.#guard?.mayBeTruncated() === true
+  }
+
   pollWrites(): boolean {
     return this.#detector?.poll() === true
   }

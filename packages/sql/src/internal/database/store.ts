@@ -28,6 +28,8 @@ export interface Store {
   readonly setAside: (category: Category) => ReadonlyArray<string>
   /** Throws `FileReplaced` if another process has changed the files of the open database. */
   readonly assertInPlace: () => void
+  /** A cheap test for whether `assertInPlace` may find a truncated file. */
+  readonly mayBeTruncated?: () => boolean
   /** Whether another connection has committed since the last call. Absent if no other connection can exist. */
   readonly pollWrites?: () => boolean
   /** The stamp of the files at the last `open` or `assertInPlace`. Undefined if there are no files. */

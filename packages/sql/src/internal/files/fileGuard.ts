@@ -7,11 +7,11 @@
  * inconsistent.
  */
 import { Buffer } from "node:buffer"
-import { closeSync, openSync, readSync, statSync } from "node:fs"
+import { closeSync, fstatSync, openSync, readSync, statSync } from "node:fs"
 import type { DatabaseSync } from "node:sqlite"
 import { ownTable } from "../determinism/authorizer.ts"
 import { headerBytes, pageSizeIn } from "./scrub.ts"
-import { findLostPage } from "./truncation.ts"
+import { findLostPage, frameHeaderBytes, walHeaderBytes } from "./truncation.ts"
 
 /** The database file is no longer the one that the node has written. */
 export class FileReplaced extends Error {}
@@ -86,7 +86,12 @@ export class FileGuard {
   readonly #file: string
   readonly #database: DatabaseSync
   readonly #descriptor: number
+  readonly #wal: number
   readonly #walIndex: number
+  readonly #walIndexHeader = new Uint32Array(5)
+  readonly #frameBytes: number
+  /** Stays set, because a later write fills the gap in the WAL with zeros. */
+  #hasLostFrames = false
   #rootPage: number | undefined
   #binding: Binding | undefined
   /**
@@ -103,6 +108,8 @@ export class FileGuard {
     // The first query creates the WAL and its index.
     this.#findRootPage()
     this.#descriptor = openSync(file, "r")
+    this.#frameBytes = frameHeaderBytes + Number(database.prepare("PRAGMA main.page_size").get()?.["page_size"])
+    this.#wal = openSync(`${file}-wal`, "r")
     this.#walIndex = openSync(`${file}-shm`, "r")
     this.stamp = stampOf(file)
     this.#binding = this.#readBinding(this.#read(0, headerBytes))
@@ -111,6 +118,7 @@ export class FileGuard {
 
   /** Throws `FileReplaced` unless the files are as this connection has left them. */
   check(): void {
+    if (this.#isWalTruncated()) throw this.#error("lost frames, because its -wal file was truncated")
     const stamp = stampOf(this.#file)
     if (isSame(stamp, this.stamp)) return
     if (stamp.identity !== this.stamp.identity) throw this.#error("or its -wal or -shm file was deleted or replaced")
@@ -127,10 +135,28 @@ export class FileGuard {
     this.stamp = stamp
   }
 
+  /** Whether the main file has shrunk since the last `check`, or the WAL has lost frames. Cheaper than `check`. */
+  mayBeTruncated(): boolean {
+    return fstatSync(this.#descriptor).size < this.stamp.size || this.#isWalTruncated()
+  }
+
   /** Call it only once the database is closed: closing a descriptor releases SQLite's locks. */
   close(): void {
     closeSync(this.#descriptor)
+    closeSync(this.#wal)
     closeSync(this.#walIndex)
+  }
+
+  #isWalTruncated(): boolean {
+    const isShort = () => {
+      readSync(this.#walIndex, this.#walIndexHeader, { position: 0 })
+      // `mxFrame` in https://sqlite.org/walformat.html.
+      const { 4: frames = 0 } = this.#walIndexHeader
+      return frames > 0 && fstatSync(this.#wal).size < walHeaderBytes + frames * this.#frameBytes
+    }
+    // Test twice, because another process's checkpoint may empty the WAL between the two system calls.
+    if (isShort()) this.#hasLostFrames ||= isShort()
+    return this.#hasLostFrames
   }
 
   #error(what: string): FileReplaced {
