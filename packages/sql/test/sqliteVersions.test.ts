@@ -53,6 +53,7 @@ it.effect("members exchange their SQLite versions", () =>
           zone: "a",
           [SqliteVersions.attribute]: SqliteVersions.version,
           "sql-format": "2",
+          "sql-counters": "2",
           "sql-vacuum": "1"
         }
         assert.deepStrictEqual(peers.map((peer) => peer.attributes), [attributes, attributes])

@@ -214,10 +214,11 @@ export class Executor {
     this.#connection.touched = new Set()
     this.appliedIndex.persist()
     this.outcomes.beginCommand()
+    this.#connection.beginCommand()
     // `base` can exceed the applied index, if the results came from a node that is ahead of this one.
     const isUnchanged = transaction.base >= this.#changed && transaction.base <= this.appliedIndex.index
     for (const step of transaction.steps) {
-      if (isUnchanged && this.#connection.isSkippable(step.sql)) continue // Faster: the result is unchanged.
+      if (isUnchanged && this.#connection.isSkippable(step)) continue // Faster: the result is unchanged.
       const outcome = this.#runOptimistically(transaction, step)
       if (!isUnchanged && this.#digest(outcome) !== step.resultDigest) throw new Conflict(describeStatement(step))
     }
@@ -229,6 +230,8 @@ export class Executor {
     const { internalReads } = this.#connection
     const outcome = this.#isTransaction ? this.#run(request) : rolledBack
     transaction.readsInternals ||= this.#connection.internalReads > internalReads
+    // An older member may log this transaction without `restoresCounters`, so its results must always be validated.
+    transaction.readsInternals ||= request.restoresCounters === true
     return outcome
   }
 
@@ -487,6 +490,7 @@ export class Executor {
       if (!isFull(error) || "kind" in entry.command) throw error
       restart()
       this.appliedIndex.persist()
+      this.#connection.beginCommand()
       if (!reachesRowIdLimit(this.#connection, entry.command.steps)) throw error
       restart()
       this.#connection.reachesRowIdLimit = true
@@ -525,6 +529,7 @@ export class Executor {
   /** Executes a command and adds its outcome to the outcome hash. */
   #executeAt(index: number, command: LogCommand): Reply {
     this.outcomes.beginCommand()
+    this.#connection.beginCommand()
     const isChecked = "steps" in command && command.isChecked === true
     if (isChecked) this.appliedIndex.isUnverified = true
     const [reply, written] = isChecked
@@ -563,7 +568,7 @@ export class Executor {
     const resultSets: Array<ResultSet> = []
     let bytes = 0
     for (const step of steps) {
-      if (isUnchanged && step.resultDigest !== undefined && this.#connection.isSkippable(step.sql)) continue
+      if (isUnchanged && step.resultDigest !== undefined && this.#connection.isSkippable(step)) continue
       let reply = this.#step(step, isUnchanged)
       if ("rows" in reply && this.version === 2) bytes += memoryOfRows(reply.rows)
       if (bytes > maxResultBytes) reply = { rejection: this.#connection.rejectionOf(new ResultTooLarge()) }

@@ -15,10 +15,15 @@ const magic = 0xdb
 const forms: ReadonlyArray<Form> = ["rows", "values", "raw"]
 
 /** Statement flags. The two lowest bits hold the form. */
-const [hasBigints, hasDigest] = [4, 8] as const
+const [hasBigints, hasDigest, restores] = [4, 8, 16] as const
 
-/** Command flag. */
-const ignoresKeys = 1
+/** Command flags. Older members ignore the statement flag `restores`, so `hasRestores` makes them stall instead. */
+const [ignoresKeys, hasRestores] = [1, 64] as const
+
+const areKnown = (flags: number): boolean => (flags & ~(ignoresKeys | hasRestores)) === 0
+
+const flagsOf = ({ ignoresForeignKeys, steps }: Command): number =>
+  (ignoresForeignKeys ? ignoresKeys : 0) + (steps.some((step) => step.restoresCounters) ? hasRestores : 0)
 
 /** The kind byte of a command with statements, without and with `isChecked`. */
 const [statementsCode, checkedCode] = [0, 24] as const
@@ -59,10 +64,10 @@ const controls: { readonly [Kind in ControlKind]: ControlCodec<Kind> } = {
 
 const controlsByCode = new Map(Object.values(controls).map((codec) => [codec.code, codec]))
 
-const writeHeader = (writer: Writer, version: FormatVersion, ignoresForeignKeys: boolean): void => {
+const writeHeader = (writer: Writer, version: FormatVersion, flags: number): void => {
   writer.byte(magic)
   writer.byte(version)
-  writer.byte(ignoresForeignKeys ? ignoresKeys : 0)
+  writer.byte(flags)
 }
 
 const writeStatements = (writer: Writer, { base, steps }: Command): void => {
@@ -77,7 +82,7 @@ const writeControl = <Kind extends ControlKind>(writer: Writer, command: Control
 /** Encodes a command in version 1, which every member can read and which never upgrades a database. */
 export const encode = (command: Command): Uint8Array<ArrayBuffer> =>
   written((writer) => {
-    writeHeader(writer, 1, command.ignoresForeignKeys)
+    writeHeader(writer, 1, flagsOf(command))
     writeStatements(writer, command)
   }).slice()
 
@@ -85,15 +90,17 @@ export const encode = (command: Command): Uint8Array<ArrayBuffer> =>
 export const encodeV2 = (command: LogCommand): Uint8Array<ArrayBuffer> =>
   written((writer) => {
     const isControl = "kind" in command
-    writeHeader(writer, 2, !isControl && command.ignoresForeignKeys)
+    writeHeader(writer, 2, isControl ? 0 : flagsOf(command))
     writer.byte(isControl ? controls[command.kind].code : command.isChecked === true ? checkedCode : statementsCode)
     writer.text(command.id ?? "")
     if (isControl) writeControl(writer, command)
     else writeStatements(writer, command)
   }).slice()
 
-export const writeStep = (writer: Writer, { at, bigints, form, params, resultDigest, seed, sql }: Step): void => {
-  writer.byte(forms.indexOf(form) + (bigints ? hasBigints : 0) + (resultDigest === undefined ? 0 : hasDigest))
+export const writeStep = (writer: Writer, step: Step): void => {
+  const { at, bigints, form, params, restoresCounters, resultDigest, seed, sql } = step
+  const options = (bigints ? hasBigints : 0) + (restoresCounters === true ? restores : 0)
+  writer.byte(forms.indexOf(form) + options + (resultDigest === undefined ? 0 : hasDigest))
   writer.text(sql)
   writer.natural(params.length)
   for (const param of params) writer.value(param)
@@ -110,7 +117,7 @@ export const hasMagic = (bytes: Uint8Array): boolean => bytes[0] === magic
 
 /** Whether the header is that of a command that this version supports. */
 export const isSupported = (bytes: Uint8Array): boolean => {
-  if (bytes[0] !== magic || (bytes[2] ?? 255) > ignoresKeys) return false
+  if (bytes[0] !== magic || !areKnown(bytes[2] ?? 255)) return false
   return bytes[1] === 1 || bytes[1] === 2 && (hasStatements(bytes[3]) || controlsByCode.has(bytes[3] ?? 255))
 }
 
@@ -121,7 +128,7 @@ export const decode = (bytes: Uint8Array): LogCommand | undefined => {
   const version = reader.byte()
   if (version !== 1 && version !== 2) return undefined
   const flags = reader.byte()
-  if (flags > ignoresKeys) return undefined
+  if (!areKnown(flags)) return undefined
   if (version === 1) return readStatements(reader, flags)
   const code = reader.byte()
   const control = controlsByCode.get(code)
@@ -150,7 +157,7 @@ export const decodeReservation = (bytes: Uint8Array): ControlCommand<"reservatio
 
 const readStatements = (reader: Reader, flags: number): Command => {
   const base = reader.natural()
-  return { base, ignoresForeignKeys: flags === ignoresKeys, steps: reader.list(readStep) }
+  return { base, ignoresForeignKeys: (flags & ignoresKeys) !== 0, steps: reader.list(readStep) }
 }
 
 const readValue = (reader: Reader): Value => reader.value()
@@ -161,5 +168,7 @@ export const readStep = (reader: Reader): Step => {
   const params = reader.list(readValue)
   const [at, seed] = [reader.natural(), reader.text()]
   const resultDigest = (flags & hasDigest) === 0 ? undefined : reader.text()
-  return { form: forms[flags & 3] ?? "rows", bigints: (flags & hasBigints) !== 0, sql, params, at, seed, resultDigest }
+  const form = forms[flags & 3] ?? "rows"
+  const step = { form, bigints: (flags & hasBigints) !== 0, sql, params, at, seed, resultDigest }
+  return (flags & restores) === 0 ? step : { ...step, restoresCounters: true }
 }

@@ -22,6 +22,8 @@ export interface Request {
   readonly seed: string
   /** Whether the first row of a stream is its column names. It is never encoded, so only a member can set it. */
   readonly hasHeader?: boolean
+  /** Whether `changes()` and `last_insert_rowid()` are restored first. See `client/restoredCounters.ts`. */
+  readonly restoresCounters?: boolean
 }
 
 /** A statement in a command. */

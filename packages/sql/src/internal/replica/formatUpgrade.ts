@@ -15,10 +15,10 @@ import { orBusy } from "../transactions/optimisticExecution.ts"
 import { Pending } from "../workers/applyPipeline.ts"
 import type { Call } from "../workers/calls.ts"
 
-const attribute = "sql-format"
+const [attribute, countersAttribute] = ["sql-format", "sql-counters"]
 
-/** The peer metadata that announces the newest format version that this node supports. */
-export const attributes = { [attribute]: "2" }
+/** The peer metadata that announces the newest formats that this node supports. */
+export const attributes = { [attribute]: "2", [countersAttribute]: "2" }
 
 /**
  * In milliseconds: the delay between checks of the members' support, and the delay before a retry if the stored data
@@ -41,16 +41,20 @@ export const fixed = (version: FormatVersion): FormatUpgrade => ({ version, ensu
 
 type Node = Pick<Raft["Service"], "peers" | "propose" | "read" | "status">
 
-/** Whether the other members support version 2. Witnesses apply no commands. */
-const supportOf = ({ peers, status }: Node): Effect.Effect<"all" | "unknown" | "lacking"> =>
+/** Whether the other members announce version 2 in the attribute `name`. Witnesses apply no commands. */
+const supportOf = ({ peers, status }: Node, name = attribute): Effect.Effect<"all" | "unknown" | "lacking"> =>
   Effect.zipWith(status, peers, ({ id, members }, peers) => {
     const others = members.filter((member) => member.id !== id && member.isWitness !== true)
     const known = peers.filter((peer) => others.some((member) => member.id === peer.id))
-    if (!known.every((peer) => Number(peer.attributes[attribute]) >= 2)) return "lacking"
+    if (!known.every((peer) => Number(peer.attributes[name]) >= 2)) return "lacking"
     return members.length > 0 && others.every((member) => known.some((peer) => peer.id === member.id))
       ? "all"
       : "unknown"
   })
+
+/** Whether all members can apply a statement with `restoresCounters`. */
+export const supportsCounters = (raft: Node): Effect.Effect<boolean> =>
+  Effect.map(supportOf(raft, countersAttribute), (support) => support === "all")
 
 /** Converts `Unknown` to `Busy`: the upgrade may have happened, but the statement that waits for it did not. */
 const unknownAsBusy = ({ reason = "the format upgrade has no outcome yet" }: Unknown) =>

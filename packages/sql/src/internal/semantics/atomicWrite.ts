@@ -5,7 +5,7 @@ import { mayBeLocal } from "../determinism/errorClassification.ts"
 import type { TimeAndSeed } from "../determinism/timeAndSeed.ts"
 import type { Request } from "../protocol/statement.ts"
 import { withClockGuard } from "./clockGuard.ts"
-import { readCounters, setCounters } from "./counters.ts"
+import { type Counters, readCounters, setCounters } from "./counters.ts"
 import { type Internal, largeRowId, type TableFacts } from "./schemaCache.ts"
 import { checksumOfRowIds, hasLargestRowId, randomRowIdDenial, watchRowIds } from "./sqliteRandomness.ts"
 
@@ -38,6 +38,14 @@ export const atomically = <A>({ control, isTransaction }: Connection, work: () =
   } finally {
     if (isTransaction()) control(end)
   }
+}
+
+/** Sets the counters and changes no row. Must be the first action inside `atomically`. */
+export const restoreCounters = (connection: Connection, counters: Counters): void => {
+  const { changes, lastRowId } = readCounters(connection)
+  if (changes === counters.changes && lastRowId === counters.lastRowId) return
+  setCounters(connection, counters)
+  connection.control(undo)
 }
 
 /** A statement that changes rows. */

@@ -8,7 +8,8 @@ import { isOn, pragmaOf } from "../parsing/pragma.ts"
 import { tokensOf } from "../parsing/scanner.ts"
 import { memoize, type StatementKind } from "../parsing/statementKind.ts"
 import type { Request, ResultSet } from "../protocol/statement.ts"
-import { atomically, type Connection, guarded } from "./atomicWrite.ts"
+import { atomically, type Connection, guarded, restoreCounters } from "./atomicWrite.ts"
+import { type Counters, readCounters } from "./counters.ts"
 import { isTableFromQuery } from "./dateExpressions.ts"
 import { ForeignKeys } from "./foreignKeys.ts"
 import type { RowIdQueries, SchemaCache } from "./schemaCache.ts"
@@ -39,11 +40,20 @@ export class LoggedStatements {
   /** The tables and views whose column names the running statement reveals. */
   readonly #inspected = new Set<string>()
   #isRunning = false
+  /**
+   * The counters as the command's own statements have left them. Tracked only if there is a full-text table: the
+   * savepoint of `atomically` flushes its index, which overwrites SQLite's counters.
+   */
+  #counters: Counters | undefined
 
   constructor(connection: Connection, schema: SchemaCache) {
     this.#connection = connection
     this.#schema = schema
     this.#foreignKeys = new ForeignKeys(connection)
+  }
+
+  beginCommand(): void {
+    this.#counters = undefined
   }
 
   /** Resets the foreign key pragmas after a SQLite transaction that contained a schema statement or a pragma. */
@@ -65,14 +75,19 @@ export class LoggedStatements {
     const { kind, request } = statement
     this.#isRunning = true
     try {
+      if (kind === "change" && this.#schema.hasSearchTable) this.#counters ??= readCounters(this.#connection)
+      const restored = request.restoresCounters === true ? this.#counters : undefined
       if (kind === "read" || kind === "savepoint") {
+        if (restored !== undefined) atomically(this.#connection, () => restoreCounters(this.#connection, restored))
         return this.#execute(statement.prepare(!isPragma(request.sql)), request)
       }
       if (isPragma(request.sql)) return atomically(this.#connection, () => this.#setPragma(statement))
-      return atomically(this.#connection, () =>
-        this.#foreignKeys.isOffFor(request.sql)
+      return atomically(this.#connection, () => {
+        if (restored !== undefined) restoreCounters(this.#connection, restored)
+        return this.#foreignKeys.isOffFor(request.sql)
           ? this.#foreignKeys.unenforced(() => statement.prepare(false), (prepared) => this.#write(statement, prepared))
-          : this.#write(statement, statement.prepare(true)))
+          : this.#write(statement, statement.prepare(true))
+      })
     } finally {
       this.#isRunning = false
       if (this.#inspected.size > 0) this.#inspected.clear()
@@ -103,7 +118,15 @@ export class LoggedStatements {
     for (const table of tables) if (inserted.has(table.name)) rowIds.push(...table.rowIds)
     const execute = () => this.#execute(prepared, request)
     const mayRemoveRows = hasOtherWrites || /replace/i.test(request.sql) || tables.some((table) => table.mayReplace)
-    return guarded(this.#connection, { tables, rowIds, functions, request, mayRemoveRows, restart, execute })
+    const write = { tables, rowIds, functions, request, mayRemoveRows, restart, execute }
+    if (this.#counters === undefined) return guarded(this.#connection, write)
+    const before = readCounters(this.#connection)
+    try {
+      return guarded(this.#connection, write)
+    } finally {
+      const { changes, lastRowId } = readCounters(this.#connection)
+      this.#counters = { changes, lastRowId: lastRowId === before.lastRowId ? this.#counters.lastRowId : lastRowId }
+    }
   }
 
   #changeSchema({ isAlone, request, restart }: LoggedStatement, prepared: PreparedStatement): ResultSet {

@@ -63,6 +63,7 @@ export class SchemaCache {
   /** Maps a lowercased name to the views whose definitions mention it. */
   #views: Map<string, Array<string>> | undefined
   #limitQueries: ReadonlyMap<string, string> | undefined
+  #hasSearchTable: boolean | undefined
   #hasVocabularyTable: boolean | undefined
 
   constructor(internal: Internal) {
@@ -71,7 +72,17 @@ export class SchemaCache {
 
   clear(): void {
     this.#tables.clear()
-    this.#views = this.#limitQueries = this.#hasVocabularyTable = undefined
+    this.#views =
+      this.#limitQueries =
+      this.#hasSearchTable =
+      this.#hasVocabularyTable =
+        undefined
+  }
+
+  /** Whether the schema may have a full-text table. */
+  get hasSearchTable(): boolean {
+    const query = "SELECT 1 FROM sqlite_schema WHERE type = 'table' AND rootpage = 0 AND sql LIKE '%fts%'"
+    return this.#hasSearchTable ??= this.#internal.rows(query).length > 0
   }
 
   /** Whether the schema may have an `fts5vocab` table. */

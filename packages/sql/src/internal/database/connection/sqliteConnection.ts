@@ -160,7 +160,8 @@ export class SqliteConnection {
    * Whether later statements get the same results if this one is omitted. Not every read can be omitted: an `fts5vocab`
    * query flushes a full-text index.
    */
-  isSkippable(sql: string): boolean {
+  isSkippable({ restoresCounters, sql }: Request): boolean {
+    if (restoresCounters === true) return false
     return this.kindOf(sql) === "read" && (this.#version === 1 || !this.schema.hasVocabularyTable)
   }
 
@@ -215,6 +216,11 @@ export class SqliteConnection {
     this.#prepared.log.clear()
     this.searchState.clear()
     this.control(`PRAGMA foreign_keys = ${enforcement}`)
+  }
+
+  /** Must precede the first statement of each command or transaction. */
+  beginCommand(): void {
+    this.#logged.beginCommand()
   }
 
   /** Runs an internal statement. */
