@@ -198,6 +198,20 @@ it.each([
   assert.deepStrictEqual(trial(3), [])
 })
 
+it.each([
+  "UPDATE v SET id = NULL WHERE a = 1",
+  "UPDATE OR IGNORE v SET ID = nullif(a, 1) WHERE a = 1",
+  "INSERT INTO t VALUES (1)"
+])("a trial finds the random R*Tree row ID of %s", (sql) => {
+  const one = new OneDatabase(undefined, 2)
+  one.run("CREATE VIRTUAL TABLE v USING rtree (Id, a, b)", "INSERT INTO v VALUES (1, 1, 1)", "CREATE TABLE t (n)")
+  one.run("CREATE TRIGGER moves AFTER INSERT ON t BEGIN UPDATE v SET id = NULL WHERE a = 1; END")
+  const trial = () => one.database.trial(command(request(sql)))
+  assert.deepStrictEqual(trial(), [])
+  one.run(`INSERT INTO v VALUES (${largestRowId}, 2, 2)`)
+  assert.include(JSON.stringify(trial()), "maximum row id")
+})
+
 it("the usual triggers of a full-text index need no probe", () => {
   const one = new OneDatabase(undefined, 2)
   one.run(...largeTable, "CREATE VIRTUAL TABLE v USING fts5 (n)")

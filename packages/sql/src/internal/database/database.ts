@@ -285,7 +285,7 @@ export class Database {
   }
 
   /** Runs a trial only if the command has unchecked statements that could expose the per-connection state of FTS5. */
-  checkFts5(command: Pick<Command, "ignoresForeignKeys" | "steps">): Denied | undefined {
+  checkVirtualTables(command: Pick<Command, "ignoresForeignKeys" | "steps">): Denied | undefined {
     const needsTrial = command.steps.some(({ resultDigest, sql }) =>
       resultDigest === undefined && (this.#executor.connection.searchState.isInUse || /fts5/i.test(sql))
     )

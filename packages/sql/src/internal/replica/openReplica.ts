@@ -55,7 +55,7 @@ const openInMemory: Effect.Effect<Replica, never, Scope> = Effect.gen(function*(
     ...backend,
     commit: (command) =>
       Effect.flatMap(
-        orBusy(call("checkFts5", command)),
+        orBusy(call("checkVirtualTables", command)),
         (denied) => denied === undefined ? backend.commit(command) : Effect.succeed(denied)
       )
   })

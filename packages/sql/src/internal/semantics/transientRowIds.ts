@@ -40,11 +40,13 @@ const keyColumns = "SELECT name FROM temp.pragma_table_info(?) WHERE pk"
 const firstColumn = "SELECT name FROM temp.pragma_table_info(?) LIMIT 1"
 const rowIdNames = ["rowid", "_rowid_", "oid"]
 
+const isRTree = ({ name, rowIds }: TableFacts): boolean => rowIds.some(({ table }) => table === `${name}_rowid`)
+
 /** The columns that are aliases of the row ID. A virtual table has no `columns`. */
-const aliasesOf = ({ rows }: Internal, { columns, name, rowIds }: TableFacts): ReadonlyArray<string> => {
+const aliasesOf = ({ rows }: Internal, table: TableFacts): ReadonlyArray<string> => {
+  const { columns, name } = table
   const namesOf = (query: string) => rows(query, name).map((column) => String(column["name"]).toLowerCase())
-  const isRTree = rowIds.some(({ table }) => table === `${name}_rowid`)
-  if (columns.length === 0) return isRTree ? namesOf(firstColumn) : ["docid"]
+  if (columns.length === 0) return isRTree(table) ? namesOf(firstColumn) : ["docid"]
   // A primary key without an index is an alias of the row ID.
   return rows(uniqueIndexes, name).some(({ origin }) => origin === "pk") ? [] : namesOf(keyColumns)
 }
@@ -74,11 +76,15 @@ export const find = (
 ): TransientRowIds => {
   const { deleted, functions, hasOtherWrites, inserted, triggers, updated } = access
   const { rows } = internal
+  // An R*Tree table also picks a new row ID when an update sets its key to NULL.
+  const rekeyed = [...access.filled].map((name) => schema.table(name)).filter((table) =>
+    isRTree(table) && ["rowid", ...aliasesOf(internal, table)].some((key) => updated.has(`${table.name}.${key}`))
+  )
   const targets = [...inserted].map((name) => schema.table(name))
     .filter(({ columns, mayReplace, rowIds }) =>
       rowIds.length > 0 && (columns.length === 0 || hasOtherWrites || mayReplace || /replace/i.test(sql))
     )
-  if (targets.length === 0) return none
+  if (targets.length === 0 && rekeyed.length === 0) return none
   const own = tokensOf(sql)
   const fired = [...triggers].flatMap((name) => rows(triggerSql, name))
     .map((row) => ({ tokens: tokensOf(String(row["sql"])), source: schema.table(String(row["tbl_name"])) }))
@@ -107,5 +113,6 @@ export const find = (
     const hasKey = aliasesOf(internal, table).length > 0 || all.some((token) => keys.includes(unquoted(token)))
     return mayRemove && hasKey && inserts.some((insert) => maySet(insert, keys))
   })
-  return { tables, mayLeak: hasOtherWrites || functions.has("last_insert_rowid") || /returning/i.test(sql) }
+  const mayLeak = hasOtherWrites || functions.has("last_insert_rowid") || /returning/i.test(sql)
+  return { tables: [...new Set([...tables, ...rekeyed])], mayLeak }
 }
