@@ -210,6 +210,7 @@ it.each([
   assert.deepStrictEqual(trial(), [])
   one.run(`INSERT INTO v VALUES (${largestRowId}, 2, 2)`)
   assert.include(JSON.stringify(trial()), "maximum row id")
+  assert.include(JSON.stringify(one.database.checkVirtualTables(command(request(sql)))), "maximum row id")
 })
 
 it("the usual triggers of a full-text index need no probe", () => {

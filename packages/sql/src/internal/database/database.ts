@@ -284,12 +284,19 @@ export class Database {
     return runTrial(this.#executor, this.#database, command)
   }
 
-  /** Runs a trial only if the command has unchecked statements that could expose the per-connection state of FTS5. */
+  /**
+   * Runs a trial only if the command has unchecked statements that could expose the per-connection state of FTS5, or if
+   * it could draw a random row ID in an R*Tree table.
+   */
   checkVirtualTables(command: Pick<Command, "ignoresForeignKeys" | "steps">): Denied | undefined {
     const needsTrial = command.steps.some(({ resultDigest, sql }) =>
       resultDigest === undefined && (this.#executor.connection.searchState.isInUse || /fts5/i.test(sql))
     )
-    const result = needsTrial ? this.trial(command) : []
+    // The loaded transaction may have dropped a table.
+    if (this.#executor.connection.hasChangedPlans) this.#executor.rollBack()
+    const usesRTree = this.#executor.connection.schema.usesModule("rtree") ||
+      command.steps.some(({ sql }) => /rtree/i.test(sql))
+    const result = needsTrial || usesRTree ? this.trial(command) : []
     return "rejection" in result ? result : undefined
   }
 

@@ -75,7 +75,7 @@ export class LoggedStatements {
     const { kind, request } = statement
     this.#isRunning = true
     try {
-      if (kind === "change" && this.#schema.hasSearchTable) this.#counters ??= readCounters(this.#connection)
+      if (kind === "change" && this.#schema.usesModule("fts")) this.#counters ??= readCounters(this.#connection)
       const restored = request.restoresCounters === true ? this.#counters : undefined
       if (kind === "read" || kind === "savepoint") {
         if (restored !== undefined) atomically(this.#connection, () => restoreCounters(this.#connection, restored))

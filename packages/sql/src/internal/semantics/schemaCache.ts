@@ -63,7 +63,7 @@ export class SchemaCache {
   /** Maps a lowercased name to the views whose definitions mention it. */
   #views: Map<string, Array<string>> | undefined
   #limitQueries: ReadonlyMap<string, string> | undefined
-  #hasSearchTable: boolean | undefined
+  readonly #modules = new Map<string, boolean>()
   #hasVocabularyTable: boolean | undefined
 
   constructor(internal: Internal) {
@@ -72,17 +72,16 @@ export class SchemaCache {
 
   clear(): void {
     this.#tables.clear()
-    this.#views =
-      this.#limitQueries =
-      this.#hasSearchTable =
-      this.#hasVocabularyTable =
-        undefined
+    this.#modules.clear()
+    this.#views = this.#limitQueries = this.#hasVocabularyTable = undefined
   }
 
-  /** Whether the schema may have a full-text table. */
-  get hasSearchTable(): boolean {
-    const query = "SELECT 1 FROM sqlite_schema WHERE type = 'table' AND rootpage = 0 AND sql LIKE '%fts%'"
-    return this.#hasSearchTable ??= this.#internal.rows(query).length > 0
+  /** Whether the schema may have a virtual table whose module name contains `name`. */
+  usesModule(name: "fts" | "rtree"): boolean {
+    const query = "SELECT 1 FROM sqlite_schema WHERE type = 'table' AND rootpage = 0 AND sql LIKE ?"
+    const isUsed = this.#modules.get(name) ?? this.#internal.rows(query, `%${name}%`).length > 0
+    this.#modules.set(name, isUsed)
+    return isUsed
   }
 
   /** Whether the schema may have an `fts5vocab` table. */
