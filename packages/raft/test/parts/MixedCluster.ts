@@ -35,6 +35,7 @@ export const mixed = (part: FakePart.Options = {}): NodeOf => (disk, options) =>
 export interface Options {
   readonly ids?: ReadonlyArray<string>
   readonly config?: Partial<RaftConfig.Options>
+  readonly network?: Parameters<typeof MemoryNetwork.make>[0]
   readonly node?: NodeOf
   readonly storage?: (storage: Storage["Service"]) => Storage["Service"]
 }
@@ -66,7 +67,7 @@ const handleOf = (id: string, disk: FakePart.FakeDisk, services: Context.Context
 
 export const make = Effect.fnUntraced(function*(options: Options = {}) {
   const { ids = ["n1", "n2", "n3"], storage = (each) => each } = options
-  const network = MemoryNetwork.make({ seed: 7 })
+  const network = MemoryNetwork.make({ seed: 7, ...options.network })
   const transport = Layer.succeed(Transport, Transport.of({ join: network.join }))
   const outer = yield* Effect.scope
   const disks = new Map(ids.map((id) => [id, { log: MemoryStorage.makeDisk(), part: new FakePart.FakeDisk() }]))

@@ -12,9 +12,9 @@ const { clearAlarms, eventually, run } = MixedCluster
 const node = MixedCluster.mixed({ isSampled: true })
 
 /** A cluster in which the voter `behind` is down, and will need a snapshot. */
-const withLaggingVoter = Effect.fnUntraced(function*(wrong?: "leader" | "other") {
-  const config = { entriesKept: 1, electionTimeout: 1000, heartbeatInterval: 250 }
-  const cluster = yield* MixedCluster.make({ config, node })
+const withLaggingVoter = Effect.fnUntraced(function*(wrong?: "leader" | "other", options: MixedCluster.Options = {}) {
+  const config = { entriesKept: 1, electionTimeout: 1000, heartbeatInterval: 250, ...options.config }
+  const cluster = yield* MixedCluster.make({ ...options, config, node })
   const roles = { leader: cluster.leader, behind: cluster.followers[0]!, other: cluster.followers[1]! }
   yield* cluster.stop(roles.behind.id)
   yield* Effect.andThen(run(Effect.forEach(["a", "b", "c"], roles.leader.words.propose)), TestClock.adjust(2500))
@@ -88,3 +88,30 @@ it.effect("clearing the alarm releases the snapshot to a voter that the quorum n
     yield* Effect.andThen(run(leader.words.propose("d")), TestClock.adjust(1000))
     assert.deepStrictEqual(behind.disk.content.items, ["a", "b", "c", "d"])
   })))
+
+it.effect.each([3000, 30_000])(
+  "a lagging voter that restarted %i ms ago does not raise a cleared tie again",
+  (uptime) =>
+    seeded(Effect.gen(function*() {
+      const { alarms, all, behind, leader, other, start, stop } = yield* withLaggingVoter("leader", {
+        network: { delay: [40, 40] },
+        config: { snapshotChunkBytes: 1024, maxChunksInFlight: 1 }
+      })
+      // The transfer of these words outlasts the interval between the voter's comparisons.
+      const words = ["d", "e", "f"].map((word) => word.repeat(60_000))
+      yield* Effect.andThen(start(behind.id), TestClock.adjust(12_000))
+      yield* Effect.andThen(run(other.raft.snapshot), stop(other.id))
+      yield* Effect.andThen(run(Effect.forEach(words, leader.words.propose)), TestClock.adjust(2500))
+      for (const { raft } of all()) yield* run(raft.snapshot)
+      yield* stop(behind.id)
+      yield* Effect.andThen(start(other.id), TestClock.adjust(uptime))
+      assert.include((yield* alarms).join(), "no majority agrees")
+
+      for (const { raft } of all()) yield* clearAlarms(raft)
+      yield* TestClock.adjust(30_000)
+      assert.isEmpty(yield* alarms)
+      yield* Effect.andThen(run(leader.words.propose("g")), TestClock.adjust(1000))
+      assert.deepStrictEqual(other.disk.content.items, leader.disk.content.items)
+    })),
+  60_000
+)

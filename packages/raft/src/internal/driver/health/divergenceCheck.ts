@@ -25,6 +25,7 @@ import type { EngineClock } from "../engineClock.ts"
 import type { ComparedMachines } from "../partSet.ts"
 import type { Alarms } from "./alarms.ts"
 import { CopyMarks, type Options as MarkOptions } from "./copyMarks.ts"
+import { advice, repairAdvice, tieAdvice } from "./divergenceAdvice.ts"
 import { type Message, messages } from "./hashMessages.ts"
 import { hashState, maxStepMillis, sleepFactor } from "./hashState.ts"
 import { type Hashes, type MachineDivergence as Divergence, MachineHashes, sole } from "./machineHashes.ts"
@@ -111,15 +112,6 @@ const soleMachine = (keep: NonNullable<Options["keep"]>, repairs: boolean): Comp
   canRepair: () => repairs
 })
 
-const advice = "Run the same version on all nodes, and make sure that handlers are deterministic. " +
-  "A node that still diverges after a restart needs an empty disk"
-
-const tieAdvice = "Run the same version on all nodes, and make sure that handlers are deterministic. " +
-  "Then transfer leadership to an up-to-date voter whose state is correct, " +
-  "replace each member that has a wrong state with a node that has a new ID, and clear the alarm"
-
-const repairAdvice = "A member that differs from the majority rebuilds its state by itself"
-
 /** A caller that waits until a quorum has this node's state at or after `index`. */
 interface Waiter {
   readonly index: Index
@@ -175,8 +167,10 @@ export class DivergenceCheck {
   private readonly marks: CopyMarks
   /** The last index at which this node has started to hash its state. */
   private lastHashed: Index = 0
-  /** The highest index at which any member has reported a hash. */
-  private lastReported: Index = 0
+  /** The highest index at which another member has requested or reported a hash. */
+  private lastHeard: Index = 0
+  /** The index of the latest tie whose alarm an operator has cleared. */
+  private clearedTieAt: Index = 0
   /** The last snapshot whose state has not been compared yet, and the deadline for that comparison. */
   private uncompared: { readonly index: Index; readonly until: number } | undefined
   /** The last snapshot index at which this node dropped its hash, and whether it must still recapture the state. */
@@ -366,8 +360,17 @@ export class DivergenceCheck {
     if (ownDivergence === undefined || alarms.has("state", ownDivergence.members.join(", "))) return Effect.void
     if (ownDivergence.majority !== undefined) return this.report(ownDivergence)
     this.ownDivergence = undefined
-    // A lagging node must not repeat an old comparison: the new alarm would withhold the snapshot that it needs.
-    return Effect.sync(() => this.send({ after: Math.max(this.lastApplied, this.lastReported) }))
+    this.clearedTieAt = this.ownDivergedAt
+    return Effect.sync(() => this.send({ after: this.lastApplied }))
+  }
+
+  /**
+   * Whether an operator has cleared this tie, and a later entry exists. Only a newer comparison may then raise the
+   * alarm again. A lagging voter repeats its old comparison, and the alarm would withhold the snapshot that it needs.
+   */
+  private isObsoleteTie({ after, majority }: Divergence): boolean {
+    const latest = Math.max(this.lastApplied, this.lastHeard, this.lastRequest.after)
+    return majority === undefined && after <= this.clearedTieAt && after < latest
   }
 
   /** Resumes the waiters whose state is agreed. Returns the milliseconds until the next urgent request. */
@@ -443,6 +446,13 @@ export class DivergenceCheck {
     }
   }
 
+  /** A member that repeats a disputed comparison must learn that later entries exist; see `isObsoleteTie`. */
+  private handlePeerRequest(after: Index, from: NodeId): void {
+    const { lastApplied, options: { notes }, ownDivergedAt } = this
+    if (after <= ownDivergedAt && after < lastApplied) notes.send(from, messages.write({ after: lastApplied }))
+    this.handleRequest(after)
+  }
+
   private hashStates({ after, states, worked }: Captured): Effect.Effect<void> {
     const { generation, options: { clock } } = this
     this.lastHashed = after
@@ -457,7 +467,6 @@ export class DivergenceCheck {
   private recordHash(id: NodeId, { after, hashes, took = 0 }: HashReport, copies: ReadonlyArray<string>): void {
     const now = this.options.clock.now()
     this.hashes.add(after, id, hashes, now, copies)
-    this.lastReported = Math.max(this.lastReported, after)
     this.chargeBudget(after, took, now)
   }
 
@@ -499,8 +508,9 @@ export class DivergenceCheck {
     if (Option.isNone(read) || !this.members.includes(from)) return
     const { after, copies = [], isCopy = false, isUrgent = false, parts, state, took = 0 } = read.value
     const original = state === undefined ? [] : [[this.machines?.original() ?? sole, state] as const]
+    this.lastHeard = Math.max(this.lastHeard, after)
     if (isUrgent) this.isUrgent = this.options.leaderLastIndex() !== undefined
-    else if (state === undefined && parts === undefined) this.handleRequest(after)
+    else if (state === undefined && parts === undefined) this.handlePeerRequest(after, from)
     else if (this.options.machines && parts) this.recordHash(from, { after, hashes: parts, took }, copies)
     else this.recordHash(from, { after, hashes: original, took }, isCopy ? original.map(([machine]) => machine) : [])
     this.wakeup.openUnsafe()
@@ -556,7 +566,7 @@ export class DivergenceCheck {
     const repairs = this.machines?.canRepair(machine) === true
     const line = `${message}. ${majority === undefined ? tieAdvice : repairs ? repairAdvice : advice}`
     if (majority !== undefined && members.includes(id)) onDiverged(line, majority, machine)
-    else if (after <= this.resolvedAt) return Effect.void
+    else if (after <= this.resolvedAt || this.isObsoleteTie(divergence)) return Effect.void
     if (members.some((member) => member !== id)) this.options.onPeerDiverged?.(machine)
     this.divergedAt = Math.max(this.divergedAt, after)
     if (members.includes(id)) {
