@@ -114,7 +114,11 @@ const unrecognizedNames = (insertTarget: string | undefined): string =>
     ? `${nameTag} ${cascades} AND child.name GLOB '*[${allCapitals()}]*' LIMIT 1`
     : `${nameTag} ${cascades} AND child.name GLOB '*[${capitalRanges}]*' LIMIT ${hasSideEffects([insertTarget])}`
 
-const endsDeferral = (sql: string): boolean => assignedTo("defer_foreign_keys", sql) === false
+/** SQLite truncates a number to one byte, so it may read a value above 255 as OFF. */
+const endsDeferral = (sql: string): boolean => {
+  const isDeferred = assignedTo("defer_foreign_keys", sql)
+  return isDeferred === false || isDeferred === true && Number(pragmaOf(tokensOf(sql))?.argument) > 255
+}
 
 const isRollback = (step: Step | undefined): boolean =>
   step !== undefined && kindOf(step.sql) === "savepoint" && tokensOf(step.sql)[0]?.word === "rollback" &&
