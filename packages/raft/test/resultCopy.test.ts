@@ -42,13 +42,22 @@ class Cached extends Schema.Class<Cached>("Cached")({ items }) {
     return this.#first
   }
 }
+class Nested extends Schema.Class<Nested>("Nested")({ items }) {
+  readonly actions = { first: () => this.items[0] }
+  first() {
+    return this.actions.first()
+  }
+}
 class Formatted extends Arrow {
   readonly pattern = "0.##"
 }
 
-it.each([Arrow, Indexed, Cached, Formatted])("the derived properties of a copy refer to the copy: %#", (Type) => {
-  const original = new Type({ items: [{ count: 0 }] })
-  const copy = Object(copyOf(original))
-  copy.first().count++
-  assert.deepStrictEqual([original.items, copy.items], [[{ count: 0 }], [{ count: 1 }]])
-})
+it.each([Arrow, Indexed, Cached, Nested, Formatted])(
+  "the derived properties of a copy refer to the copy: %#",
+  (Type) => {
+    const original = new Type({ items: [{ count: 0 }] })
+    const copy = Object(copyOf(original))
+    copy.first().count++
+    assert.deepStrictEqual([original.items, copy.items], [[{ count: 0 }], [{ count: 1 }]])
+  }
+)

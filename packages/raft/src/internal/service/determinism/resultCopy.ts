@@ -81,6 +81,13 @@ export const extendsBuiltIn = (value: object): boolean => {
 
 const builtIns = [Array, Map, Set, Date]
 
+/** The second argument of a constructor. A subclass that expects another argument may store this one as a property. */
+const withoutChecks = Object.freeze({ disableChecks: true })
+
+/** False for primitives. */
+const hasSamePrototype = (one: unknown, other: unknown): boolean =>
+  Object(one) === one && Object(other) === other && Object.getPrototypeOf(one) === Object.getPrototypeOf(other)
+
 /** Gives `instance` the properties of `value` that are not among its `fields`. Returns whether that was possible. */
 const copyExtras = (value: object, instance: object, fields: object, depth: number, pass: Pass): boolean => {
   const names = Reflect.ownKeys(value)
@@ -88,9 +95,9 @@ const copyExtras = (value: object, instance: object, fields: object, depth: numb
     if (Object.hasOwn(fields, name)) return true
     const property = Reflect.getOwnPropertyDescriptor(value, name) ?? {}
     if (!("value" in property)) return false
-    // An arrow function is bound to its instance, so the copy keeps the function that its constructor created.
+    // Keep what the constructor has created, because the original's function or object may refer to the original.
     const created: unknown = Reflect.getOwnPropertyDescriptor(instance, name)?.value
-    if (typeof property.value === "function" && typeof created === "function") return true
+    if (created !== withoutChecks && hasSamePrototype(created, property.value)) return true
     pass.isAborted ||= isObject(property.value)
     return Reflect.defineProperty(instance, name, { ...property, value: copyAt(property.value, depth, pass) })
   }) && Reflect.ownKeys(instance).length === names.length
@@ -122,7 +129,7 @@ const copyObject = (value: object, depth: number, pass: Pass): unknown => {
     const decoded = decode?.(fields)
     const instance: object = isObject(decoded) && Object.getPrototypeOf(decoded) === prototype
       ? decoded
-      : Reflect.construct(value.constructor, [fields, { disableChecks: true }])
+      : Reflect.construct(value.constructor, [fields, withoutChecks])
     // The constructor parses the fields again, and a union in them would select its first matching member.
     const hasFields = entries.every(([name, field]) => Reflect.set(instance, name, field))
     return hasFields && Object.getPrototypeOf(instance) === prototype &&
