@@ -43,7 +43,8 @@ export const assertContents = Effect.fnUntraced(function*({ loaded: { log }, rea
 
 /** Modifies the database with SQL, as an operator could while no node is running. */
 export const change = (file: string, sql: string): void => {
-  const database = new DatabaseSync(file)
+  // An open storage may briefly hold a lock.
+  const database = new DatabaseSync(file, { timeout: 10_000 })
   database.exec(sql)
   database.close()
 }
