@@ -1,7 +1,7 @@
 /** A file that has lost its end is detected, and a file that SQLite itself has resized is accepted. */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { statSync, truncateSync } from "node:fs"
+import { existsSync, statSync, truncateSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { FileStore } from "../../src/internal/database/fileStore.ts"
@@ -72,6 +72,12 @@ it.effect("a shutdown leaves a truncation for the next start to find", () =>
     one.database.close()
     using connection = new DatabaseSync(file, { readOnly: true })
     assert.match(String(findTruncation(connection)), /truncated/)
+  }))
+
+it.effect("a shutdown sets the database aside if its WAL is truncated", () =>
+  Effect.map(truncated("-wal"), ({ file, one }) => {
+    one.database.close()
+    assert.deepStrictEqual([existsSync(file), existsSync(`${file}-raft-orphaned-1`)], [false, true])
   }))
 
 it.effect.each(modes)(

@@ -281,6 +281,7 @@ export class Database {
 
   /** Runs a command and rolls it back. Returns the SQL strings that need no further trial. */
   trial(command: Pick<Command, "ignoresForeignKeys" | "steps">): ReadonlyArray<string> | Denied {
+    this.#recordWalTruncation()
     return runTrial(this.#executor, this.#database, command)
   }
 
@@ -302,6 +303,7 @@ export class Database {
 
   /** Speculatively executes commands that are being replicated. Returns undefined if their outcome is uncertain. */
   speculate(packed: PackedCommands): Speculation | undefined {
+    this.#recordWalTruncation()
     const commands: Array<EncodedCommand> = []
     for (const bytes of unpack(packed)) {
       const command = decodeCommand(bytes)
@@ -336,6 +338,7 @@ export class Database {
     request: Request,
     finished: ReadonlyArray<number> = []
   ): ExecuteResult {
+    this.#recordWalTruncation()
     for (const each of finished) this.#transactions.delete(each)
     const transaction = this.#transactionOf(id, state)
     try {
@@ -350,6 +353,7 @@ export class Database {
 
   /** Validates a transaction. On a conflict, returns the statement whose result changed. */
   check(id: number, state: TransactionState | undefined): { readonly conflict: string } | undefined {
+    this.#recordWalTruncation()
     try {
       this.#executor.resume(this.#transactionOf(id, state))
       return undefined
@@ -466,6 +470,8 @@ export class Database {
 
   close(): void {
     this.#replacement?.discard()
+    // The next start would recover the WAL's prefix over newer pages, and then apply some entries twice.
+    if (this.#opened !== undefined && this.#store.isWalTruncated?.() === true) this.discardDamaged("replaced", 0)
     if (this.#opened !== undefined && this.#store.mayBeTruncated?.() === true) this.#preventFinalCheckpoint()
     this.#closeDatabase()
     this.#store.close()
@@ -480,6 +486,11 @@ export class Database {
     } catch {
       // The file is unreadable, which the next start also detects.
     }
+  }
+
+  /** Records a truncation for the next `apply` to report, before uncommitted pages can fill the gap in the WAL. */
+  #recordWalTruncation(): void {
+    if (this.#opened !== undefined) this.#store.isWalTruncated?.()
   }
 
   #open(): { readonly database: DatabaseSync; readonly executor: Executor } {

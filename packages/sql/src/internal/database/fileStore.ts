@@ -139,6 +139,10 @@ export class FileStore implements Store {
     return this.#guard?.mayBeTruncated() === true
   }
 
+  isWalTruncated(): boolean {
+    return this.#guard?.isWalTruncated() === true
+  }
+
   pollWrites(): boolean {
     return this.#detector?.poll() === true
   }

@@ -30,6 +30,8 @@ export interface Store {
   readonly assertInPlace: () => void
   /** A cheap test for whether `assertInPlace` may find a truncated file. */
   readonly mayBeTruncated?: () => boolean
+  /** Whether the WAL has lost frames. Once this returns true, `assertInPlace` throws. */
+  readonly isWalTruncated?: () => boolean
   /** Whether another connection has committed since the last call. Absent if no other connection can exist. */
   readonly pollWrites?: () => boolean
   /** The stamp of the files at the last `open` or `assertInPlace`. Undefined if there are no files. */

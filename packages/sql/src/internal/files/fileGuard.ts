@@ -118,7 +118,7 @@ export class FileGuard {
 
   /** Throws `FileReplaced` unless the files are as this connection has left them. */
   check(): void {
-    if (this.#isWalTruncated()) throw this.#error("lost frames, because its -wal file was truncated")
+    if (this.isWalTruncated()) throw this.#error("lost frames, because its -wal file was truncated")
     const stamp = stampOf(this.#file)
     if (isSame(stamp, this.stamp)) return
     if (stamp.identity !== this.stamp.identity) throw this.#error("or its -wal or -shm file was deleted or replaced")
@@ -137,7 +137,7 @@ export class FileGuard {
 
   /** Whether the main file has shrunk since the last `check`, or the WAL has lost frames. Cheaper than `check`. */
   mayBeTruncated(): boolean {
-    return fstatSync(this.#descriptor).size < this.stamp.size || this.#isWalTruncated()
+    return fstatSync(this.#descriptor).size < this.stamp.size || this.isWalTruncated()
   }
 
   /** Call it only once the database is closed: closing a descriptor releases SQLite's locks. */
@@ -147,7 +147,7 @@ export class FileGuard {
     closeSync(this.#walIndex)
   }
 
-  #isWalTruncated(): boolean {
+  isWalTruncated(): boolean {
     const isShort = () => {
       readSync(this.#walIndex, this.#walIndexHeader, { position: 0 })
       // `mxFrame` in https://sqlite.org/walformat.html.
