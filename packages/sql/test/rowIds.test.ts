@@ -213,6 +213,15 @@ it.each([
   assert.include(JSON.stringify(one.database.checkVirtualTables(command(request(sql)))), "maximum row id")
 })
 
+it("an in-memory database finds the random row ID of a Geopoly update", () => {
+  const one = new OneDatabase(undefined, 2)
+  const shape = "'[[0,0],[1,0],[1,1],[0,0]]'"
+  one.run("CREATE VIRTUAL TABLE p USING geopoly ()")
+  for (const id of [1, largestRowId]) one.run(`INSERT INTO p (rowid, _shape) VALUES (${id}, ${shape})`)
+  const update = command(request(`UPDATE p SET rowid = NULL, _shape = ${shape} WHERE rowid = 1`))
+  assert.include(JSON.stringify(one.database.checkVirtualTables(update) ?? ""), "maximum row id")
+})
+
 it("the usual triggers of a full-text index need no probe", () => {
   const one = new OneDatabase(undefined, 2)
   one.run(...largeTable, "CREATE VIRTUAL TABLE v USING fts5 (n)")

@@ -295,8 +295,9 @@ export class Database {
     )
     // The loaded transaction may have dropped a table.
     if (this.#executor.connection.hasChangedPlans) this.#executor.rollBack()
-    const usesRTree = this.#executor.connection.schema.usesModule("rtree") ||
-      command.steps.some(({ sql }) => /rtree/i.test(sql))
+    const { schema } = this.#executor.connection
+    const usesRTree = schema.usesModule("rtree") || schema.usesModule("geopoly") ||
+      command.steps.some(({ sql }) => /rtree|geopoly/i.test(sql))
     const result = needsTrial || usesRTree ? this.trial(command) : []
     return "rejection" in result ? result : undefined
   }

@@ -77,7 +77,7 @@ export class SchemaCache {
   }
 
   /** Whether the schema may have a virtual table whose module name contains `name`. */
-  usesModule(name: "fts" | "rtree"): boolean {
+  usesModule(name: "fts" | "geopoly" | "rtree"): boolean {
     const query = "SELECT 1 FROM sqlite_schema WHERE type = 'table' AND rootpage = 0 AND sql LIKE ?"
     const isUsed = this.#modules.get(name) ?? this.#internal.rows(query, `%${name}%`).length > 0
     this.#modules.set(name, isUsed)
