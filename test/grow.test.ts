@@ -6,35 +6,33 @@ import * as Workload from "./Workload.ts"
 
 const ids = ["n1", "n2", "n3", "n4", "n5", "n6", "n7", "n8"]
 
-const retrySchedule = Schedule.upTo(Schedule.spaced("50 millis"), { duration: "30 seconds" })
+/** Retries `attempt` for 30 seconds. A failure includes the leader's explanation and the output of all nodes. */
+const eventually = <E>(cluster: KvCluster, goal: string, attempt: Effect.Effect<unknown, E>) =>
+  attempt.pipe(
+    Effect.retry(Schedule.upTo(Schedule.spaced("50 millis"), { duration: "30 seconds" })),
+    Effect.catch(Effect.fnUntraced(function*(cause) {
+      const { body } = yield* cluster.atLeader("/admin/explain", "GET")
+      return yield* Effect.die(new Error(`expected ${goal}\n${body}\n${cluster.stderr.join("")}`, { cause }))
+    }))
+  )
 
 /** Starts a node and makes it a voter. */
 const add = Effect.fnUntraced(function*(cluster: KvCluster, id: string) {
   yield* cluster.start(id)
-  const { raft: address } = cluster.nodeOf(id)
-  // A request without a response may have succeeded, so check the membership before each retry.
-  yield* Effect.retry(
-    Effect.gen(function*() {
-      if ((yield* membersOf(cluster)).includes(id)) return
-      const { http } = yield* cluster.leader
-      const body = JSON.stringify({ id, address, role: "voter" })
-      yield* cluster.request(http, "/admin/members", { method: "POST", body })
-    }),
-    retrySchedule
+  const body = JSON.stringify({ id, address: cluster.nodeOf(id).raft, role: "voter" })
+  // The change is idempotent. Status 409 means that the previous change or an election is still in progress.
+  const request = cluster.leader.pipe(
+    Effect.flatMap(({ http }) => cluster.request(http, "/admin/members", { method: "POST", body })),
+    Effect.filterOrFail(({ status }) => status === 200, (response) => response)
   )
-  yield* Effect.retry(
-    Effect.flatMap(voters(cluster), (all) => all.includes(id) ? Effect.void : Effect.fail("not yet")),
-    retrySchedule
-  )
+  yield* eventually(cluster, `${id} to be added`, request)
+  yield* eventually(cluster, `${id} to vote`, Effect.filterOrFail(voters(cluster), (all) => all.includes(id)))
 })
 
 /** Removes a node, whatever its role, and stops it. */
 const remove = Effect.fnUntraced(function*(cluster: KvCluster, id: string) {
   yield* cluster.atLeader(`/admin/members/${id}`, "DELETE")
-  yield* Effect.retry(
-    Effect.flatMap(membersOf(cluster), (all) => all.includes(id) ? Effect.fail("not yet") : Effect.void),
-    retrySchedule
-  )
+  yield* eventually(cluster, `${id} to leave`, Effect.filterOrFail(membersOf(cluster), (all) => !all.includes(id)))
   yield* cluster.stop(id, "SIGTERM")
 })
 
