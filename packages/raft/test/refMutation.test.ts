@@ -1,7 +1,7 @@
 /** Tests that an update is written if its function mutates the value in place. */
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, it } from "@effect/vitest"
-import { Effect, Equal, Hash, HashMap, Schema } from "effect"
+import { DateTime, Effect, Equal, Hash, HashMap, Pipeable, Schema, SchemaTransformation } from "effect"
 import { ReplicatedRef } from "effect-raft"
 
 class User extends Schema.Class<User>("User")({ id: Schema.Int, name: Schema.mutableKey(Schema.String) }) {
@@ -44,4 +44,51 @@ check(
   Schema.URLSearchParams,
   () => new URLSearchParams(),
   (query) => query.set("a", "b")
+)
+
+const checkUnchanged = <A>(name: string, schema: Schema.Codec<A, unknown>, initial: A, use: (value: A) => unknown) =>
+  it.effect(name, () => {
+    class Value extends ReplicatedRef.Service<Value>()("app/Value", { schema, initial }) {}
+    const encode = Schema.encodeSync(Schema.toCodecJson(schema))
+    const before = encode(initial)
+    return TestCluster.scenario(Value.layer, (cluster) =>
+      cluster.leader.run(Effect.gen(function*() {
+        const ref = yield* Value
+        yield* Effect.exit(ReplicatedRef.update<A>(ref, (value) => (use(value), value)))
+        const { value, write } = yield* ref.Read({ ticket: "" })
+        assert.deepStrictEqual([encode(value), write], [before, ""])
+      })))
+  })
+
+checkUnchanged("filling a cache writes nothing", Schema.DateTimeUtc, DateTime.makeUnsafe(0), DateTime.toPartsUtc)
+checkUnchanged("reading private fields writes nothing", Schema.URLSearchParams, new URLSearchParams("a=b"), String)
+checkUnchanged(
+  "a function that mutates and then throws changes nothing",
+  Schema.HashMap(Schema.Int, User),
+  HashMap.make([1, user()]),
+  (users) => {
+    HashMap.forEach(users, rename)
+    throw new Error("too late")
+  }
+)
+
+class Counter extends Pipeable.Class {
+  #count = 0
+  add(amount: number) {
+    this.#count += amount
+    return this
+  }
+  get count() {
+    return this.#count
+  }
+}
+const fromCount = SchemaTransformation.transform({
+  decode: (count: number) => new Counter().add(count),
+  encode: ({ count }) => count
+})
+check(
+  "a private field of a pipeable class",
+  Schema.Int.pipe(Schema.decodeTo(Schema.instanceOf(Counter), fromCount)),
+  () => new Counter(),
+  (counter) => counter.add(1)
 )

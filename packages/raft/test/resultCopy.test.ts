@@ -1,5 +1,7 @@
+import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, it } from "@effect/vitest"
-import { Schema } from "effect"
+import { Effect, Schema } from "effect"
+import { ReplicatedRef } from "effect-raft"
 import { copyOf } from "../src/internal/service/determinism/resultCopy.ts"
 
 it("copies a cyclic result without unrolling the cycle", () => {
@@ -52,12 +54,23 @@ class Formatted extends Arrow {
   readonly pattern = "0.##"
 }
 
-it.each([Arrow, Indexed, Cached, Nested, Formatted])(
-  "the derived properties of a copy refer to the copy: %#",
-  (Type) => {
-    const original = new Type({ items: [{ count: 0 }] })
-    const copy = Object(copyOf(original))
-    copy.first().count++
-    assert.deepStrictEqual([original.items, copy.items], [[{ count: 0 }], [{ count: 1 }]])
-  }
-)
+const types = [Arrow, Indexed, Cached, Nested, Formatted]
+
+it.each(types)("shares an instance that has more than its declared fields: %#", (Type) => {
+  const original = new Type({ items: [{ count: 0 }] })
+  assert.strictEqual(copyOf(original), original)
+})
+
+it.effect.each(types)("an update through a derived property changes the state only by its write: %#", (Type) => {
+  const schema: Schema.Codec<unknown, unknown> = Type
+  const initial = new Type({ items: [{ count: 0 }] })
+  class Value extends ReplicatedRef.Service<Value>()("app/Value", { schema, initial }) {}
+  return TestCluster.scenario(Value.layer, (cluster) =>
+    cluster.leader.run(Effect.gen(function*() {
+      const ref = yield* Value
+      const before = yield* ReplicatedRef.get(ref)
+      yield* ReplicatedRef.update<unknown>(ref, (value) => (Object(value).first().count++, value))
+      const after = yield* ReplicatedRef.get(ref)
+      assert.deepStrictEqual([Object(before).items, Object(after).items], [[{ count: 0 }], [{ count: 1 }]])
+    })))
+})

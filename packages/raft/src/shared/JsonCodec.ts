@@ -4,7 +4,9 @@
  * @since 0.1.0
  */
 import type * as Schema from "effect/Schema"
+import type * as SchemaAST from "effect/SchemaAST"
 import { toSchema } from "../internal/service/codec/losslessCodec.ts"
+import { partsOf } from "../internal/service/codec/schema/schemaAst.ts"
 
 /**
  * Like `Schema.toCodecJson`, but fails if it would drop a field that is declared by a matching member of a union.
@@ -13,3 +15,15 @@ import { toSchema } from "../internal/service/codec/losslessCodec.ts"
  * @since 0.1.0
  */
 export const lossless = <A>(schema: Schema.Codec<A, unknown>): Schema.Codec<A, unknown> => toSchema(schema)
+
+/**
+ * Returns a schema, its descendants, and the schemas that their transformations encode to.
+ *
+ * @category getters
+ * @since 0.1.0
+ */
+export const schemasIn = (root: SchemaAST.AST): ReadonlySet<SchemaAST.AST> => {
+  const all = new Set([root])
+  for (const ast of all) for (const part of [...partsOf(ast), ...ast.encoding?.map(({ to }) => to) ?? []]) all.add(part)
+  return all
+}

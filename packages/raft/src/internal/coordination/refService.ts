@@ -11,8 +11,8 @@ import * as Turns from "../../shared/Turns.ts"
 import * as PayloadCodecs from "../remote/protocol/payloadCodecs.ts"
 import * as ClientStreams from "../service/watch/clientStreams.ts"
 import { releaseBestEffort } from "./bestEffortRelease.ts"
-import { trackMutation } from "./mutationCheck.ts"
 import * as RefState from "./refState.ts"
+import { workingCopyOf } from "./workingCopy.ts"
 
 type RequestError = Replicated.RequestError
 
@@ -149,10 +149,10 @@ export const modify = <A, B, E, R>(
         if (isTurn) {
           if (computed?.after !== write) {
             // The function may mutate its argument and return it.
-            const mayBeMutated = trackMutation(value)
-            const run = Effect.suspend(() => compute(value))
+            const copy = workingCopyOf(ref, value)
+            const run = Effect.suspend(() => compute(copy.value))
             const [reply, next] = yield* isQueued && !isSlow ? Effect.raceFirst(run, keepAlive(ref, name)) : run
-            if (Object.is(next, value) && !mayBeMutated()) return reply
+            if (Object.is(next, copy.value) && !copy.isMutated()) return reply
             computed = { after: write, reply, next }
           }
           if (yield* ref.Write({ name, after: write, value: computed.next })) {

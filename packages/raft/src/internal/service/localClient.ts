@@ -12,6 +12,7 @@ import * as CallSpans from "../observability/tracing/callSpans.ts"
 import type { Codecs } from "./codec/codecs.ts"
 import { isObject } from "./codec/schema/shape.ts"
 import { copyOf } from "./determinism/resultCopy.ts"
+import { clients, type Described } from "./registry.ts"
 import { isWithoutEffect, replyOf } from "./stateMachine.ts"
 import type { Change } from "./watch/changeStream.ts"
 
@@ -30,24 +31,20 @@ interface Node<Options> {
   readonly read: (query: unknown, options?: Options) => Effect.Effect<unknown, RequestError>
 }
 
-interface Definition {
-  readonly commands: Readonly<Record<string, { readonly error?: unknown }>>
-  readonly queries: Readonly<Record<string, unknown>>
-}
-
 type Operate<Options> = (payload?: unknown, options?: Options) => Effect.Effect<unknown, unknown>
 
 /**
  * Returns one function per command and query. `prefix` precedes their names in the log. `callOf` describes their spans.
  */
 export const make = <Options>(
-  { commands, queries }: Definition,
+  described: Described,
   codecs: Codecs,
   node: Node<Options>,
   prefix: string,
   callOf: (tag: string) => CallSpans.Call
 ): Readonly<Record<string, Operate<Options>>> => {
-  const client: Record<string, Operate<Options>> = {}
+  const { commands, queries } = described
+  const client = clients.attach<Record<string, Operate<Options>>>({}, described)
   for (const [tag, { error }] of Object.entries(commands)) {
     const name = prefix + tag
     const encode = (payload: unknown) => codecs.encodeCommand(name, payload)

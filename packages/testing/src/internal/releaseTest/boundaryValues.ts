@@ -1,4 +1,5 @@
 /** Generates payloads at the boundaries of a schema's checks, which random payloads rarely reach. */
+import { schemasIn } from "effect-raft/shared/JsonCodec"
 import type * as SchemaAST from "effect/SchemaAST"
 import { replaceLeaves } from "./jsonVariants.ts"
 
@@ -14,14 +15,6 @@ const [maxCharacters, maxElements] = [2 ** 20, 10_000]
 /** How many samples are varied at each position of a payload. */
 const samplesPerPath = 3
 
-const childrenOf = (ast: SchemaAST.AST): ReadonlyArray<SchemaAST.AST> => {
-  if (ast._tag === "Objects") return [...ast.propertySignatures, ...ast.indexSignatures].map(({ type }) => type)
-  if (ast._tag === "Arrays") return [...ast.elements, ...ast.rest]
-  if (ast._tag === "Union") return ast.types
-  if (ast._tag === "Suspend") return [ast.thunk()]
-  return ast._tag === "Declaration" ? ast.typeParameters : []
-}
-
 /** Reads the limits of Effect's built-in checks, from all parts of a schema. */
 const boundariesOf = (root: SchemaAST.AST): Boundaries => {
   const found: Boundaries = { numbers: new Set(), lengths: new Set() }
@@ -33,11 +26,7 @@ const boundariesOf = (root: SchemaAST.AST): Boundaries => {
       if (typeof limit === "number") target.add(limit - 1).add(limit).add(limit + 1)
     }
   }
-  const all = new Set([root])
-  for (const ast of all) {
-    ast.checks?.forEach(read)
-    for (const child of [...childrenOf(ast), ...ast.encoding?.map(({ to }) => to) ?? []]) all.add(child)
-  }
+  for (const ast of schemasIn(root)) ast.checks?.forEach(read)
   return found
 }
 

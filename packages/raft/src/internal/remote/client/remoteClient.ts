@@ -4,7 +4,7 @@ import type { Scope } from "effect/Scope"
 import * as Millis from "../../../shared/Millis.ts"
 import * as CallSpans from "../../observability/tracing/callSpans.ts"
 import * as Attachment from "../../primitives/attachment.ts"
-import type { Described } from "../../service/registry.ts"
+import { clients, type Described } from "../../service/registry.ts"
 import * as ClientStreams from "../../service/watch/clientStreams.ts"
 import type { Watched } from "../../service/watch/watchStream.ts"
 import * as Operations from "../protocol/payloadCodecs.ts"
@@ -55,7 +55,7 @@ export const make = Effect.fnUntraced(function*(endpoints: Failover.Endpoints, r
 
   const ofService = (described: Described): Readonly<Record<string, Operate>> => {
     const { commands, queries } = Operations.of(described)
-    const client: Record<string, Operate> = {}
+    const client = clients.attach<Record<string, Operate>>({}, described)
     const callOf = CallSpans.ofService(described.id, "client", {})
     for (const [tag, operation] of commands) {
       const call = callOf(tag)

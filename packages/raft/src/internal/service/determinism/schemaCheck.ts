@@ -7,6 +7,7 @@
  */
 import * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
+import { partsOf } from "../codec/schema/schemaAst.ts"
 import * as RoundTripCheck from "./roundTripCheck.ts"
 
 /** Throws an error that names the first field whose values do not all round-trip through a snapshot. */
@@ -31,32 +32,12 @@ const find = (ast: SchemaAST.AST, path: string, seen: Set<SchemaAST.AST>): Probl
     const what = tryMembers(ast)
     if (what !== undefined) return { path, what }
   }
-  for (const [name, part] of partsOf(ast)) {
+  for (const [index, part] of partsOf(ast).entries()) {
+    const name = ast._tag === "Objects" ? String(ast.propertySignatures[index]?.name ?? "") : ""
     const found = find(part, path === "" || name === "" ? path + name : `${path}.${name}`, seen)
     if (found !== undefined) return found
   }
   return undefined
-}
-
-const partsOf = (ast: SchemaAST.AST): ReadonlyArray<readonly [name: string, part: SchemaAST.AST]> => {
-  const unnamed = (parts: ReadonlyArray<SchemaAST.AST>) => parts.map((part) => ["", part] as const)
-  switch (ast._tag) {
-    case "Objects":
-      return [
-        ...ast.propertySignatures.map(({ name, type }) => [String(name), type] as const),
-        ...unnamed(ast.indexSignatures.map(({ type }) => type))
-      ]
-    case "Arrays":
-      return unnamed([...ast.elements, ...ast.rest])
-    case "Union":
-      return unnamed(ast.types)
-    case "Declaration":
-      return unnamed(ast.typeParameters)
-    case "Suspend":
-      return unnamed([ast.thunk()])
-    default:
-      return []
-  }
 }
 
 const tryMembers = (union: SchemaAST.Union): string | undefined => {

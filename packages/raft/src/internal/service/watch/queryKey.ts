@@ -5,11 +5,8 @@
 import * as BigDecimal from "effect/BigDecimal"
 import * as DateTime from "effect/DateTime"
 import * as Duration from "effect/Duration"
-import * as Option from "effect/Option"
-import * as Schema from "effect/Schema"
-import { hasPrivateFields } from "../codec/privateFields.ts"
+import { isPlainValue, isUrl } from "../codec/plainData.ts"
 import { isObject } from "../codec/schema/shape.ts"
-import { extendsBuiltIn } from "../determinism/resultCopy.ts"
 import type { QueryRequest } from "../localQueries.ts"
 
 /** The maximum number of values in a payload with a shared key. The limit also ends the traversal of a cycle. */
@@ -26,13 +23,12 @@ const idOf = (value: object): number => {
 }
 
 /** The content of an object, in order. Undefined if the object may have hidden content. */
-const partsOf = (value: object, prototype: object | null): ReadonlyArray<unknown> | undefined => {
-  if (hasPrivateFields(value) || extendsBuiltIn(value)) return undefined
-  if (Array.isArray(value)) return value
-  if (value instanceof Map || value instanceof Set || value instanceof Uint8Array) return [...value]
-  if (value instanceof Date) return [value.getTime()]
-  if (prototype === Object.prototype || Option.isOption(value) || Schema.isSchema(value.constructor)) {
-    return Reflect.ownKeys(value).flatMap((name) => [name, Reflect.get(value, name)])
+const partsOf = (value: object): ReadonlyArray<unknown> | undefined => {
+  if (isPlainValue(value)) {
+    if (Array.isArray(value)) return value
+    if (value instanceof Map || value instanceof Set || value instanceof Uint8Array) return [...value]
+    if (value instanceof Date) return [value.getTime()]
+    return isUrl(value) ? [String(value)] : Reflect.ownKeys(value).flatMap((name) => [name, Reflect.get(value, name)])
   }
   // The remaining properties of these types are derived from the listed ones.
   if (DateTime.isDateTime(value)) return [value.epochMilliseconds, DateTime.isZoned(value) ? value.zone : undefined]
@@ -49,7 +45,7 @@ const serialize = ({ payload, tag }: QueryRequest): string | undefined => {
     if (typeof value === "symbol" || typeof value === "function") return undefined
     if (isObject(value)) {
       const prototype = Reflect.getPrototypeOf(value)
-      const parts = partsOf(value, prototype)
+      const parts = partsOf(value)
       if (prototype === null || parts === undefined || values.length + parts.length > maxValues) return undefined
       words.push(`${idOf(prototype)}:${parts.length}`)
       values.push(...parts)

@@ -1,0 +1,54 @@
+/**
+ * The value that a ref's update function receives, and may mutate. The value is copied through its snapshot codec, so
+ * the copy shares no object with the node's state. A mutation counts only if it changes the encoded value.
+ */
+import * as Json from "../../shared/Json.ts"
+import { isObject } from "../service/codec/schema/shape.ts"
+import * as StrictJson from "../service/codec/strictJson.ts"
+import type { Codec } from "../service/codec/uncheckedCodec.ts"
+import * as Registry from "../service/registry.ts"
+import * as PartCodec from "../service/snapshot/partCodec.ts"
+import { keyOf } from "../service/watch/queryKey.ts"
+
+interface WorkingCopy<A> {
+  readonly value: A
+  readonly isMutated: () => boolean
+}
+
+const codecs = new WeakMap<object, Codec>()
+
+const codecOf = (ref: object): Codec | undefined => {
+  const ast = Registry.clients.find(ref)?.queries["Get"]?.success.ast
+  if (ast !== undefined && !codecs.has(ast)) codecs.set(ast, PartCodec.make(ast, "checked"))
+  return ast && codecs.get(ast)
+}
+
+const tracked = <A>(value: A, serialize: (value: A) => string, before = serialize(value)): WorkingCopy<A> => ({
+  value,
+  isMutated: () => {
+    try {
+      return serialize(value) !== before
+    } catch {
+      // The write reports why the value cannot be encoded.
+      return true
+    }
+  }
+})
+
+/** Uses the value itself if the ref is a mock, or if the value does not round-trip, as an initial value may not. */
+export const workingCopyOf = <A>(ref: object, value: A): WorkingCopy<A> => {
+  if (!isObject(value)) return { value, isMutated: () => false }
+  const codec = codecOf(ref)
+  try {
+    if (codec !== undefined) {
+      const serialize = (each: A) => StrictJson.write(codec.encode(each))
+      const text = serialize(value)
+      // The cast is safe because the codec is derived from the schema of `A`.
+      const copy = codec.decode(Json.parse(text)) as A
+      return tracked(serialize(copy) === text ? copy : value, serialize, text)
+    }
+  } catch {
+    // An update must be able to replace a value that cannot be encoded.
+  }
+  return tracked(value, (payload) => keyOf({ tag: "", payload }))
+}
