@@ -9,6 +9,7 @@ import type { Event } from "../commands/changes/changeBuffer.ts"
 import type { Resume } from "../driver/requests/pendingRequests.ts"
 import type { RequestError } from "../driver/requests/requestErrors.ts"
 import * as CallSpans from "../observability/tracing/callSpans.ts"
+import { withChangeWarning } from "./codec/changedPayloads.ts"
 import type { Codecs } from "./codec/codecs.ts"
 import { isObject } from "./codec/schema/shape.ts"
 import { copyOf } from "./determinism/resultCopy.ts"
@@ -45,10 +46,11 @@ export const make = <Options>(
 ): Readonly<Record<string, Operate<Options>>> => {
   const { commands, queries } = described
   const client = clients.attach<Record<string, Operate<Options>>>({}, described)
-  for (const [tag, { error }] of Object.entries(commands)) {
+  for (const [tag, { error, payload: schema }] of Object.entries(commands)) {
     const name = prefix + tag
     const encode = (payload: unknown) => codecs.encodeCommand(name, payload)
-    client[tag] = commandOf(node.propose, callOf(tag), encode, error !== undefined)
+    const send = commandOf(node.propose, callOf(tag), encode, error !== undefined)
+    client[tag] = withChangeWarning(`${described.id}.${tag}`, schema, send)
   }
   for (const tag of Object.keys(queries)) {
     const call = callOf(tag)

@@ -4,6 +4,7 @@ import type { Scope } from "effect/Scope"
 import * as Millis from "../../../shared/Millis.ts"
 import * as CallSpans from "../../observability/tracing/callSpans.ts"
 import * as Attachment from "../../primitives/attachment.ts"
+import { withChangeWarning } from "../../service/codec/changedPayloads.ts"
 import { clients, type Described } from "../../service/registry.ts"
 import * as ClientStreams from "../../service/watch/clientStreams.ts"
 import type { Watched } from "../../service/watch/watchStream.ts"
@@ -60,11 +61,13 @@ export const make = Effect.fnUntraced(function*(endpoints: Failover.Endpoints, r
     for (const [tag, operation] of commands) {
       const call = callOf(tag)
       const read = ReplyDecoder.decoder(operation)
-      client[tag] = (payload = {}) =>
+      const send: Operate = (payload = {}) =>
         CallSpans.callback(
           call,
           (resume) => command([described.id, tag, operation.payload.encode(payload)], resume, read)
         )
+      const schema = described.commands[tag]?.payload
+      client[tag] = schema === undefined ? send : withChangeWarning(`${described.id}.${tag}`, schema, send)
     }
     const requestOf = ({ options = {}, payload = {}, tag }: Watched) => {
       const [{ consistency }, maxAge] = [options, Millis.ofMaxAge(options.maxAge)]

@@ -8,8 +8,7 @@
  * would make this node diverge, so decoding throws `Unsupported` and the node stops applying entries. Bytes that no
  * version could have written cause an ordinary error.
  */
-import * as Schema from "effect/Schema"
-import type * as SchemaAST from "effect/SchemaAST"
+import type * as Schema from "effect/Schema"
 import * as Json from "../../../shared/Json.ts"
 import * as Text from "../../../shared/Text.ts"
 import { lineOf } from "../../primitives/defects.ts"
@@ -26,69 +25,10 @@ import { isMisjudged, isTooDeep, tooDeep } from "./depthLimit.ts"
 import * as FastCommandCodec from "./fastCommandCodec.ts"
 import * as LosslessCodec from "./losslessCodec.ts"
 import * as PayloadEncoder from "./payloadEncoder.ts"
-import { idOf, isTrusted, isUnbounded, isUserDeclared, partsOf, some, structOf } from "./schema/schemaAst.ts"
+import { fingerprint } from "./schema/fingerprint.ts"
+import { isTrusted, isUnbounded, some, structOf } from "./schema/schemaAst.ts"
 import { hasEncodedTag } from "./schema/shape.ts"
 import * as StrictDecoder from "./strictDecoder.ts"
-
-// Schema fingerprints. Members compare their states only if their fingerprints match, because another version of the
-// service may encode an equal state differently.
-
-/**
- * Fingerprints a schema's JSON shape and collection types. Two collection types may order the same JSON differently.
- */
-const fingerprint = (schema: Schema.Codec<unknown, unknown>): string =>
-  [
-    jsonOf(Schema.toEncoded(Schema.toCodecJson(schema)).ast, []),
-    typesOf(schema.ast, new Set()).join(),
-    ...transformedIn(schema.ast).map(outlineOf)
-  ].join(" ")
-
-/** Returns the schemas whose JSON may hide their structure, as `Schema.fromJsonString` does. */
-const transformedIn = (ast: SchemaAST.AST, seen = new Set<SchemaAST.AST>()): ReadonlyArray<SchemaAST.AST> => {
-  if (seen.has(ast)) return []
-  if (structOf(ast) === undefined && (ast.encoding !== undefined || isUserDeclared(ast))) return [ast]
-  return partsOf(ast).flatMap((part) => transformedIn(part, seen.add(ast)))
-}
-
-/** Describes the types and field names at every stage of a schema's encoding. A repeated schema appears as a number. */
-const outlineOf = (root: SchemaAST.AST): string => {
-  const seen = new Map<SchemaAST.AST, number>()
-  const visit = (ast: SchemaAST.AST): unknown => {
-    if (seen.has(ast)) return seen.get(ast)
-    seen.set(ast, seen.size)
-    const names = ast._tag === "Objects" ? ast.propertySignatures.map(({ name }) => String(name)) : []
-    const label = ast._tag === "Literal" ? String(ast.literal) : idOf(ast)
-    return [ast._tag, label, names, partsOf(ast).map(visit), ast.encoding?.map(({ to }) => visit(to))]
-  }
-  return JSON.stringify(visit(Schema.toCodecJson(Schema.make<Codec>(root)).ast))
-}
-
-/** `ancestors` are the enclosing schemas, used to detect recursion. */
-const jsonOf = (ast: SchemaAST.AST, ancestors: ReadonlyArray<SchemaAST.AST>): string => {
-  if (ancestors.includes(ast)) return `^${ancestors.indexOf(ast)}`
-  const all = (parts: ReadonlyArray<SchemaAST.AST>) => parts.map((part) => jsonOf(part, [...ancestors, ast])).join()
-  switch (ast._tag) {
-    case "Objects":
-      return `{${ast.propertySignatures.map(({ name }) => JSON.stringify(String(name))).join()}:${all(partsOf(ast))}}`
-    case "Arrays":
-      return `[${ast.elements.length}:${all(partsOf(ast))}]`
-    case "Union":
-      return `(${all(ast.types)})`
-    case "Suspend":
-      return jsonOf(ast.thunk(), ancestors)
-    case "Literal":
-      return JSON.stringify(String(ast.literal))
-    default:
-      return ast._tag
-  }
-}
-
-const typesOf = (ast: SchemaAST.AST, seen: Set<SchemaAST.AST>): ReadonlyArray<string> => {
-  if (seen.has(ast)) return []
-  seen.add(ast)
-  const id = idOf(ast)
-  return [...id === undefined ? [] : [String(id)], ...partsOf(ast).flatMap((part) => typesOf(part, seen))]
-}
 
 type Codec = Schema.Codec<unknown, unknown>
 

@@ -1,4 +1,5 @@
 /** Detects content of an initial state that normalization drops. */
+import { messageOf } from "../../primitives/defects.ts"
 import {
   findInheritedField,
   findLostContent,
@@ -10,6 +11,7 @@ import type { Described } from "../registry.ts"
 import { isExhaustion } from "../resourceErrors.ts"
 import type { StateCodec } from "../upgrade/stateMigrations.ts"
 import { restored, stabilize } from "./stabilize.ts"
+import type { Findings } from "./stateRule.ts"
 
 interface Service {
   readonly described: Described
@@ -25,10 +27,26 @@ export const findInitialLoss = (service: Service): string | undefined =>
  * Describes a loss that `findInitialLoss` does not report, such as a value that loses its type. Such a loss must not
  * prevent a bootstrap, because older versions allow it.
  */
-export const findToleratedLoss = (service: Service): string | undefined =>
-  (mayLoseContent(service.described.state.ast) && findInitialLoss(service) === undefined
-    ? findWith(findLostContent, service)
-    : undefined) ?? findInherited(service)
+export const findToleratedLoss = (service: Service): string | undefined => {
+  if (findInitialLoss(service) !== undefined) return findInherited(service)
+  const inUnion = mayLoseContent(service.described.state.ast) ? findWith(findLostContent, service) : undefined
+  return inUnion ?? findInherited(service) ?? findRejected(service)
+}
+
+/** Describes why a command could not return the initial state, unless `serviceNode.ts` already warns about it. */
+const findRejected = ({ described: { codecs, id }, initial }: Service): string | undefined => {
+  const rejectionOf = (findings: Findings): string | undefined => {
+    try {
+      codecs.rules.normalize(undefined, initial, findings)
+      return undefined
+    } catch (error) {
+      return messageOf(error)
+    }
+  }
+  const reason = rejectionOf({ invalid: undefined, checksTypes: true, keepsFields: true })
+  if (reason === undefined || rejectionOf({ invalid: undefined }) !== undefined) return undefined
+  return `the initial state of ${id} does not round-trip through a snapshot: ${reason}`
+}
 
 /** Normalization cannot keep such a field, because another member may have restored an older snapshot that lacks it. */
 const findInherited = ({ described: { id, state }, initial }: Service): string | undefined => {

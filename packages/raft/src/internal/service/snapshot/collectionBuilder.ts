@@ -61,3 +61,10 @@ export const collect = (kind: Kind): Collection => {
     }
   }
 }
+
+/** The number of elements in a collection that `collect` has built. */
+export const sizeOf = (collection: unknown): number => {
+  if (Array.isArray(collection)) return collection.length
+  if (HashMap.isHashMap(collection)) return HashMap.size(collection)
+  return HashSet.isHashSet(collection) ? HashSet.size(collection) : Number(Object(collection).size)
+}

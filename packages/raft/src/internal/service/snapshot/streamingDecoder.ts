@@ -7,7 +7,7 @@ import { UnknownField } from "../codec/strictDecoder.ts"
 import { setField } from "../codec/strictJson.ts"
 import type { Codec } from "../codec/uncheckedCodec.ts"
 import type { Elements, Entries, Fields, Pair, Plan } from "./chunkPlan.ts"
-import { collect } from "./collectionBuilder.ts"
+import { collect, sizeOf } from "./collectionBuilder.ts"
 import type { JsonScanner, Reading } from "./jsonScanner.ts"
 
 /** Elements are decoded in batches of about this many bytes. See `chunkLength` in `streamingEncoder.ts`. */
@@ -57,6 +57,7 @@ function* readPair({ key, value }: Pair, source: JsonScanner): Reading<unknown> 
 
 function* readElements({ codec, kind, element }: Elements, source: JsonScanner): Reading<unknown> {
   const collection = collect(kind)
+  let count = 0
   yield* source.expect("[")
   yield* inBatches(
     source,
@@ -64,6 +65,7 @@ function* readElements({ codec, kind, element }: Elements, source: JsonScanner):
     function*(text) {
       const elements = codec.decode(Json.parse(`[${text}]`))
       if (!Array.isArray(elements)) return
+      count += elements.length
       for (let start = 0; start < elements.length; start += maxAddedPerStep) {
         if (start > 0) yield "pause"
         collection.add(elements.slice(start, start + maxAddedPerStep))
@@ -72,10 +74,13 @@ function* readElements({ codec, kind, element }: Elements, source: JsonScanner):
     canBeSplit(element)
       ? function*() {
         collection.add([yield* read(element, source)])
+        count++
       }
       : undefined
   )
-  return collection.end()
+  const value = collection.end()
+  if (sizeOf(value) < count) source.loss ??= `several entries of a ${kind} decode to the same key`
+  return value
 }
 
 function* readEntries({ codec, value }: Entries, source: JsonScanner): Reading<unknown> {

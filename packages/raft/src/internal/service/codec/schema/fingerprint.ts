@@ -1,0 +1,74 @@
+/**
+ * Schema fingerprints. Members compare their states only if their fingerprints match, because another version of the
+ * service may encode an equal state differently.
+ */
+import * as Schema from "effect/Schema"
+import type * as SchemaAST from "effect/SchemaAST"
+import { idOf, isUserDeclared, partsOf, structOf } from "./schemaAst.ts"
+
+type Codec = Schema.Codec<unknown, unknown>
+
+/** `jsonOf` follows every path through a schema. Mutually recursive schemas have factorially many paths. */
+const maxVisits = 100_000
+
+/**
+ * Fingerprints a schema's JSON shape and collection types. Two collection types may order the same JSON differently.
+ */
+export const fingerprint = (schema: Codec): string => {
+  const budget = { visits: maxVisits }
+  const json = jsonOf(Schema.toEncoded(Schema.toCodecJson(schema)).ast, [], budget)
+  return [
+    budget.visits < 0 ? outlineOf(schema.ast) : json,
+    typesOf(schema.ast, new Set()).join(),
+    ...transformedIn(schema.ast).map(outlineOf)
+  ].join(" ")
+}
+
+/** Returns the schemas whose JSON may hide their structure, as `Schema.fromJsonString` does. */
+const transformedIn = (ast: SchemaAST.AST, seen = new Set<SchemaAST.AST>()): ReadonlyArray<SchemaAST.AST> => {
+  if (seen.has(ast)) return []
+  if (structOf(ast) === undefined && (ast.encoding !== undefined || isUserDeclared(ast))) return [ast]
+  return partsOf(ast).flatMap((part) => transformedIn(part, seen.add(ast)))
+}
+
+/** Describes the types and field names at every stage of a schema's encoding. A repeated schema appears as a number. */
+const outlineOf = (root: SchemaAST.AST): string => {
+  const seen = new Map<SchemaAST.AST, number>()
+  const visit = (ast: SchemaAST.AST): unknown => {
+    if (seen.has(ast)) return seen.get(ast)
+    seen.set(ast, seen.size)
+    const names = ast._tag === "Objects" ? ast.propertySignatures.map(({ name }) => String(name)) : []
+    const label = ast._tag === "Literal" ? String(ast.literal) : idOf(ast)
+    return [ast._tag, label, names, partsOf(ast).map(visit), ast.encoding?.map(({ to }) => visit(to))]
+  }
+  return JSON.stringify(visit(Schema.toCodecJson(Schema.make<Codec>(root)).ast))
+}
+
+/** `ancestors` are the enclosing schemas, used to detect recursion. */
+const jsonOf = (ast: SchemaAST.AST, ancestors: ReadonlyArray<SchemaAST.AST>, budget: { visits: number }): string => {
+  if (--budget.visits < 0) return ""
+  if (ancestors.includes(ast)) return `^${ancestors.indexOf(ast)}`
+  const all = (parts: ReadonlyArray<SchemaAST.AST>) =>
+    parts.map((part) => jsonOf(part, [...ancestors, ast], budget)).join()
+  switch (ast._tag) {
+    case "Objects":
+      return `{${ast.propertySignatures.map(({ name }) => JSON.stringify(String(name))).join()}:${all(partsOf(ast))}}`
+    case "Arrays":
+      return `[${ast.elements.length}:${all(partsOf(ast))}]`
+    case "Union":
+      return `(${all(ast.types)})`
+    case "Suspend":
+      return jsonOf(ast.thunk(), ancestors, budget)
+    case "Literal":
+      return JSON.stringify(String(ast.literal))
+    default:
+      return ast._tag
+  }
+}
+
+const typesOf = (ast: SchemaAST.AST, seen: Set<SchemaAST.AST>): ReadonlyArray<string> => {
+  if (seen.has(ast)) return []
+  seen.add(ast)
+  const id = idOf(ast)
+  return [...id === undefined ? [] : [String(id)], ...partsOf(ast).flatMap((part) => typesOf(part, seen))]
+}
