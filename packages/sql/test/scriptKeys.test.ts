@@ -117,3 +117,53 @@ it.live("foreign_keys = OFF ends with the nested transaction or string that fail
     }
     assert.isEmpty(yield* member`PRAGMA foreign_key_check`)
   }).pipe(Effect.scoped))
+
+it.live("a rolled-back foreign_keys = OFF leaves no orphan rows", () =>
+  Effect.gen(function*() {
+    const sql = yield* setup
+    for (const isBatch of [true, false]) {
+      const after = (text: string) => {
+        const all = ["SAVEPOINT a", off, "SAVEPOINT a", "RELEASE a", "ROLLBACK TO a", text].map((each) =>
+          sql.unsafe(each)
+        )
+        return isBatch ? Effect.asVoid(sql.batch(all)) : sql.withTransaction(Effect.all(all, { discard: true }))
+      }
+      assert.strictEqual((yield* Effect.flip(after(orphan))).reason._tag, "ConstraintError")
+      for (const name of ["p", "IF EXISTS main.[P];"]) {
+        assert.include((yield* Effect.flip(after(`DROP TABLE ${name}`))).message, "separate transaction")
+      }
+      yield* after("DROP TABLE IF EXISTS other")
+    }
+  }).pipe(Effect.scoped))
+
+it.live.each(["== ON", "= 0x1", "= 1.0"])(
+  "foreign_keys %s does not turn foreign keys off",
+  (value) =>
+    Effect.gen(function*() {
+      const sql = yield* setup
+      yield* Effect.flip(sql.unsafe(`PRAGMA foreign_keys ${value}; ${orphan}`))
+    }).pipe(Effect.scoped)
+)
+
+it.live.each(["TABLE t (n)", "VIRTUAL TABLE t USING fts4 (n)", "VIRTUAL TABLE t USING fts5 (n)"])(
+  "the check for pending violations keeps the counters and ignores older orphans, with %s",
+  (table) =>
+    Effect.gen(function*() {
+      const sql = yield* setup
+      yield* sql.unsafe(`${off}; ${orphan}; CREATE ${table}`)
+      const insert = `${defer}; DELETE FROM t; INSERT INTO t VALUES (1), (2), (3)`
+      for (const text of [`${insert}; ${undefer}`, `BEGIN; ${insert}; COMMIT`]) {
+        const counters = sql.unsafe(`${text}; SELECT changes(), last_insert_rowid()`).values
+        assert.deepStrictEqual([yield* counters, yield* sql.withTransaction(counters)], [[[3, 3]], [[3, 3]]])
+        yield* sql.withTransaction(sql.unsafe(text).raw)
+      }
+      yield* Effect.flip(sql.unsafe(`${insert}; ${orphan}; ${undefer}`))
+    }).pipe(Effect.scoped)
+)
+
+it.live("a parent table can be rebuilt under defer_foreign_keys alone", () =>
+  Effect.gen(function*() {
+    const sql = yield* setup
+    yield* sql.unsafe(`${defer}; INSERT INTO lazy VALUES (1); CREATE TABLE new_p (id INTEGER PRIMARY KEY);
+      INSERT INTO new_p SELECT id FROM p; DROP TABLE p; ALTER TABLE new_p RENAME TO p; ${undefer}`)
+  }).pipe(Effect.scoped))

@@ -8,13 +8,14 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import type { SqlError } from "effect/sql"
 import { Conflict } from "../database/openTransaction.ts"
+import { nestingOf } from "../parsing/savepoints.ts"
 import { kindOf } from "../parsing/statementKind.ts"
 import type { Request, ResultSet } from "../protocol/statement.ts"
 import { Permit } from "../transactions/permit.ts"
 import type { Backend, Failure, Transaction } from "./backend.ts"
 import * as Errors from "./errors.ts"
 import * as KeylessRetry from "./keylessRetry.ts"
-import { KeyPragmas, restoringPragma } from "./keyPragmas.ts"
+import { isKeysOff, KeyPragmas } from "./keyPragmas.ts"
 import type { Enclosing } from "./scriptTransactions.ts"
 
 export class ClientTransaction {
@@ -26,14 +27,15 @@ export class ClientTransaction {
   #aborted: Cause.Cause<SqlError.SqlError> | undefined
   /** Whether a retry without foreign keys could avoid a statement's error. See `keylessRetry.ts`. */
   needsKeylessRetry = false
-  /** In such a retry, the pragmas after the first `#observed` steps. */
-  readonly #pragmas: KeyPragmas | undefined
+  readonly #isKeylessRetry: boolean
+  /** The pragmas after the first `#observed` steps. Tracked only once foreign keys have been turned off. */
+  #pragmas: KeyPragmas | undefined
   #observed = 0
 
   constructor(backend: Backend, state: Transaction, isKeylessRetry = false) {
     this.#backend = backend
     this.state = state
-    this.#pragmas = isKeylessRetry ? new KeyPragmas() : undefined
+    this.#isKeylessRetry = isKeylessRetry
   }
 
   get enclosing(): Enclosing {
@@ -58,10 +60,10 @@ export class ClientTransaction {
     const kinds = new Set(requests.map(({ sql }) => kindOf(sql)))
     if (first === undefined || !kinds.has("change") && !kinds.has("schema")) return this.executeAll(requests)
     const all = Effect.forEach(requests, (request) => this.#execute(request))
-    // The statements' own savepoints may outlast or release an enclosing one, so a failure aborts the transaction.
-    if (kinds.has("savepoint")) return this.#permit.hold(Effect.onError(all, this.#abort))
+    // Unbalanced savepoints cannot be nested in another savepoint, so a failure aborts the transaction.
+    if (!nestingOf(requests).isBalanced) return this.#permit.hold(Effect.onError(all, this.#abort))
     const control = (verb: string) =>
-      this.#control({ ...first, sql: `${verb} sql_string`, params: [], form: "rows", seed: `${first.seed}.${verb}` })
+      this.#send({ ...first, sql: `${verb} sql_string`, params: [], form: "rows", seed: `${first.seed}.${verb}` })
     const end = (isFailure: boolean) =>
       Effect.catchCause(Effect.forEach(isFailure ? ["ROLLBACK TO", "RELEASE"] : ["RELEASE"], control), this.#abort)
     return this.#permit.hold(
@@ -74,16 +76,7 @@ export class ClientTransaction {
    * commit, so its next statement and its commit both fail with that error. A caller therefore cannot ignore it.
    */
   endSavepoint(request: Request): Effect.Effect<void> {
-    return this.#permit.hold(Effect.catchCause(this.#control(request), this.#abort))
-  }
-
-  /** Executes a savepoint statement. A rollback also undoes `PRAGMA foreign_keys`, which would otherwise outlast it. */
-  #control(request: Request): Effect.Effect<void, SqlError.SqlError> {
-    return Effect.flatMap(this.#execute(request), () => {
-      const sql = restoringPragma(this.state.steps, request.sql)
-      if (sql === undefined) return Effect.void
-      return Effect.asVoid(this.#execute({ ...request, sql, seed: `${request.seed}.restore` }))
-    })
+    return this.#permit.hold(Effect.catchCause(Effect.asVoid(this.#send(request)), this.#abort))
   }
 
   readonly #abort = (cause: Cause.Cause<SqlError.SqlError>) => Effect.sync(() => void (this.#aborted ??= cause))
@@ -133,12 +126,15 @@ export class ClientTransaction {
   }
 
   #execute(request: Request): Effect.Effect<ResultSet, SqlError.SqlError> {
-    const pragmas = this.#pragmas
-    if (pragmas === undefined) return this.#send(request)
+    if (this.#pragmas === undefined && (this.#isKeylessRetry || isKeysOff(request))) this.#pragmas = new KeyPragmas()
     return Effect.suspend(() => {
+      const pragmas = this.#pragmas
+      if (pragmas === undefined) return this.#send(request)
       for (const step of this.state.steps.slice(this.#observed)) pragmas.observe(step)
       this.#observed = this.state.steps.length
-      if (!pragmas.enforces(request.sql)) return this.#send(request)
+      const restore = pragmas.restoreBefore(request)
+      if (restore !== undefined) return Effect.andThen(this.#send(restore), this.#execute(request))
+      if (!this.#isKeylessRetry || !pragmas.enforces(request.sql)) return this.#send(request)
       // The query is part of the transaction, so the commit validates its result.
       const sql = KeylessRetry.keysAffecting(request.sql)
       return Effect.flatMap(
@@ -158,7 +154,7 @@ export class ClientTransaction {
       )
       return Effect.flatMap(Effect.catch(executed, this.#fail), (outcome) => {
         if ("rejection" in outcome && KeylessRetry.isEmulationLimit(outcome.rejection)) {
-          this.needsKeylessRetry ||= !this.state.ignoresForeignKeys && new KeyPragmas(this.state.steps).wasOff
+          this.needsKeylessRetry ||= !this.state.ignoresForeignKeys && this.#pragmas?.applied.wasOff === true
         }
         return Errors.resultSetOf(outcome)
       })

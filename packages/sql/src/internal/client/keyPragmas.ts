@@ -1,9 +1,10 @@
 /** Predicts from a transaction's SQL which of its statements need foreign key enforcement. */
 import { isOn, pragmaOf } from "../parsing/pragma.ts"
-import { tokensOf, unquoted } from "../parsing/scanner.ts"
+import { Savepoints } from "../parsing/savepoints.ts"
+import { tokensOf } from "../parsing/scanner.ts"
 import { kindOf } from "../parsing/statementKind.ts"
-import { isDigestOfError } from "../protocol/resultDigest.ts"
-import type { Step } from "../protocol/statement.ts"
+import { digest, isDigestOfError } from "../protocol/resultDigest.ts"
+import type { Request, Step } from "../protocol/statement.ts"
 import { isDropTable } from "../semantics/textRules.ts"
 
 export type Observed = Pick<Step, "resultDigest" | "sql">
@@ -14,16 +15,31 @@ export const assignedTo = (name: "defer_foreign_keys" | "foreign_keys", sql: str
   return pragma?.name === name && pragma.argument !== undefined ? isOn(pragma.argument) : undefined
 }
 
+export const isKeysOff = ({ sql }: Observed): boolean => assignedTo("foreign_keys", sql) === false
+
 /** SQLite rejects such a column only while foreign keys are on. */
 const addsKeyWithDefault = (sql: string): boolean => {
   const words = kindOf(sql) === "schema" ? tokensOf(sql).map(({ word }) => word) : []
   return words[0] === "alter" && words.includes("references") && words.includes("default")
 }
 
-/** The foreign key pragmas after the observed statements. Mirrors `semantics/foreignKeys.ts`. */
+export const keysPragma = (isOff: boolean): string => `PRAGMA foreign_keys = ${isOff ? "OFF" : "ON"}`
+
+/** The state of `PRAGMA foreign_keys`. Once it has been off, `DROP TABLE` does not cascade. */
+interface Setting {
+  readonly isOff: boolean
+  readonly wasOff: boolean
+}
+
+export const isOffFor = ({ isOff, wasOff }: Setting, sql: string): boolean => isOff || wasOff && isDropTable(sql)
+
+/** The foreign key pragmas after the observed statements. */
 export class KeyPragmas {
-  isOff = false
-  wasOff = false
+  readonly #savepoints = new Savepoints<Setting>()
+  /** The setting that the application expects. A rollback to a savepoint restores it. */
+  intended: Setting = { isOff: false, wasOff: false }
+  /** The setting in `semantics/foreignKeys.ts`, which ignores rollbacks. */
+  applied: Setting = this.intended
   isDeferred = false
   hasEnforcedWrite = false
 
@@ -33,14 +49,26 @@ export class KeyPragmas {
 
   /** Whether the SQL, as the next statement, is a write to which foreign keys apply. */
   enforces(sql: string): boolean {
-    return !this.isOff && (kindOf(sql) === "change" || (isDropTable(sql) ? !this.wasOff : addsKeyWithDefault(sql)))
+    return !isOffFor(this.intended, sql) && (kindOf(sql) === "change" || isDropTable(sql) || addsKeyWithDefault(sql))
+  }
+
+  /** Returns the pragma that must precede a statement, if a rollback has changed the intended setting. */
+  restoreBefore({ at, seed, sql }: Request): Request | undefined {
+    const { isOff } = this.intended
+    if (isOff === this.applied.isOff || kindOf(sql) === "savepoint") return undefined
+    return { sql: keysPragma(isOff), params: [], form: "rows", bigints: false, at, seed: `${seed}.restore` }
   }
 
   observe({ resultDigest, sql }: Observed): void {
     this.hasEnforcedWrite ||= this.enforces(sql)
     if (isDigestOfError(resultDigest)) return
-    this.isOff = !(assignedTo("foreign_keys", sql) ?? !this.isOff)
-    this.wasOff ||= this.isOff
+    const ended = this.#savepoints.observe({ sql }, this.intended)
+    if (ended?.verb === "rollback") this.intended = ended.saved
+    const hasKeys = assignedTo("foreign_keys", sql)
+    if (hasKeys !== undefined) {
+      this.intended = { isOff: !hasKeys, wasOff: this.intended.wasOff || !hasKeys }
+      this.applied = { isOff: !hasKeys, wasOff: this.applied.wasOff || !hasKeys }
+    }
     this.isDeferred = assignedTo("defer_foreign_keys", sql) ?? this.isDeferred
   }
 }
@@ -50,32 +78,24 @@ export class KeyPragmas {
  * its parent table exists.
  */
 export const turnsForeignKeysOff = (statements: ReadonlyArray<Observed>): boolean => {
-  if (statements.length < 2 || !statements.some(({ sql }) => assignedTo("foreign_keys", sql) === false)) return false
+  if (statements.length < 2 || !statements.some(isKeysOff)) return false
   const pragmas = new KeyPragmas()
   return statements.every((statement) => {
     const { sql } = statement
     pragmas.observe(statement)
     const readsPragma = kindOf(sql) === "read" && /foreign_keys/i.test(sql)
-    return !pragmas.hasEnforcedWrite && (pragmas.isOff || !readsPragma)
+    return !pragmas.hasEnforcedWrite && (pragmas.intended.isOff || !readsPragma)
   })
 }
 
-const savepointOf = (verb: "rollback" | "savepoint", sql: string): string | undefined => {
-  const tokens = kindOf(sql) === "savepoint" ? tokensOf(sql) : []
-  return tokens[0]?.word === verb ? unquoted(tokens.at(-1)) : undefined
-}
-
-/**
- * If `sql` rolls back to a savepoint, returns the pragma that restores `foreign_keys` to its value at that savepoint.
- * Returns undefined if the value has not changed since.
- */
-export const restoringPragma = (earlier: ReadonlyArray<Observed>, sql: string): string | undefined => {
-  const name = savepointOf("rollback", sql)
-  if (name === undefined) return undefined
-  const start = earlier.findLastIndex((step) => savepointOf("savepoint", step.sql) === name)
-  if (start < 0 || earlier.slice(start).every((step) => assignedTo("foreign_keys", step.sql) === undefined)) {
-    return undefined
-  }
-  const { isOff } = new KeyPragmas(earlier.slice(0, start))
-  return isOff === new KeyPragmas(earlier).isOff ? undefined : `PRAGMA foreign_keys = ${isOff ? "OFF" : "ON"}`
+/** Adds the pragmas of `restoreBefore` to a batch. They have a result digest, so the reply omits their results. */
+export const withRestoredKeys = (requests: ReadonlyArray<Request>): ReadonlyArray<Step> => {
+  if (requests.length < 2 || !requests.some(isKeysOff)) return requests
+  const pragmas = new KeyPragmas()
+  return requests.flatMap((request) => {
+    const restore = pragmas.restoreBefore(request)
+    const steps = restore === undefined ? [request] : [{ ...restore, resultDigest: digest({ rows: [] }) }, request]
+    for (const step of steps) pragmas.observe(step)
+    return steps
+  })
 }

@@ -36,5 +36,5 @@ export const keysAffecting = (sql: string): string => {
   const isParent = `EXISTS (SELECT 1 FROM sqlite_schema AS child, pragma_foreign_key_list(child.name) AS key
     WHERE child.type = 'table' AND lower(key."table") = '${table}')`
   const mayCascade = plainInsertTarget(sql) === undefined ? isParent : "0"
-  return `SELECT 1 WHERE ${hasSideEffects([table], "sql LIKE '%REFERENCES%'")} OR ${mayCascade}`
+  return `SELECT 1 WHERE ${hasSideEffects(table, "sql LIKE '%REFERENCES%'")} OR ${mayCascade}`
 }

@@ -1,15 +1,13 @@
 /** `sql.reactive`: matches table names in any letter case, and waits out an outage instead of failing. */
 import * as Effect from "effect/Effect"
 import type { Reactivity } from "effect/reactivity"
+import { foldCase } from "../parsing/scanner.ts"
 import { OnOutage } from "./errors.ts"
 
 type Keys = Parameters<Reactivity.Reactivity["query"]>[0]
 
 /** The initial and maximum delay before a query is retried, in milliseconds. */
 const backoff = { first: 50, max: 2000 }
-
-/** SQLite ignores the case of ASCII letters only. */
-const foldCase = (name: string): string => name.replace(/[A-Z]/g, (letter) => letter.toLowerCase())
 
 /** Adds the case-folded spelling of each name. The original remains for keys that the application invalidates. */
 const withFoldedCase = (names: ReadonlyArray<unknown>): ReadonlyArray<unknown> =>

@@ -47,6 +47,16 @@ export const unquoted = (token: Token | undefined): string => {
 export const textOf = (sql: string, tokens: ReadonlyArray<Token>): string =>
   sql.slice(tokens[0]?.start ?? 0, tokens.at(-1)?.end ?? 0)
 
+/** Converts a name to lower case as SQLite does, which changes only ASCII letters. */
+export const foldCase = (name: string): string => name.replace(/[A-Z]/g, (letter) => letter.toLowerCase())
+
+/** The case-folded, unquoted name with which a statement ends, as in `DROP TABLE` or `RELEASE`. */
+export const finalNameOf = (sql: string): string => {
+  const tokens = tokensOf(sql)
+  const last = tokens.find((_, at) => (tokens[at + 1]?.word ?? ";") === ";")
+  return unquoted(last && { ...last, word: foldCase(textOf(sql, [last])) })
+}
+
 /** The comma-separated items within the parenthesis that opens at `open`, and the offset at which it closes. */
 export const listAt = (
   tokens: ReadonlyArray<Token>,
