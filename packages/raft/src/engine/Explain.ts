@@ -180,7 +180,7 @@ const uncommitted = (state: State<Leader>, index: Index): ReadonlyArray<string> 
   ]
 }
 
-/** Why a state machine is blocked. "A rebuild" covers the cases of divergence and corruption. */
+/** Why a state machine is blocked. It needs a rebuild if its state has diverged or is corrupted. */
 const blockedReason = "its state machine needs a different application version or a rebuild"
 
 /** The reason for an automatic leadership transfer, as a clause to follow "because". */

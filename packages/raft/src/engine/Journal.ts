@@ -1,9 +1,9 @@
 /**
  * Records the engine's inputs as JSON lines, and replays them step by step.
  *
- * Each line is one step: its number, its inputs, and the prior state if that differs from the previous step's result.
- * Every thousandth line always includes the state, so the tail of a journal is also a valid journal. Journals contain
- * no payloads, because the engine never sees them.
+ * Each line holds one step's number and inputs. If the state was changed between two steps, the line also holds the
+ * state. Every thousandth line always includes the state, so the tail of a journal is also a valid journal. Journals
+ * contain no payloads, because the engine never sees them.
  */
 import type { Input } from "./data/Input.ts"
 import type { Next } from "./data/Next.ts"

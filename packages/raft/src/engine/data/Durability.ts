@@ -1,8 +1,8 @@
 /**
  * Tracks which prefix of the log is durable.
  *
- * Writes become durable in issue order, so a completed write implies that all earlier writes are complete. Entries that
- * a truncation will remove stop counting as durable as soon as the truncation is issued.
+ * Writes become durable in issue order, so a completed write implies that all earlier writes are complete. Truncated
+ * entries stop counting as durable when the truncation is issued, not when it completes.
  *
  * @stability experimental
  */
@@ -25,8 +25,8 @@ export interface Durability {
   /** The latest issued write. */
   readonly issued: WriteId
   /**
-   * The latest write of the term or vote. No message is sent before this write is durable, because a crash could
-   * otherwise undo the message's term.
+   * The latest write of the term or vote. Messages wait until this write is durable. Otherwise the node could announce
+   * a term or vote and then lose it in a crash.
    */
   readonly hardStateWrite: WriteId
   /** All writes up to this one are durable. */

@@ -206,8 +206,8 @@ export const membershipIndex = (log: Log): Index => Sizes.newest(log.memberships
 
 /**
  * Whether a membership entry is an operator's change. Leaders also append memberships that only record disk IDs or set
- * the cluster ID. The entry that sets the cluster ID is never a change, even on a node that gets the initial members
- * from it.
+ * the cluster ID, and these do not count. On a joining node, the entry that sets the cluster ID also supplies the
+ * initial members. It does not count there either.
  */
 const isChange = (log: Log, { index, membership }: MembershipEntry): boolean => {
   const before = membershipAt(log, index - 1)

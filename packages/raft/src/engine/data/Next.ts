@@ -94,7 +94,9 @@ export const written = (
   isRepaired
 })
 
-/** Builds a `Send` output that waits until the write `after` and the sender's term and vote are durable. */
+/**
+ * Builds a `Send` output. The message waits for write number `after`, and for any pending write of the term or vote.
+ */
 export const send = (state: State, to: NodeId, message: Message, after: Durability.WriteId = 0): Output => {
   const needed = Math.max(after, state.durability.hardStateWrite)
   return { _tag: "Send", to, message, after: needed > state.durability.persisted ? needed : 0 }

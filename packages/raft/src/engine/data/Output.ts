@@ -44,7 +44,7 @@ export interface Write {
   readonly chunk: Chunk | undefined
   /** The new current snapshot, either taken locally or received in chunks up to this write. */
   readonly snapshot: Snapshot | undefined
-  /** Set once a log that lost entries is as up to date as before the loss. */
+  /** Records that log repair is complete: the disk had lost entries, and the log has caught up again. */
   readonly isRepaired?: true | undefined
 }
 
@@ -100,9 +100,9 @@ export interface Indeterminate {
 }
 
 /**
- * The read may be served once `index` is applied, and before `validUntil` (comparable to an input's `now`; infinity: no
- * deadline). The driver must read the state first and then check the clock, because the process may be suspended in
- * between.
+ * The driver may serve the read once `index` is applied, but only before `validUntil`. That deadline uses the clock of
+ * the inputs' `now`, and may be infinity. The driver must check the clock after it reads the state, because the process
+ * could be suspended between an earlier check and the read.
  */
 export interface ReadReady {
   readonly _tag: "ReadReady"

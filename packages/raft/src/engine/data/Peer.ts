@@ -51,7 +51,7 @@ export interface Identity {
   readonly founders: number
   /** The cluster ID that another member has confirmed, or 0 if none has reported one. */
   readonly told: number
-  /** A peer that had a log while this node's log was empty, and the time of contact. Proves that a cluster exists. */
+  /** Proof that a cluster exists, for a node with an empty log: the first peer seen with a log, and when. */
   readonly met: { readonly id: NodeId; readonly at: number } | undefined
   /** The log formats supported by this node and its known peers. */
   readonly readers: ReadonlyArray<Reader>

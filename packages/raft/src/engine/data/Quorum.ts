@@ -30,7 +30,7 @@ export const reached = (membership: Membership, valueOf: (id: NodeId) => number)
   return membership.outgoing.length === 0 ? incoming : Math.min(incoming, median(membership.outgoing, valueOf))
 }
 
-/** The highest value that a quorum has reached according to the leader's progress, with `own` as the leader's value. */
+/** Like `reached`, on the leader. `own` is the leader's value, and `valueOf` gives each other voter's value. */
 export const reachedByOthers = (
   { id, log, role }: State<Leader>,
   own: number,

@@ -71,7 +71,8 @@ export const exceed = (sizes: Sizes, from: Index, to: Index, bytes: number): boo
   total(sizes) > bytes && between(sizes, from, to) > bytes
 
 /**
- * The highest index up to `limit` for which the entries after `from` fit in `bytes`. Always allows at least one entry.
+ * The last index of the longest range after `from` that fits in `bytes`, capped at `limit`. The first entry always
+ * fits.
  */
 export const within = (sizes: Sizes, from: Index, limit: Index, bytes: number): Index => {
   if (limit <= from + 1 || !exceed(sizes, from, limit, bytes)) return limit

@@ -16,7 +16,9 @@ export const passes = (before: State, after: State, outputs: ReadonlyArray<Outpu
   isRoutine(before, after) && areIndexesOrdered(before, after) && areWritesOrdered(before.durability, after.durability)
   && (!isLeader(after) || isLeaderValid(before, after)) && areOutputsValid(before, after, outputs)
 
-/** Whether the step only advanced indexes or appended to the last term. Candidates always get the full check. */
+/**
+ * Whether the step only advanced indexes or appended entries of the same term. Candidates always get the full check.
+ */
 const isRoutine = (before: State, after: State): boolean =>
   after.term === before.term && after.votedFor === before.votedFor && after.leader === before.leader
   && after.role._tag === before.role._tag && (after.role._tag === "Follower" || after.role._tag === "Leader")

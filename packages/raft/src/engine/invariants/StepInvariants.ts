@@ -200,7 +200,8 @@ export const ofStep: InvariantSet<Step> = {
   ) => {
     if (!isLeader(after) || after.commit === before.commit) return true
     const { durability, id, log, role } = after
-    // Use the old membership. A membership appended in this step either came after the commit or needs a larger quorum.
+    // Count with the voters from before the step. If this step also changed the voters, either the commit came first,
+    // or it needed a joint quorum, which includes a quorum of the old voters.
     const held = Quorum.reached(
       Log.membership(before.log),
       (voter) => voter === id ? durability.durable : Progress.find(role.progress, voter)?.match ?? 0

@@ -28,7 +28,7 @@ export interface Membership {
   readonly outgoing: ReadonlyArray<NodeId>
   /** The members of a joint configuration that are being removed. */
   readonly departing: ReadonlyArray<Member>
-  /** Learners that the current leader, or a later one, promotes once they have caught up. */
+  /** Learners that become voters once they have caught up, even if the leader changes meanwhile. */
   readonly promoting: ReadonlyArray<NodeId>
   /**
    * The target of a pending `Replace`. It takes effect once all promoting learners have caught up. A leader on an older
@@ -48,8 +48,8 @@ export interface Membership {
    */
   readonly electionTimeout?: number
   /**
-   * The index of the last operator-requested change. Set only in log boundaries and snapshots, where that entry may be
-   * compacted. Absent if an older version wrote the boundary or snapshot.
+   * The index of the last operator-requested change. Only log boundaries and snapshots set this field, because
+   * compaction may discard the entry itself. Older versions never set it.
    */
   readonly lastChange?: Index
 }

@@ -138,7 +138,7 @@ const replace = (current: Membership, target: Target): Membership => {
   return enter(current, { members, voters: current.voters, promoting: newVoters }, replacement)
 }
 
-/** Updates a pending replacement with the members and voters that a later change adds or removes. */
+/** Applies a later change to a pending `Replace`. For example, a removed node also leaves the replacement. */
 const updateReplacement = ({ replacement, ...current }: Membership, target: Target): Replacement | undefined => {
   if (replacement === undefined) return undefined
   const idsOf = (members: ReadonlyArray<Member>) => members.map(({ id }) => id)

@@ -55,14 +55,14 @@ export const hasBootstrapConflict = (state: State): boolean =>
   isBootstrapping(state) && identityOf(state).objections.length > 0
 
 /**
- * Discards this node's configured initial members if the leader's first membership shows that the cluster started with
- * different members. The discarded list never took effect.
+ * Discards this node's configured initial members if the cluster started with a different list. The node detects this
+ * from the first membership entry that the leader sends. The discarded list never took effect.
  */
 export const dropUnusedInitialMembers = (state: State, { memberships: [first], runs }: AppendEntries): Next => {
   const { boundary, memberships } = state.log
   const isFirst = first !== undefined && boundary.index === 0 && !memberships.some(({ index }) => index < first.index)
   if (!isFirst || Membership.mayFollow(boundary.membership, first.membership)) return next(state)
-  // A forced membership need not be a legal successor (`LastResort`).
+  // Disaster recovery can force any membership, so a mismatch then proves nothing (`LastResort`).
   const term = runs.findLast(({ start }) => start <= first.index)?.term ?? 0
   if (epochOf(term) > epochOf(Log.lastTerm(state.log))) return next(state)
   const { format, origin } = boundary.membership

@@ -23,8 +23,9 @@ const diskOf = (state: State, member: Membership.Member): number | undefined => 
 }
 
 /**
- * The members not known to support format 1. A member with no known format or disk ID has never participated and is
- * excluded; otherwise one missing node would block the upgrade of a new cluster.
+ * The members not known to support format 1. If neither a member's format nor its disk ID is known, the member has
+ * never participated, and the list omits it. A node that never started thus cannot block the upgrade of a new
+ * cluster.
  */
 export const cannotReadFormat = (state: State): ReadonlyArray<NodeId> => {
   const { readers } = identityOf(state)
@@ -37,8 +38,8 @@ export const cannotReadFormat = (state: State): ReadonlyArray<NodeId> => {
 }
 
 /**
- * Whether the leader expects a connected member's disk ID soon. The upgrade entry records the disk IDs of all members
- * with a log, because afterwards a peer whose log has no cluster ID is accepted only if its disk ID is recorded.
+ * Whether the upgrade should wait for a connected member's disk ID. A member that misses the upgrade entry has no
+ * cluster ID. Its peers can then recognize it only by the disk ID in that entry.
  */
 const isDiskExpected = (state: State): boolean =>
   state.role._tag === "Leader" && state.incarnation !== undefined

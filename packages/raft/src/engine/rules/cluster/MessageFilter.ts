@@ -50,7 +50,7 @@ const rejectDiskMismatch = (state: State, { incarnation = 0, message: { from } }
   return next(recorded, send(state, from, { ...header, reason: "Incarnation", incarnation }))
 }
 
-/** Whether this node is the leader and the sender is from an earlier epoch and not in the forced membership. */
+/** Whether a disaster recovery removed the sender: it is a non-member from an earlier epoch. Only leaders check. */
 const isRemovedByForce = (state: State, { message: { from, term } }: Receive): boolean =>
   term < state.term && isLeader(state) && epochOf(term) < epochOf(state.term)
   && Membership.find(Log.membership(state.log), from) === undefined

@@ -10,8 +10,8 @@ import { confirmedOrigin, identityOf, learnPast, unknownOrigin, update } from ".
 type Handshake = Pick<Peer, "id" | "incarnation" | "past">
 
 /**
- * Returns the reason for rejecting a peer, with advice for the operator, or `undefined` to accept it. An inbound
- * connection from a member with a replaced disk is accepted, so that the leader can instruct that member to stop.
+ * Returns the reason for rejecting a peer, with advice for the operator, or `undefined` to accept it. A member with a
+ * replaced disk may still connect to this node, so that the leader can instruct it to stop.
  */
 export const validatePeer = (
   { id: own, log }: State,
@@ -69,8 +69,8 @@ export const recordPeer = (state: State, peer: Peer, isDialled: boolean): State 
 }
 
 /**
- * Stores the disk ID of a member that runs an older version. Once the cluster has an ID, a peer whose log lacks that ID
- * is accepted only if the membership records its disk ID.
+ * Stores the disk ID of a member whose log has no cluster ID yet, for `LogFormatUpgrade`. If the member misses the
+ * upgrade entry, its peers can recognize it only by its disk ID.
  */
 const rememberDisk = (state: State, { id, incarnation, past }: Peer): State => {
   const { disks = [] } = identityOf(state)

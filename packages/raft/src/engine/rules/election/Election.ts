@@ -34,8 +34,9 @@ import * as Roles from "./Roles.ts"
 import * as Successor from "./Successor.ts"
 
 /**
- * Whether there was leader contact within the last election timeout. If so, candidates are ignored (§4.2.3, §6.4.1). If
- * the leader was reported down, messages that waived the lease do not count as contact.
+ * Whether there was leader contact within the last election timeout. If so, candidates are ignored (§4.2.3, §6.4.1).
+ * Once the leader is reported down, only its lease still needs protection, so messages with `waivesLease` no longer
+ * count as contact.
  */
 export const hasActiveLeader = (state: State): boolean => {
   const contactAt = state.suspect === undefined ? state.heardLeaderAt : Roles.promisedAt(state)
@@ -64,8 +65,8 @@ export const onFollowerTimer = (state: State<Follower>, { peerDown }: Timer): Ne
   onTimer(peerDown === undefined ? state : FastFailover.onPeerDown(state, peerDown))
 
 /**
- * Starts a pre-vote, counting this node's own vote. A node that was notified of its removal also sends the request to
- * the current members, to get the rest of the log from their leader.
+ * Starts a pre-vote, counting this node's own vote. A removed node also sends the request to the remaining members
+ * (`State.successors`). Their leader then sends it the rest of the log.
  */
 const startPreVote = (state: State): Next => {
   const preCandidate = becomePreCandidate(state)
@@ -170,9 +171,9 @@ const startElection = (state: State, isTransfer: boolean): Next => {
  * Handles a leadership transfer to this node (§3.10). The node skips the pre-vote, which voters with an active leader
  * would reject. A delayed request has no effect, because the term or last entry has changed.
  *
- * A busy node (obstacle `Work`) ignores the request, so the old leader stays. A node that needs a different application
- * version cannot serve either, but accepts and then passes leadership on. The reason is that a leader on an older
- * version cannot select a better target itself.
+ * A busy node (obstacle `Work`) ignores the request, so the old leader stays. A node that is blocked until an
+ * application upgrade cannot serve requests either. It still accepts, because the old leader may run an older version
+ * that cannot select a better target. Once elected, the node transfers leadership again.
  */
 export const onTimeoutNow = (state: State, { from, last }: TimeoutNow): Next =>
   Membership.isVoter(Log.membership(state.log), state.id) && Roles.mayStartElection(state)

@@ -6,7 +6,8 @@
  * own pre-vote. The hint may be wrong, so a quorum must suspect the leader before any term changes.
  *
  * The followers receive the hint at the same time. To avoid a split vote, each starts its pre-vote in its own time
- * slot, ordered by priority and then by ID. If a follower's log is too short to win, only its slot is lost.
+ * slot, ordered by priority and then by ID. If a follower's log is too short to win, the next follower tries one slot
+ * later.
  */
 import * as Log from "../../data/Log.ts"
 import type { NodeId } from "../../data/LogPosition.ts"
@@ -35,8 +36,8 @@ const precedes = ({ log }: State, one: NodeId, other: NodeId): boolean => {
 }
 
 /**
- * The delay until this node's slot. A contender with a higher priority gets a whole heartbeat interval, so that it can
- * retry if its pre-vote reached the voters before the hint did.
+ * The delay until this node's slot. Voters reject a pre-vote that arrives before the hint. This node therefore waits a
+ * whole heartbeat interval for each contender with a higher priority, which gives that contender time to retry.
  */
 const slotDelay = (state: State): number => {
   const membership = Log.membership(state.log)

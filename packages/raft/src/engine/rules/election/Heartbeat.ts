@@ -31,8 +31,8 @@ const oldestUnconfirmedAt = (state: State<Leader>): number => {
 /**
  * The check-quorum deadline: the leader steps down one election timeout after its last contact with a quorum (§6.2).
  *
- * While the leader's process is paused, members get no heartbeats to acknowledge. The timeout therefore starts no
- * earlier than one heartbeat interval before the first unacknowledged round.
+ * If the leader's own process was paused, the members had no heartbeats to acknowledge, so their silence proves
+ * nothing. The timeout then runs from the first unacknowledged round, minus one heartbeat interval.
  */
 export const quorumDeadline = (state: State<Leader>): number => {
   const { electionTimeout, heartbeatInterval } = state.settings

@@ -13,8 +13,9 @@ import * as LogRepair from "../replication/LogRepair.ts"
 export const follower: Follower = { _tag: "Follower" }
 
 /**
- * Resets the election timer. The timeout is randomized, so that one node starts an election before the others (§3.4),
- * and is one election timeout longer for each priority rank below the highest.
+ * Resets the election timer. The timeout is randomized, so that one node starts an election before the others (§3.4).
+ * Nodes with a lower priority wait longer: the second-highest priority adds one election timeout, the third adds two,
+ * and so on.
  */
 export const awaitLeader = <R extends Role>(state: State<R>): State<R> => {
   const [electionDeadline, seed] = randomElectionDeadline(state)
@@ -65,9 +66,9 @@ export const changeNeedsLeader = (request: Handle): Output => ({
 })
 
 /**
- * Whether this node's term is in a newer epoch than its log, which means that the log lacks a forced membership
- * (`LastResort`). That membership may exclude this node, so the node stays out of elections until a leader of the new
- * epoch has updated its log. A new node without any membership is not fenced.
+ * Whether this node missed a disaster recovery (`LastResort`): its term is in the new epoch, but its log lacks the
+ * forced membership. That membership may exclude this node, so the node stays out of elections until a leader of the
+ * new epoch has updated its log. A new node without any membership is not fenced.
  */
 export const isFenced = ({ log, term }: State): boolean =>
   epochOf(term) > epochOf(Log.lastTerm(log)) && Log.membership(log).members.length > 0

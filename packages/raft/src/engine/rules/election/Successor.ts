@@ -1,8 +1,9 @@
 /**
  * Selects the next leader, for shutdowns, automatic transfers and elections.
  *
- * Among responsive members, the best target has no obstacle (a reason why it could not serve requests), is not on
- * transfer cooldown, and has the highest applied index. Priority breaks ties.
+ * A transfer target must be responsive and have no obstacle. An obstacle is anything that keeps a node from serving
+ * requests, such as a stalled disk. The leader prefers members that are not on transfer cooldown, and then the highest
+ * applied index. Priority breaks ties.
  *
  * Each member reports its own obstacle in its replies (`FollowerStatus`). Older versions report nothing, so they rank
  * below members known to be ready. Without a leader, no node can compare members, so a node with an obstacle delays its
@@ -30,7 +31,7 @@ const maxBacklog = 1000
 
 /**
  * Whether this node has a large apply backlog. After a restart the commit index is unknown, so the whole log counts.
- * Later, the node is behind if it takes an election timeout or more to apply up to a commit index that it received.
+ * Later, the node is behind if it received a commit index an election timeout ago and still has not applied that entry.
  */
 const isBehind = (state: State): boolean => {
   const { applied, commit, freshAt, heardLeaderAt, log, now, settings, tidings } = state
@@ -79,7 +80,7 @@ const isBetter = (left: ReadonlyArray<number>, right: ReadonlyArray<number>): bo
 
 /**
  * The best transfer target, or `undefined` if no member could serve requests. A member with priority 0 is never chosen,
- * because it could not commit anything if no other voter remains.
+ * even if it is the only other voter: it would have no quorum once this node stops.
  */
 export const successorOf = (state: State<Leader>): NodeId | undefined => {
   const { log, now, role, settings: { electionTimeout } } = state
@@ -98,8 +99,8 @@ export const successorOf = (state: State<Leader>): NodeId | undefined => {
 
 /**
  * The target of an automatic transfer, needed when the leader's state machine is blocked or its disk has stalled. A
- * leader that is slow to apply entries of earlier terms also transfers, if the target has a higher applied index. Such
- * a leader was elected only because no better node could win.
+ * node with a large apply backlog can also be elected, if no better node could win. It then transfers leadership to a
+ * member that has applied more.
  */
 export const automaticTransferTarget = (state: State<Leader>): NodeId | undefined => {
   const isUnfit = state.isStalled || state.isBlocked === true

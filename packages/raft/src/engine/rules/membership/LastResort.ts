@@ -10,9 +10,9 @@
  * disk corruption. A corrupted log is shorter but valid up to its end, so it is compared like any other.
  *
  * If removed nodes return, they must neither be trusted nor continue as a separate cluster. The forced membership
- * therefore starts a new epoch: a term that no earlier election can reach. A node that sees such a term, but has no
- * entry from that epoch, stays out of elections (`Roles.isFenced`), even after a restart, because the term is
- * persisted. If a non-member from an earlier epoch contacts the leader, the leader replies with its term
+ * therefore starts a new epoch: a term that no earlier election can reach. A node that sees such a term stays out of
+ * elections until it has an entry from the new epoch (`Roles.isFenced`). The term is persisted, so a restart does not
+ * lift the fence. If a non-member from an earlier epoch contacts the leader, the leader replies with its term
  * (`MessageFilter`).
  */
 import type { ForceMembership } from "../../data/Input.ts"
@@ -86,15 +86,15 @@ export interface Plan {
    */
   readonly undecided: number
   /**
-   * Whether acknowledged commands may be lost: an unknown number of entries after `last` that only the lost members
-   * had.
+   * Whether acknowledged commands may be lost. The lost members may have committed entries after `last`, and the
+   * survivors cannot determine how many.
    */
   readonly mayLose: boolean
 }
 
 const isDamaged = ({ lacks, lost }: Summary): boolean => lost !== undefined || lacks !== undefined
 
-/** Whether a log that ends at `last` includes every entry that this survivor has, had or is known to lack. */
+/** Whether a log that ends at `last` is as up to date as the survivor's, counting entries that the survivor lost. */
 const covers = (last: LogPosition.LogPosition, survivor: Summary): boolean =>
   [survivor.last, survivor.lost, survivor.lacks].every((each) =>
     each === undefined || LogPosition.isUpToDate(last, each)
@@ -197,7 +197,7 @@ const validatePlan = (state: State, { last, membership, term }: ForceMembership)
     return "the plan predates the latest forced membership"
   }
   if (!Membership.isSoleVoter(membership, state.id)) return "the plan is for a different node"
-  // The plan may be missing summaries: nodes presumed lost may be following a leader, possibly this node.
+  // The operator may have overlooked live nodes, so the cluster may still have a leader.
   return Election.hasActiveLeader(state)
     ? "a leader was active within the last election timeout, or this node is the leader or has just started"
     : undefined

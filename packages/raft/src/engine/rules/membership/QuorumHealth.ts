@@ -11,7 +11,9 @@ import type { ChangeRefusal } from "../../data/Output.ts"
 import * as Progress from "../../data/Progress.ts"
 import type { Leader, State } from "../../data/State.ts"
 
-/** The voters once a change completes, excluding individual learners that still have to catch up. */
+/**
+ * The voters after a change. Learners that are catching up count for `Replace`, but not for `AddVoter` or `Promote`.
+ */
 const votersAfter = ({ replacement, voters }: Membership.Membership): ReadonlyArray<NodeId> =>
   replacement?.voters ?? voters
 

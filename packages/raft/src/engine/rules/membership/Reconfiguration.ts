@@ -64,8 +64,8 @@ const isCurrent = (log: Log.Log, expected: Index): boolean =>
   && (expected <= log.boundary.index || log.memberships.some(({ index }) => index === expected))
 
 /**
- * Accepts a change unless another is in progress. If an entry that records disk IDs is uncommitted, the change waits
- * for it.
+ * Accepts a change unless another is in progress. The leader may have just appended a membership to record disk IDs.
+ * The change then waits until that entry commits.
  */
 export const onChangeMembership = (state: State<Leader>, input: ChangeMembership): Next => {
   const { change, expected, ignoresHealth = false, request } = input
@@ -120,7 +120,7 @@ const startQueuedChange = (state: State): Next | undefined => {
 const appendMembership = (state: State<Leader>, membership: Membership.Membership): Next => {
   const [appended, written] = Proposing.addToLog(state, { count: 1, membership })
   const others = Membership.others(membership, state.id)
-  // A newly promoted voter counts as just contacted, so that a silent learner does not make check-quorum fail.
+  // Reset a new voter's contact time. Otherwise its earlier silence as a learner could make check-quorum fail.
   const isNewVoter = (id: string) =>
     Membership.isVoter(membership, id) && !Membership.isVoter(Log.membership(state.log), id)
   const kept = state.role.progress.map((each): Progress.Progress =>
@@ -234,7 +234,7 @@ const isOfThisCluster = ({ log }: State, past: Receive["past"]): boolean =>
 
 /**
  * The committed membership to send to a removed node that requests a pre-vote, or `undefined` for any other requester.
- * Followers send it too, because the removed node may have no address of any current member.
+ * Followers send it too, because the removed node may not have the leader's address.
  */
 export const membershipFor = (
   state: State,

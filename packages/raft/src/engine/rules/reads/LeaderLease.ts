@@ -22,7 +22,7 @@ const idleTimeouts = 2
 export const isRequested = ({ now, role }: State<Leader>): boolean =>
   now < (role.lease.requestedUntil ?? Number.NEGATIVE_INFINITY)
 
-/** Records a lease read. If messages have waived the lease so far, only a new round can establish a lease. */
+/** Records a lease read. If the leader was not requesting a lease yet, it starts a heartbeat round to obtain one. */
 export const request = (state: State<Leader>): State<Leader> => {
   const requestedUntil = state.now + idleTimeouts * state.settings.electionTimeout
   if (isRequested(state)) return { ...state, role: { ...state.role, lease: { ...state.role.lease, requestedUntil } } }
@@ -31,15 +31,15 @@ export const request = (state: State<Leader>): State<Leader> => {
 }
 
 /**
- * How long members reject other candidates after leader contact, as agreed in the log. `undefined` until they have
- * agreed. With a driver that reports no log formats, the local setting applies, so all nodes must have the same
- * settings.
+ * The election timeout that the members agreed on in the log, or `undefined` until they have agreed. Members reject
+ * candidates for this long after leader contact. If the driver does not report log formats, no agreement takes place.
+ * The local setting then applies, and must be the same on all nodes.
  */
 const agreedTimeout = (state: State): number | undefined =>
   Log.membership(state.log).electionTimeout
     ?? (identityOf(state).drawn === 0 ? state.settings.electionTimeout : undefined)
 
-/** The latest round acknowledged by a quorum of members whose logs contain the agreed timeout. */
+/** The latest round that a quorum has acknowledged. A member counts only if its log has the agreed timeout. */
 const confirmedRound = (state: State<Leader>): number => {
   const { log } = state
   const index = Log.membership(log).electionTimeout === undefined ? 0 : Log.membershipIndex(log)
@@ -53,10 +53,10 @@ const confirmedRound = (state: State<Leader>): number => {
 /**
  * The lease expiry: no other node can be leader before this time. Minus infinity if there is no lease:
  *
- * - while no lease is requested, and then until a quorum has acknowledged a round that requested a lease;
+ * - until the leader has requested a lease and a quorum has acknowledged the request;
  * - before an entry from the leader's own term is committed;
- * - during a leadership transfer, and afterwards until an entry that the target lacks is committed, because a delayed
- *   `TimeoutNow` could still succeed;
+ * - during a leadership transfer, and afterwards until a new entry commits (before that, a delayed `TimeoutNow` could
+ *   still elect the target);
  * - until the members have agreed on an election timeout;
  * - after a membership change, until a quorum of the new voters has acknowledged a round.
  */

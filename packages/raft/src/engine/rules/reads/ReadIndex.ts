@@ -30,7 +30,10 @@ import * as LeaderLease from "./LeaderLease.ts"
 
 // ---- on the leader ----
 
-/** Returns the time until which a read may skip the heartbeat round, and the state, which records any lease read. */
+/**
+ * Lease reads and optimistic reads may skip the heartbeat round before the returned time `until`. A lease read also
+ * renews the lease request in the returned state.
+ */
 const skipRound = (
   state: State<Leader>,
   { isLease, isOptimistic }: Read | RequestRead
@@ -43,7 +46,7 @@ const skipRound = (
   return [requesting, LeaderLease.leaseEnd(requesting)]
 }
 
-/** Serves the read from the lease if that is allowed and valid. Otherwise starts a heartbeat round for it. */
+/** Releases the read immediately if `skipRound` allows it. Otherwise starts a heartbeat round for the read. */
 export const onRead = (before: State<Leader>, input: Read): Next => {
   const { read } = input
   const [state, validUntil] = skipRound(before, input)

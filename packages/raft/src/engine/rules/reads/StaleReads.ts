@@ -13,8 +13,8 @@ import { isLeader, type Leader, type LeaderCommit, type State } from "../../data
 import * as Heartbeat from "../election/Heartbeat.ts"
 
 /**
- * The leader commit index to track after a message. The tracked index is replaced only after this node has applied it.
- * Otherwise a busy node might never reach the tracked index.
+ * The new `State.tidings` after a message from the leader. The node keeps the old commit index until it has applied
+ * that entry. If every message moved the target, a busy node might never reach it.
  */
 export const leaderCommitOf = ({ applied, now, tidings }: State, { commit, term }: AppendEntries): LeaderCommit =>
   applied < tidings.commit ? tidings : { term, commit, at: now }

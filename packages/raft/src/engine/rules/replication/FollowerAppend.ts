@@ -34,7 +34,10 @@ export const acceptReply = (state: State, message: AppendEntries | InstallSnapsh
   return appendReply(state, message, reply, Durability.writeCovering(state.durability, match))
 }
 
-/** Whether a leader's entry shows that a disaster recovery has replaced entries that this node has compacted. */
+/**
+ * Whether a disaster recovery has replaced part of this node's compacted log. In that case the leader has an entry from
+ * a newer epoch at a compacted index.
+ */
 export const replacesCompacted = ({ log: { boundary } }: State, { index, term }: LogPosition): boolean =>
   index < boundary.index && epochOf(term) > epochOf(boundary.term)
 

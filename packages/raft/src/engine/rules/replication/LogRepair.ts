@@ -6,12 +6,13 @@
  * before. Its new acknowledgements are valid and still count. If a majority of the logs is corrupted, no leader can be
  * elected and an operator must intervene (`LastResort`).
  *
- * The leader repairs the log through normal replication. The node restarts in a new term, so it has cast no vote in
- * that term and no leader of that term has its old match index.
+ * The leader repairs the log through normal replication. The node restarts in a new term. It cannot have voted in that
+ * term, and that term's leader will not rely on the node's old match index.
  *
- * The latest entries can also be lost silently, as if they had never been written. The leader detects this when the
- * node rejects an `AppendEntries` whose `previous` entry the node had acknowledged (`Progress.isLoss`). If that entry
- * is committed, the node records it (`State.lacks`) and votes only for candidates that have it.
+ * The latest entries can also be lost silently, as if they had never been written. The node then rejects an
+ * `AppendEntries` because it lacks the `previous` entry. The leader detects the loss, because the node had acknowledged
+ * that entry (`Progress.isLoss`). If that entry is committed, the node records it (`State.lacks`) and votes only for
+ * candidates that have it.
  */
 import * as Log from "../../data/Log.ts"
 import * as LogPosition from "../../data/LogPosition.ts"
@@ -35,9 +36,9 @@ export const requiredOfCandidates = ({ lacks, log }: State): LogPosition.LogPosi
 }
 
 /**
- * Ends the repair once the durable log is as up to date as before the loss. A log that ends in the term of the last
- * lost entry then contains all lost entries. A log that ends in a later term matches a leader that had every entry
- * committed before that term.
+ * Ends the repair once the durable log is as up to date as before the loss. Suppose the last lost entry had term 5. If
+ * the log now ends in term 5, it has all lost entries again. If it ends in term 6, it matches the log of that term's
+ * leader, which had every entry committed earlier.
  */
 export const finishRepair = (state: State): Next | undefined => {
   const { durability: { durable }, lacks, log, lost } = state

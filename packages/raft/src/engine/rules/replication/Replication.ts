@@ -52,8 +52,8 @@ export const afterAcceptance = (
   { last, match, sequence }: AppendReply
 ): Progress.Progress => {
   const hasAdvanced = match > progress.match
-  // While probing, a response for an earlier entry proves nothing. A member that matches only below the boundary needs
-  // the snapshot.
+  // Probing ends only when the member acknowledges the probed entry. A snapshot transfer ends only when the member has
+  // the last compacted entry.
   const isReached = progress.mode === "probe" ? match >= progress.next - 1 : match >= log.boundary.index
   const isMatchKnown = isReached || progress.mode === "replicate"
   return {
@@ -113,14 +113,14 @@ export const sendUpdates = (state: State<Leader>, outputs: Array<Output>): Leade
   return outputs.length === before && newsDeadline === role.newsDeadline ? role : { ...role, progress, newsDeadline }
 }
 
-/** Whether the member was sent entries that are now committed, but not the new commit index. */
+/** Whether the member needs the new commit index, because entries that were sent to it have since committed. */
 const lacksCommit = ({ mode, next, toldCommit, waiting }: Progress.Progress, commit: Index): boolean =>
   toldCommit < commit && toldCommit < next - 1 && !waiting && mode !== "snapshot"
 
 /**
- * The last index that may be sent to a member. A member that never starts elections only receives entries that are
- * durable on an electable voter. Otherwise it could be the only survivor with some entry and reject every candidate, so
- * that no leader could be elected.
+ * The last index that may be sent to a member. A member with priority 0 never starts an election. If it were the only
+ * survivor with some entry, it would reject every candidate and block all elections. The leader therefore sends it an
+ * entry only after an electable voter has that entry on disk.
  */
 const lastSendable = (state: State<Leader>, id: NodeId): Index => {
   const { durability, log, role } = state

@@ -57,7 +57,7 @@ const hasOutgrown = ({ handed, log: { sizes }, snapshot: { index, size } }: Stat
 export const isSnapshotDue = (state: State): boolean => {
   const { handed, log, settings: { snapshotBytes, snapshotEntries }, snapshot, snapshotRequests } = state
   const isAtMultiple = handed > snapshot.index && handed % snapshotEntries === 0 && hasOutgrown(state)
-  // A witness has no state machine that stops at each multiple of `snapshotEntries`, so it may pass a multiple.
+  // A witness has no state machine, so its applied index can jump over a multiple of `snapshotEntries`.
   const hasPassed = Math.floor(state.applied / snapshotEntries) > Math.floor(snapshot.index / snapshotEntries)
     && isWitness(state)
   return snapshotRequests.length > 0 || isAtMultiple || hasPassed
@@ -121,7 +121,7 @@ const abandonSnapshot = (state: State): Next => {
   return next({ ...state, snapshotting: undefined, snapshotRequests: [...requests, ...state.snapshotRequests] })
 }
 
-/** The boundary at `index`, with `lastChange` set because that change's entry may be compacted. */
+/** The boundary at `index`. It records the index of the last membership change, which compaction would lose. */
 const boundaryAt = (log: Log.Log, index: Index): Log.Boundary | undefined => {
   const boundary = Log.boundaryAt(log, index)
   if (boundary === undefined || index === log.boundary.index) return boundary
@@ -140,7 +140,10 @@ const recordSnapshot = (state: State, { checksum, index, size }: Taken): Next =>
   return next({ ...kept, snapshotting: { index, requests, write: written.write } }, written)
 }
 
-/** The boundary that keeps at most `factor` times `entriesKept` and `maxKeptBytes` before the snapshot at `index`. */
+/**
+ * Where to compact for a snapshot at `index`. At most `factor * entriesKept` entries and `factor * maxKeptBytes` bytes
+ * remain before `index`.
+ */
 const boundaryWithin = ({ log, settings }: State, index: Index, factor: number): Index => {
   const { entriesKept, maxKeptBytes = Number.POSITIVE_INFINITY } = settings
   const byCount = index - factor * entriesKept

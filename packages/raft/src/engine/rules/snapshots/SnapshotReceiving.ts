@@ -71,7 +71,7 @@ export const storedBytes = ({ writes }: Receiving, persisted: Durability.WriteId
 const reportProgress = (state: State, message: InstallSnapshot, after: Durability.WriteId = 0): Next => {
   const { receiving } = state
   const received = receiving?.received ?? 0
-  // The reply is sent only once the write `after` completes, so its bytes count as durable.
+  // The reply waits for write number `after`, so it can report that write's bytes as durable.
   const stored = receiving === undefined ? 0 : storedBytes(receiving, Math.max(after, state.durability.persisted))
   return next(
     state,

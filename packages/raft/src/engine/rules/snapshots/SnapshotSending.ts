@@ -27,8 +27,8 @@ const snapshotFor = ({ log, snapshot }: State, id: NodeId): Log.Snapshot =>
   Membership.isWitness(Log.membershipOf(log, id), id) ? { ...snapshot, size: 0, checksum: 0 } : snapshot
 
 /**
- * Whether this node received a snapshot without state, as a witness does. A joining witness may not appear in any
- * membership yet, because the snapshot can predate the change that adds it.
+ * Whether a received snapshot is the empty kind that witnesses get. A joining witness may not be in any membership yet,
+ * so an empty snapshot that does not list this node also counts.
  */
 export const isWithoutState = ({ id, log }: State, { membership, size }: Log.Snapshot): boolean =>
   Membership.isWitness(Log.membershipOf(log, id), id) || (size === 0 && Membership.find(membership, id) === undefined)
