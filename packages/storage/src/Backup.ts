@@ -2,8 +2,9 @@
  * Cluster backups. A backup is a file that contains the latest snapshot of one node.
  *
  * A snapshot contains only committed commands, so a backup never contains a command that was reported as failed. To
- * include every acknowledged write, do a linearizable read on the node, take a snapshot there, and pass its index as
- * `atLeast`. The node may be running: a backup only reads its directory and ignores its lock.
+ * include every acknowledged write, first do a linearizable read on the node. Then take a snapshot on that node, and
+ * pass the snapshot's index as `atLeast`. The node may be running: a backup only reads its directory and ignores its
+ * lock.
  *
  * @since 0.1.0
  */
@@ -67,8 +68,8 @@ export interface Options {
   /** A log index that the backup must include, such as the result of `Raft.snapshot`. Default: 0. */
   readonly atLeast?: number | undefined
   /**
-   * Allows a backup of a possibly diverged state. A state is suspect if the node has a divergence alarm and no majority
-   * confirms its state. It is also suspect if the snapshot predates a state rebuild. Default: `false`.
+   * Allows a backup of a possibly diverged state. This covers two cases: the node has a divergence alarm and no
+   * majority confirms its state, or the node rebuilt its state after the snapshot. Default: `false`.
    */
   readonly allowsDiverged?: boolean | undefined
 }

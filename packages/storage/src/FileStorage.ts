@@ -56,8 +56,8 @@ export interface Options {
    */
   readonly syncBytes?: number | undefined
   /**
-   * The number of snapshots to retain, including the current one. Only point-in-time recovery uses an older snapshot,
-   * and it also needs every log entry after that snapshot. Default: 1. Maximum: 1000.
+   * The number of snapshots to retain, including the current one. Older snapshots serve only for point-in-time
+   * recovery. To recover from a snapshot, the log must still contain every later entry. Default: 1. Maximum: 1000.
    */
   readonly snapshotsKept?: number | undefined
   /**
@@ -65,8 +65,9 @@ export interface Options {
    *
    * - `"event-loop"`: in a blocking call. This has the lowest latency, but blocks everything else in the process.
    * - `"thread-pool"`: in the background, without blocking the process.
-   * - `"adaptive"` (default): in a blocking call while recent fsyncs average less than 1 ms. If the followers alone
-   *   form a quorum, the leader's fsync is off the critical path, so its batches over 4 KiB go to the thread pool.
+   * - `"adaptive"` (default): in a blocking call while recent fsyncs average less than 1 ms. The exception is a leader
+   *   whose followers can form a quorum without it. Commits need not wait for that leader's fsync, so it uses the
+   *   thread pool for batches over 4 KiB.
    */
   readonly syncOn?: SyncOn | undefined
   /**

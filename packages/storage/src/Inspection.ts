@@ -53,8 +53,8 @@ export interface LogFile {
 /**
  * Corruption found by an inspection, tagged by its effect on the node.
  *
- * - `Lost`: the log is lost from `offset` up to a known entry. The node starts, and does not vote until a leader has
- *   resent the lost entries.
+ * - `Lost`: the log is unreadable from `offset` on, but its last index is known. The node starts, and does not vote
+ *   until a leader has resent the lost entries.
  * - `Refused`: the node does not start.
  * - `Snapshot`: part of the snapshot is lost. The node reads that part at its next start, and then stops.
  * - `Hidden`: the corruption is in database pages that are not read at startup. The node stops when it reads them.

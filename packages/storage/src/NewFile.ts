@@ -10,8 +10,8 @@ import { dirname } from "node:path"
 import { Disk } from "./internal/disk/disk.ts"
 
 /**
- * Fsyncs the file at `temporary`, and durably renames it to `target`, which must be on the same file system. Returns
- * false, and keeps `temporary`, if `target` exists.
+ * Fsyncs the file at `temporary`, and durably renames it to `target`, which must be on the same file system. If
+ * `target` already exists, returns false and keeps `temporary`.
  *
  * A crash can leave the file under both names, so delete a leftover `temporary` instead of writing to it again.
  *

@@ -5,9 +5,9 @@
  * and elect a leader.
  *
  * The new cluster needs a different name, so that nodes of the old cluster cannot join it. All members must be restored
- * from the same backup, or their states would diverge. To enforce this, the membership records each member's disk ID
- * (`incarnation`), derived from the backup, the new members and a random number for this restore. Peers ignore a node
- * that was restored from a different backup, or restored a second time.
+ * from the same backup, or their states would diverge. Disk IDs (`incarnation`) enforce this. A restore derives each
+ * member's disk ID from the backup, the member list and a random number, and records the IDs in the membership. A node
+ * from any other restore has the wrong disk ID, so its peers ignore it.
  *
  * @since 0.1.0
  */
@@ -164,7 +164,7 @@ export const carryOut = (
 ): Effect.Effect<void, RestorationError | StorageError, Storage> => Effect.andThen(store(backup, plan), finish(plan))
 
 /**
- * Fails with `NotEmpty` if the directory exists and contains anything other than an interrupted restore.
+ * Fails with `NotEmpty` if the directory contains files, unless an interrupted restore left them all.
  *
  * @category guards
  * @since 0.1.0

@@ -29,8 +29,8 @@ type Index = LogPosition.Index
 export interface Snapshot extends RetainedSnapshot {
   readonly bytes: Stream.Stream<Uint8Array, StorageError>
   /**
-   * Whether the snapshot's state may be wrong: the node has since diverged or rebuilt its state, or it received the
-   * snapshot from the leader and never compared it.
+   * Whether the snapshot's state may be wrong. True if the node diverged or rebuilt its state after the snapshot. Also
+   * true if the snapshot came from the leader and no divergence check has verified it.
    */
   readonly isSuspect?: boolean
 }
@@ -56,7 +56,7 @@ export interface RetainedLog {
 const batchBytes = 1024 * 1024
 
 /**
- * Opens a node's data directory or its SQLite file, until the scope closes.
+ * Opens a node's data directory or its SQLite file. The files stay open until the scope closes.
  *
  * @category constructors
  * @since 0.1.0

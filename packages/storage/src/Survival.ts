@@ -25,8 +25,8 @@ import * as SqliteStorage from "./SqliteStorage.ts"
 
 /**
  * Summarizes the term, log and membership of a stopped survivor. `commit` is the snapshot's index, because a storage
- * does not record later commits. Fails if the storage is corrupt. If the node can still start despite the corruption,
- * use `Raft.summary` instead.
+ * does not record later commits. Fails if the storage is corrupt. If a node with a corrupt storage can still start,
+ * start it and use `Raft.summary`.
  *
  * @category constructors
  * @since 0.1.0

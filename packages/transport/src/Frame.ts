@@ -5,8 +5,8 @@
  *     │ size │ layout │ kind │ header │ checksum │ payload …
  *     │ u32  │ u8     │ u8   │ u16    │ u32      │ size bytes
  *
- * `checksum` is the CRC-32 of the payload. `header` is the low half of the CRC-32 of the preceding six bytes, so a
- * corrupt size is detected without waiting for bytes that will never arrive. `layout` is the version of this header
+ * `checksum` is the CRC-32 of the payload. `header` is the low half of the CRC-32 of the preceding six bytes. Without
+ * it, a corrupt size could make the decoder wait for bytes that never arrive. `layout` is the version of this header
  * format. The payload format depends on the protocol version negotiated in the handshake. The decoder checks a frame's
  * size before allocating memory, and buffers at most one incomplete frame per stream.
  *

@@ -2,10 +2,9 @@
  * The handshake: before any other message, each side of a connection identifies itself with a hello.
  *
  * The dialling node sends its hello first. The accepting node validates it and replies with its own. A hello contains
- * the cluster name, the sender's ID and the ID of the node it expects to reach. A wrong address, a copied configuration
- * or a port reused by another cluster is therefore detected before it can affect the log. A node that rejects a peer
- * sends the reason before closing the connection. The handshake state machine (`handshakeExchange.ts`) authenticates
- * the IDs.
+ * the cluster name, the sender's ID and the ID of the node it expects to reach. The handshake therefore detects a wrong
+ * address, a copied configuration, or a port that now belongs to another cluster. A node that rejects a peer sends the
+ * reason before closing the connection. The handshake state machine (`handshakeExchange.ts`) authenticates the IDs.
  *
  * Any two versions must be able to decode each other's hellos and rejections, so existing fields never change. Newer
  * versions append fields, which older versions ignore. The format of all later frames depends on the protocol version:
@@ -122,7 +121,8 @@ export const fault = (
 }
 
 /**
- * Validates the name of `what`, such as a node or cluster. Returns an error message, or undefined if it is valid.
+ * Validates a name. `what` labels it in the message, for example "a node". Returns an error message, or undefined if it
+ * is valid.
  *
  * @category guards
  * @since 0.1.0

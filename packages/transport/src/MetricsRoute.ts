@@ -15,8 +15,8 @@ import * as PrometheusMetrics from "effect/observability/PrometheusMetrics"
 const withoutUnit = /^# HELP (effect_raft_(?:commit|write)) (.*)\n# TYPE .*\n((?:\1_.*\n)+)/gm
 
 /**
- * Rewrites a match of `withoutUnit` as untyped metrics, for which Prometheus stores the same series but expects no unit
- * suffix. Untyped series must be grouped by name.
+ * Rewrites a histogram matched by `withoutUnit` as untyped metrics, which need no unit suffix. Prometheus still stores
+ * the same series. Untyped series must be grouped by name.
  */
 const withoutType = (_: string, name: string, help: string, series: string): string =>
   ["bucket", "sum", "count"].map((suffix) => {

@@ -47,19 +47,19 @@ export interface TcpOptions {
    */
   readonly isSecretOptional: boolean
   /**
-   * The newest protocol version that this node uses. Set it during a rolling upgrade to keep a rollback possible. A
-   * value below the oldest supported version is treated as that version. Default: the newest supported version.
+   * The newest protocol version that this node uses. Set it during a rolling upgrade to keep a rollback possible. If
+   * the value is too low, the node uses its oldest supported version. Default: the newest supported version.
    */
   readonly maxProtocol: number
   /**
-   * The maximum message size, in bytes. The node never sends a larger message, and closes a connection that receives
-   * one. Use the same value on all nodes. A command that does not fit in one message is rejected regardless of
+   * The maximum message size, in bytes. The node never sends a larger message. If a peer does, the node closes the
+   * connection. Use the same value on all nodes. A command that does not fit in one message is rejected regardless of
    * `maxCommandBytes`. Default: 16 MiB.
    */
   readonly maxFrameBytes: number
   /**
    * The maximum number of bytes queued per peer; a single message may exceed it. Heartbeats, votes and responses may
-   * use another 64 KiB. Side-channel messages have a separate limit of the same size. Default: 32 MiB.
+   * use another 64 KiB. Side-channel messages have their own budget of `maxQueueBytes`. Default: 32 MiB.
    */
   readonly maxQueueBytes: number
   /**

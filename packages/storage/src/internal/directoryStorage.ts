@@ -26,7 +26,7 @@ const ageOfSnapshot = (
 /** The alarm file. Older versions ignore it. */
 const alarmFile = "alarms.json"
 
-/** Reads the stored alarms. An unreadable file yields an empty string, because the node can run without them. */
+/** Reads the stored alarms. An unreadable file yields an empty string, because the node can run without alarms. */
 export const readAlarms = (directory: string) =>
   Effect.orElseSucceed(
     Effect.map(SmallFile.read(join(directory, alarmFile)), (bytes) => bytes?.toString("utf8")),

@@ -27,8 +27,8 @@ export interface Session extends Omit<Calls, "open" | "watch"> {
   /** The file currently being written. */
   readonly file: DiskMonitor.Watched["file"]
   /**
-   * May start the write eagerly, so the caller must run the returned effect. Returns `Effect.void` itself if the write
-   * has already completed.
+   * The write may start as soon as this function is called, so the caller must not discard the returned effect. Returns
+   * `Effect.void` itself if the write has already completed.
    */
   readonly write: Calls["write"]
   readonly keepAlarms: NonNullable<Calls["keepAlarms"]>
@@ -66,8 +66,8 @@ const withHolder = (path: string, error: StorageError): StorageError =>
     : error
 
 /**
- * Builds a `Storage` for `path` around `open`. One write can hold up to `maxEntryBytes` of entries. Closing the scope
- * cancels any snapshot in progress, waits for all other calls, and closes the storage.
+ * Builds a `Storage` for `path` from a backend's `open` function. One write can hold up to `maxEntryBytes` of entries.
+ * Closing the scope cancels any snapshot in progress, waits for all other calls, and closes the storage.
  */
 export const make: (
   path: string,

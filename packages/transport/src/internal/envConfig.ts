@@ -73,7 +73,8 @@ export const options: Effect.Effect<TcpOptions, Config.ConfigError> = Effect.gen
 })
 
 /**
- * Adds the user-facing setting name to an option error. `secret` names the setting that supplied the `secret` option.
+ * Adds the user-facing setting name to an option error. A client may read its secret from either `secret` or
+ * `clientSecret`, so the second argument gives the name that was used.
  */
 export const failWithSettingName = (
   { expected, field, value }: TcpOptionsError,

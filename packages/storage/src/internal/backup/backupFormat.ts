@@ -4,7 +4,8 @@
  *     {"format":"effect-raft backup","version":1,"cluster":"kv",…}      the description
  *     1a2b3c4d                                                          the CRC-32 of that line
  *
- * The format version is 2 if the snapshot's membership has a `format`. Otherwise it is 1, which older readers support.
+ * A backup has version 2 if its cluster has upgraded the log format (`format` in the membership). Other backups have
+ * version 1, which older readers support.
  *
  * `head -1` prints the description, which includes the size and checksum of the snapshot.
  */
@@ -61,7 +62,8 @@ const checksumOf = (line: Uint8Array): string => crc32(line).toString(16).padSta
 
 /** Reads the description and the offset of the snapshot bytes, or returns an error message. */
 export const readHeader = Effect.fnUntraced(function*(file: File) {
-  // Read one extra byte, so that a pipe (size 0) causes a read error instead of looking like an empty, corrupt file.
+  // A pipe reports size 0, and would look like an empty, corrupt file. Reading one extra byte gives a read error
+  // instead.
   const bytes = Buffer.alloc(Math.min(maxHeaderBytes, (yield* file.size) + 1))
   const prefix = bytes.subarray(0, yield* readAll(file, bytes, 0))
   const line = prefix.subarray(0, prefix.indexOf("\n") + 1)

@@ -28,8 +28,8 @@ const filePatterns = {
 }
 
 /**
- * Returns the name of the first file that cannot be a leftover of an interrupted restore. All files must belong to one
- * storage backend.
+ * Returns the first file that is not a leftover of an interrupted restore. A restore uses one storage backend, so a
+ * file of a second backend is not a leftover.
  */
 export const strayAmong = (names: ReadonlyArray<string>): string | undefined => {
   const ownPattern = Object.values(filePatterns).find((pattern) => names.some((name) => pattern.test(name)))

@@ -42,7 +42,10 @@ export class BufferedReader {
     this.#bytes = this.#bytes.subarray(0, 0)
   }
 
-  /** Returns all bytes of the window from `offset` on: at least `length`, or fewer at the end of the file. */
+  /**
+   * Returns the rest of the window from `offset` on. The result has at least `length` bytes, unless the file ends
+   * first.
+   */
   from(offset: number, length: number): Effect.Effect<Buffer, StorageError> {
     const end = this.#start + this.#bytes.length
     return this.at(offset, Math.max(length, offset >= this.#start && offset < end ? end - offset : this.#width))

@@ -5,9 +5,9 @@
  * For a buffered write, the kernel allocates a page per 4 KiB, copies into it, and searches for dirty pages at the next
  * fsync. For large batches this takes longer than the disk write. The pages also stay in memory without being read.
  *
- * Direct I/O requires whole blocks and aligned memory, so this class keeps the last block of the log in memory and
- * rewrites it with the next records, padded with zeros. The kernel drops its cached copies of these blocks, so buffered
- * reads see the new data.
+ * Direct I/O requires whole blocks and aligned memory. This class therefore keeps the last block of the log in memory.
+ * Each write consists of that block's existing bytes, the new records, and zero padding. The kernel drops its cached
+ * copies of these blocks, so buffered reads see the new data.
  *
  * If the operating system or file system rejects the first direct write, the log falls back to buffered writes.
  */
@@ -83,7 +83,10 @@ export class DirectIo {
     return this.#isPossible
   }
 
-  /** Writes the prepared bytes synchronously. If this fails and clears `isPossible`, retry with a buffered write. */
+  /**
+   * Writes the prepared bytes synchronously. If `isPossible` is false after a failure, the caller must retry with a
+   * buffered write.
+   */
   writeNow(): StorageError | undefined {
     const descriptor = this.#descriptor ?? 0
     for (let done = 0; done < this.#needed;) {

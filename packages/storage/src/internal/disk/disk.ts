@@ -2,8 +2,8 @@
  * The file system operations that `FileStorage` uses.
  *
  * `Disk` is a `Context.Reference` so that tests can substitute a full, failing or slow disk. All operations are
- * uninterruptible: the kernel completes a call once it has started, and a descriptor closed in the meantime could be
- * reused for another file.
+ * uninterruptible, because a system call cannot be cancelled. An interrupted fiber could close the descriptor, and a
+ * pending call could then reach another file that reuses it.
  *
  * New files and directories are accessible only to their owner, because they contain application data.
  */
@@ -129,8 +129,7 @@ const maxReadBytes = 2 ** 30
 const unexpandedTilde = new Error("~ was not expanded to the home directory: use the full path")
 
 /**
- * Creates a directory. Returns its path, or undefined if it already exists, for example because another process created
- * it concurrently.
+ * Creates a directory and returns its path. Returns undefined if the directory already exists.
  */
 const makeOne = (path: string): Effect.Effect<string | undefined, StorageError> => {
   const exists = call<boolean>(

@@ -15,7 +15,10 @@ import { failed } from "./file.ts"
 /** The interval between checks, in milliseconds. */
 const interval = 1000
 
-/** Consecutive failed checks before the file counts as lost. A single check can race with a file switch. */
+/**
+ * Consecutive failed checks before the file counts as lost. One check may fail just because the storage is switching to
+ * a new file.
+ */
 const maxMisses = 2
 
 /** The free space that a node needs in addition to its current size: one more WAL segment. */

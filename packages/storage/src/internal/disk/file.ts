@@ -49,7 +49,7 @@ export const readAll = Effect.fnUntraced(function*(file: File, buffer: Uint8Arra
 })
 
 /**
- * Writes all of `buffers` at `position`, or only the first `minBytes` bytes if the disk has no space for the rest.
+ * Writes all of `buffers` at `position`. On a full disk, the call still succeeds if the first `minBytes` bytes fit.
  * After an error, it is unknown what was written.
  */
 export const writeAll = (

@@ -1,10 +1,10 @@
 /**
  * A lock file. The operating system releases the lock when the process exits.
  *
- * Node has no `flock`, but SQLite takes operating system file locks, so the lock is an exclusive transaction that stays
- * open on an empty database. The lock cannot become stale, unlike a PID file: a PID may be reused, or be meaningless in
- * another container. SQLite also tracks the locks of the current process, so two storages in one process exclude each
- * other too.
+ * Node has no `flock`, but SQLite takes operating system file locks. This module therefore opens an empty database and
+ * holds an exclusive transaction on it. The lock cannot become stale, unlike a PID file: a PID may be reused, or be
+ * meaningless in another container. SQLite also tracks the locks of the current process, so two storages in one process
+ * exclude each other too.
  *
  * On POSIX, a process loses its lock when it closes any other descriptor of the file. An application must therefore not
  * read or copy its own lock file while its node is running. Other processes can do so safely.
@@ -32,7 +32,8 @@ const lockExisting = (path: string): DatabaseSync => {
   const database = new DatabaseSync(path, { timeout: 0 })
   try {
     // An in-memory journal leaves no extra file. SQLite silently opens an unwritable file as read-only, and an
-    // exclusive transaction then takes no lock. Setting `user_version` detects this; the change is never committed.
+    // exclusive transaction then takes no lock. Setting `user_version` fails in that case. The new value is never
+    // committed.
     database.exec("PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE; PRAGMA user_version = 1")
     return database
   } catch (cause) {
@@ -58,7 +59,7 @@ const withOsReason = (path: string, cause: unknown): unknown => {
 /** The maximum number of symbolic links that Linux follows. */
 const maxLinks = 40
 
-/** Resolves all symbolic links, even if the file does not exist yet, so that all paths to a file share one lock. */
+/** Resolves all symbolic links, so that all paths to a file share one lock. The file need not exist yet. */
 export const realPathOf = (path: string, links = maxLinks): string => {
   if (existsSync(path) || links === 0) return realpathSync(path)
   const directory = dirname(path)

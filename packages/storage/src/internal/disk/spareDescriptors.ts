@@ -26,7 +26,7 @@ export const isExhausted = (code: unknown): boolean => code === "EMFILE" || code
 
 /**
  * Opens a file using a spare descriptor. The call is synchronous, so that a new connection cannot take the freed
- * descriptor first. Throws if none is left.
+ * descriptor first. Throws if no descriptor is available.
  */
 export const openWithSpare = (path: string, flags: string, mode: number): number => {
   const spare = spares.pop()

@@ -2,7 +2,7 @@
  * Read-only inspection of a storage, without taking its lock.
  *
  * If the node is running, one pass can observe a state that never existed. For example, the pass may see half of one
- * write and all of the next. It may also see a log that references a snapshot that has since been replaced. Such states
+ * write and all of the next. The node may also replace its snapshot after the pass has read the log. Such states
  * are transient, so corruption is reported only if two consecutive passes agree on it.
  */
 import type { StorageError } from "effect-raft/Storage"
@@ -43,7 +43,7 @@ export const inspect = Effect.fnUntraced(function*(path: string) {
   return yield* failed("read", path, new Error("a running node is changing the files faster than they can be read"))
 })
 
-/** Returns `path` if it is a file, or else the only database in that directory. Undefined if there is none. */
+/** Finds the database at `path`, which is either the file itself or its directory. Undefined if there is none. */
 export const databaseAt = Effect.fnUntraced(function*(path: string) {
   if (statSync(path, { throwIfNoEntry: false })?.isFile() === true) return path
   if ((yield* Segment.sequences(path)).length > 0) return undefined

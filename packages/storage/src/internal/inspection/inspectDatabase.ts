@@ -32,7 +32,7 @@ export const inspect: Inspect = Effect.fnUntraced(function*(file) {
   const [applicationIds = [], versions = []] = found ?? []
   const applicationId = applicationIds[0]?.["application_id"]
   const isNew = applicationId === 0 && versions[0]?.["user_version"] === 0
-  // If the application ID is unreadable or different, only a lock file identifies the database as a node's storage.
+  // The application ID may be corrupt, so a database with a lock file also counts as a node's storage.
   const isOurs = applicationId === Tables.applicationId || (existsSync(lockOf(path)) && !isNew)
   if (!isOurs) return undefined
   if (database === undefined || found === undefined) return { ...emptyResult, startupErrors } satisfies InspectionResult

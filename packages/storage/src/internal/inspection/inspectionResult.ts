@@ -42,7 +42,10 @@ export interface InspectionResult {
   readonly files: ReadonlyArray<LogFile>
   /** The state with which a node would start. */
   readonly recovered: State.Recovered
-  /** Lost data whose extent is known. The node still starts, and the leader resends the data. */
+  /**
+   * Set if the log is corrupt but its last index is known. The node still starts, and the leader resends the lost
+   * entries.
+   */
   readonly lost: Damaged | undefined
   /** Whether the log ends in a torn write. */
   readonly isUnfinished: boolean
@@ -83,8 +86,8 @@ export const emptyResult: InspectionResult = {
 }
 
 /**
- * Whether the error indicates corruption, including an unreadable disk. Any other error is a failure of the inspection,
- * not of the stored data.
+ * Whether the error indicates corruption, including an unreadable disk. After other errors, such as a permission error,
+ * the data may be intact.
  */
 export const isDamage = ({ reason }: StorageError): boolean =>
   reason._tag === "Corrupt" || reason._tag === "Foreign" || (reason._tag === "Failed" && reason.operation === "read")

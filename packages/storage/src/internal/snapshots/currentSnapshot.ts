@@ -1,6 +1,6 @@
 /**
- * A node's current snapshot, open for reading. After a newer snapshot replaces it, its file is closed when the last
- * read completes.
+ * A node's current snapshot, open for reading. The file of a replaced snapshot stays open until its last read
+ * completes.
  */
 import { Log } from "effect-raft/engine"
 import type { StorageError } from "effect-raft/Storage"

@@ -4,9 +4,9 @@
  *     header   magic 8 │ version 4 │ index 8 │ size 8 │ snapshot checksum 4 │ header checksum 4, padded
  *     blocks   65,536 bytes of the snapshot (the last may be shorter) │ checksum 4
  *
- * Any range can be read and verified independently, with one block in memory. A block's checksum includes the log's
- * seed and the block index, so a misplaced block, or one from another node, is invalid. A file without a header is
- * incomplete.
+ * Any range can be read and verified independently, with one block in memory. A block's checksum covers the block index
+ * and a seed that is specific to the node. It therefore detects a block that is at the wrong offset or comes from
+ * another node. A file without a header is incomplete.
  */
 import type { LogPosition } from "effect-raft/engine"
 import type { SnapshotTaken, StorageError } from "effect-raft/Storage"

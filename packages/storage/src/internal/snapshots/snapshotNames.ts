@@ -29,7 +29,7 @@ export const parse = (name: string): SnapshotTaken & { readonly index: number } 
   return nameOf(found.index, found) === name ? found : undefined
 }
 
-/** For a directory that has no log. Fails if there is a snapshot, which proves that the log was lost. */
+/** Checks a directory that has no log. Fails if it has a snapshot, because the log must then have been lost. */
 export const assertNone = Effect.fnUntraced(function*(directory: string) {
   const found = (yield* (yield* Disk).list(directory)).find(isName)
   if (found !== undefined) return yield* corrupt(join(directory, found), 0, "found a snapshot but no log")

@@ -3,8 +3,8 @@
  *
  * A snapshot is taken or received into a temporary file, which is renamed once it is complete and durable. It becomes
  * current when a WAL record references it. The previous snapshot is then deleted, unless `snapshotsKept` retains it.
- * Taking a newer snapshot never deletes a candidate that an in-flight WAL record references. After a crash, `open`
- * deletes all snapshots that never became current.
+ * While that record is being written, the store keeps the candidate even if the node takes a newer snapshot. After a
+ * crash, `open` deletes all snapshots that never became current.
  */
 import { Log, type LogPosition } from "effect-raft/engine"
 import type { RetainedSnapshot, SnapshotChunk, SnapshotTaken, Storage, StorageError } from "effect-raft/Storage"
@@ -207,7 +207,7 @@ class Store {
     return received === undefined ? Effect.void : received.close()
   }
 
-  /** Renames a complete temporary file. The target may be an identical snapshot that a WAL record references. */
+  /** Renames a complete temporary file. If this replaces an identical snapshot, `isReferenced` is preserved. */
   #publish(
     tempPath: string,
     taken: SnapshotTaken,
@@ -232,7 +232,10 @@ class Store {
     }))
   }
 
-  /** Whether the file is the current snapshot or a retained one. An identical pending snapshot shares that file. */
+  /**
+   * Whether the file holds the current snapshot or a retained older one. A pending snapshot with the same contents has
+   * the same file name, so check this before deleting a pending snapshot's file.
+   */
   #isKept(name: string): boolean {
     return name === this.#current?.name || this.#older.includes(name)
   }

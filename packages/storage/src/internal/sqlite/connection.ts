@@ -62,7 +62,8 @@ export class Connection {
 
   /**
    * Fsyncs the transactions that an earlier process left in the WAL file. SQLite recovers the WAL without fsyncing it,
-   * so the latest transactions may be only in the page cache. With `preserveFiles`, the file contents do not change.
+   * so the latest transactions may be only in the page cache. `preserveFiles` skips the checkpoint, so that the file
+   * contents do not change.
    */
   makeDurable(preserveFiles: boolean): void {
     const checkpoint = this.#database.prepare("PRAGMA wal_checkpoint(PASSIVE)")

@@ -30,7 +30,10 @@ export interface Database {
 
 /** A database that this process has locked. */
 export interface LockedDatabase extends Database {
-  /** Makes everything read so far durable. With `preserveFiles`, the file contents do not change. */
+  /**
+   * Fsyncs the transactions that an earlier process may have left in the page cache. `preserveFiles` skips the
+   * checkpoint, so that the file contents do not change.
+   */
   readonly makeDurable: (preserveFiles: boolean) => Effect.Effect<void, StorageError>
 }
 

@@ -42,11 +42,11 @@ export const findCorruptPages = (database: DatabaseSync, path: string, limit: nu
       }
     }
   } catch (cause) {
-    // The check aborted at a corrupt page that links to other pages. If the check has reported nothing yet, the corrupt
-    // page is the first page of the database.
+    // SQLite aborts the check at a corrupt page that links to other pages. An abort before the first result means that
+    // the database's first page is corrupt.
     if (found.length === 0) found.push({ path, offset: 0, detail: String(cause) })
   }
-  // Prefer messages with a page number. The rest only describe consequences.
+  // Prefer messages with a page number. Other messages describe side effects of the same corruption.
   const located = found.filter(({ offset }) => offset > 0)
   return located.length > 0 ? located : found
 }

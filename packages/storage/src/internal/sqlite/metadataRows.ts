@@ -1,6 +1,6 @@
 /**
- * A node's metadata (everything except entries and snapshot data) in three rows: `owner` never changes, `beginning`
- * changes with the compaction boundary and the snapshot, and `progress` changes with every write. A fourth row,
+ * A node's metadata, which is everything except entries and snapshot data. It has three rows. `owner` never changes.
+ * `beginning` changes with the compaction boundary and the snapshot. `progress` changes with every write. A fourth row,
  * `alarms`, is added at the first alarm; older versions ignore it.
  */
 import { Log, type State as Engine } from "effect-raft/engine"
@@ -16,7 +16,7 @@ import * as Tables from "./tables.ts"
 
 export interface State {
   readonly recovered: Engine.Recovered
-  /** Lost data that no write has marked as repaired yet. */
+  /** Describes the data lost to corruption. A write with `isRepaired` clears it. */
   readonly damaged: Damaged | undefined
   /** The ID under which the current snapshot's blocks are stored. 0 if there is none. */
   readonly number: number

@@ -1,8 +1,8 @@
 /**
  * Opens a database and recovers its state. Changes nothing unless the database is new.
  *
- * Every log row is read and verified. The metadata records where the log ended, so if a row is corrupt or missing, the
- * entries before it are intact and the extent of the loss is known.
+ * Every log row is read and verified. If a row is corrupt or missing, the node keeps the entries before that row. The
+ * metadata stores the last log index, which shows how many entries were lost.
  */
 import * as Entries from "effect-raft/Entries"
 import * as Recovery from "effect-raft/Recovery"

@@ -108,7 +108,7 @@ const applyAll = (before: State["recovered"], writes: ReadonlyArray<StorageWrite
   return { recovered, kept, added }
 }
 
-/** Whether any stored membership has a `format`. */
+/** Whether the cluster has upgraded its log format, according to any stored membership. */
 const hasFormat = ({ log, snapshot }: State["recovered"]): boolean =>
   [log.boundary, ...(snapshot === undefined ? [] : [snapshot]), ...log.memberships]
     .some(({ membership }) => membership.format !== undefined)

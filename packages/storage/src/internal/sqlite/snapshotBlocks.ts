@@ -1,9 +1,9 @@
 /**
  * The snapshots in a database: the current snapshot and the candidates to replace it.
  *
- * Each snapshot's blocks are stored under a snapshot ID (`number`). A write that references a snapshot makes it current
- * by updating the metadata in the same transaction. While that write is in flight, the snapshot's blocks are kept even
- * if a newer snapshot arrives. Blocks of other snapshots are deleted in the background.
+ * Each snapshot's blocks are stored under a snapshot ID (`number`). A snapshot becomes current when a log write stores
+ * its ID in the metadata. While that write is in flight, the snapshot's blocks are kept even if a newer snapshot
+ * arrives. Blocks of other snapshots are deleted in the background.
  */
 import { Log, type LogPosition } from "effect-raft/engine"
 import type { SnapshotChunk, SnapshotTaken, StorageError } from "effect-raft/Storage"

@@ -1,9 +1,9 @@
 /**
- * The database schema and row formats. SQLite has no checksums, so each row stores one, which also covers its key.
+ * The database schema and row formats. SQLite has no checksums, so each row stores a checksum of its key and value.
  *
  * - `facts`: the metadata, as human-readable JSON.
- * - `entries`: the log. Each row is a slab: consecutive entries from one write. A slab's entries end where the next
- *   slab starts.
+ * - `entries`: the log. Each row is a slab: consecutive entries from one write. Slabs can overlap after a truncation.
+ *   The later slab then overrides the rest of the earlier slab.
  * - `blocks`: the snapshots, each under its own ID. The metadata identifies the current one.
  */
 import * as Entries from "effect-raft/Entries"
@@ -91,7 +91,10 @@ const headerOf = ({ ends, runs }: Entries.Entries): Uint8Array => {
   return writer.bytes
 }
 
-/** Selects the slabs that contain entries `from` to `to`. Stops once the slabs after the first exceed `maxBytes`. */
+/**
+ * Selects the slabs that contain entries `from` to `to`. Stops once their total size exceeds `maxBytes`. The first slab
+ * does not count.
+ */
 export const findEntries = (from: number, to: number, maxBytes: number): Statement => ({
   sql: `SELECT rowid AS row, first, bytes, checksum,
       (SELECT min(later.first) FROM entries AS later WHERE later.first > entries.first) AS next
@@ -102,7 +105,7 @@ export const findEntries = (from: number, to: number, maxBytes: number): Stateme
   maxBytes
 })
 
-/** Returns the live entries of a slab, or undefined if it is corrupt. */
+/** Returns a slab's entries up to the start of the next slab. Undefined if the slab is corrupt. */
 export const entriesIn = ({ bytes, checksum: sum, first, next }: Row): Entries.Entries | undefined => {
   if (typeof first !== "number" || !Text.isBytes(bytes)) return undefined
   if (sum !== checksum(`entries ${first}`, bytes)) return undefined

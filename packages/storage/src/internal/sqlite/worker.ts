@@ -1,7 +1,7 @@
 /**
  * The worker thread that runs SQLite, so that it never blocks the event loop.
  *
- * Requests are handled in order. After a transaction fails, all later ones are rejected, including those already sent,
+ * Requests are handled in order. After a transaction fails, the worker rejects all queued and future transactions,
  * because SQLite's behaviour on a failed disk is unknown. A read-only database remains usable after an error.
  */
 import { parentPort } from "node:worker_threads"

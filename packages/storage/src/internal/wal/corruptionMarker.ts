@@ -27,8 +27,8 @@ export const read = Effect.fnUntraced(function*(directory: string, seed: number)
 })
 
 /**
- * Durably writes or replaces the marker. After a crash midway the log is still corrupt, so the restarted node writes
- * the marker again and overwrites any temporary file.
+ * Durably writes or replaces the marker. If the node crashes during this call, it finds the same corruption on restart
+ * and writes the marker again.
  */
 export const write = (directory: string, seed: number, damaged: Damaged) =>
   SmallFile.replace(directory, name, encode(seed, damaged))

@@ -17,7 +17,7 @@ export interface Source {
   readonly segments: ReadonlyArray<Segment.Segment>
 }
 
-/** Returns the entries `from` to `to`, which must exist, or the longest prefix that fits in `maxBytes`. */
+/** Returns the entries `from` to `to`, stopping early at `maxBytes`. The whole range must be in the log. */
 export const read = Effect.fnUntraced(function*(
   { index, segments }: Source,
   directory: string,

@@ -3,8 +3,8 @@
  *
  * On a fast disk, a round trip to the pool adds about 50% to an fsync. Batches are therefore written and fsynced
  * with blocking calls as long as recent calls were fast. Otherwise batches go to the pool, so only the first slow call
- * blocks the loop. A background batch (one off the critical path) is fsynced in the pool, but still written with a
- * blocking call, which only copies it to the page cache. A direct write (`DirectIo`) includes the fsync.
+ * blocks the loop. A background batch is a batch that commits need not wait for. A blocking write copies it to the page
+ * cache, and the pool then fsyncs it. A direct write (`DirectIo`) includes the fsync.
  */
 import { nowOf } from "effect-raft/shared/Monotonic"
 import type { StorageError } from "effect-raft/Storage"
@@ -31,8 +31,8 @@ const stallMillis = 10
 const maxBlockingBytes = 512 * 1024
 
 /**
- * With direct I/O, a background batch up to this size is treated like a batch on the critical path, because a blocking
- * write this small costs no more than a round trip to the pool.
+ * With direct I/O, even a background batch may use a blocking write up to this size. Such a small write costs no more
+ * than a round trip to the pool.
  */
 const maxBlockingBackgroundBytes = 4096
 
@@ -73,8 +73,8 @@ export class FsyncPolicy {
   }
 
   /**
-   * Writes the buffers at `position` and makes them durable. Starts synchronously and returns the remaining work, which
-   * the caller must run, or undefined if the data is already durable.
+   * Writes the buffers at `position` and makes them durable. The write may complete synchronously, and the result is
+   * then undefined. Otherwise the caller must run the returned effect.
    */
   append(
     file: File,

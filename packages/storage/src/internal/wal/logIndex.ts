@@ -1,8 +1,9 @@
 /**
  * The in-memory index from log entries to WAL records: typed arrays with one 36-byte row per record that has entries.
  *
- * If a later record truncates some entries of an earlier one, the earlier row stays and ends where the next row starts.
- * Rows are therefore removed only from the end (truncation) or the start (compaction).
+ * A row's entries end where the next row's entries start. For example, if a record holds entries 1 to 5 and the next
+ * record replaces 4 and 5, the first row covers only 1 to 3. Rows are therefore removed only from the end (truncation)
+ * or the start (compaction).
  */
 import type { LogPosition } from "effect-raft/engine"
 import * as Entries from "effect-raft/Entries"

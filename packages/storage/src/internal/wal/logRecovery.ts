@@ -83,7 +83,7 @@ const scanOptions = Effect.fnUntraced(function*(
   return options
 })
 
-/** Rejects a segment of the same node that has a different disk ID (`incarnation`). */
+/** Fails unless all segments have the same disk ID (`incarnation`). */
 const assertOneDisk = Effect.fnUntraced(function*([oldest, ...others]: ReadonlyArray<Segment.Segment>) {
   const incarnation = oldest?.header.identity.incarnation
   for (const { file, header } of others) {

@@ -4,19 +4,20 @@
  * Only the last segment can end in a torn write, because a segment is complete before the next one starts. A checkpoint
  * (a segment's first record) is never torn, because it is durable before the file gets its final name.
  *
- * Preallocated zeros may follow the last record. A crash can leave two other kinds of tail: a partial record, or an
- * invalid record followed by intact records of the same batch, because a disk may write a batch's sectors in any order.
- * These records were never acknowledged, so they are removed.
+ * Preallocated zeros may follow the last record. A crash can also leave a partial record at the end. It can even leave
+ * an invalid record before intact records of the same batch, because a disk may write sectors in any order. These
+ * records were never acknowledged, so they are removed.
  *
  * Anything else is corruption of durable data, because a batch starts only after the previous one is durable. Examples
  * are an invalid record before a record of a later batch, a wrong sequence number, and inconsistent contents with a
  * valid checksum. Removing such records could remove committed entries.
  *
- * If an intact record after the corruption gives the node's last term and log position (`reach`), the scan returns the
- * intact part and the extent of the loss, and the node can be repaired. Any other corruption is an error.
+ * Each record stores the node's term and last log position (`reach`). An intact record after the corruption therefore
+ * shows how much was lost, and the leader can repair the node. If the extent of the loss is unknown, the node cannot
+ * start.
  *
- * An inspection of a running node may miss a record that is being written, yet find later records. The scan therefore
- * rereads a suspect record, which must be durable once a later batch exists.
+ * An inspection may scan while the node writes. The scan can then see a half-written record, and later find the next
+ * batch. By that time the record is complete, so the scan rereads it before reporting corruption.
  *
  * `TornWrite` decides whether an invalid last batch is corrupt or torn. Ambiguous cases count as torn.
  */
@@ -182,7 +183,7 @@ const recordAt = Effect.fnUntraced(function*(options: Options, offset: number) {
 })
 
 /**
- * Searches for intact records after the invalid bytes where record `sequence` was expected. `later` is the first record
+ * Searches for intact records after the invalid record `sequence`. `later` is the first record
  * of a later batch. `earlier` is the first record numbered below `sequence`; it may come from a payload that
  * contains a copy of the log.
  */

@@ -61,9 +61,9 @@ export const encode = (identity: Identity, version: number = versions.plain): Ui
 }
 
 /**
- * Returns the checksum seed of a segment with this header. The seed depends only on the identity, not on the format
- * version: the preamble ends in its own checksum, so its CRC-32 is constant. Snapshots therefore stay valid across
- * versions.
+ * Returns the checksum seed of a segment with this header. Snapshots use the same seed, so it must not change with the
+ * format version. Although the seed covers the preamble, the version has no effect: bytes followed by their own CRC-32
+ * always have the same CRC-32.
  */
 export const seedOf = (header: Uint8Array): number => {
   const bytes = Buffer.from(header.buffer, header.byteOffset, header.length)

@@ -3,11 +3,11 @@
  *
  * If those bytes are all zeros, they are preallocated space and the log ends there. Otherwise they are a torn write or
  * corruption, and the last record trailer distinguishes the two. A crash leaves each sector either written or all
- * zeros. If the batch's last trailer is present and no sector before it is empty, the whole batch reached the disk, and
- * a record with a bad checksum was corrupted afterwards.
+ * zeros. So the whole batch reached the disk if its last trailer is present and none of its sectors is all zeros. A bad
+ * checksum in such a batch means corruption.
  *
- * A corrupt batch is mistaken for a torn write if one of its sectors was written as all zeros, or if the last trailer
- * is itself corrupt.
+ * Corruption is mistaken for a torn write in two cases: the batch's data includes a sector of zeros, or the last
+ * trailer is itself corrupt.
  */
 import type { Reach } from "effect-raft/Recovery"
 import * as Effect from "effect/Effect"
@@ -48,7 +48,7 @@ const hasEmptySector = (bytes: Buffer, offset: number): boolean => {
 }
 
 /**
- * Whether the sector at `offset` is consistent with a crash during a write there: it is empty or starts with a record's
+ * Whether a torn write could start at `offset`. The rest of that sector must be all zeros or start with a record's
  * magic number.
  */
 export const isPlausibleStart = Effect.fnUntraced(function*(window: BufferedReader, offset: number) {

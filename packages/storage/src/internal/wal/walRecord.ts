@@ -1,6 +1,6 @@
 /**
  * The WAL record format. A record contains one `StorageWrite`. Every segment except the first starts with a checkpoint
- * record instead, which contains the whole state except payloads, so that earlier segments can be deleted.
+ * record. A checkpoint contains the whole state except payloads, so that earlier segments can be deleted.
  *
  *     header   magic 4 │ checksum of the rest of the header 4 │ sequence 8 │ position in batch 4
  *              │ body size 4 │ body checksum 4

@@ -105,7 +105,7 @@ export const loaded = ({ damaged, identity: { incarnation }, recovered }: WriteA
   ...(damaged && { damaged })
 })
 
-/** Persists the term found in records after the corruption, if the intact part of the log has a lower term. */
+/** Records after a corruption may have a higher term than the intact log. If so, persists that term. */
 const prepareForWrites = Effect.fnUntraced(function*(wal: WriteAheadLog, stored: State.Recovered) {
   const { hardState } = wal.recovered
   if (stored.hardState.term >= hardState.term) return
@@ -138,7 +138,10 @@ const isFull = ({ end, nextSequence, options, segments }: WriteAheadLog): boolea
   return nextSequence > sequence + Segment.checkpointsAt(sequence)
 }
 
-/** Truncates trailing zeros, because a finished segment must end at its last record. Direct I/O always pads. */
+/**
+ * Truncates trailing zeros, because a finished segment must end at its last record. Direct I/O writes zeros even
+ * without preallocation.
+ */
 const trimLastSegment = ({ end, reserved, segments }: WriteAheadLog): Effect.Effect<void, StorageError> => {
   const file = segments.at(-1)?.file
   return file === undefined || (reserved === end && file.onEventLoop?.direct === undefined)
@@ -178,8 +181,8 @@ const isPlain = ({ boundary, chunk, isRepaired, snapshot }: StorageWrite): boole
   boundary === undefined && chunk === undefined && snapshot === undefined && isRepaired !== true
 
 /**
- * Appends the writes as one batch (group commit): one record each, one fsync, and usually one system call. Starts
- * synchronously and returns the remaining work. `Effect.void` means that the writes are already durable.
+ * Appends the writes as one batch (group commit): one record each, one fsync, and usually one system call. Returns
+ * `Effect.void` if the writes became durable synchronously. Otherwise the caller must run the returned effect.
  */
 export const append = (
   wal: WriteAheadLog,

@@ -23,8 +23,8 @@ export interface Tail {
 }
 
 /**
- * An encoded batch. Its buffers hold the records, followed by any preallocation zeros. Only the records must be
- * written.
+ * An encoded batch. Its buffers hold the records, followed by any preallocation zeros. The zeros are skipped if the
+ * disk is full.
  */
 export interface WriteBatch extends Append {
   /** The size of each record in bytes. */
@@ -34,7 +34,7 @@ export interface WriteBatch extends Append {
   readonly version: number
 }
 
-/** Whether the write contains a membership with a `format`. */
+/** Whether a membership in the write shows that the cluster has upgraded its log format. */
 const hasFormat = ({ boundary, entries, snapshot }: StorageWrite, { log }: State.Recovered): boolean =>
   boundary?.membership.format !== undefined || snapshot?.membership.format !== undefined
   || (entries !== undefined

@@ -65,7 +65,7 @@ export const tlsMismatch = (who: "dialled" | "was dialled"): Refusal => {
 }
 
 /**
- * Whether a connection's first chunk is a TLS record. Read as a frame size, these bytes would far exceed the handshake
- * limit, so no valid frame matches.
+ * Whether a connection's first chunk is a TLS record. No valid frame starts with these bytes, because its size would
+ * far exceed the handshake limit.
  */
 export const startsWithTls = (chunk: Buffer): boolean => chunk[0] === 0x16 && (chunk[1] ?? 3) === 3

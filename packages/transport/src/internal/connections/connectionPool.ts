@@ -4,8 +4,8 @@
  * Every node dials every other member, so a new node gets connections before it knows the membership. If two nodes
  * dial each other simultaneously, the connection dialled by the lower node ID is kept. Both nodes apply this rule, so
  * they keep the same connection. If the same node dialled both connections, the newer is kept, because a node redials
- * only after losing its connection. A connection from a restarted peer has a new session and always replaces the old
- * connection, which may still appear alive.
+ * only after losing its connection. A restarted peer sends a new `session` number. Its new connection always replaces
+ * the old one, which may still appear alive.
  *
  * @since 0.1.0
  */
@@ -23,7 +23,7 @@ type NodeId = LogPosition.NodeId
  */
 const maxKnownPeers = 1024
 
-/** Node IDs have at most 255 bytes, so a prefixed client name never collides with one. */
+/** This prefix is longer than any node ID (255 bytes), so a client's name never equals a node ID. */
 const clientPrefix = " ".repeat(256)
 
 /** The local name for a client, which is distinct from every node ID. */
@@ -33,8 +33,7 @@ export const clientName = (name: NodeId): NodeId => clientPrefix + name
 const operatorPrefix = clientName("operator-")
 
 /**
- * The number of connection slots reserved for operators beyond `maxClients`, so that an operator can still reach a
- * cluster whose client slots are exhausted.
+ * Extra connection slots for operators, so that they can still connect when a node has reached `maxClients`.
  */
 export const operatorSlots = 8
 

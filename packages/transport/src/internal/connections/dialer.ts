@@ -72,7 +72,8 @@ export const dial = (
       // A member that rejects the handshake is alive.
       const isDown = result.failure._tag === "Lost" && connections.get(member.id) === undefined
       if (isDown) context.card.onPeerDown?.(member.id)
-      // An inbound connection ends the backoff, so that the dialer notices immediately if that connection closes.
+      // If the member connects to this node, end the backoff early. The dialer can then watch that connection and
+      // redial as soon as it closes.
       yield* isDown ? Effect.raceFirst(backOff, Effect.andThen(Effect.sleep(backoffMin), inbound)) : backOff
     }
   })
@@ -230,7 +231,8 @@ const open = (
     rejectUnauthorized: true,
     // The certificate identifies the node, not its host. The handshake (`Introduction`) checks the node ID.
     checkServerIdentity: () => undefined,
-    // Sending any SNI name makes the peer select its latest TLS context, which also trusts intermediate CAs.
+    // Any SNI name will do. It makes the peer use its most recently loaded TLS context, which also trusts intermediate
+    // CAs.
     servername: "effect-raft"
   }
   return [Tls.connect(options), "secureConnect"]

@@ -9,9 +9,9 @@
  *       │                   │                  │ ◄────────── proof │
  *
  * The answerer's last frame signals that it has accepted the dialler. A proof is an HMAC of the sender's role and both
- * hellos, keyed with the secret, so it cannot be replayed on another connection or reflected by its receiver. The
- * dialler sends its proof first, so an attacker who dials receives no HMAC to brute-force. A node whose secret is
- * optional still sends a proof to peers that have a secret.
+ * hellos, keyed with the secret. An attacker can therefore neither replay a proof on another connection nor echo it
+ * back to its sender. The dialler sends its proof first, so an attacker who dials receives no HMAC to brute-force. A
+ * node whose secret is optional still sends a proof to peers that have a secret.
  *
  * @since 0.1.0
  */
@@ -110,7 +110,10 @@ export class Introduction {
     return new WireError({ reason: "Kind", detail: `unexpected frame of kind ${kind} during the handshake` })
   }
 
-  /** This node's cluster ID (`past`) if it has changed since the hello, and so must still be sent to the peer. */
+  /**
+   * The cluster ID (`past`) that this node must still send to the peer. Undefined if the ID has not changed since the
+   * hello.
+   */
   get news(): Past | undefined {
     const past = this.#identity.past?.()
     return past?.origin === this.#sentClusterId?.origin && past?.founders === this.#sentClusterId?.founders
@@ -181,8 +184,8 @@ export class Introduction {
 }
 
 /**
- * The variants of a secret with and without a trailing newline or a byte order mark, which editors and `echo` add to
- * files. A node authenticates with its secret unmodified, and its peers accept any variant.
+ * Editors and `echo` may add a trailing newline or a byte order mark to a secret's file. Returns the secret with and
+ * without each of these. A node authenticates with its secret unmodified, and its peers accept any variant.
  */
 const fileVariants = (secret: Redacted.Redacted<string>): ReadonlyArray<string> => {
   const text = Redacted.value(secret).replace(/^\ufeff/, "").replace(/[\r\n]+$/, "")

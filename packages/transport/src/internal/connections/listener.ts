@@ -88,7 +88,7 @@ const requireTls = (server: Net.Server, credentials: Credentials, handshakeTimeo
       ...material,
       requestCert: credentials.isMutual,
       rejectUnauthorized: credentials.isMutual,
-      // Unlike the default context, this context trusts intermediate CAs. Current peers send SNI to select it.
+      // Unlike the default context, this context trusts intermediate CAs. The dialer sends SNI to select it.
       SNICallback: (_, done) => done(null, credentials.current.context),
       minVersion: "TLSv1.3",
       handshakeTimeout
@@ -154,8 +154,8 @@ export const receive = (server: Net.Server, { onFailure, onSocket }: Handlers): 
 const bindRetry = { duration: 60_000, interval: 250 }
 
 /**
- * Listens until the scope closes. If the host name does not resolve, or resolves to another machine, it retries for one
- * minute and calls `onWait` once: container platforms publish a DNS name only after the node has started.
+ * Listens until the scope closes. Container platforms publish a DNS name only after the node has started, so the host
+ * name may be unknown or still point to another machine. In that case, calls `onWait` once and retries for one minute.
  *
  * @category constructors
  * @since 0.1.0

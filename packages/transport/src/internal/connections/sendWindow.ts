@@ -2,9 +2,9 @@
  * Flow control for one connection. The send window limits the bytes in flight: enough to keep the link busy, but few
  * enough that an urgent message is not delayed for long.
  *
- * A socket accepts far more than a slow link can carry, and data in the socket cannot be overtaken. The sender
- * therefore follows its data with a ping, and keeps at most one ping outstanding. The pong acknowledges all data before
- * the ping, and its round-trip time is compared with that of an idle link.
+ * A socket accepts far more than a slow link can carry, and an urgent message cannot overtake data that is already in
+ * the socket. The sender therefore follows its data with a ping, and keeps at most one ping outstanding. The pong
+ * acknowledges all data before the ping. The window shrinks if the round trip takes much longer than on an idle link.
  *
  * @since 0.1.0
  */

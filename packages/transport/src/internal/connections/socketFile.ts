@@ -1,10 +1,9 @@
 /**
  * Removes stale Unix socket files. A killed process leaves its socket file behind, which blocks the next listener.
  *
- * Staleness is detected with a connection attempt, which takes time. A stale file is therefore removed only immediately
- * before listening, and only if it is still the same file: if two processes start together, the second must not delete
- * the first one's new socket. A race of microseconds remains between that check and the removal, and Node has no API to
- * prevent it.
+ * Staleness is detected with a connection attempt, which takes time. Meanwhile, another process may replace the stale
+ * file with its own socket. Just before listening, `remove` therefore checks that the file is unchanged. A race of
+ * microseconds remains between that check and the removal, and Node has no API to prevent it.
  *
  * @since 0.1.0
  */

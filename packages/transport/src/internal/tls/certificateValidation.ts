@@ -2,9 +2,9 @@
 import type { X509Certificate } from "node:crypto"
 
 /**
- * Whether a certificate identifies a node: by a DNS subject alternative name or, if it has no alternative names, by its
- * common name. The match must be exact. OpenSSL ignores case and accepts subdomains, so the name that OpenSSL matched
- * is also compared with the node ID.
+ * Whether a certificate identifies a node. The node ID must be one of its DNS subject alternative names. If there are
+ * no alternative names, the ID must be its common name. The match must be exact. OpenSSL ignores case and accepts
+ * subdomains, so the name that OpenSSL matched is also compared with the node ID.
  */
 export const isFor = (certificate: X509Certificate, node: string): boolean => {
   if (node.includes("\0")) return false

@@ -19,9 +19,10 @@ import { certificatesIn, keyIn } from "./pem.ts"
 /**
  * TLS credentials. Each is PEM or DER, given as a file path or as content.
  *
- * A node's certificate must have the node ID as a DNS subject alternative name or, if it has no alternative names, as
- * its common name. The match is exact: there are no wildcards, and `N1` is not `n1`. The host name is irrelevant. If
- * the certificate restricts its key usage, it needs both `serverAuth` and `clientAuth`, because nodes dial each other.
+ * A node's certificate must have the node ID as a DNS subject alternative name. If the certificate has no alternative
+ * names, its common name must be the node ID. The match is exact: there are no wildcards, and `N1` is not `n1`. The
+ * host name is irrelevant. If the certificate restricts its key usage, it needs both `serverAuth` and `clientAuth`,
+ * because nodes dial each other.
  *
  * @category models
  * @since 0.1.0
@@ -86,7 +87,7 @@ export class Credentials {
     const found = load(this.#options, this.#current)
     const isNew = Result.isSuccess(found) && found.success !== this.#current
     const error = Result.isFailure(found) ? found.failure : isNew ? this.judge(found.success) : undefined
-    // If the previous credentials are rejected too, the new ones cannot be worse.
+    // If peers would reject both the old and the new credentials, use the new ones.
     const isBetter = isNew && (error === undefined || this.judge(this.#current) !== undefined)
     if (isBetter) this.#current = found.success
     if (error !== undefined && error !== this.#reported) this.onFault(error, isBetter)

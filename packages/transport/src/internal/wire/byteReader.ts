@@ -85,7 +85,7 @@ export class ByteReader {
     return value === 1
   }
 
-  /** Reads a name. If it equals `likely`, UTF-8 decoding is skipped. */
+  /** Reads a name. `likely` is the caller's guess, and a correct guess saves the UTF-8 decoding. */
   name(likely = ""): string {
     const length = this.u8()
     if (length !== likely.length || !this.#isNext(likely)) return this.#utf8(length)

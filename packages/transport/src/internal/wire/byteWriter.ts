@@ -112,7 +112,10 @@ export class ByteWriter {
     this.#offset += written
   }
 
-  /** Reserves `count` bytes and returns their offset. Throws unless they fit and `value` is an integer up to `max`. */
+  /**
+   * Reserves `count` bytes and returns their offset. Throws if the buffer is too small, or if `value` is not an integer
+   * from 0 to `max`.
+   */
   #take(count: number, value = 0, max = 0): number {
     const start = this.#offset
     const end = start + count

@@ -4,8 +4,8 @@
  *     AppendEntries     sender, term, …, runs, entry end offsets, entry bytes
  *     InstallSnapshot   sender, term, …, membership size, membership, chunk bytes
  *
- * Entries and chunks come last and are not copied, except for very small entries. Derivable data is not sent: the
- * entries' first index and terms come from the message, and memberships are decoded from the entries. A snapshot's
+ * Entries and chunks come last and are not copied, except for very small entries. The receiver derives the entries'
+ * first index and terms from the message's fields. It finds membership changes by decoding the entries. A snapshot's
  * membership cannot be derived from entries, so it is sent explicitly, encoded like a membership entry.
  *
  * The receiver validates every message: no position has a later term than the message, term runs increase, the entry
@@ -144,8 +144,8 @@ const readers: ReadonlyMap<number, Read> = new Map(
 )
 
 /**
- * Decodes a frame's payload, or fails with a `WireError`. Entry and chunk bytes are views of `payload`. If the sender's
- * ID equals `sender`, UTF-8 decoding of the ID is skipped.
+ * Decodes a frame's payload, or fails with a `WireError`. Entry and chunk bytes are views of `payload`. `sender` is the
+ * expected node ID, and serves only to speed up decoding.
  *
  * @category decoding
  * @since 0.1.0

@@ -31,8 +31,8 @@ interface Format<M extends Message.Message> {
   /** The frame kind. */
   readonly kind: number
   /**
-   * An optional flag, encoded as a second frame kind with the same payload. Protocols before `flagsProtocol` drop the
-   * flag, so the message must be safe without it.
+   * An optional boolean field. If it is set, the frame uses `flag.kind` instead of `kind`, with the same payload.
+   * Protocols before `flagsProtocol` drop the flag, so the message must be safe without it.
    */
   readonly flag?: { readonly kind: number; readonly isSet: (message: M) => boolean }
   /** Whether the message may overtake entries sent earlier. Called only for messages without entries or a chunk. */
@@ -74,7 +74,7 @@ export const formats: { readonly [T in Tag]: Format<MessageOf<T>> } = {
     write: (writer, message) => {
       writer.u53(message.round)
       writer.bool(message.granted)
-      // Only nodes that report a cluster ID receive the membership. Older versions cannot decode it.
+      // Older versions cannot decode the membership. It is sent only to newer nodes, which report a cluster ID.
       if (message.membership !== undefined) writer.raw(encodeMembership(message.membership))
     },
     read: (reader, header) => withoutEntries(readPreVoteReply(reader, header))
