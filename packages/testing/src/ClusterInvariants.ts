@@ -1,7 +1,7 @@
 /**
  * Cluster-wide invariants: the Raft safety properties (figure 3.2) and the guarantees to clients.
  *
- * The engine's own invariants cover one node and trust its view of its disk. The cluster invariants cover all nodes,
+ * The engine's own invariants cover one node and never inspect the disk. The cluster invariants cover all nodes,
  * their disks and the contents of entries. They also keep a history, because some properties refer to later leaders or
  * earlier acknowledgements. The simulated cluster reports every event, and the first violation is thrown as an error.
  *
@@ -36,8 +36,8 @@ export const contentOf = (batch: State.Handle, offset: number): string => `#${ba
 const epochOf = ({ state: { log } }: Observed): number => LogPosition.epochOf(Log.lastTerm(log))
 
 /**
- * Advances the history's epoch if this node's log is the first to reach a newer epoch (a forced reconfiguration). Drops
- * the committed entries that this log lacks.
+ * A forced reconfiguration starts a new epoch and can lose committed entries. When the first log reaches that epoch,
+ * the history moves to the epoch too and drops the committed entries that the log lacks.
  */
 const advanceEpoch = (history: History, node: Observed): void => {
   const epoch = epochOf(node)
@@ -138,8 +138,8 @@ const quorumMembership = (
 /**
  * A committed entry stays on the disks of a quorum (both majorities during joint consensus).
  *
- * A node that lost the entry still counts. If it detected the loss, it does not vote for a candidate that lacks the
- * entry. Otherwise the leader notifies it of the loss.
+ * A node whose disk lost the entry still counts toward this quorum. Such a node either detects the loss or learns of it
+ * from the leader. The node then does not vote for a candidate that lacks the entry.
  */
 const checkQuorum = (
   history: History,
@@ -258,7 +258,7 @@ export const wiped = (history: History, of: LogPosition.NodeId, incarnation: num
   if (incarnation !== undefined) history.changes.forgetful.add(incarnation)
 }
 
-/** Checks a node after a step with these outputs, or after it was added. */
+/** Checks a node and its `outputs` after a step. Also runs when a node is added. */
 export const stepped = (
   history: History,
   nodes: ReadonlyMap<LogPosition.NodeId, Observed>,

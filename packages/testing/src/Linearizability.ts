@@ -51,7 +51,7 @@ export interface NotLinearizable<State, Action, Result> {
 }
 
 /**
- * The result of `check`. `Undecided` means that no key has a violation, but the search for `key` reached its limit.
+ * The result of `check`. `Undecided` means that no violation was found, but the search for `key` reached `maxStates`.
  *
  * @category models
  * @since 0.1.0
@@ -65,7 +65,8 @@ export type Verdict<State, Action, Result> =
  * Checks whether a history is linearizable. Each key is checked independently.
  *
  * A linearizable history is fast to check, even if it is long. Proving a violation can be very slow if one key has
- * thousands of operations, with hundreds unknown or dozens concurrent. In that case use more keys or shorter histories.
+ * thousands of operations, of which hundreds are `Unknown` or dozens are concurrent. In that case use more keys or
+ * shorter histories.
  *
  * @category checking
  * @since 0.1.0
@@ -93,7 +94,7 @@ const evidence = <State, Action, Result>(
   { label, maxPictured = 16 }: Options<Action, Result>
 ): NotLinearizable<State, Action, Result> => {
   const end = stuck.returned ?? Number.POSITIVE_INFINITY
-  // Show the operations that returned last, and those that never returned and so could affect any result.
+  // Show the most recent operations. An operation that never returned counts as recent: it can affect any result.
   const earlier = operations
     .filter((operation) => operation !== stuck && operation.invoked < end)
     .sort((left, right) => (left.returned ?? end) - (right.returned ?? end))

@@ -34,9 +34,10 @@ export interface Model<State, Action, Result> {
   /** Hint: neither the result nor the next state depends on the previous state, as for a write or a delete. */
   readonly isBlind?: (action: Action) => boolean
   /**
-   * Hint: labels actions of unknown outcome, so that the checker can treat those with the same key and label as
-   * interchangeable. Two actions may share a label only if every operation that can distinguish them returned before
-   * `moment`, a position in the history. Default: the action's JSON.
+   * Hint: labels the actions whose outcome is unknown. The checker treats actions with the same key and label as
+   * interchangeable from `moment`, a position in the history. Two actions may share a label only if no pending or later
+   * operation can distinguish them. For example, two writes qualify if neither value is read or compared again.
+   * Default: the action's JSON.
    */
   readonly kindOf?: (
     history: ReadonlyArray<Operation<Action, Result>>

@@ -118,7 +118,7 @@ interface Search {
   steps: number
   depth: number
   recoveries: number
-  /** A violation found during a recovery check. The search continues, because it may find a simpler counterexample. */
+  /** The first violation that a recovery check found. The search continues, to look for a simpler counterexample. */
   unrecovered: Violation | undefined
 }
 
@@ -164,7 +164,7 @@ const limitsOf = (
   wishes
 })
 
-/** The unit of time is half an election timeout. All nodes have the same timeout, so the search is deterministic. */
+/** One time unit is half an election timeout. All nodes have the same timeout, so the search is deterministic. */
 const baseSettings = "settings electionTimeout=1 heartbeatInterval=0.5"
 
 const linesOf = ({ setup }: Configuration): ReadonlyArray<string> => {
@@ -180,7 +180,7 @@ const violationIn = (text: string): string | undefined => /^✗ .*$|^\S+ halts: 
 
 const messageOf = (cause: unknown): string => cause instanceof Error ? cause.message : String(cause)
 
-/** Copies the cluster after the setup. A node that halts is an error, unless it has lost its disk. */
+/** Copies the cluster after the setup. The copy throws when a node halts, unless that node's disk was wiped. */
 const observed = ({ cluster }: Script.Played): EngineCluster.Cluster =>
   EngineCluster.copy(cluster, undefined, (event) => {
     if (event._tag === "Halted" && !event.isWiped) throw new Error(`${event.node.id} halts: ${event.sentence}`)
@@ -190,9 +190,9 @@ const setUp = (configuration: Configuration, reduce: EngineCluster.Reduce | unde
   Script.play(scriptOf(linesOf(configuration)), reduce)
 
 /**
- * Returns the nodes exempt from symmetry reduction: witnesses, nodes with a priority, and nodes named in an admin
- * request (`wishes`). With peer-down hints, all nodes are exempt, because node IDs determine which follower starts its
- * election first.
+ * Returns the nodes that symmetry reduction must not rename: witnesses, nodes with a priority, and nodes named in an
+ * admin request (`wishes`). If peer-down hints are allowed, no node can be renamed: after a hint, node IDs determine
+ * which follower starts an election first.
  */
 const fixedNodes = ({ allowance: { hints = 0 }, setup, wishes = [] }: Configuration): ReadonlySet<string> =>
   new Set([

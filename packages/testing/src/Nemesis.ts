@@ -86,7 +86,7 @@ export const isolate: Fault = onNetwork(
 )
 
 /**
- * Rejects most of a running node's connections, like a firewall, so that its peers get a false report that it is down.
+ * Rejects most of a running node's connections, like a firewall, so its peers wrongly conclude that the node is down.
  * Half of the time the node is the leader.
  *
  * @category faults
@@ -261,8 +261,8 @@ const onDisks = (name: string, inject: (disks: Disks, id: string) => Effect.Effe
 /**
  * Kills a node and corrupts its log. After the restart, the leader sends it the missing entries.
  *
- * This fault and `lostDisk` always leave a quorum with all data, so they have no effect on a three-node cluster with a
- * witness. They also have no effect with custom storage.
+ * This fault and `lostDisk` only occur if a quorum would still hold all data. They therefore do nothing in a three-node
+ * cluster with a witness. They also do nothing with custom storage.
  *
  * @category faults
  * @since 0.1.0
@@ -273,7 +273,7 @@ export const damagedDisk: Fault = onDisks(
 )
 
 /**
- * Permanently removes a node and its disk, and replaces it with a node with a new ID, as the guide recommends.
+ * Permanently removes a node and its disk. A node with a new ID replaces it, as the guide recommends.
  *
  * @category faults
  * @since 0.1.0

@@ -2,8 +2,8 @@
  * Conformance suite for the state machine of a `Part`: the cases of `StateMachineTest`, and the `Part.Disk` contract.
  *
  * The suite simulates a killed process by copying the directory while the state machine is open. It cannot simulate a
- * power failure, which may also tear or reorder writes. It does not check that files are preserved when they are set
- * aside (quarantined).
+ * power failure, which may also tear or reorder writes. The suite also does not check that quarantined files are
+ * preserved.
  *
  * ```ts
  * PartTest.suite("AuditLog", {
@@ -60,7 +60,7 @@ const stateMachineCases = (subject: Subject): ReadonlyArray<DiskCase> =>
         Effect.flatMap(fixture.directory, (directory) => fixture.open(directory)),
         (opened) => ({
           ...opened,
-          // The clocks of `StateMachineTest` reject `sleep`, which a snapshot that copies a file may need.
+          // A snapshot that copies a file may need to sleep, but the clocks of `StateMachineTest` reject `sleep`.
           snapshot: Effect.map(opened.snapshot, Stream.provideService(Clock.Clock, clock))
         })
       )

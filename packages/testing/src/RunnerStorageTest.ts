@@ -1,7 +1,7 @@
 /**
- * Conformance suite for implementations of Effect Cluster's `RunnerStorage` that several runners share.
+ * Conformance suite for implementations of Effect Cluster's `RunnerStorage`. The storage must support several runners.
  *
- * Effect's in-memory storage supports only one runner, and grants every lock to every caller.
+ * Effect's in-memory storage does not qualify, because it grants every lock to every caller.
  *
  * ```ts
  * RunnerStorageTest.suite("MyStorage", MyStorage.layer, { lockExpiration: "35 seconds" })
@@ -39,7 +39,7 @@ const runnerAt = (address: RunnerAddress.RunnerAddress) => Runner.make({ address
 type Case = readonly [title: string, check: Effect.Effect<void, unknown, RunnerStorage>]
 
 /**
- * Returns the test cases, for runners other than Vitest.
+ * Returns the test cases, for test frameworks other than Vitest.
  *
  * @category testing
  * @since 0.1.0

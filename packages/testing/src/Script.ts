@@ -5,9 +5,9 @@
  *     n1@2 follower last=5@1 commit=0 vote=- ⇨ n1@2 pre-candidate last=5@1 commit=0 vote=-
  *     n1@2 → n2 RequestPreVote last=5@1
  *
- * Scripts are deterministic. To use one as a test, compare its text with the text that `run` returns; to update it,
- * write that text back. A line that starts with `✗` reports an invariant violation or an invalid command.
- * `internal/script/commands.ts` lists the commands.
+ * Scripts are deterministic. To use a script as a test, check that `run` returns its text unchanged. To update the
+ * expected output, save the result of `run`. A line that starts with `✗` reports an invariant violation or an invalid
+ * command. `internal/script/commands.ts` lists the commands.
  *
  * @stability experimental
  */
@@ -17,8 +17,8 @@ import { commands, type Stage } from "./internal/script/commands.ts"
 import { parseArguments } from "./internal/script/notation.ts"
 
 /**
- * Formats a node's state. Includes the membership if it has changed, and any confirmed cluster ID or pending leadership
- * transfer.
+ * Formats a node's state. The membership appears only after it has changed. A confirmed cluster ID and a pending
+ * leadership transfer appear if present.
  */
 const describeState = (state: State.State, initial: Membership.Membership | undefined): string => {
   const { log, transfer } = state

@@ -96,7 +96,7 @@ export class Stage {
   }
 }
 
-/** The timeout for an expected event, in milliseconds. No test depends on the actual duration. */
+/** The timeout for an expected event, in milliseconds. It only keeps a failing test from hanging. */
 const timeout = 10_000
 
 /**

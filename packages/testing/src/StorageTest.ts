@@ -1,9 +1,9 @@
 /**
  * Conformance suite for implementations of `Storage`, with one case per guarantee of the contract.
  *
- * The suite starts nodes on new disks, kills them and restarts them. It compares the recovered state with `Recovery`
- * and checks every payload. It cannot simulate power loss, so your own tests must show that acknowledged writes survive
- * it.
+ * The suite starts nodes on new disks, kills them and restarts them. It checks every payload, and compares the
+ * recovered state with the state that `Recovery` computes. The suite cannot simulate power loss, so test separately
+ * that acknowledged writes survive a power loss.
  *
  * ```ts
  * StorageTest.suite("MyStorage", Effect.map(temporaryDirectory, (directory) => MyStorage.layer({ directory })))
@@ -84,8 +84,8 @@ export const suite = <E>(name: string, makeDisk: MakeDisk<E>): void => {
 export type MakeDamageableDisk<E> = Corruption.MakeDamageableDisk<E>
 
 /**
- * Declares the test cases for a storage that reports corruption in `damaged`. A storage that rejects a corrupt disk
- * with `Corrupt` also satisfies the contract, and does not need these cases.
+ * Declares the test cases for a storage that opens a corrupt disk and reports the corruption in `damaged`. The contract
+ * also allows a storage to fail with `Corrupt` instead. Such a storage does not need these cases.
  *
  * @category testing
  * @since 0.1.0

@@ -1,8 +1,8 @@
 /**
  * Tests your service on a simulated cluster: real nodes in virtual time, with fault injection.
  *
- * Clients send requests to random nodes and record the responses, while faults chosen by the seed are injected. Then
- * the network is healed and all nodes are started. The verdict is `good` if:
+ * Clients send requests to random nodes and record the responses. Meanwhile the test injects faults, chosen by the
+ * seed. Then it heals the network and starts all nodes. The verdict is `good` if:
  *
  * - The recorded history is linearizable with respect to your model.
  * - No two nodes committed different entries or led the same term, and no node hit a fatal error.
@@ -106,7 +106,7 @@ export interface Options<Config extends RaftConfig.Input = Partial<RaftConfig.Op
   readonly config?: Config
   /**
    * Provides a custom storage and transport for each node, in place of the in-memory ones. `Nemesis.damagedDisk` and
-   * `Nemesis.lostDisk` skip such disks, and the run does not compare their entries.
+   * `Nemesis.lostDisk` have no effect on custom storage, and the run does not compare the nodes' logs.
    */
   readonly ground?: (
     id: string,

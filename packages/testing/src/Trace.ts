@@ -1,7 +1,7 @@
 /**
  * The trace of a simulation run: its lines and a fingerprint.
  *
- * The fingerprint also covers every scheduling choice and clock advance, which have no line. Lines must be
+ * The fingerprint is a hash of the lines, the scheduling choices and the clock advances. Lines must be
  * deterministic, so they must not contain fiber IDs, real time or stack traces.
  *
  * @since 0.1.0

@@ -1,8 +1,8 @@
 /**
  * Conformance suite for implementations of `Transport`, with one case per guarantee of the contract.
  *
- * A transport may drop any message, so the cases resend a message until it arrives. To show that a message is not
- * delivered, they also send a message that should be delivered, and wait for that second message.
+ * A transport may drop any message, so the cases resend a message until it arrives. A case cannot wait for a message
+ * that must not arrive. It therefore sends a second message that must arrive, and waits for that instead.
  *
  * @since 0.1.0
  */

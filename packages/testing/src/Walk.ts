@@ -60,7 +60,7 @@ const maxFlights = 60
 interface FaultRates {
   /** The maximum clock advance per event, in milliseconds. */
   readonly maxTimeStep: number
-  /** The percentage of events that are crashes. `changes` is the same for network changes. */
+  /** The percentages of events that are crashes (`crashes`) and network changes (`changes`). */
   readonly crashes: number
   readonly changes: number
   /** How many of every eight network changes heal the network. */
@@ -109,7 +109,7 @@ const settingsOf = (walker: RandomAdminRequests.Chooser): Settings.Settings => {
   }
 }
 
-/** Chooses the fault rates. They are lower in walks that change the membership, because that needs a leader. */
+/** Chooses the fault rates. A membership change needs a stable leader, so walks with an operator get lower rates. */
 const randomRates = (walker: Walker): FaultRates => {
   const { hasOperator } = walker
   return {
@@ -190,8 +190,8 @@ const areDisksKnown = ({ nodes }: Walker): boolean =>
   })
 
 /**
- * Whether a node may lose its disk. To preserve the quorum, a walk loses at most one disk, and only if the membership
- * is fixed.
+ * Whether a node may lose its disk. To preserve the quorum, a walk loses at most one disk. A walk that changes the
+ * membership loses none.
  */
 const mayWipe = (walker: Walker): boolean =>
   !walker.hasOperator && walker.nodes.length > 2 && walker.cluster.history.wiped.size === 0
@@ -232,7 +232,7 @@ const requestSnapshot = (walker: Walker): void => {
   if (node?.isUp === true) EngineCluster.take(walker.cluster, node, [Requests.snapshot(walker.cluster)])
 }
 
-/** Sends most nodes a possibly false report that a peer is down. Half of the time that peer is a leader. */
+/** Reports to most nodes that a peer is down, even if the peer is up. Half of the time the peer is a leader. */
 const reportDown = (walker: Walker): void => {
   const { cluster } = walker
   const peer = oneOf(walker, randomBelow(walker, 2) === 0 ? leaders(walker) : walker.nodes)?.id

@@ -70,7 +70,10 @@ export const make = (observe: (event: Event) => void = () => {}, reduce: Reduce 
   reduce
 })
 
-/** Copies a cluster to branch its execution. If `moving` is given, only that node may change in the copy. */
+/**
+ * Copies a cluster to branch its execution. If `moving` is given, the caller may change only that node, because both
+ * clusters share the other nodes.
+ */
 export const copy = (cluster: Cluster, moving?: LogPosition.NodeId, observe = cluster.observe): Cluster => {
   const nodes = new Map(cluster.nodes)
   const introductions = cluster.introductions && Handshakes.copy(cluster.introductions)

@@ -61,7 +61,7 @@ export interface Stored {
   readonly snapshot?: StoredSnapshot
   readonly taken?: Taken
   readonly received?: Received
-  /** The last entry of the log before part of it was lost to corruption. */
+  /** The position at which the log ended before corruption removed entries. */
   readonly damaged?: { readonly last: LogPosition.Index; readonly lastTerm: LogPosition.Term }
 }
 
@@ -72,7 +72,7 @@ export interface Waiting {
   /** The bytes of the snapshot chunk in this write. */
   readonly bytes?: ReadonlyArray<Entry>
   /**
-   * The entries covered by a witness's snapshot, which is empty. The invariants need their terms.
+   * The entries that a witness's snapshot covers. That snapshot holds no data, but the invariants need these terms.
    */
   readonly covered?: ReadonlyArray<Entry>
 }

@@ -73,7 +73,7 @@ export interface Birth {
   readonly hardState: State.HardState
   readonly entries: ReadonlyArray<Disk.Entry>
   readonly commit: LogPosition.Index
-  /** The last index of the node's snapshot, if any, and the first index of its log. */
+  /** `snapshot` is the last index in the node's snapshot, if it has one. `first` is the first index in its log. */
   readonly snapshot?: LogPosition.Index
   readonly first?: LogPosition.Index
 }
@@ -105,8 +105,8 @@ const ownContent = (node: Node, term: number, membership: Membership.Membership 
 const originOf = ({ origin }: Membership.Membership): string => origin === undefined ? "" : ` of cluster ${origin}`
 
 /**
- * Returns the entries of an append. Received entries, including memberships, are copied from the message, so that the
- * invariants can check the engine's log metadata against them.
+ * Returns the entries of an append. A received entry is copied from its message, even if it is a membership. The
+ * invariants can then check the engine's log metadata against an independent copy.
  */
 export const contentsOf = (node: Node, append: Output.Append): ReadonlyArray<Disk.Entry> => {
   const { batch, from, memberships, runs, to } = append

@@ -105,7 +105,8 @@ export const checkEnd = (cluster: EngineCluster.Cluster, all: Nodes): void => {
   checkChanges(cluster, leader)
   const membership = Log.membership(leader.state.log)
   const members = nodes.filter(({ id }) => Membership.isMember(membership, id))
-  // A former leader's proposal resolves only when an entry is committed at its index, so the log must grow that far.
+  // A former leader's proposal stays pending until some entry is committed at its index. Extend the log past that
+  // index.
   const waited = Math.max(...members.flatMap(({ state }) => state.waiters.map(({ to }) => to)), 0)
   while (leader.state.log.last <= waited && leader.state.role._tag === "Leader") {
     EngineCluster.take(cluster, leader, [Requests.proposal(cluster, leader, 5)])

@@ -70,11 +70,11 @@ export const crash = (cluster: Cluster, node: Node, keeping: number): void => {
   ClusterInvariants.died(cluster.history, node.id)
 }
 
-/** Corrupts the disk of a stopped node detectably, removing the entries starting at `from`. */
+/** Removes the entries starting at `from` from a stopped node's disk. The node detects the loss when it restarts. */
 export const damage = (cluster: Cluster, node: Node, from: LogPosition.Index): void =>
   store(cluster, node, Disk.damage(node.disk, from))
 
-/** Truncates the disk of a stopped node undetectably, removing the entries starting at `from`. */
+/** Like `damage`, but the node cannot detect the loss. */
 export const tear = (cluster: Cluster, node: Node, from: LogPosition.Index): void => {
   cluster.history.torn.set(node.id, Math.max(node.stored.entries.length, cluster.history.torn.get(node.id) ?? 0))
   store(cluster, node, Disk.tear(node.disk, from))
@@ -82,7 +82,8 @@ export const tear = (cluster: Cluster, node: Node, from: LogPosition.Index): voi
 
 /** Restarts a node from its disk. Its pending reads and its state machine's state are lost. */
 export const restart = (cluster: Cluster, node: Node, initialMembers?: Membership.Membership): void => {
-  // Nodes with the same random nonces would accept each other's responses, so the seeds are spread far apart.
+  // Keep the nodes' seeds far apart. With equal seeds, two nodes would generate the same nonces, and one could accept a
+  // response meant for the other.
   const seed = Math.imul(node.seed, 0x9e3779b1) + Math.ceil(cluster.now * 1000)
   const [state, outputs] = startEngine(cluster, node, seed, node.stored, initialMembers)
   node.isUp = true

@@ -61,8 +61,8 @@ export const send = (
     return EngineCluster.take(cluster, target, [{ _tag: "AbortTransfer", now: cluster.now }])
   }
   if (randomBelow(rng, 5) === 0) {
-    // Never transfer to a node with priority 0. As leader it could become the only holder of a committed entry. No
-    // other node could then win an election, and this node never starts one.
+    // Never transfer to a node with priority 0. As leader it could end up with the only up-to-date log. If it then
+    // stepped down, no other node could win an election, and a node with priority 0 never starts an election.
     const to = oneOf(rng, members.filter(({ priority }) => priority !== 0))?.id ?? target.id
     return EngineCluster.take(cluster, target, [Requests.transfer(cluster, to, 50 + randomBelow(rng, 600))])
   }

@@ -50,7 +50,7 @@ const apply = (machine: Machine, { entries, from }: Extract<Task, { _tag: "Apply
   }
 }
 
-/** Executes tasks up to the entry `upTo`. A snapshot is restored once the write that it waits for is durable. */
+/** Executes tasks up to the entry `upTo`. A `Restore` task waits until its write (`after`) is durable. */
 export const run = (
   machine: Machine,
   upTo: LogPosition.Index,

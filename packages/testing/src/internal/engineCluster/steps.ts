@@ -33,7 +33,7 @@ const unsent = (cluster: Cluster, { message, to }: Flight): ReadonlyArray<Input.
     : []
 }
 
-/** Sends a message. Returns the inputs for the sender if the network rejected it. */
+/** Sends a message. If the network rejects the message, returns the inputs that notify the sender. */
 const transmit = (cluster: Cluster, node: Node, held: Flight, isLate: boolean): ReadonlyArray<Input.Input> => {
   const flight = cluster.introductions === undefined ? held : { ...held, past: Engine.past(node.state) }
   const { message, to } = flight
@@ -47,7 +47,7 @@ const transmit = (cluster: Cluster, node: Node, held: Flight, isLate: boolean): 
   return cluster.blocked.has(route) ? unsent(cluster, flight) : []
 }
 
-/** Sends a message now, or once the write that it waits for is durable. */
+/** Sends a message. If the message depends on a write, holds it until that write is durable. */
 const onSend = (cluster: Cluster, node: Node, output: Output.Send): ReadonlyArray<Input.Input> => {
   const flight = EngineNode.flightOf(node, output)
   if (output.after === 0) return transmit(cluster, node, flight, false)
@@ -125,14 +125,16 @@ const tryStep = (
   }
 }
 
-/** Checks that a node stores no membership in a format that its version cannot read. */
+/** Checks that the node's version can read the format of every membership in its log. */
 const checkFormat = ({ introductions }: Cluster, { id, state: { log } }: Node): void => {
   if (introductions?.formats.get(id) !== 0) return
   const found = [log.boundary, ...log.memberships].find(({ membership }) => membership.format !== undefined)
   hold("a node stores only formats that it can read", found === undefined, () => `entry ${found?.index} on ${id}`)
 }
 
-/** Passes the inputs to a node in one step, followed by the inputs that result from its outputs. */
+/**
+ * Runs one step of a node with `inputs`. If the outputs produce new inputs, such as `Persisted`, runs further steps.
+ */
 export const take = (cluster: Cluster, node: Node, inputs: ReadonlyArray<Input.Input>): void => {
   const before = node.state
   const allOutputs: Array<Output.Output> = []

@@ -1,8 +1,8 @@
 /**
  * Invariants of membership changes (chapter 4).
  *
- * Quorums are computed independently of the engine, by enumerating every set of voters, so that a bug in the engine's
- * quorum arithmetic is detected.
+ * These checks must catch bugs in the engine's quorum arithmetic, so they do not use it. They enumerate every set of
+ * voters instead.
  */
 import { type Input, Log, LogPosition, Membership, type Output, type State } from "effect-raft/engine"
 import * as Disk from "../engineCluster/disk.ts"
@@ -20,7 +20,9 @@ export interface Changes {
   readonly answers: Map<Output.Output["_tag"], number>
   /** Caches, for each pair of memberships, whether all their quorums intersect. */
   readonly meeting: Map<string, boolean>
-  /** The disk IDs of empty replacement disks, which lack the votes and entries of the disks that they replaced. */
+  /**
+   * The IDs of the disks that replaced lost disks. A replacement starts without the node's earlier votes and entries.
+   */
   readonly forgetful: Set<number>
 }
 
@@ -163,7 +165,7 @@ const creditOf = ({ role }: State.State, id: LogPosition.NodeId): string => {
   return `${progress?.match} ${progress?.acknowledged} ${progress?.heardAt}`
 }
 
-/** Checks that once a member's disk ID is known, votes and acknowledgements from any other disk are ignored. */
+/** Checks that a node ignores a member's votes and acknowledgements if their disk ID differs from the recorded ID. */
 export const checkUnknownDisks = (
   { forgetful }: Changes,
   before: State.State,

@@ -57,7 +57,7 @@ type Entries = ReadonlyArray<Disk.Entry>
 const membershipAt = ({ founding }: Snapshots, entries: Entries, index: LogPosition.Index) =>
   entries.slice(0, index).findLast(({ membership }) => membership !== undefined)?.membership ?? founding
 
-/** Serializes a membership without the cluster ID, because a node adds the confirmed ID to older memberships. */
+/** Serializes a membership for comparison. Omits the cluster ID, which a node may add to a stored membership later. */
 const partsOf = ({ departing, members, outgoing, promoting, voters }: Membership.Membership): string =>
   JSON.stringify([members, voters, outgoing, departing, promoting])
 

@@ -1,9 +1,10 @@
 /**
  * Prepares a history for the linearizability search, as a list of calls and a sequence of stages.
  *
- * A completed call must be linearized before it returns, so each return is a *stage* at which that call is *due*. A
- * call of unknown outcome is never due, and may be linearized at any time after its invocation. Each open (in-flight)
- * call has one bit in the search's bit sets. The bits of completed calls are reused, which keeps the sets small.
+ * A completed call must be linearized before it returns. Each return is called a *stage*, and the returning call is
+ * *due* at that stage. A call of unknown outcome is never due, and may be linearized at any time after its invocation.
+ * Each open (in-flight) call has one bit in the search's bit sets. The bits of completed calls are reused, which keeps
+ * the sets small.
  */
 import * as Equal from "effect/Equal"
 import type { Model } from "../../Model.ts"
@@ -90,8 +91,7 @@ const callOf = <State, Action, Result>(
   const isRead = model.isRead?.(action, expected?.result) ?? false
   if (isRead && expected === undefined) return undefined
   const call = { operation, bit: takeBit(), expected, isRead, isBlind: false }
-  // Treat the call as blind only if the model can produce its result. Otherwise a later blind call could hide the
-  // invalid result.
+  // The search may skip a blind call that was overwritten, and then never checks its result. Check the result here.
   const isBlind = !isRead && (model.isBlind?.(action) ?? false) && linearize(model, model.initial, call) !== undefined
   return { ...call, isBlind }
 }

@@ -1,17 +1,16 @@
 /**
  * Searches for a linearization of the history of one key.
  *
- * Each return of a call is one *stage*, at which that call is *due*. If the due call is not linearized yet, it is
- * linearized now, possibly after other *open* (in-flight) calls that change the state (just-in-time linearization,
- * after Wing & Gong and Lowe). If that is impossible, the search backtracks. Choices are on an explicit stack, so long
- * histories need no recursion. Five rules prune the search without changing the verdict:
+ * The algorithm is just-in-time linearization (Wing & Gong; Lowe). The search visits the returns of calls in order.
+ * Each return is a *stage*, and the returning call is *due*: the search must linearize it now at the latest. The search
+ * may first linearize other *open* (in-flight) calls. If no order gives the recorded result, it backtracks. Choices are
+ * on an explicit stack, so long histories need no recursion. Five rules prune the search without changing the verdict:
  *
  * - A read is linearized as soon as its result matches, because it does not change the state.
- * - A *blind* call, such as a write, ignores the previous state. It may have overwritten other open blind calls before
- *   any call observed them. Those calls become *free*: the search may linearize them *visibly* (apply them to the
- *   state), but need not. A call of unknown outcome is always free.
- * - A blind call that is not due is linearized only directly before a non-blind call that observes its effect.
- *   Otherwise it can be deferred.
+ * - A *blind* call, such as a write, ignores the previous state. Suppose that writes A and B are open, and the search
+ *   linearizes B. B may have overwritten A before anyone read A, so A is now *free*. The search may skip a free call,
+ *   or linearize it *visibly* (apply it to the state). A call of unknown outcome is always free.
+ * - A blind call is deferred until it is due, unless the next call in the order observes its effect.
  * - A search position (`Position`) is skipped if a visited position *covers* it. The visited position must have the
  *   same stage and state, a superset of the `settled` calls, and a subset of the `used` calls.
  * - If no later call can distinguish two calls of unknown outcome, only one of the two is tried.
@@ -26,12 +25,14 @@ import { type Call, type Calls, linearize, prepare, type Stage } from "./calls.t
 /** The linearized calls as a linked list, last call first. */
 interface Linearized<Action, Result> {
   readonly call: Call<Action, Result>
-  /** Whether the call was linearized unobserved, directly before the last blind call. */
+  /** Whether the last blind call overwrote this call before any other call observed it. */
   readonly isHidden: boolean
   readonly before: Linearized<Action, Result> | undefined
 }
 
-/** A search position. Calls in `settled` need no further linearization; calls in `used` were linearized visibly. */
+/**
+ * A search position. `settled` holds the calls that are linearized or free. `used` holds the calls applied to `state`.
+ */
 interface Position<State, Action, Result> {
   readonly stage: number
   readonly state: State
@@ -159,8 +160,9 @@ const seenBefore = <State, Action, Result>(identify: (state: State) => string | 
 }
 
 /**
- * Replaces used calls with interchangeable earlier ones, so that equivalent positions compare equal. This visits all
- * calls of unknown outcome, so the search does it only after it first backtracks.
+ * Normalizes `used`, so that equivalent positions compare equal. For example, if one of three interchangeable calls is
+ * used, the result marks the first. This scans all calls of unknown outcome, so the search skips it until the first
+ * backtrack.
  */
 const canonical = <State, Action, Result>(
   { kindOf, stages, unknown }: Calls<Action, Result>,
@@ -212,7 +214,7 @@ const nextOf = <State, Action, Result>(
   return choice.others.pop()
 }
 
-/** Heuristic: finds the next read that fits only one of the two states, and returns whether it fits `after`. */
+/** Heuristic for which choice to try first. Returns true if upcoming reads suggest the state `after`, not `before`. */
 const isSeenNext = <State, Action, Result>(
   model: Model<State, Action, Result>,
   { stages }: Calls<Action, Result>,
@@ -230,7 +232,7 @@ const isSeenNext = <State, Action, Result>(
   return false
 }
 
-/** Advances past a free call that was linearized unobserved. */
+/** Skips a free call, treating it as overwritten, and advances to the next stage. */
 const hide = <State, Action, Result>(
   at: Position<State, Action, Result>,
   call: Call<Action, Result>

@@ -29,7 +29,7 @@ const putMember = (
   if (servedUntil !== undefined) {
     Digest.put(digest, servedUntil === Number.POSITIVE_INFINITY ? 99 : Symmetry.since(symmetry, servedUntil, 0))
   }
-  // The round of an acknowledgement matters only if a disk has lost entries undetectably.
+  // `matchedIn` only serves to detect lost entries, so hash it only for a member that lost entries without noticing.
   if (symmetry.cluster.history.torn.has(progress.id)) Digest.put(digest, Symmetry.roundsAgo(symmetry, term, matchedIn))
   if (incarnation !== undefined) Digest.put(digest, Symmetry.diskOf(symmetry, progress.id, incarnation))
   if (round !== undefined) Digest.put(digest, round.goal * 64 + Symmetry.since(symmetry, round.since))
@@ -81,7 +81,7 @@ const putLeader = (
     Digest.put(digest, (history.reads.get(read) ?? -1) * 64 + (symmetry.rounds.get(asker?.round ?? 0) ?? 0))
   }
   for (const { at, sequence } of role.rounds) Digest.put(digest, ago(sequence) * 64 + Symmetry.since(symmetry, at))
-  // Rounds that all members have acknowledged are equivalent.
+  // Once all members have acknowledged a heartbeat round, its exact age no longer matters.
   const oldest = Math.max(0, ...role.progress.map(({ acknowledged }) => ago(acknowledged)))
   Digest.put(digest, Math.min(ago(role.lease.sequence), oldest) * 64 + role.lease.index)
   Digest.put(digest, Symmetry.since(symmetry, role.lease.requestedUntil ?? Number.NEGATIVE_INFINITY, 0))

@@ -1,9 +1,10 @@
 /**
  * Finds stale messages, which can no longer have an effect, so that the model checker need not deliver them.
  *
- * A reply is stale if its receiver has a later term on disk, or has left the role in which it sent the request. A node
- * cannot regain that role in the same term. Most replies become stale, and each retained reply doubles the number of
- * states. A stale reply is still delivered if the engine under test would react to it, which may be a bug.
+ * A reply becomes stale when its receiver stores a later term or changes role. For example, a vote is stale once the
+ * candidate has become leader, because the node cannot be a candidate again in that term. Most replies become stale,
+ * and each retained reply doubles the number of states. An engine that reacts to a stale reply may have a bug, so in
+ * that case the checker still delivers the reply.
  */
 import type { State } from "effect-raft/engine"
 import type * as EngineCluster from "../../EngineCluster.ts"

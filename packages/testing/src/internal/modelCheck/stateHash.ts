@@ -2,7 +2,7 @@
  * Hashes the state of a cluster, so that equivalent states have the same hash.
  *
  * The hash covers the nodes, their disks and pending writes, the network, and the history that the invariants use. It
- * omits entry contents, which are determined by their positions as long as the invariants hold.
+ * omits the contents of entries, because index and term identify an entry (Log Matching).
  */
 import type { Log, Message } from "effect-raft/engine"
 import { contentOf } from "../../ClusterInvariants.ts"

@@ -29,8 +29,7 @@ export interface Symmetry {
   /** The unit of time. */
   readonly unit: number
   /**
-   * Whether a leader can be reported down. If not, states that differ only in the leases that followers granted are
-   * equivalent.
+   * Whether a leader can be reported down. If false, the hash ignores the leases that followers have granted.
    */
   readonly hasHints: boolean
 }
@@ -175,7 +174,7 @@ export const putMembership = (digest: Digest.Digest, symmetry: Symmetry, members
 export const since = ({ cluster: { now }, unit }: Symmetry, at: number, max = 4): number =>
   at === Number.NEGATIVE_INFINITY ? max : Math.max(-8, Math.min(max, Math.ceil((now - at) / unit)))
 
-/** Returns how many heartbeat rounds ago the leader started this round. All rounds of former leaders are equivalent. */
+/** Returns the age of heartbeat round `sequence`, in rounds. Returns a constant if `term` no longer has a leader. */
 export const roundsAgo = ({ sequences }: Symmetry, term: LogPosition.Term, sequence: number): number => {
   const newest = sequences.get(term)
   return newest === undefined ? 63 : newest - sequence

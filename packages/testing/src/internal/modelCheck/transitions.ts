@@ -24,7 +24,7 @@ export interface Allowance {
   /** Messages that arrive twice. */
   readonly repetitions: number
   readonly crashes: number
-  /** Detectable losses of the last entries on a stopped node's disk. */
+  /** Corruptions that remove the last entries from a stopped node's disk. The node detects the loss. */
   readonly damages: number
   /** Stopped nodes that restart with an empty disk. */
   readonly wipes: number
@@ -32,7 +32,7 @@ export interface Allowance {
   /** Reads on leaders, or on all nodes if `readers` is `all`. */
   readonly reads: number
   readonly leaseReads: number
-  /** Possibly false reports to a follower that its leader is down. */
+  /** Reports to a follower that its leader is down. A report may be false. */
   readonly hints: number
 }
 
@@ -52,8 +52,8 @@ export interface Limits {
 }
 
 /**
- * A search state. `left` has the remaining allowance in the order of `kinds`, then a bit set of the remaining operator
- * requests (`wishes`).
+ * A search state. `left` holds the remaining allowance for each element of `kinds`. The last element of `left` is a bit
+ * set of the operator requests (`wishes`) that have not been sent yet.
  */
 export interface World {
   readonly cluster: Cluster
@@ -103,7 +103,8 @@ const isLeader = ({ state }: Node): boolean => state.role._tag === "Leader"
 const leftOf = ({ left }: World, kind: keyof Allowance): number => left[kinds.indexOf(kind)] ?? 0
 
 /**
- * Whether a node suspects its leader or can still receive a peer-down hint. Otherwise leases do not affect elections.
+ * Whether any node suspects that its leader is down, or may still receive such a report. Leases affect elections only
+ * in that case.
  */
 export const hasHints = (world: World): boolean =>
   leftOf(world, "hints") > 0 || [...world.cluster.nodes.values()].some(({ state }) => state.suspect !== undefined)

@@ -1,8 +1,8 @@
 /**
  * Finds payloads that the new version allows but that would block a node on the old version.
  *
- * Members advertise their commands and most fields, but not the values that a field allows. The admission check
- * therefore lets some such payloads into the log.
+ * Members advertise their commands and most fields, but not the values that a field allows. If the new version adds a
+ * value to an enum, for example, the admission check may let that value into the log.
  */
 import type { Obstacle } from "effect-raft/StateMachine"
 import * as Effect from "effect/Effect"
@@ -25,7 +25,7 @@ interface Options {
   readonly seed?: number
 }
 
-/** Yields the samples, then their valid variants at the boundaries of the schema `ast`, if there is one. */
+/** Yields the samples. If the old schema `ast` is given, also yields variants with values near that schema's limits. */
 function* withBoundaries(samples: ReadonlyArray<Step>, ast: SchemaAST.AST | undefined): Iterable<Step> {
   yield* samples
   const [first] = samples
@@ -39,7 +39,10 @@ function* withBoundaries(samples: ReadonlyArray<Step>, ast: SchemaAST.AST | unde
   }
 }
 
-/** Describes the first command of the new version that the old version rejects and that `isRelevant` selects. */
+/**
+ * Generates commands for the new version, and describes the first that the old version rejects. Skips rejections for
+ * which `isRelevant` returns false.
+ */
 const findRejected = Effect.fnUntraced(function*(
   { after, before }: Versions,
   { payloads = {}, seed = 1 }: Options,
@@ -63,7 +66,7 @@ const findRejected = Effect.fnUntraced(function*(
   return undefined
 })
 
-/** Dies if the admission check of a node on the new version admits a command that the old version rejects. */
+/** Dies if an upgraded node would append a command that the old version cannot apply. */
 export const checkNewValues = Effect.fnUntraced(function*(versions: Versions, options: Options) {
   const newer = (yield* versions.after.machine).checkFor?.([{
     id: "older",
@@ -76,7 +79,10 @@ export const checkNewValues = Effect.fnUntraced(function*(versions: Versions, op
   return yield* Effect.die(new Error(message))
 })
 
-/** Explains how a new value or an omitted field prevents a rollback. Ignores new commands and fields. */
+/**
+ * Returns the reason if a payload would prevent a rollback. Considers only new values and omitted fields, not new
+ * commands or new fields.
+ */
 export const rollbackObstacle = (versions: Versions, options: Options): Effect.Effect<string | undefined> =>
   Effect.map(
     findRejected(versions, options, (_, { isFinal }) => isFinal === true),

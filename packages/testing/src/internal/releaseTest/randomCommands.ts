@@ -21,7 +21,7 @@ export interface Step {
   readonly name: string
   readonly json: unknown
   readonly bytes: Uint8Array
-  /** The delay before the command in milliseconds, or `due` for the time until the state's next scheduled change. */
+  /** The delay before the command, in milliseconds. `due` waits until the state's next scheduled change. */
   readonly delay: number | "due"
   readonly writer: Writer
   /** Whether the command can enter the log while some members run the old version. */

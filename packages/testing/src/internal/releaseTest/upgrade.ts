@@ -1,9 +1,9 @@
 /**
  * Simulates an upgrade after each command, and checks for diverging states.
  *
- * A reference node always runs the new version, and a second node the old version. After each command, the second
- * node's snapshot is restored with the new version and must equal the reference state. Each node has its own clock and
- * random numbers.
+ * A reference node runs the new version from the start, and a second node runs the old version. After each command, the
+ * test restores the second node's snapshot on the new version. The result must equal the reference node's state. Each
+ * node has its own clock and random numbers.
  */
 import type { Description } from "effect-raft/Replicated"
 import { SnapshotCapabilities } from "effect-raft/shared/SnapshotCapabilities"
@@ -81,7 +81,7 @@ class Node {
     Effect.map((chunks) => chunks.map((chunk) => Text.decode(chunk)).join(""))
   )
 
-  /** Restores the state of another node, which had enabled the capabilities `agreed`. */
+  /** Restores another node's snapshot. `agreed` lists the capabilities that were enabled on that node. */
   restore(state: string, steps: number, agreed: ReadonlyArray<string>): Effect.Effect<void, Failure> {
     const restored = this.machine.restore(Stream.succeed(Text.encode(state))).pipe(
       Effect.provideService(SnapshotCapabilities, () => agreed)

@@ -26,9 +26,9 @@
  *   show [n1]
  *
  * `<which>` is a link such as `n1→n2` (`*` for any node), then a message type, then `first`, `last` or a number.
- * Each part is optional. `n3*` is a witness, and `n4^2` has priority 2. `snapshots n1 otherwise` makes the node
- * encode the same state in different bytes. `wipe` restarts a node with an empty disk. `damage` and `tear` remove
- * entries from the disk of a stopped node; only `damage` is detectable.
+ * Each part is optional. `n3*` is a witness, and `n4^2` has priority 2. `snapshots n1 otherwise` gives n1 a different
+ * snapshot encoding from the other nodes. `wipe` restarts a node with an empty disk. `damage` and `tear` remove entries
+ * from the disk of a stopped node; only `damage` is detectable.
  */
 import type { Commands } from "./context.ts"
 import { network } from "./network.ts"

@@ -1,5 +1,6 @@
 /**
- * Parses the `Describe` notation in script commands: positions, logs, memberships and messages.
+ * Parses the positions, logs, memberships and messages in script commands. The engine's `Describe` module prints the
+ * same notation.
  *
  * Invalid input throws an error that quotes it.
  */
@@ -125,7 +126,7 @@ const entryAt = (index: number, term: number, membership: Membership.Membership 
     ? { term, content: `given ${index}@${term}` }
     : { term, content: `members ${Describe.members(membership)}`, membership }
 
-/** Parses a log: `1-4@1,5@2` has four entries of term 1 and one of term 2. Contents depend on index and term. */
+/** Parses a log: `1-4@1,5@2` has four entries of term 1 and one of term 2. Each entry gets a placeholder payload. */
 export const parseEntries = (text: string, first = 1, changes = "-"): ReadonlyArray<Entry> => {
   const memberships = parseMemberships(changes)
   const entries: Array<Entry> = []

@@ -1,8 +1,8 @@
 /**
  * The deterministic scheduler of simulated processes.
  *
- * Effect submits each slice of a fiber to the scheduler as a task. This scheduler picks the next task at random, and
- * advances time when no task is left.
+ * When a fiber yields, Effect submits its continuation to the scheduler as a task. This scheduler picks the next task
+ * at random, and advances time when no task is left.
  *
  * Every task belongs to a process. A killed process's tasks are dropped. If one of its fibers is woken later, the fiber
  * yields immediately and never resumes. A killed process therefore runs no finalizers, as with `kill -9`. A paused

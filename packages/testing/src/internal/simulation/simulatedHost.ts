@@ -31,7 +31,7 @@ export class SimulatedHost {
   private latest: Process | undefined
   private pausedAt: number | undefined
   private isSuspended = false
-  /** `terminating` holds the processes that were stopped or killed, and `killed` only the latter. */
+  /** `stop` adds a process to `terminating`. `kill` adds it to both sets. */
   private readonly terminating = new WeakSet<Process>()
   private readonly killed = new WeakSet<Process>()
 
@@ -85,7 +85,7 @@ export class SimulatedHost {
     return this.end("stop")
   }
 
-  /** Uninterruptible, because an interruption would leave `process` set, which blocks `start`. */
+  /** Must be uninterruptible. An interruption would leave `process` set, and `start` would then do nothing. */
   private readonly end = Effect.fnUntraced({ self: this }, function*(signal: "kill" | "stop") {
     const { process } = this
     if (process === undefined) return

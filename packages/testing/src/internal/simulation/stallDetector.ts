@@ -28,7 +28,8 @@ export class StallDetector {
   }
 
   /**
-   * Whether the program is still idle after `idleTimeout`, although every timer pending at that point has fired.
+   * After the program has been idle for `idleTimeout`, a pending timer of another process could still wake it. Returns
+   * true once all those timers have fired and the program is still idle. Timers created later are ignored.
    */
   private isBlockedForever(): boolean {
     const { scheduler: { time }, main } = this

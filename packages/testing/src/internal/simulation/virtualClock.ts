@@ -12,7 +12,7 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 
 /**
- * The timer of a sleeping fiber. `fire` wakes the fiber, and `owner` is the argument of `clockOf`.
+ * The timer of a sleeping fiber. `fire` wakes the fiber, and `owner` identifies the fiber's process.
  *
  * @category models
  * @since 0.1.0

@@ -1,5 +1,6 @@
 /**
- * A platform whose time and random numbers depend on a seed, to detect nondeterministic state machines.
+ * Fake clocks and random numbers that depend on a seed. They expose a nondeterministic state machine, because its
+ * results change with the seed.
  *
  * `platform` replaces globals while an effect runs. The effect must not suspend, or other code would see the replaced
  * globals.

@@ -1,4 +1,4 @@
-/** Backup of an in-memory node, and restore onto the disks of a new cluster. */
+/** Backs up an in-memory node, and restores the backup onto the disks of a new cluster. */
 import { type Log, Membership } from "effect-raft/engine"
 import * as MemoryStorage from "effect-raft/MemoryStorage"
 import * as Recovery from "effect-raft/Recovery"

@@ -54,7 +54,8 @@ export const proxy: Fault = {
 }
 
 /**
- * Restarts the nodes one at a time with random versions (the subject's `releases`): a rolling upgrade or rollback.
+ * Simulates a rolling upgrade or rollback. Restarts the nodes one at a time, each on a random version: see `releases`
+ * in `TestCluster.Subject`.
  *
  * @category faults
  * @since 0.1.0
@@ -70,8 +71,8 @@ export const upgrade: Fault = {
 }
 
 /**
- * Suspends all remote clients and opens enough sessions to evict the clients' sessions. This takes several seconds of
- * real time, so the default fault lists omit it.
+ * Suspends all remote clients, then fills the session table so that the cluster evicts their sessions. This takes
+ * several seconds of real time, so the default fault lists omit it.
  *
  * @category faults
  * @since 0.1.0

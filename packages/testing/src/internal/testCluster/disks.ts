@@ -101,8 +101,8 @@ export class Disks {
 
   /**
    * How many disks may be corrupted or lost now. It is 0 until the cluster has recovered from earlier faults and all
-   * members vote. It is also 0 while a client has a stale member list, because that client could lose its last known
-   * member.
+   * members vote. It is also 0 while a client has a stale member list, because the fault could remove the last member
+   * that the client knows.
    */
   readonly spare: Effect.Effect<number> = Effect.map(
     this.stableMembers,

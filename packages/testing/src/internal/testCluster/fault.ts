@@ -45,7 +45,7 @@ export interface Fault {
   readonly happen: (controls: Hands) => Effect.Effect<void, never, Simulation>
 }
 
-/** Sleeps for a random time, from a fraction of an election to several elections. */
+/** Sleeps for a random time, which may be shorter than one election timeout or span several. */
 export const randomDelay = Effect.flatMap(Random.nextIntBetween(20, 2500), (millis) => Effect.sleep(millis))
 
 export const oneOf = <A>(all: ReadonlyArray<A>): Effect.Effect<A | undefined> =>

@@ -1,6 +1,6 @@
 /**
- * Checks the linearizability of a history that includes a restore from backup, which loses the writes acknowledged
- * after the backup.
+ * Checks the linearizability of a history that includes a restore from backup. A restore loses the writes made after
+ * the backup, so the check adds backup and restore to the model as operations.
  */
 import * as Equal from "effect/Equal"
 import * as Linearizability from "../../Linearizability.ts"
@@ -72,8 +72,9 @@ const stepsOf = <Action>({ backup, restore }: Restoration): ReadonlyArray<Operat
 }
 
 /**
- * Checks each key independently, like `Linearizability.check`. A command in flight after the backup may be applied once
- * in the old cluster and once in the new one, so the check adds a copy with an unknown outcome.
+ * Checks each key independently, like `Linearizability.check`. A command that is in flight between the backup and the
+ * restore may be applied twice: once in each cluster. To allow this, the check adds a copy of the command with an
+ * unknown outcome.
  */
 export const check = <State, Action, Result>(
   operations: ReadonlyArray<Operation<Action, Result>>,

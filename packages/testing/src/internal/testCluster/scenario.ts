@@ -37,7 +37,7 @@ export interface ScenarioNode<Services> {
  * @since 0.1.0
  */
 export interface ScenarioCluster<Services> {
-  /** The node that is leader when the effect runs. Its effects wait until there is a leader. */
+  /** The node that is leader when the effect runs. `leader.run` and the other operations wait for a leader. */
   readonly leader: ScenarioNode<Services>
   readonly node: (id: string) => ScenarioNode<Services>
   /** Restarts a node from its disk. */
@@ -104,8 +104,8 @@ const nodeOf = <Services>(
 }
 
 /**
- * Runs an effect, and dies with `message` if the process exits first. In that case the effect's interruption is not
- * awaited, because it may be blocked on the dead process.
+ * Runs an effect, and dies with `message` if the process exits first. The effect may then be blocked on the dead
+ * process, so this function interrupts it without waiting.
  */
 const untilExit = <A, E, R>(program: Effect.Effect<A, E, R>, ended: Effect.Effect<unknown>, message: string) =>
   Effect.flatMap(Effect.forkDetach(program, { startImmediately: true }), (fiber) => {
@@ -169,8 +169,8 @@ const clusterOf = <Services>(
  * Starts an in-memory cluster (three nodes by default) and runs `program` against it in virtual time. The run is
  * deterministic, and an hour takes less than a second. It works in any test, with or without `it.effect`.
  *
- * `layer` is your node layer, as in production: `Counter.layer`, or a function that adds whatever else your processes
- * run.
+ * `layer` is your node layer, as in production, such as `Counter.layer`. If your nodes also run other layers, pass a
+ * function that combines them.
  *
  * **Example** (The leader stops)
  *

@@ -88,7 +88,10 @@ export class SimulatedCluster<Self> {
   readonly restorations: Array<Restoration> = []
   /** Returns an order number between the last event of the client history and the next one. */
   historyPosition: () => number = () => 0
-  /** Operators number their membership changes: `marks` is the next number, and `rejected` lists the rejected ones. */
+  /**
+   * Each membership change from an operator has a unique number. `marks` is the next number, and `rejected` holds the
+   * numbers of rejected changes.
+   */
   marks = 0
   readonly rejected = new Set<string>()
   private sessionCount = 0
@@ -101,13 +104,13 @@ export class SimulatedCluster<Self> {
   private readonly witnesses: Set<string>
   /** The number of replacement nodes so far. */
   private replacements = 0
-  /** Nodes with a write in flight. Until the write completes, the disk may hold entries that the node has replaced. */
+  /** Nodes with a write in flight. `compare` skips them, because their disks may still hold truncated entries. */
   private readonly writing = new Set<string>()
   /** The leader of each term. */
   private readonly leaders = new Map<number, string>()
   /** The committed entry at each index: its term, and its kind and bytes. */
   private readonly committed = new Map<number, readonly [term: number, content: string]>()
-  /** The last compared index in each slab (stored batch of entries) of each log. Slabs are immutable. */
+  /** Records how far `compare` has checked each node's slabs. A slab is an immutable batch of stored entries. */
   private readonly compared = new Map<string, WeakMap<Entries.Entries, number>>()
 
   constructor(options: Options<Self>, seed: number) {
@@ -245,7 +248,7 @@ export class SimulatedCluster<Self> {
     if (taken._tag === "None" || backup === undefined) return
     if (statuses.some(({ commit }) => commit > backup.snapshot.index)) return
     const end = this.historyPosition()
-    // Grow the old log, so that clients have seen indexes far ahead of the restored cluster's log.
+    // Grow the old log. After the restore, clients then remember indexes that the new cluster has not reached.
     yield* Effect.timeoutOption(this.openSessions(leading, yield* Random.nextIntBetween(0, 2000)), 5000)
     yield* Effect.sleep(yield* Random.nextIntBetween(0, 300))
     const restoring = this.historyPosition()
@@ -320,7 +323,7 @@ export class SimulatedCluster<Self> {
     return undefined
   })
 
-  /** Compares the committed entries on a disk with those of the other nodes. A witness has only their terms. */
+  /** Compares the committed entries on a disk with those of the other nodes. For a witness, compares only terms. */
   private compare(id: string, commit: number): string | undefined {
     if (this.writing.has(id)) return undefined
     const isWitness = this.witnesses.has(id)

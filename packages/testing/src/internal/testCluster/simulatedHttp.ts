@@ -66,7 +66,10 @@ const respond = (status: number, text: Exit.Exit<string, Error>, retryAfter: str
 const refused = Object.assign(new Error("connect ECONNREFUSED"), { code: "ECONNREFUSED" })
 const reset = Object.assign(new Error("read ECONNRESET"), { code: "ECONNRESET" })
 
-/** The error statuses of a proxy. The request may have been forwarded only if the status is 502 or 504. */
+/**
+ * The error statuses of a proxy. After 502 or 504, the request may still reach a node. After the other statuses, it
+ * never does.
+ */
 const proxyStatuses = [401, 429, 502, 503, 504] as const
 
 const happens = (probability: number) => Effect.map(Random.next, (roll) => roll < probability)
@@ -141,7 +144,7 @@ export class Web {
   })
 }
 
-/** The tail of the queue of simulations, which use the global `fetch` one at a time. */
+/** The most recently queued simulation. Simulations run one at a time, because each replaces the global `fetch`. */
 let last: Promise<unknown> = Promise.resolve()
 
 /** Runs a simulation after the previous ones, then restores the platform's `fetch`. */

@@ -71,8 +71,8 @@ export const grownByConfiguration: Configuration = {
 }
 
 /**
- * A log format upgrade: the log has no cluster ID, and n3 cannot read cluster IDs until it is upgraded at an arbitrary
- * time.
+ * A log format upgrade. The log has no cluster ID yet, and n3 runs a version that cannot read cluster IDs. n3 may be
+ * upgraded at any point.
  *
  * @category configurations
  * @since 0.1.0

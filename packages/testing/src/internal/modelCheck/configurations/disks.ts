@@ -71,7 +71,7 @@ export const snapshotsOnSlowDisks: Configuration = {
 }
 
 /**
- * A disk is corrupted detectably after n1 and n3 have committed an entry that n2 lacks.
+ * n1 and n3 have committed an entry that n2 lacks. Then a disk is corrupted, and its node detects the corruption.
  *
  * @category configurations
  * @since 0.1.0
@@ -86,8 +86,8 @@ export const damagedDisk: Configuration = {
 }
 
 /**
- * n3 has undetectably lost an acknowledged, committed entry, and n1 has notified it. n3 never restarts, because a
- * restart would discard that notification.
+ * n3 lost a committed entry that it had acknowledged, and did not detect the loss. n1 has since reported the loss to
+ * n3. A restart would discard that report, so this configuration allows no crashes.
  *
  * @category configurations
  * @since 0.1.0

@@ -118,7 +118,8 @@ export const transfer: Configuration = {
 }
 
 /**
- * A leader with a blocked state machine transfers leadership. n2 may be the better target, or be blocked too.
+ * A leader with a blocked state machine transfers leadership. The state machine of n2, one possible target, may be
+ * blocked too.
  *
  * @category configurations
  * @since 0.1.0

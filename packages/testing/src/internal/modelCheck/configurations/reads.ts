@@ -32,7 +32,7 @@ export const leases: Configuration = {
 }
 
 /**
- * The leader n1 serves lease reads after restarting with four times the election timeout of n2 and n3.
+ * n1 restarts with an election timeout four times that of n2 and n3. It then becomes leader and serves lease reads.
  *
  * @category configurations
  * @since 0.1.0

@@ -38,7 +38,7 @@ export const replicationInDisorder: Configuration = {
 }
 
 /**
- * Some nodes have entries of older terms, as in figure 3.7.
+ * A new leader has an uncommitted entry from an older term, as in figure 3.7 of Ongaro's dissertation.
  *
  * @category configurations
  * @since 0.1.0

@@ -57,7 +57,7 @@ export const diskCases: ReadonlyArray<DiskCase> = [
       const directory = yield* fixture.filled(fixture.half)
       const exit = yield* Effect.exit(fixture.run(directory, expectOneOf(fixture, [0]), otherLog))
       if (Exit.hasDies(exit)) return yield* exit
-      // The check above applied all commands, unless the other log was rejected.
+      // If the state machine accepted the other log, `expectOneOf` applied all commands. Otherwise nothing changed.
       const [count, log] = Exit.isSuccess(exit) ? [fixture.commands.length, otherLog] : [fixture.half, undefined]
       yield* fixture.run(directory, expectOneOf(fixture, [count]), log)
     })

@@ -119,7 +119,7 @@ export class Fixture {
     return kept && { form: kept.form, bytes: [...kept.bytes()].flatMap((chunk) => [...chunk]) }
   })
 
-  /** The number of commands up to the position that the state machine reports. 0 for an in-memory state. */
+  /** Returns the number of applied commands, according to `disk.position`. Returns 0 for an in-memory state. */
   readonly countOf = Effect.fnUntraced({ self: this }, function*({ disk }: Part.Machine) {
     if (disk === undefined) return 0
     const { index, term } = yield* disk.position
@@ -129,8 +129,8 @@ export class Fixture {
   })
 
   /**
-   * Asserts that the state reflects exactly the commands up to its reported position. Returns the command count. Also
-   * applies the remaining commands and checks their replies.
+   * Asserts that the state matches the log position that the state machine reports. Then applies the remaining commands
+   * and checks their replies. Returns the number of commands that were already applied.
    */
   readonly expectConsistent = Effect.fnUntraced({ self: this }, function*(machine: Part.Machine) {
     const count = yield* this.countOf(machine)

@@ -1,4 +1,4 @@
-/** `StorageTest` cases for a storage that distinguishes corruption from the end of its log. */
+/** `StorageTest` cases for a storage that can open a log with a corrupt entry and report the corruption. */
 import { assert, describe, it } from "@effect/vitest"
 import { type Log, Membership } from "effect-raft/engine"
 import type { Damaged, Storage } from "effect-raft/Storage"

@@ -28,7 +28,7 @@ export const emptySnapshot = (boundary: Log.Boundary): Log.Snapshot => ({ ...bou
 /** Returns the log without entry sizes, which a storage need not keep. */
 export const withoutSizes = (log: Log.Log): Log.Log => ({ ...log, sizes: [] })
 
-/** Returns the parts of the result of `open` that the contract guarantees. */
+/** Reduces a recovered state to the fields that every `Storage` must preserve. */
 export const guaranteed = ({ hardState, log, snapshot }: State.Recovered): State.Recovered => ({
   hardState,
   log: withoutSizes(log),

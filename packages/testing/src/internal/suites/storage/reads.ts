@@ -7,7 +7,10 @@ import * as Fiber from "effect/Fiber"
 import type * as Scope from "effect/Scope"
 import { allFrom, commands, expected, type MakeDisk, type Opened, textOf, withStorage, write } from "./fixtures.ts"
 
-/** Three writes of four, one and five entries. Each entry has 11 bytes, including its kind. */
+/**
+ * Runs `use` on a log of ten entries, written in batches of 4, 1 and 5. Each entry has 11 bytes: 1 for its kind and 10
+ * for its payload.
+ */
 const filled = <E, A, E2>(
   makeDisk: MakeDisk<E>,
   use: (storage: Opened) => Effect.Effect<A, E2, Scope.Scope>

@@ -59,7 +59,10 @@ export const assertIntact: (
   assert.isTrue(found.every((byte, offset) => byte === bytes[offset]))
 })
 
-/** Returns the reason that a write with this snapshot is rejected. The storage must not be used afterwards. */
+/**
+ * Tries to make the snapshot current, and returns the reason for the expected failure. The storage must not be used
+ * afterwards.
+ */
 export const rejectionOf = (storage: Storage["Service"], snapshot: Log.Snapshot) =>
   reasonOf(storage.write([write({ snapshot, hardState: { term: 99, votedFor: undefined } })]))
 

@@ -1,7 +1,8 @@
 /**
- * `TransportTest` cases for the exchange of cluster IDs: `past`, `judge` and `introduce`.
+ * `TransportTest` cases for the exchange of cluster IDs. `past` supplies a node's cluster ID, `judge` accepts or
+ * rejects a peer, and `introduce` resends the ID after a change.
  *
- * They are skipped for a transport without `introduce`.
+ * The cases are skipped for a transport without `introduce`.
  */
 import { assert } from "@effect/vitest"
 import type { Past, Peer } from "effect-raft/Transport"

@@ -62,7 +62,7 @@ export const notes = (on: Declare): void => {
         assert.isBelow(sent, 100_000)
         return a.send("b", vote("a", 2))
       })
-      // Retry, because on a busy machine `flood` can take so long that the transport considers b disconnected.
+      // On a busy machine, the connection to node b can time out during `flood`, so retry.
       assert.isTrue(yield* Effect.repeat(flood, { until: (hasCapacity) => hasCapacity, times: 5 }))
       yield* carry(a, b, vote("a", 3))
     })
