@@ -93,6 +93,17 @@ it.live("an idle member with other services rebuilds a deleted file without a re
     assert.strictEqual(yield* second.count, 1201)
   }).pipe(Effect.scoped), 60_000)
 
+it.live("an idle member finds a changed byte in its WAL, and rebuilds its file", () =>
+  Effect.gen(function*() {
+    const start = yield* makeCluster(["n1", "n2"])
+    const [first, second] = yield* Effect.all([start("n1"), start("n2")], { concurrency: 2 })
+    yield* Effect.andThen(first.sql.unsafe(createUnsampledDocs), second.count)
+    const wal = `${second.file}-wal`
+    fs.writeFileSync(wal, fs.readFileSync(wal).subarray(0, 1000).fill(1, 999), { flag: "r+" })
+    yield* Effect.repeat(Effect.delay(second.alarms, 50), { until: (alarms) => alarms.includes("lost frames") })
+    assert.strictEqual(yield* eventually(second.count), 1200)
+  }).pipe(Effect.scoped), 60_000)
+
 const changes: Record<string, (file: string, older: string) => void> = {
   "replaced by an older copy": (file, older) => fs.renameSync(older, file),
   "overwritten with an older copy": (file, older) => fs.writeFileSync(file, fs.readFileSync(older)),

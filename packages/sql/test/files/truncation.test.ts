@@ -1,11 +1,12 @@
 /** A file that has lost its end is detected, and a file that SQLite itself has resized is accepted. */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { existsSync, statSync, truncateSync } from "node:fs"
+import { statSync, truncateSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { FileStore } from "../../src/internal/database/fileStore.ts"
 import { FileGuard } from "../../src/internal/files/fileGuard.ts"
+import { inspectFile } from "../../src/internal/files/inspectFile.ts"
 import { SnapshotReader } from "../../src/internal/files/snapshotReader.ts"
 import { findTruncation } from "../../src/internal/files/truncation.ts"
 import { OneDatabase } from "../OneDatabase.ts"
@@ -74,10 +75,10 @@ it.effect("a shutdown leaves a truncation for the next start to find", () =>
     assert.match(String(findTruncation(connection)), /truncated/)
   }))
 
-it.effect("a shutdown sets the database aside if its WAL is truncated", () =>
+it.effect("after a shutdown with a truncated WAL, the next start finds the database corrupt", () =>
   Effect.map(truncated("-wal"), ({ file, one }) => {
     one.database.close()
-    assert.deepStrictEqual([existsSync(file), existsSync(`${file}-raft-orphaned-1`)], [false, true])
+    assert.propertyVal(inspectFile(file), "isCorrupt", true)
   }))
 
 it.effect.each(modes)(
@@ -107,6 +108,7 @@ it.effect.each(modes)(
         writer.exec(choices[below(choices.length)] ?? "")
         if (below(4) === 0) reader.exec(reader.isTransaction ? "COMMIT" : "BEGIN; SELECT * FROM other")
         if (below(3) === 0) guard.check()
+        if (step % 3 === 0) assert.isTrue(guard.wal.isIntact(0, guard.wal.readIndex()))
         assert.isUndefined(findTruncation(reader))
       }
     }),

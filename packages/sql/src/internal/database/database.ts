@@ -10,7 +10,7 @@ import { CorruptPosition, type Damage, FileReplaced, type Stamp } from "../files
 import { isAdopted } from "../files/inspectFile.ts"
 import { isCorruption } from "../files/integrity.ts"
 import type { Category } from "../files/setAside.ts"
-import { checkpoint, type Frames, truncateWal } from "../files/wal.ts"
+import { type Frames, truncateWal } from "../files/wal.ts"
 import { kindOf } from "../parsing/statementKind.ts"
 import { decode } from "../protocol/commandCodec.ts"
 import { pack, type PackedCommands, unpack } from "../protocol/packedCommands.ts"
@@ -99,9 +99,6 @@ export interface Supervision {
   /** A monotonic clock in milliseconds, for measuring statements. By default, all durations are 0. */
   readonly now?: () => number
 }
-
-/** A batch that takes this many milliseconds may have included a checkpoint. */
-const checkpointMillis = 1
 
 export class Database {
   readonly #supervision: Supervision
@@ -224,9 +221,9 @@ export class Database {
       offsets.push(at)
     }
     // The full file check runs only once per second, because it adds a sixth to the cost of a single write. The sizes
-    // are checked every time, because a write can hide a truncation by extending the file with zeros.
+    // are checked every time, so that no reply is computed from a truncated file.
     const isCheckDue = secondOf(times.at(-1) ?? 0) > this.#executor.appliedIndex.sampled.second
-    if (isCheckDue || this.#store.mayBeTruncated?.() === true) this.#store.assertInPlace()
+    if (isCheckDue || this.#store.mayBeDamaged?.() === true) this.#store.assertInPlace()
     if (entries.length > 0) this.#hasApplied = true
     const isRepeated = results.some((result) => "alreadyApplied" in result)
     const { replies, tables } = this.#applyEntries(entries, new ReplyBudget(this.#supervision.maxReplyBytes))
@@ -243,13 +240,11 @@ export class Database {
 
   /** Each `vacuum` command replaces the database, and with it the executor. */
   #applyEntries(entries: ReadonlyArray<Entry>, budget: ReplyBudget): ReturnType<Executor["apply"]> {
-    const { now = () => 0, onEntry } = this.#supervision
+    const { onEntry } = this.#supervision
     const apply = (some: ReadonlyArray<Entry>) => {
-      const startedAt = now()
       this.#executor.onEntry = onEntry
       const applied = this.#executor.apply(some, budget)
-      // A checkpoint changes the file's `Stamp`. Refresh the stamp now, so that queries need not wait for the writer.
-      if (now() - startedAt >= checkpointMillis) this.#store.assertInPlace()
+      this.#store.checkpointer?.runIfDue()
       return applied
     }
     const at = entries.findIndex(({ command }) => "kind" in command && command.kind === "vacuum")
@@ -272,7 +267,7 @@ export class Database {
     try {
       this.#store.compact(this.#database)
     } catch (error) {
-      if (isCorruption(error)) throw error
+      if (isCorruption(error) || error instanceof FileReplaced) throw error
       return error instanceof Error ? error.message : String(error)
     }
     this.#closeDatabase()
@@ -281,7 +276,6 @@ export class Database {
 
   /** Runs a command and rolls it back. Returns the SQL strings that need no further trial. */
   trial(command: Pick<Command, "ignoresForeignKeys" | "steps">): ReadonlyArray<string> | Denied {
-    this.#recordWalTruncation()
     return runTrial(this.#executor, this.#database, command)
   }
 
@@ -304,7 +298,6 @@ export class Database {
 
   /** Speculatively executes commands that are being replicated. Returns undefined if their outcome is uncertain. */
   speculate(packed: PackedCommands): Speculation | undefined {
-    this.#recordWalTruncation()
     const commands: Array<EncodedCommand> = []
     for (const bytes of unpack(packed)) {
       const command = decodeCommand(bytes)
@@ -339,7 +332,6 @@ export class Database {
     request: Request,
     finished: ReadonlyArray<number> = []
   ): ExecuteResult {
-    this.#recordWalTruncation()
     for (const each of finished) this.#transactions.delete(each)
     const transaction = this.#transactionOf(id, state)
     try {
@@ -354,7 +346,6 @@ export class Database {
 
   /** Validates a transaction. On a conflict, returns the statement whose result changed. */
   check(id: number, state: TransactionState | undefined): { readonly conflict: string } | undefined {
-    this.#recordWalTruncation()
     try {
       this.#executor.resume(this.#transactionOf(id, state))
       return undefined
@@ -378,11 +369,7 @@ export class Database {
   /** Copies as much of the WAL to the main file as the readers allow. */
   checkpoint(): Frames {
     this.#executor.rollBack()
-    // A checkpoint would hide a truncation, because it extends the file with zeros.
-    this.#store.assertInPlace()
-    const frames = checkpoint(this.#database)
-    this.#store.assertInPlace()
-    return frames
+    return this.#store.checkpointer?.run() ?? { checkpointed: 0, total: 0 }
   }
 
   /** Keeps the current state in the main file until `thaw`. Returns false if an older reader prevents that. */
@@ -399,8 +386,9 @@ export class Database {
 
   /** Empties the WAL. Returns false if a reader has prevented that. */
   truncateWal(): boolean {
-    this.checkpoint()
-    const isDone = truncateWal(this.#database)
+    const { checkpointed, total } = this.checkpoint()
+    // SQLite would copy any remaining frames without verifying them.
+    const isDone = checkpointed === total && truncateWal(this.#database)
     this.#store.assertInPlace()
     return isDone
   }
@@ -408,6 +396,11 @@ export class Database {
   /** Throws `FileReplaced` if another process has changed the files. */
   checkFile(): void {
     if (this.#opened !== undefined) this.#store.assertInPlace()
+  }
+
+  /** Like `checkFile`, but also verifies the WAL's checksums. See `Checkpointer.verify`. */
+  verifyWal(maxBytes?: number): void {
+    if (this.#opened !== undefined) this.#store.checkpointer?.verify(maxBytes)
   }
 
   /** See `Store.pollWrites`. */
@@ -471,15 +464,13 @@ export class Database {
 
   close(): void {
     this.#replacement?.discard()
-    // The next start would recover the WAL's prefix over newer pages, and then apply some entries twice.
-    if (this.#opened !== undefined && this.#store.isWalTruncated?.() === true) this.discardDamaged("replaced", 0)
-    if (this.#opened !== undefined && this.#store.mayBeTruncated?.() === true) this.#preventFinalCheckpoint()
+    if (this.#opened !== undefined && this.#store.mayBeDamaged?.() === true) this.#preventFinalCheckpoint()
     this.#closeDatabase()
     this.#store.close()
   }
 
   /**
-   * Opens a reader, so that SQLite skips the checkpoint at close, which would hide a truncation from the next start.
+   * Opens a reader, so that SQLite skips the checkpoint at close, which would change a damaged file further.
    */
   #preventFinalCheckpoint(): void {
     try {
@@ -487,11 +478,6 @@ export class Database {
     } catch {
       // The file is unreadable, which the next start also detects.
     }
-  }
-
-  /** Records a truncation for the next `apply` to report, before uncommitted pages can fill the gap in the WAL. */
-  #recordWalTruncation(): void {
-    if (this.#opened !== undefined) this.#store.isWalTruncated?.()
   }
 
   #open(): { readonly database: DatabaseSync; readonly executor: Executor } {
@@ -503,8 +489,12 @@ export class Database {
   }
 
   #closeDatabase(): void {
-    this.#opened?.executor.rollBack()
-    this.#opened?.database.close()
+    if (this.#opened === undefined) return
+    this.#opened.executor.rollBack()
+    // SQLite's own checkpoint at close neither records nor verifies what it copies.
+    this.#store.checkpointer?.tryVerify()
+    this.#store.checkpointer?.tryRun()
+    this.#opened.database.close()
     this.#opened = undefined
   }
 

@@ -22,6 +22,8 @@ import {
 import { basename, dirname, join, resolve } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { ownTable } from "../determinism/authorizer.ts"
+import { Checkpointer } from "../files/checkpointer.ts"
+import { recordPath } from "../files/checkpointRecord.ts"
 import { FileGuard, type Stamp } from "../files/fileGuard.ts"
 import { inspectFile, sizeOfFile } from "../files/inspectFile.ts"
 import { assertPagesIntact } from "../files/integrity.ts"
@@ -75,6 +77,7 @@ export class FileStore implements Store {
   readonly #lock: DatabaseSync
   #guard: FileGuard | undefined
   #detector: WriteDetector | undefined
+  checkpointer: Checkpointer | undefined
   #hasOpened = false
   readonly #pinned = new Map<number, DatabaseSync>()
   /** The IDs of pins on a file that `compact` has replaced. Nothing writes to that file again. */
@@ -98,6 +101,7 @@ export class FileStore implements Store {
     if (!this.#hasOpened) this.#removeTemporaryFiles()
     this.#hasOpened = true
     this.#release()
+    if (existsSync(this.#complete) || sizeOfFile(this.#file) === 0) this.#removeRecord()
     if (existsSync(this.#complete)) {
       // Delete the WAL first, because SQLite would apply it to the next database with this name.
       for (const part of ["-wal", "-shm"]) rmSync(this.#file + part, { force: true })
@@ -112,7 +116,15 @@ export class FileStore implements Store {
       PRAGMA journal_size_limit = ${maxJournalBytes}`)
     this.#guard = new FileGuard(this.#file, database)
     this.#detector = new WriteDetector(this.#file, database)
+    this.checkpointer = new Checkpointer(this.#file, database, this.#guard)
     return database
+  }
+
+  /** The removal is fsynced, so that the record can never apply to the next database with this name. */
+  #removeRecord(): void {
+    if (!existsSync(recordPath(this.#file))) return
+    rmSync(recordPath(this.#file))
+    syncDirectory(dirname(this.#file))
   }
 
   /** Removes the temporary files of a previous process. */
@@ -132,15 +144,11 @@ export class FileStore implements Store {
   }
 
   assertInPlace(): void {
-    this.#guard?.check()
+    this.checkpointer?.check()
   }
 
-  mayBeTruncated(): boolean {
-    return this.#guard?.mayBeTruncated() === true
-  }
-
-  isWalTruncated(): boolean {
-    return this.#guard?.isWalTruncated() === true
+  mayBeDamaged(): boolean {
+    return this.checkpointer?.isDamaged === true || this.#guard?.mayBeTruncated() === true
   }
 
   pollWrites(): boolean {
@@ -180,6 +188,7 @@ export class FileStore implements Store {
     const descriptor = openSync(part, "w", fileMode)
     try {
       database.prepare("VACUUM INTO ?").run(part)
+      this.checkpointer?.verify()
       prepareReplacement(part)
       fsyncSync(descriptor)
       renameSync(part, this.#complete)
@@ -221,7 +230,10 @@ export class FileStore implements Store {
   }
 
   close(): void {
+    // SQLite deletes the WAL once the main file is complete.
+    const isComplete = this.checkpointer?.isDamaged === false && !existsSync(`${this.#file}-wal`)
     this.#release()
+    if (isComplete) this.#removeRecord()
     this.#lock.close()
   }
 
@@ -229,7 +241,8 @@ export class FileStore implements Store {
     for (const id of this.#pinned.keys()) this.unpin(id)
     this.#guard?.close()
     this.#detector?.close()
-    this.#guard = this.#detector = undefined
+    this.checkpointer?.close()
+    this.#guard = this.#detector = this.checkpointer = undefined
   }
 
   /** The path of a complete replacement, which the next `open` installs. */

@@ -1,5 +1,6 @@
 /** The storage interface of a database: a file, or memory for tests. */
 import type { DatabaseSync } from "node:sqlite"
+import type { Checkpointer } from "../files/checkpointer.ts"
 import type { Stamp } from "../files/fileGuard.ts"
 import type { Found } from "../files/inspectFile.ts"
 import type { Category } from "../files/setAside.ts"
@@ -28,10 +29,10 @@ export interface Store {
   readonly setAside: (category: Category) => ReadonlyArray<string>
   /** Throws `FileReplaced` if another process has changed the files of the open database. */
   readonly assertInPlace: () => void
-  /** A cheap test for whether `assertInPlace` may find a truncated file. */
-  readonly mayBeTruncated?: () => boolean
-  /** Whether the WAL has lost frames. Once this returns true, `assertInPlace` throws. */
-  readonly isWalTruncated?: () => boolean
+  /** A cheap test for whether `assertInPlace` may find a truncated file, or has already found damage. */
+  readonly mayBeDamaged?: () => boolean
+  /** The checkpointer of the last `open`. Absent if there are no files. */
+  readonly checkpointer?: Checkpointer | undefined
   /** Whether another connection has committed since the last call. Absent if no other connection can exist. */
   readonly pollWrites?: () => boolean
   /** The stamp of the files at the last `open` or `assertInPlace`. Undefined if there are no files. */

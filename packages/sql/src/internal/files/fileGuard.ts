@@ -11,7 +11,8 @@ import { closeSync, fstatSync, openSync, readSync, statSync } from "node:fs"
 import type { DatabaseSync } from "node:sqlite"
 import { ownTable } from "../determinism/authorizer.ts"
 import { headerBytes, pageSizeIn } from "./scrub.ts"
-import { findLostPage, frameHeaderBytes, walHeaderBytes } from "./truncation.ts"
+import { findLostPage } from "./truncation.ts"
+import { WalFile } from "./walFile.ts"
 
 /** The database file is no longer the one that the node has written. */
 export class FileReplaced extends Error {}
@@ -86,12 +87,7 @@ export class FileGuard {
   readonly #file: string
   readonly #database: DatabaseSync
   readonly #descriptor: number
-  readonly #wal: number
-  readonly #walIndex: number
-  readonly #walIndexHeader = new Uint32Array(5)
-  readonly #frameBytes: number
-  /** Stays set, because a later write fills the gap in the WAL with zeros. */
-  #hasLostFrames = false
+  readonly wal: WalFile
   #rootPage: number | undefined
   #binding: Binding | undefined
   /**
@@ -108,9 +104,7 @@ export class FileGuard {
     // The first query creates the WAL and its index.
     this.#findRootPage()
     this.#descriptor = openSync(file, "r")
-    this.#frameBytes = frameHeaderBytes + Number(database.prepare("PRAGMA main.page_size").get()?.["page_size"])
-    this.#wal = openSync(`${file}-wal`, "r")
-    this.#walIndex = openSync(`${file}-shm`, "r")
+    this.wal = new WalFile(file, Number(database.prepare("PRAGMA main.page_size").get()?.["page_size"]))
     this.stamp = stampOf(file)
     this.#binding = this.#readBinding(this.#read(0, headerBytes))
     this.#ownLog = this.#binding && database.prepare(`SELECT abs(log) AS log FROM ${ownTable}`).get()?.["log"]
@@ -118,7 +112,7 @@ export class FileGuard {
 
   /** Throws `FileReplaced` unless the files are as this connection has left them. */
   check(): void {
-    if (this.isWalTruncated()) throw this.#error("lost frames, because its -wal file was truncated")
+    if (this.wal.isTruncated()) throw this.#error("lost frames, because its -wal file was truncated")
     const stamp = stampOf(this.#file)
     if (isSame(stamp, this.stamp)) return
     if (stamp.identity !== this.stamp.identity) throw this.#error("or its -wal or -shm file was deleted or replaced")
@@ -137,26 +131,13 @@ export class FileGuard {
 
   /** Whether the main file has shrunk since the last `check`, or the WAL has lost frames. Cheaper than `check`. */
   mayBeTruncated(): boolean {
-    return fstatSync(this.#descriptor).size < this.stamp.size || this.isWalTruncated()
+    return fstatSync(this.#descriptor).size < this.stamp.size || this.wal.isTruncated()
   }
 
   /** Call it only once the database is closed: closing a descriptor releases SQLite's locks. */
   close(): void {
     closeSync(this.#descriptor)
-    closeSync(this.#wal)
-    closeSync(this.#walIndex)
-  }
-
-  isWalTruncated(): boolean {
-    const isShort = () => {
-      readSync(this.#walIndex, this.#walIndexHeader, { position: 0 })
-      // `mxFrame` in https://sqlite.org/walformat.html.
-      const { 4: frames = 0 } = this.#walIndexHeader
-      return frames > 0 && fstatSync(this.#wal).size < walHeaderBytes + frames * this.#frameBytes
-    }
-    // Test twice, because another process's checkpoint may empty the WAL between the two system calls.
-    if (isShort()) this.#hasLostFrames ||= isShort()
-    return this.#hasLostFrames
+    this.wal.close()
   }
 
   #error(what: string): FileReplaced {
@@ -166,10 +147,7 @@ export class FileGuard {
   /** Reads the layout without SQLite, whose page count includes uncommitted pages. */
   #hasLostPage(): boolean {
     const readLayout = () => {
-      const [header, walIndex] = [this.#read(0, headerBytes), new Uint32Array(25)]
-      readSync(this.#walIndex, walIndex, { position: 0 })
-      // `nPage` and `nBackfill` in https://sqlite.org/walformat.html. `nPage` is 0 until the WAL has a commit.
-      const { 5: committed = 0, 24: checkpointed = 0 } = walIndex
+      const [header, { checkpointed, pageCount: committed }] = [this.#read(0, headerBytes), this.wal.readIndex()]
       const pageCount = Math.min(header.readUInt32BE(28), committed === 0 ? Infinity : committed)
       return { pageSize: Math.max(512, pageSizeIn(header)), pageCount, checkpointed }
     }

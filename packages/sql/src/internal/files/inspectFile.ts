@@ -3,11 +3,14 @@ import * as SqliteHeader from "effect-raft/shared/SqliteHeader"
 import { closeSync, existsSync, openSync, readSync, statSync } from "node:fs"
 import { DatabaseSync } from "node:sqlite"
 import { pathToFileURL } from "node:url"
+import { isDeepStrictEqual } from "node:util"
 import { isIntact, type Position } from "../database/appliedIndex.ts"
 import { ownTable } from "../determinism/authorizer.ts"
+import { isMet, readRequirement } from "./checkpointRecord.ts"
 import { findCorruption, isCorruption } from "./integrity.ts"
 import { headerBytes } from "./scrub.ts"
 import { findTruncation } from "./truncation.ts"
+import { hasFrames } from "./walFile.ts"
 
 /** A database that this package has written. */
 export interface OwnDatabase {
@@ -52,7 +55,7 @@ const hasValidHeader = (file: string): boolean => {
  */
 export const urlOf = (file: string): URL => {
   const url = pathToFileURL(file)
-  if (sizeOfFile(`${file}-wal`) === 0) url.search = "immutable=1"
+  if (!hasFrames(file)) url.search = "immutable=1"
   else if (existsSync(`${file}-shm`)) url.search = "readonly_shm=1"
   return url
 }
@@ -111,6 +114,18 @@ const read = (file: string, isCorrupt: boolean): Found => {
   }
 }
 
+/** Like `read`, but a database that violates its checkpoint record is corrupt. */
+const readWithRecord = (file: string, isCorrupt: boolean): Found => {
+  const requirement = readRequirement(file)
+  const found = read(file, isCorrupt)
+  if (found.kind === "foreign" || isMet(requirement, file, found.kind === "replica" ? found.position.index : 0)) {
+    return found
+  }
+  // A running node may have finished a checkpoint or replaced the database meanwhile.
+  if (!isDeepStrictEqual(requirement, readRequirement(file))) return found
+  return found.kind === "replica" ? { ...found, isCorrupt: true } : unknownOwner
+}
+
 /** Call it only while this process has no connection to the file: closing a descriptor releases SQLite's locks. */
 export const inspectFile = (file: string): Found => {
   const stats = statSync(file, { throwIfNoEntry: false })
@@ -125,7 +140,7 @@ export const inspectFile = (file: string): Found => {
   }
   for (const isCorrupt of [false, true]) {
     try {
-      return read(file, isCorrupt)
+      return readWithRecord(file, isCorrupt)
     } catch (error) {
       if (!isCorruption(error)) throw error
     }

@@ -144,7 +144,8 @@ const examineOnce = (file: string): Examined => {
   if (found.kind !== "replica") return { found, finding: undefined }
   const database = new DatabaseSync(urlOf(file), { readOnly: true })
   try {
-    return { found, finding: findCorruption(database) ?? findTruncation(database) }
+    const lostWrites = found.isCorrupt ? "it has lost writes, because the file or its -wal file was damaged" : undefined
+    return { found, finding: findCorruption(database) ?? findTruncation(database) ?? lostWrites }
   } finally {
     database.close()
   }

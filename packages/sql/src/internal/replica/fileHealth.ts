@@ -15,6 +15,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Latch from "effect/Latch"
 import type { Scope } from "effect/Scope"
+import { statSync } from "node:fs"
 import type { View } from "../client/backend.ts"
 import { ExternalWrites } from "../divergence/externalWrites.ts"
 import { diskUsage, lackOfSpace } from "../files/diskUsage.ts"
@@ -39,6 +40,9 @@ export interface Options {
 /** The interval at which the files and the free space are checked, in milliseconds. */
 const pollInterval = 1000
 
+/** A poll verifies at most this many bytes at the end of the WAL, because commands wait meanwhile. */
+const maxPolledBytes = 8 * 1024 * 1024
+
 /** The delay after an integrity check that has found nothing, in milliseconds. */
 const checkInterval = 60_000
 
@@ -60,6 +64,8 @@ export class FileHealth {
   #replacements = 0
   /** The file metadata at the writer's last successful check. */
   #confirmed: Stamp | undefined
+  /** The size and modification time of the WAL when a poll last verified it. */
+  #verifiedWal: string | undefined
   #repair: RepairControl | undefined
   /** The suspended entry that other members had already passed at the last poll. */
   #passed: number | undefined
@@ -223,6 +229,15 @@ export class FileHealth {
     return Effect.raceFirst(writer.call("checkFile"), Effect.forever(Effect.delay(dieIfStuck, pollInterval)))
   })
 
+  /** Verifies a WAL that has changed, because an idle node runs no checkpoint that would find the damage. */
+  readonly #pollWal: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
+    const { mtimeMs, size } = statSync(`${this.#options.file}-wal`)
+    const current = `${size} ${mtimeMs}`
+    if (this.#found !== undefined || current === this.#verifiedWal) return
+    yield* this.#options.writer.call("verifyWal", maxPolledBytes)
+    this.#verifiedWal = current
+  })
+
   readonly #setAside: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     const [found, { writer }] = [this.#found, this.#options]
     if (found === undefined || found.isSetAside) return
@@ -276,7 +291,7 @@ export class FileHealth {
       const message = lackOfSpace(file)
       return message === undefined ? Effect.void : raise("room", file, message)
     })
-    const polls = [this.#verify, this.#pollSuspended, pollSpace].map((poll) =>
+    const polls = [this.#verify, this.#pollWal, this.#pollSuspended, pollSpace].map((poll) =>
       Effect.delay(Effect.ignoreCause(poll), pollInterval)
     )
     return [confirm, ...polls].reduce<Effect.Effect<never>>(

@@ -121,7 +121,7 @@ export class SnapshotProcesses {
     const check = Effect.gen({ self: this }, function*() {
       const finding = yield* reader("check")
       if (isFrozen && !(yield* writer("thaw", id))) return yield* die("the writer was replaced during the snapshot")
-      yield* writer("checkFile")
+      yield* writer(isFrozen ? "checkFile" : "verifyWal")
       if (finding === undefined) return this.#mayFreeze = true
       onCorrupt(finding)
       return yield* die(`the database file is corrupt: ${finding}`)

@@ -226,11 +226,22 @@ class Server {
       }
       value.then((value) => send([{ id, value }]), (error) => send([failureOf(id, error)]))
       return undefined
-    } catch (error) {
+    } catch (thrown) {
+      const error = this.#causeOf(thrown)
       if (name === "apply") this.#broken = error
       if (error instanceof FileReplaced) return { id, thrown: error.message, damage: "replaced" }
       return name === "apply" && isCorruption(error) ? this.#onCorruption(id, error) : failureOf(id, error)
     }
+  }
+
+  /** Attributes an error to a damaged file if possible, because a damaged WAL can cause any error in SQLite. */
+  #causeOf(error: unknown): unknown {
+    try {
+      if (this.#target instanceof Database) this.#target.verifyWal()
+    } catch (cause) {
+      if (cause instanceof FileReplaced) return cause
+    }
+    return error
   }
 
   #onCorruption(id: number, error: Error): CallResponse<never> | Started {

@@ -1,0 +1,143 @@
+/**
+ * Reads a WAL and its index without SQLite, which verifies the checksums of frames only during crash recovery. See
+ * https://sqlite.org/fileformat2.html#walformat and https://sqlite.org/walformat.html.
+ */
+import { Buffer } from "node:buffer"
+import { closeSync, fdatasyncSync, fstatSync, openSync, readSync } from "node:fs"
+import { frameHeaderBytes, walHeaderBytes } from "./truncation.ts"
+import type { Frames } from "./wal.ts"
+
+export interface WalIndex extends Frames {
+  /** The number of pages in the database. It is 0 until the WAL has a commit. */
+  readonly pageCount: number
+  /** Changes whenever the WAL is reset. */
+  readonly salt: number
+}
+
+type Checksum = readonly [number, number]
+
+const chunkBytes = 256 * 1024
+
+const [littleEndianMagic, bigEndianMagic] = [0x377f0682, 0x377f0683] as const
+
+const extend = (checksum: Checksum, view: DataView, start: number, end: number, isLittleEndian: boolean): Checksum => {
+  let [first, second] = checksum
+  for (let at = start; at < end; at += 8) {
+    first = (first + view.getInt32(at, isLittleEndian) + second) | 0
+    second = (second + view.getInt32(at + 4, isLittleEndian) + first) | 0
+  }
+  return [first, second]
+}
+
+const isStoredAt = (view: DataView, at: number, [first, second]: Checksum): boolean =>
+  view.getInt32(at) === first && view.getInt32(at + 4) === second
+
+/** Reads the header into `view`. Returns undefined if the header is invalid, or if nothing follows it. */
+const readHeader = (descriptor: number, view = new DataView(new ArrayBuffer(walHeaderBytes + 1))) => {
+  if (readSync(descriptor, view, 0, walHeaderBytes + 1, 0) <= walHeaderBytes) return undefined
+  const isLittleEndian = view.getUint32(0) === littleEndianMagic
+  if (!isLittleEndian && view.getUint32(0) !== bigEndianMagic) return undefined
+  if (!isStoredAt(view, 24, extend([0, 0], view, 0, 24, isLittleEndian))) return undefined
+  return { isLittleEndian, frameBytes: frameHeaderBytes + view.getUint32(8), salts: view.getBigInt64(16) }
+}
+
+/** Yields whether each frame is a commit. Skips `skipped` frames, and ends at the first invalid or missing frame. */
+function* validFrames(descriptor: number, skipped: number): Generator<boolean, void> {
+  const view = new DataView(Buffer.allocUnsafeSlow(chunkBytes).buffer)
+  const header = readHeader(descriptor, view)
+  if (header === undefined) return
+  const { frameBytes, isLittleEndian, salts } = header
+  let position = walHeaderBytes + skipped * frameBytes
+  // Each checksum continues from that of the previous frame, or of the header.
+  if (skipped > 0) readSync(descriptor, view, 24, 8, position - frameBytes + 16)
+  let checksum: Checksum = [view.getInt32(24), view.getInt32(28)]
+  while (true) {
+    const length = readSync(descriptor, view, 0, chunkBytes, position)
+    if (length < frameBytes) return
+    for (let at = 0; at + frameBytes <= length; at += frameBytes, position += frameBytes) {
+      checksum = extend(checksum, view, at, at + 8, isLittleEndian)
+      checksum = extend(checksum, view, at + frameHeaderBytes, at + frameBytes, isLittleEndian)
+      if (view.getUint32(at) === 0 || view.getBigInt64(at + 8) !== salts || !isStoredAt(view, at + 16, checksum)) return
+      yield view.getUint32(at + 4) > 0
+    }
+  }
+}
+
+/** Returns false if the database has no WAL. */
+const testWal = (file: string, test: (descriptor: number) => boolean): boolean => {
+  let descriptor: number | undefined
+  try {
+    descriptor = openSync(`${file}-wal`, "r")
+    return test(descriptor)
+  } catch (error) {
+    if (!(error instanceof Error && "code" in error && error.code === "ENOENT")) throw error
+  } finally {
+    if (descriptor !== undefined) closeSync(descriptor)
+  }
+  return false
+}
+
+/**
+ * Whether the WAL of this database has data after a valid header. SQLite normally ignores any other WAL, but with
+ * `readonly_shm` it retries for 10 seconds and then fails.
+ */
+export const hasFrames = (file: string): boolean => testWal(file, (descriptor) => readHeader(descriptor) !== undefined)
+
+/** Whether crash recovery would find a transaction in the WAL of this database. */
+export const hasCommit = (file: string): boolean =>
+  testWal(file, (descriptor) => {
+    for (const isCommit of validFrames(descriptor, 0)) if (isCommit) return true
+    return false
+  })
+
+/** The WAL of an open database. */
+export class WalFile {
+  readonly #wal: number
+  readonly #index: number
+  readonly #words = new Uint32Array(25)
+  /** The number of committed frames at the last `readIndex`. */
+  #total = 0
+  readonly frameBytes: number
+
+  constructor(file: string, pageSize: number) {
+    this.frameBytes = frameHeaderBytes + pageSize
+    // Windows can fsync only a writable descriptor.
+    this.#wal = openSync(`${file}-wal`, "r+")
+    this.#index = openSync(`${file}-shm`, "r")
+    this.readIndex()
+  }
+
+  readIndex(): WalIndex {
+    readSync(this.#index, this.#words, 0, this.#words.byteLength, 0)
+    // SQLite calls these fields `mxFrame`, `nPage`, `aSalt[0]` and `nBackfill`.
+    const { 4: total = 0, 5: pageCount = 0, 8: salt = 0, 24: checkpointed = 0 } = this.#words
+    this.#total = total
+    return { total, pageCount, salt, checkpointed }
+  }
+
+  isTruncated(): boolean {
+    const lacks = (frames: number) =>
+      frames > 0 && fstatSync(this.#wal).size < walHeaderBytes + frames * this.frameBytes
+    // A checkpoint may have emptied the WAL since the index was read.
+    return lacks(this.#total) && lacks(this.readIndex().total)
+  }
+
+  /** Verifies the frames after the first `skipped`, up to `total`. */
+  isIntact(skipped: number, { salt, total }: Pick<WalIndex, "salt" | "total">): boolean {
+    const frames = validFrames(this.#wal, skipped)
+    let valid = skipped
+    while (valid < total && frames.next().done !== true) valid++
+    // Another process's checkpoint may have reset the WAL meanwhile.
+    return valid >= total || this.readIndex().salt !== salt
+  }
+
+  sync(): void {
+    fdatasyncSync(this.#wal)
+  }
+
+  /** Call it only once the database is closed: closing a descriptor releases SQLite's locks. */
+  close(): void {
+    closeSync(this.#wal)
+    closeSync(this.#index)
+  }
+}
