@@ -2,8 +2,8 @@
  * The admission check: decides whether a command may be appended to the log.
  *
  * It covers every command: those from local callers, those from remote clients and, on the leader, those that other
- * nodes forward. A logged command that some member cannot apply would block that member, and a command that is too
- * large for a disk or a message would block the cluster.
+ * nodes forward. If a member could not apply a logged command, that member would be blocked. A command that is too
+ * large for a disk or a message would block the whole cluster.
  */
 import { Busy } from "../../RaftError.ts"
 import type { CommandCheck, OtherMember, StateMachine } from "../../StateMachine.ts"
@@ -70,7 +70,7 @@ export class Admission {
     return new Busy({ kind: "Unsupported", retryAfter, reason: obstacle.reason })
   }
 
-  /** Whether every already validated command of up to `bytes` bytes is admitted. */
+  /** Whether commands of up to `bytes` bytes can skip the check, provided that they are already validated. */
   admitsAll(bytes: number): boolean {
     return bytes <= this.options.maxCommandBytes && this.check?.isUniform !== false
   }

@@ -10,7 +10,7 @@ export const ofReply = (reply: unknown): Exit.Exit<unknown> =>
   reply instanceof CommandFailed ? Exit.die(reply.defect) : Exit.succeed(reply)
 
 interface TimedOutCommand {
-  /** With `Happened`, this node has not applied the command yet. */
+  /** `Happened` means here that the command is committed, but this node has not applied it yet. */
   readonly outcome: CommandOutcome
   /** The command's log position; undefined if another node is the leader. */
   readonly position: LogPosition | undefined

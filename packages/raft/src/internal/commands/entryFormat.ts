@@ -11,7 +11,7 @@
 import type { Index } from "../../engine/data/LogPosition.ts"
 import * as Text from "../../shared/Text.ts"
 
-/** The first byte of such an entry; see `Entries.Kind`. */
+/** The first byte of a `marked` entry; see `Entries.Kind`. */
 export const kind = 4
 
 /** Identifies a command in a session. A sequence number is applied at most once, even if the log repeats it. */
@@ -317,8 +317,8 @@ export const split = ({ bytes, ends }: Rows): ReadonlyArray<Uint8Array> =>
   ends.map((end, i) => bytes.subarray(ends[i - 1] ?? 0, end))
 
 /**
- * Adds the cluster time to the first entry, which may be a plain command or have metadata, and returns all entries. An
- * entry that already has a time from an earlier attempt is left unchanged.
+ * Returns `rows` with the cluster time added to the first entry. That entry may be a plain command or a `marked` entry.
+ * An entry that already has a time from an earlier attempt is left unchanged.
  */
 export const stamp = (rows: Rows, time: number): Rows => {
   const { bytes, ends } = rows

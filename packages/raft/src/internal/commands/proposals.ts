@@ -79,8 +79,8 @@ const exitOf = (rejection: Rejection): Exit.Exit<never, Busy> =>
   rejection instanceof Busy ? Exit.fail(rejection) : Exit.die(rejection)
 
 /**
- * The result of a command on a node that applies nothing. The node could still forward the command, but its caller
- * would never get the reply, and might hold a lock or a job without knowing it.
+ * The rejection from a node that has stopped applying its log. The node could still forward a command, but the caller
+ * would never get the reply. The caller might then hold a lock or a job without knowing it.
  */
 const blocked = Exit.fail(
   new Busy({
@@ -125,8 +125,8 @@ export class Proposals {
   }
 
   /**
-   * Succeeds with the state machine's reply, after calling `applied` if given. `isKnown` means that the command was
-   * encoded with its service's schemas.
+   * Proposes a command and returns the state machine's reply. The optional `applied` callback runs first. `isKnown`
+   * means that the command was encoded with its service's schemas.
    */
   propose(command: Uint8Array | string, isKnown = false, applied?: Applied): Effect.Effect<unknown, RequestError> {
     return Effect.callback((resume) => this.submit(command, isKnown, resume, applied))
@@ -280,8 +280,8 @@ export class Proposals {
   /**
    * Repeats the admission check for queued commands if the members have changed since they were admitted.
    *
-   * Rejected callers resume synchronously and may queue new commands. Those commands are not encoded and have no
-   * timeout until the next iteration, so the queue must not be read before then. Returns `false` in that case.
+   * Rejected callers resume synchronously and may queue new commands. If they do, this returns `false`, and the queue
+   * must not be read in this iteration. The next iteration encodes the new commands and starts their timeouts.
    */
   private recheckAdmission(): boolean {
     this.endArrivals()
@@ -353,6 +353,6 @@ const errorOf = (proposal: Proposal, state: State): RequestError =>
     outcome: outcomeOf(proposal, state),
     position: positionOf(proposal),
     isBlocked: state.isBlocked === true,
-    // This node's apply lag is irrelevant to a command that only ever waited for another leader.
+    // If the command never left a follower's queue, the follower's apply lag did not cause the timeout.
     isBehind: state.applied < state.commit && (proposal.isForwarded || proposal.index > 0 || state.leader === state.id)
   })

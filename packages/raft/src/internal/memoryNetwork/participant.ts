@@ -71,7 +71,10 @@ export class Participant {
     return this.self.isClient === true
   }
 
-  /** The number of in-flight messages per sender, for the same kind of message as `content`. */
+  /**
+   * The number of in-flight messages per sender. Raft and side-channel messages are counted separately, and `content`
+   * selects the kind.
+   */
   inFlight(content: Arrival["content"]): Map<NodeId, number> {
     return Text.isBytes(content) ? this.#notes : this.#messages
   }
@@ -95,7 +98,7 @@ export class Participant {
     this.connected.delete(id)
   }
 
-  /** Reports to the node that a peer is down, after `delay` milliseconds and after the messages in its inbox. */
+  /** Waits `delay` milliseconds, then adds a report that the peer is down to the end of the node's inbox. */
   reportDown(peer: NodeId, delay: number): void {
     const report = () => void Queue.offerUnsafe(this.inbox, { down: peer })
     if (delay === 0) return report()

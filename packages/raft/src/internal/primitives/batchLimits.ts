@@ -7,8 +7,8 @@ export interface Limits {
 }
 
 /**
- * Whether an item of `size` bytes fits in a batch that has `count` items and `bytes` bytes. `weight` is the item's
- * contribution to the count.
+ * Whether a batch can take another item of `size` bytes. `count` and `bytes` are the batch's current totals. The new
+ * item counts as `weight` items.
  */
 export const hasCapacity = (limits: Limits, count: number, bytes: number, size: number, weight = 1): boolean =>
   count === 0 || (count + weight <= limits.count && (bytes === 0 || bytes + size <= limits.bytes))

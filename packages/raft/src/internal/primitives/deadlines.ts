@@ -34,7 +34,7 @@ export class Deadlines {
     this.waiting.delete(call)
   }
 
-  /** Waits until `start` calls its callback, or until the timeout expires. */
+  /** Runs `start`, then waits until `finish` is called or the timeout expires. */
   wait(millis: number, start: (finish: () => void) => void): Effect.Effect<void> {
     return Effect.callback((resume) => {
       const finish = () => {

@@ -21,7 +21,8 @@ export const flatMap = <A, B, E>(
 ): Effect.Effect<B, E> => hasSucceeded(effect) ? use(effect.value) : Effect.flatMap(effect, use)
 
 /**
- * A synchronous variant of a state machine's `read`, which saves a third of a query's CPU time. It is attached to the
- * `read` function itself, so that a wrapper that replaces `read` intercepts all queries.
+ * A synchronous variant of a state machine's `read`, which saves a third of a query's CPU time. The variant is attached
+ * to the `read` function itself. If a wrapper replaces `read`, the variant is dropped too, so no query bypasses the
+ * wrapper.
  */
 export const read = Attachment.make<StateMachine["Service"]["read"]>("readEagerly")

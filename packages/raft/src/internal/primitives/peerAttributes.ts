@@ -1,6 +1,6 @@
 /**
- * The peer metadata attributes that describe a node's commands (`commandCompatibility.ts`). The handshake omits them if
- * the node's capabilities need the space, because peer metadata is limited to 4 KiB.
+ * The peer metadata attributes that describe a node's commands (`commandCompatibility.ts`). Peer metadata is limited to
+ * 4 KiB, so the handshake omits these attributes if the node's capabilities need the space.
  */
 import * as Text from "../../shared/Text.ts"
 
@@ -10,6 +10,8 @@ export const commandsAttribute = "effect-raft/commands"
 export const requiredAttribute = "effect-raft/required"
 export const digestsAttribute = "effect-raft/digests"
 
-/** The size of the names and values in bytes, each with the two-byte length prefix that the TCP transport counts. */
+/**
+ * The total size of the names and values in bytes. As in the TCP transport, each string has a two-byte length prefix.
+ */
 export const sizeOf = (attributes: Attributes): number =>
   Object.entries(attributes).flat().reduce((sum, text) => sum + 2 + Text.encode(text).length, 0)

@@ -2,7 +2,7 @@
 import type * as Effect from "effect/Effect"
 
 /**
- * A placeholder that `apply` may return for a command that it finishes in the background. Local callers receive the
+ * A placeholder for a reply. `apply` may return it and finish the command in the background. Local callers receive the
  * placeholder itself. For a remote client, the node waits for `reply`, and counts it toward the reply cache's limit.
  *
  * @category models

@@ -5,8 +5,8 @@ import * as Logger from "effect/Logger"
 import * as Predicate from "effect/Predicate"
 
 /**
- * Wraps a logger so that it never throws. If logging fails, the cause may be a logged value with a throwing getter, so
- * the wrapper retries with only the strings of the message. If that also fails, the line is dropped.
+ * Wraps a logger so that it never throws. A logged object may have a getter that throws, so after a failure the wrapper
+ * logs only the strings of the message. If that also fails, the line is dropped.
  */
 const guard = <A>(logger: Logger.Logger<unknown, A>): Logger.Logger<unknown, void> =>
   Logger.make((line) => {

@@ -1,9 +1,9 @@
 /**
- * A serial task runner. When it is idle, a task starts synchronously in the call that schedules it, so a write starts
- * in the loop iteration that requested it, without waiting for another fiber.
+ * A serial task runner. An idle runner starts a task synchronously. For example, a write starts in the same loop
+ * iteration that requested it.
  *
  * The `run` fiber only supervises: it fails when a task fails, and interrupting it interrupts the task in flight.
- * Each task runs in its own fiber, because most tasks complete without suspending and cost less than waking `run`.
+ * Each task runs in its own fiber. Most tasks complete without suspending, so this is cheaper than waking `run`.
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"

@@ -1,7 +1,7 @@
 /**
  * Generates unique IDs for disks, clusters, changes and sessions.
  *
- * An application may seed its random number generator, so that two runs produce the same numbers. Each ID therefore
+ * If an application seeds its random number generator, two runs produce the same numbers. Each ID therefore
  * also depends on the time, a caller-supplied label, and a counter per clock. In a simulation, all of these derive from
  * the simulation's seed, so runs stay deterministic.
  */

@@ -1,8 +1,8 @@
 /**
  * Finds the elements of an array that are absent from a previous version, regardless of position.
  *
- * Most updates add, replace or remove a few elements, possibly at the front, which shifts all others. The diff
- * therefore expects each element directly after the previous match, and searches only on a mismatch.
+ * Most updates change only a few elements, but an insertion or removal shifts all later elements. The diff therefore
+ * looks for each element directly after the previous match, and searches the array only if the element is not there.
  */
 
 /** A new element, and the element that it appears to replace. */

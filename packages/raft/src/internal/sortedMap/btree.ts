@@ -116,7 +116,7 @@ const withChildren = <K, V>(
   )
 }
 
-/** Splits an overfull node in two. When appending at the end, the left node stays full. */
+/** Splits an overfull node in two. If the new entry is at the end, the left node stays full. */
 const split = <K, V>(node: Node<K, V>, isAtEnd: boolean): ReadonlyArray<Node<K, V>> => {
   const { length } = node.keys
   if (length <= maxWidth) return [node]
@@ -176,7 +176,7 @@ const take = <K extends Key, V>(node: Node<K, V>, key: K): Node<K, V> => {
   return withChildren(node, start, parts.length, join(parts))
 }
 
-/** Merges siblings into one node, or two if one would be overfull. */
+/** Merges siblings into one node, and splits the result if it is overfull. */
 const join = <K, V>(nodes: ReadonlyArray<Node<K, V>>): ReadonlyArray<Node<K, V>> => {
   const keys = nodes.flatMap((node) => node.keys)
   if (keys.length === 0) return []

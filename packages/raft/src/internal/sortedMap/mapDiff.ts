@@ -53,8 +53,8 @@ const entriesOf = (nodes: Nodes): Entries => {
 }
 
 /**
- * Compares the children of two branches. Nearly all children are shared and are skipped. A range of differing children
- * ends where both branches again have a child with the same first key.
+ * Compares the children of two branches. Nearly all children are shared and are skipped. After a mismatch, the
+ * comparison resynchronizes at the next separator key that both branches have.
  */
 const compareChildren = (old: Children, found: Children, changes: Array<Change>): void => {
   let [from, start] = [0, 0]

@@ -1,9 +1,9 @@
 /**
  * The change buffer: the most recent state changes of a node, shared by all consumers of the change feed.
  *
- * It stores batches as they were applied, so the cost per command is negligible, and evicts the oldest when it is full.
- * A reader passes a cursor (`Place`) up to which it has seen all changes. If later changes have been evicted, the
- * reader gets `Missed`.
+ * It stores whole applied batches, so the cost per command is negligible. A full buffer evicts its oldest batches. A
+ * reader passes a cursor (`Place`) to get the changes after it. If some of those changes have been evicted, the reader
+ * gets `Missed`.
  */
 import type { Run } from "../../../engine/data/Log.ts"
 import type { Index, LogPosition, Term } from "../../../engine/data/LogPosition.ts"
@@ -78,7 +78,7 @@ const sizeOf = ({ commands }: BufferedBatch): number => Math.max(1, commands.len
 const sizeOfEvent = (event: Event): number =>
   event._tag === "Command" ? event.command.payload.length + weightOf(event.reply) : 0
 
-/** The term of the entry at `index`, which is in the batch or after it. */
+/** The term of the entry at `index`. For an index past the end of the batch, returns the batch's last term. */
 export const termIn = ({ runs }: Pick<AppliedEntries, "runs">, index: Index): Term =>
   // Faster: nearly all batches have one run.
   runs.length === 1 ? runs[0]?.term ?? 0 : runs.findLast((run) => run.start <= index)?.term ?? 0
@@ -119,7 +119,7 @@ const toBuffered = (
   replyBytes
 })
 
-/** The commands of a batch from offset `from` up to `to`, each with the non-command entries that precede it. */
+/** Slices a batch by command offsets. An entry that is not a command belongs to the slice of the next command. */
 const sliceOf = (batch: AppliedEntries, from: number, to: number): AppliedEntries => {
   const commands = batch.commands.slice(from, to)
   const endOf = (i: number) => i === 0 ? batch.first - 1 : batch.commands.indexOf(i - 1)

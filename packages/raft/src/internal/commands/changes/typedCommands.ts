@@ -1,4 +1,6 @@
-/** Separates the commands of typed services, which are JSON arrays, from those of parts such as SQL. */
+/**
+ * Separates the commands of typed services from the commands of parts, such as SQL. A typed command is a JSON array.
+ */
 import { PackedCommands } from "../../driver/packedCommands.ts"
 import type { AppliedEntries } from "./changeBuffer.ts"
 
@@ -10,7 +12,7 @@ export const isTyped = (command: Uint8Array | string): boolean =>
 /** JSON whitespace, and the bytes of a UTF-8 byte order mark. */
 const padding = [0x09, 0x0a, 0x0d, 0x20, 0xef, 0xbb, 0xbf]
 
-/** Like `isTyped`, but skips leading whitespace, which `Raft.propose` admits on a node without parts. */
+/** Like `isTyped`, but skips leading whitespace. On a node without parts, `Raft.propose` accepts such commands. */
 export const isTypedInLog = (command: Uint8Array): boolean =>
   command.find((byte) => !padding.includes(byte)) === bracket
 

@@ -17,9 +17,9 @@
  * No reply crosses the network: the local node applies the command itself. Commands of remote clients join the path at
  * `Sessions.submit`. `LeaderEntries` adds the leader's entries for cluster time and capabilities.
  *
- * The log may contain sessions and times only after a membership with `format: 1` (`LogFormatUpgrade`). Until then,
- * followers hold commands for up to an election timeout and then reject them. If the transport has no side channel, the
- * rejection is immediate.
+ * The log may contain sessions and cluster time only after a membership entry has set `format: 1` (`LogFormatUpgrade`).
+ * Until then, followers hold commands for up to an election timeout and then reject them. If the transport has no side
+ * channel, the rejection is immediate.
  */
 import type * as Clock from "effect/Clock"
 import type { Input } from "../../../engine/data/Input.ts"
@@ -157,9 +157,10 @@ export class CommandRouter implements CommandSource {
     const { leader, term } = state
     if (leader === undefined) return "engine"
     this.firstLeaderAt = Math.min(this.firstLeaderAt, now)
-    // The new leader's log decides the outcome of earlier commands. Any that it lacks must be resent first.
+    // Earlier commands may be missing from the new leader's log. They must be resent before any new command.
     if (this.options.proposals.isUndecided(term)) return "wait"
-    // A leader appends its own commands without sequence numbers, after those it had forwarded to earlier leaders.
+    // A new leader first appends the commands that it had forwarded as a follower. Its later commands go straight to
+    // the engine, without sequence numbers.
     if (isLeader(state)) return this.clients.isAcknowledgedIn(term) ? "engine" : "leader"
     if (hasSessions(state)) return this.options.notes.isReadBy?.(leader) === false ? "engine" : "leader"
     // In a new cluster one of the first entries enables sessions, so commands wait briefly for it.
@@ -184,9 +185,9 @@ export class CommandRouter implements CommandSource {
   }
 
   /**
-   * Appends a command if this node is the leader. The command has no session or cluster time, and gets no reply. Used
-   * to skip a stuck entry. An ordinary command would wait until the leader has applied the first entry of its term, and
-   * the stuck entry may prevent that.
+   * Appends a command if this node is the leader. The command has no session or cluster time, and gets no reply. This
+   * is how the node logs a request to skip an entry that cannot be applied. An ordinary command waits until the leader
+   * has applied the first entry of its term, so it could wait behind the stuck entry forever.
    */
   appendNow(command: Uint8Array): void {
     const { bytes, ends } = Entries.commands(0, 0, [command])
@@ -194,7 +195,10 @@ export class CommandRouter implements CommandSource {
     this.options.wake()
   }
 
-  /** Appends an entry without a command in the next iteration, if this node can append one then. */
+  /**
+   * Requests a tick (an entry with only the cluster time). The request is dropped if the next iteration cannot append
+   * it.
+   */
   requestTick(): void {
     this.leaderEntries.isTickRequested = true
     this.options.wake()
@@ -267,7 +271,8 @@ export class CommandRouter implements CommandSource {
     if (now >= proposals.callers.expiry) proposals.expire(now, state)
     // Commands that were waiting for a leader are submitted in the next iteration.
     const isDue = proposals.isWaiting && this.destination(now, state).route !== "wait"
-    // Forwarded commands and metadata entries also need an iteration once this node can accept commands.
+    // If this node has just become ready as the leader, it needs another iteration to append the waiting forwarded
+    // commands and metadata entries.
     const hasMore = this.receiver.hasArrivals || this.leaderEntries.hasWork
     if (isDue || (hasMore && this.readyTerm(state) !== this.collectedIn)) this.options.wake()
   }

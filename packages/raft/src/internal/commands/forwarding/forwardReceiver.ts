@@ -2,8 +2,8 @@
  * The leader's side of forwarding: appends other nodes' commands to its log.
  *
  * Within its term, the leader appends each sequence number of a session once and in order, so the log gets no
- * duplicates while the leader is stable. That requires knowing what earlier leaders appended, so commands are queued
- * until the leader has applied the first entry of its term.
+ * duplicates while the leader is stable. A new leader must first find out which numbers earlier leaders appended. It
+ * therefore queues commands until it has applied the first entry of its term.
  *
  * Older versions forward commands without an admission check. The leader checks those commands, and cancels the
  * sequence numbers of any that it rejects.
@@ -188,7 +188,8 @@ export class ForwardReceiver {
     const handle = this.options.nextHandle()
     this.batch = { handle, received, ...stamped }
     const { bytes, ends } = stamped
-    // Other nodes need prompt notice of the commit only if they sent some of these commands.
+    // If a follower forwarded some of these commands, its callers are waiting, so the leader announces the commit
+    // immediately.
     const isAwaited = arrivals.some(({ from }) => from !== this.options.id) || undefined
     return { _tag: "Propose", now, batch: handle, count: ends.length, bytes: bytes.length, isAwaited }
   }

@@ -6,8 +6,8 @@
  * number when it is resent, so it is applied only once. It is resent after each leader change, and whenever the leader
  * does not respond.
  *
- * A command whose caller has stopped waiting is no longer sent, and is soon dropped. The gap in the sequence would
- * block all later commands, so the message that carries the next command also cancels the dropped command's number.
+ * When a caller stops waiting, the sender stops sending its command and soon drops it. This leaves a gap in the
+ * sequence numbers, which would block all later commands. The next message therefore cancels the missing number.
  */
 import * as Exit from "effect/Exit"
 import type { Index, NodeId, Term } from "../../../engine/data/LogPosition.ts"
@@ -21,8 +21,7 @@ import type { Commands, ForwardingMessage, LeaderResponse } from "./forwardingMe
 
 /**
  * Receives the state machine's reply and the command's log index, or an error. The error is `Busy` if the command's
- * sequence number was cancelled. The commands of a request share one receiver, which therefore also gets each command's
- * `offset`.
+ * sequence number was cancelled. All commands of a request share one receiver, and `offset` identifies the command.
  */
 export type Receiver = (exit: Exit.Exit<unknown, Busy | Unknown>, index?: Index, offset?: number) => void
 
@@ -178,7 +177,8 @@ export class ForwardSender {
     const { next, round, session } = response
     if (session !== this.session || from !== this.target?.id || round !== this.round) return
     if (response._tag === "Wanted") {
-      // A leader that is replaying its log after a rebuild has an older session table, and would reject every resend.
+      // The leader may be replaying its log to rebuild its state. Until its session table catches up, it rejects every
+      // resend.
       const isLeaderBehind = next < this.firstUnapplied
       this.pausedUntil = now + Math.max(response.pause, isLeaderBehind ? this.options.retransmitTimeout : 0)
       this.rewind(next)
@@ -194,7 +194,7 @@ export class ForwardSender {
     this.deliver(this.commands[number - this.first], reply, index)
   }
 
-  /** Drops the commands whose sequence numbers the session table has consumed. Call it after delivering replies. */
+  /** Drops the commands that the session table records as applied or cancelled. Call it after delivering replies. */
   release(): void {
     const { sessionTable } = this.options
     if (this.session === undefined) return

@@ -38,8 +38,8 @@ export const peek = (entries: Entries): ReadonlyArray<Uint8Array> =>
  * Reads entries, and returns the commands that the session table accepts.
  *
  * Stops before an entry that sets the agreed capabilities. With `stopsAtTime`, it also stops before an entry that
- * advances the cluster time. Such an entry can change the state by itself, and that change must come after all earlier
- * commands and before all later ones.
+ * advances the cluster time. Both kinds of entry can change the state without a command, for example by expiring a
+ * lock. They start a new batch, so that the change happens in log order.
  */
 export const read = (
   { bytes, ends, first, runs }: Entries,

@@ -63,8 +63,8 @@ export class ReplyCache {
   }
 
   /**
-   * Once a pending reply is available, caches it in place of its placeholder and records its size. The placeholder
-   * could otherwise keep a whole batch in memory.
+   * Waits for a pending reply, then replaces the cached placeholder with the reply and records its size. The
+   * placeholder could otherwise keep a whole batch in memory.
    */
   private replaceLater(session: Index, number: number, placeholder: PendingReply): void {
     Effect.runFork(placeholder.reply).addObserver((exit) => {

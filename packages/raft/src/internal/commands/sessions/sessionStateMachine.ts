@@ -44,7 +44,7 @@ interface AppliedBatch extends Applied, AppliedEntries, Deduplicate.AppliedComma
 const none = PackedCommands.of([])
 
 const withSessionTable = (state: KeptState, saved: Saved): KeptState => ({
-  // A getter, because a capture that waits in an apply queue has no `form` until it has run.
+  // The capture may still be waiting in an apply queue. It sets `form` only when it runs, so this must be a getter.
   get form() {
     return state.form
   },
@@ -176,8 +176,8 @@ export class SessionStateMachine implements ApplyTarget {
   }
 
   /**
-   * Captures each state machine separately, together with the session table. Its hash is then the same as on a member
-   * that runs no other state machine.
+   * Captures each state machine separately, and adds the session table to each capture. A state machine therefore has
+   * the same hash whether it runs alone or shares a node.
    */
   private captureStates(keep: Queues["keep"]): ReturnType<Queues["keep"]> {
     if (this.isAhead) return []
@@ -185,7 +185,7 @@ export class SessionStateMachine implements ApplyTarget {
     return keep().map(([id, state]) => [id, withSessionTable(state, saved)])
   }
 
-  /** Whether the session table or a part's disk may contain entries that are not applied. */
+  /** Whether the session table or a part's on-disk state may be ahead of the applied index. */
   private get isAhead(): boolean {
     return this.options.sessionTable.isAhead || this.parts?.isAhead(this.applied) === true
   }
@@ -209,8 +209,8 @@ export class SessionStateMachine implements ApplyTarget {
   }
 
   /**
-   * Handles an entry that advances the cluster time. The state machine makes any changes that are due by then before it
-   * applies the commands of this batch.
+   * Handles an entry that advances the cluster time. The state machine first makes the changes that are now due, and
+   * then applies the commands of this batch.
    */
   private advanceTime(now: number, readAt: number): AppliedEntries["due"] {
     const { forwarding, sessionTable: { agreed }, machine, queryTime } = this.options

@@ -18,7 +18,7 @@ import * as SessionKey from "./sessionKey.ts"
 /** The limits on retained cancellations: the number of sessions, and ranges per session. */
 const cancellationLimits = { sessions: 1024, perSession: 256 }
 
-/** The sequence numbers `first` to `last`. A client may cancel any number of them in one entry. */
+/** The sequence numbers `first` to `last`. One entry can cancel a range of any length. */
 interface Range {
   readonly first: number
   readonly last: number
@@ -28,7 +28,7 @@ interface Range {
  * The most recent sequence numbers that were cancelled before being applied. They let a member report that a command
  * did not happen and never will.
  *
- * They are not included in snapshots, so the absence of a number proves nothing.
+ * Snapshots do not include them, so a number that is missing here may still have been cancelled.
  */
 class Cancellations {
   /** Ordered from least to most recently used. */

@@ -102,8 +102,8 @@ export class SnapshotSplitter {
 }
 
 /**
- * Takes a snapshot of the state. `head` is the encoded session table, which precedes the state. It is empty until the
- * log contains entry metadata.
+ * Takes a snapshot of the state. `head` is the encoded session table, which precedes the state. `head` is empty until
+ * the log contains entry metadata.
  */
 export const take = (machine: Machine, sessionTable: SessionTable): Effect.Effect<Taken> =>
   Effect.suspend(() => {

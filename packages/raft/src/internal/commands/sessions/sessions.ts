@@ -32,7 +32,10 @@ export interface CommandRequest {
   readonly first: number
   /** An undefined element cancels its sequence number, for example because the payload was invalid. */
   readonly commands: ReadonlyArray<ForwardedCommand["payload"]>
-  /** Whether the client needs the outcome of cancelled sequence numbers, which may already have been applied. */
+  /**
+   * Whether to report outcomes for the cancelled sequence numbers too. An earlier attempt may have applied their
+   * commands.
+   */
   readonly isInDoubt?: boolean
   /** Called once the session is in the session table. */
   readonly opened?: () => void
@@ -50,8 +53,8 @@ export const nodeKeyPrefix = 0
 const never = Number.POSITIVE_INFINITY
 
 /**
- * A sender is in `open` from its first command to its last reply, and during that time in either `opening` or
- * `bySession`. The other sets are work lists that avoid scanning all of `open`.
+ * `open` holds each sender from its first command to its last reply. Each of these senders is also in either `opening`
+ * or `bySession`. The other sets are work lists that avoid scanning all of `open`.
  */
 export class Sessions {
   private readonly options: Options
@@ -123,7 +126,7 @@ export class Sessions {
     return () => this.remove(sender)
   }
 
-  /** The outcome of a command whose sequence number the session table has already consumed. */
+  /** The outcome of a command that is already applied or cancelled. */
   private outcomeOf(session: Index, number: number): Outcome {
     const isCancelled = this.options.sessionTable.cancellations.has(session, number)
     return this.replies.find(session, number) ?? (isCancelled ? cancelled : undefined)
@@ -177,7 +180,7 @@ export class Sessions {
   }
 
   /**
-   * Drops the commands whose sequence numbers the session table has consumed. Call it after applying commands or
+   * Drops the commands that the session table records as applied or cancelled. Call it after applying commands or
    * restoring a snapshot. Returns whether there is something to send.
    */
   release(isRestored: boolean): boolean {
@@ -203,7 +206,7 @@ export class Sessions {
     if (sender.sessionId !== undefined) this.unregister(sender.sessionId, sender)
   }
 
-  /** Unregisters a sender that has found its session evicted. */
+  /** Unregisters a sender after the session table has evicted its session. */
   private leave(session: Index | undefined, sender: ForwardSender): void {
     if (session === undefined) return
     this.unregister(session, sender)

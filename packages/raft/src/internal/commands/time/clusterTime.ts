@@ -47,8 +47,8 @@ export class ClusterTime {
     if (term !== this.term) {
       this.term = term
       const atLastContact = this.last + Math.max(0, own - silence - this.lastAt)
-      // This node may have been the leader before. If another leader has logged a timestamp since then, that timestamp
-      // takes precedence.
+      // If this node was the leader before, it can continue from the last timestamp that it issued. However, if another
+      // leader has since logged a timestamp, this node continues from the logged timestamp.
       const atLastIssue = Math.min(this.issuedAt + this.offset, this.last + Math.max(0, this.issuedAt - this.lastAt))
       this.offset = Math.max(atLastContact, atLastIssue) - own
     }

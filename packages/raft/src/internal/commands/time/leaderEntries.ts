@@ -35,7 +35,7 @@ export class LeaderEntries {
   private tickedAt = Number.NEGATIVE_INFINITY
   /** The earliest time at which this node may log the agreed capabilities again. */
   private nextAgreementAt = Number.NEGATIVE_INFINITY
-  /** The last inputs for which `changedCapabilities` found no change. Cached, because it runs in every iteration. */
+  /** `changedCapabilities` runs in every iteration, so it caches its inputs here when it finds no change. */
   private unchanged: { readonly agreed: ReadonlyArray<string>; readonly common: ReadonlyArray<string> } | undefined
 
   constructor(options: Options) {

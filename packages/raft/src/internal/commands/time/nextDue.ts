@@ -1,8 +1,9 @@
 /**
  * Computes when the next time-driven state change is due.
  *
- * The state machine may have to scan the whole state for this, so a slow scan is followed by a cooldown, during which
- * commands are applied without a new scan. A change is then late by at most `cooldown.maxMillis`.
+ * The state machine may have to scan its whole state to find that time. A cooldown therefore follows each slow scan.
+ * During the cooldown, the node applies commands without scanning again. A change is then late by at most
+ * `cooldown.maxMillis`.
  */
 import type { EngineClock } from "../../driver/engineClock.ts"
 

@@ -4,7 +4,8 @@
  * Commands see the timestamp that the leader attached to them. A query sees the latest such timestamp plus the local
  * time elapsed since. As in the cluster clock, periods without a leader do not count.
  *
- * Query time is monotonic on each node, and stops short of the next time-driven change, so no query sees expired data.
+ * Query time is monotonic on each node. It never reaches the due time of a pending change, so no query sees expired
+ * data. For example, if a lock expires at 5000, queries see at most 4999 until the node has applied the expiry.
  */
 import type * as Clock from "effect/Clock"
 import type { State } from "../../../engine/data/State.ts"

@@ -32,8 +32,8 @@ export class BatchSize {
   }
 
   /**
-   * Lowers the size limit after a server rejected a batch as too large. If the batch was a single call, returns that
-   * call.
+   * Lowers the size limit after a server rejected a batch as too large. A batch of one call cannot be split, so that
+   * call is returned and must fail.
    */
   rejected<A extends Sized>(batch: ReadonlyArray<A>): A | undefined {
     // The server's limit is fixed, so the client never raises `maxBytes` again.

@@ -5,7 +5,7 @@
  * with the same sequence numbers until each has an outcome. So each command is applied exactly once, and in call order.
  *
  * Commands that may have reached a member are always at the head of the queue. They keep their positions until they
- * have an outcome, because the position determines the sequence number. `Caller.outcome` marks such commands.
+ * have an outcome, because the position determines the sequence number. `hasSequenceNumber` identifies such commands.
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -32,7 +32,10 @@ const hasSequenceNumber = ({ outcome }: PendingCalls.Caller): boolean => outcome
 
 const mustKeep = (caller: PendingCalls.Caller): boolean => hasSequenceNumber(caller) || PendingCalls.isWaiting(caller)
 
-/** Classifies a member's outcome for a command. `ifRejected` is the result if the member rejected the command. */
+/**
+ * Decides from a member's response whether a command happened. Returns `ifRejected` if the member rejected the command
+ * without cancelling its sequence number.
+ */
 const classify = (outcome: Outcome, ifRejected: CommandOutcome): CommandOutcome => {
   if ("lost" in outcome) return "MayHaveHappened"
   if (!("busy" in outcome) && !("absent" in outcome)) return "Happened"
@@ -102,8 +105,8 @@ class CommandQueue {
 
   /**
    * Removes commands without a waiting caller. A command that may have reached a member is removed only from the head,
-   * so that later commands keep their sequence numbers. A command that was reported as not having happened is never
-   * sent.
+   * so that later commands keep their sequence numbers. An unsent command is removed from any position, because its
+   * caller may have received a "did not happen" error.
    */
   private clear(): void {
     let removed = 0
@@ -132,8 +135,8 @@ class CommandQueue {
   }
 
   /**
-   * Opens the session with an empty request. If a command opened it, and the session expired before the client learned
-   * its ID, a retry would apply that command twice.
+   * Opens the session with an empty request. Opening it with a command would be unsafe: the session could expire before
+   * the client receives its ID. A retry would then open a new session and apply the command again.
    */
   private readonly open = Effect.fnUntraced({ self: this }, function*(timeLeft: number) {
     const result = yield* this.failover.request(this.request([]), timeLeft, { attempts: this.attempts })
@@ -149,14 +152,15 @@ class CommandQueue {
     const batch = this.callers.batches.first(this.queue)
     const { before, ...tracking } = PendingCalls.tracking(batch)
     const excluded = batch.find(PendingCalls.isWaiting)?.excluded
-    // A command must not be applied after it was reported as not having happened.
+    // A caller may time out with a "did not happen" error before the request is sent. Its command must then stay
+    // unsent.
     const maySend = () => batch.every(mustKeep)
     const options = { attempts: this.attempts, excluded, maySend, ...tracking }
     const start = this.callers.now
     return Effect.flatMap(this.failover.request(this.request(batch), timeLeft, options), (result) => {
       if (isFailure(result)) {
         this.callers.failed(batch, result)
-        // Fail the callers that would time out before a retry is sent, assuming that it is as slow as this attempt.
+        // A retry will probably take as long as this attempt. Fail the callers that have less time left than that.
         if (result.isWithdrawn === true) this.callers.failWithin(this.callers.now - start, batch)
       } else {
         this.callers.batches.succeeded()
@@ -181,8 +185,8 @@ class CommandQueue {
       if (caller === undefined || "open" in outcome) return
       const combined = classify(outcome, join(before[index] ?? "DidNotHappen", this.failover.ifRejected))
       if (combined !== "MayHaveHappened") return this.callers.settle(caller, resultOfCommand(caller, outcome))
-      // Either the command was applied and this member does not have the reply, or this member rejected a command that
-      // another member may have accepted.
+      // Try another member. This member either lacks the reply or rejected the command, and another member may have the
+      // reply.
       caller.excluded = new Set([...caller.excluded, member])
       if (caller.excluded.size >= this.failover.size()) this.callers.settle(caller, inDoubt(outcome))
     })

@@ -37,8 +37,7 @@ export interface Endpoints {
   readonly configured?: ReadonlyArray<string>
   readonly request: (member: string, request: string, attempt: Attempt) => Effect.Effect<string | Failure>
   /**
-   * Proxies may deliver a request to several members, so one member's rejection does not prove that no member accepted
-   * it.
+   * Set if a proxy may deliver a request to several members. One member may then reject it while another accepts it.
    */
   readonly hasProxies?: true
   /** The cached status of each member. */
@@ -89,8 +88,7 @@ export interface Options {
   /** Called just before the request is sent. From then on it may arrive. */
   readonly onSend?: (member: string) => void
   /**
-   * Receives the overall outcome of the request's commands, before the client backs off. Per-command outcomes in the
-   * response are more specific.
+   * Receives one outcome for the whole request, before the client backs off. The response may refine it per command.
    */
   readonly onEnd?: (outcome: CommandOutcome) => void
 }
@@ -101,7 +99,7 @@ export interface Failover {
    * caller can retry immediately.
    */
   readonly request: (request: Request, timeout: number, options?: Options) => Effect.Effect<MemberResponse | Failure>
-  /** The outcome to assume for a request that one member rejects. */
+  /** The outcome of a rejected request: `MayHaveHappened` if there may be proxies, and otherwise `DidNotHappen`. */
   readonly ifRejected: CommandOutcome
   /** The number of members available. */
   readonly size: () => number
@@ -133,7 +131,7 @@ export const cancelled = (node: string): Failure => ({
 /** The lowest valid cluster ID. Smaller values stand for clusters without a cluster ID. */
 const firstOrigin = 2
 
-/** Whether a member failed to open a session when it should have. Older members, which send no `origin`, are exempt. */
+/** Whether the client requested a session and got none. Always false for older members, which send no `origin`. */
 const lacksSession = (request: Request, { origin, session }: Response): boolean =>
   "do" in request && request.do.length === 0 && session === undefined && origin !== undefined
 
@@ -146,8 +144,8 @@ class RestoreDetector {
   /** Records a response. Returns whether the cluster was restored from a backup since the previous response. */
   observe(request: Request, { origin = 0, outcomes = [], seen }: Response): boolean {
     const isOtherCluster = origin >= firstOrigin && this.origin !== undefined && origin !== this.origin
-    // Older members send no cluster ID. With them, a restore shows as a linearizable read whose applied index is below
-    // an index that the client had already seen.
+    // Older members send no cluster ID. The client then detects a restore by the applied index: a linearizable read
+    // returns a lower index than an earlier response did.
     const isLinearizable = "see" in request && request.unlike === undefined
       && (request.consistency ?? "linearizable") === "linearizable" && outcomes.some((outcome) => "ok" in outcome)
     const isRestored = isOtherCluster || (isLinearizable && seen < request.seen)

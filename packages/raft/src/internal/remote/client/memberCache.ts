@@ -2,8 +2,8 @@
 import type { Unreachable } from "../../../RaftError.ts"
 
 /**
- * The maximum number of distinct failures logged for a member until it responds again. A limit is needed
- * because messages may differ only in a number.
+ * The maximum number of distinct failure messages logged during one outage of a member. A message may contain a
+ * changing number, so every failure could look new.
  */
 const maxReasons = 64
 
@@ -12,7 +12,7 @@ export class MemberStatus {
   failure: Unreachable | undefined
   /** The last working address. */
   address: string | undefined
-  /** The address currently being tried, or one that did not respond before the caller gave up. */
+  /** The address that the client is dialling. It stays set if the caller gives up before the address responds. */
   unresponsiveAddress: string | undefined
   /** The reasons logged since the member last responded. */
   readonly #logged = new Set<string>()

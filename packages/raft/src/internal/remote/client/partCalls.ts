@@ -26,7 +26,7 @@ type Start = NonNullable<CallPart["start"]>
 /** The maximum number and total length of the calls in flight. */
 const limits = { count: 16_384, bytes: 64 * 1024 * 1024 }
 
-/** Why one member gave no result. */
+/** Why an attempt at one member failed. */
 interface AttemptFailure {
   readonly error: CallFailure
   /** Whether the member may have run the call. */
@@ -122,7 +122,8 @@ class PartCalls {
       if ("body" in result) return { ...result, isRepeat }
       const { absentOn, error, isFinal = false, mayHaveRun } = result
       const now = yield* Monotonic.now
-      // The member became unreachable during a long call, or timed out on its own backlog. Another member may respond.
+      // A member may work on the call for a long time, and then become unreachable or report that it lags. Restart the
+      // timeout once, so that there is time to try another member.
       const isLagging = error._tag === "Busy" && error.kind === "Lagging"
       const mayFailOver = mayHaveRun || (isLagging && call.only === undefined && this.#failover.size() > 1)
       if (canExtend && call.wasWorking && mayFailOver) [end, canExtend] = [now + this.#timeout, false]
@@ -174,8 +175,8 @@ class PartCalls {
   })
 
   /**
-   * Requests the next chunk. Waits up to half the timeout for a slow or leaderless member, because failing over would
-   * repeat the work.
+   * Requests the next chunk. Another member would have to repeat the work, so this retries a slow or leaderless member
+   * for up to half the timeout.
    */
   readonly #poll = Effect.fnUntraced({ self: this }, function*(head: Head, only: string, from: number) {
     const attempts = new RetryPolicy()

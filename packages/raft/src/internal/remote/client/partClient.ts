@@ -11,7 +11,10 @@ import * as PartCalls from "./partCalls.ts"
 
 const readReply = (outcome: Outcome): Outcome => "ok" in outcome ? { ok: decodeValue(String(outcome.ok)) } : outcome
 
-/** Creates the client. Each part has its own session, so that no lock renewal waits behind a slow command. */
+/**
+ * Creates the client. Each part has its own session, so its slow commands do not hold up other calls, such as lock
+ * renewals.
+ */
 export const make = Effect.fnUntraced(function*(id: string, failover: Failover, requestTimeout: number) {
   const command = yield* CommandQueue.make({ failover, requestTimeout })
   const call = yield* PartCalls.make(failover, requestTimeout)

@@ -40,7 +40,8 @@ export interface Caller {
 
 /**
  * The placeholder for an abandoned command that still holds a sequence number. Members reject it as an unknown command,
- * and cancel the sequence number. The original is not resent, because it may have been reported as not having happened.
+ * and cancel the sequence number. The client must not resend the original command, because its caller may have received
+ * a "did not happen" error.
  */
 const cancelled: Call = ["", "", null]
 

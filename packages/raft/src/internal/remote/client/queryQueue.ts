@@ -1,8 +1,8 @@
 /**
  * The query queue of a remote client.
  *
- * Queries with the same options are batched into shared requests. Queries that a response leaves unresolved are
- * retried.
+ * Queries with the same options are batched into shared requests. If a response has no result for a query, the client
+ * retries that query.
  */
 import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"
@@ -27,9 +27,9 @@ interface Group {
 const maxRequestsPerGroup = 4
 
 /**
- * Pending queries are split in half, but not below this batch size. Splitting pipelines the work: the member processes
- * one half while the client processes the other. The halves stay separate, because callers that get their results
- * together also send their next queries together.
+ * A request carries at most half of the pending queries, or this many if that is more. The member can then process one
+ * half while the client processes the other. The halves stay separate, because the callers in each half resume at the
+ * same time.
  */
 const minSplitSize = 64
 

@@ -23,7 +23,8 @@ type Operate = (payload?: unknown, options?: Options) => Effect.Effect<unknown, 
 type Connect = (failover: Failover.Failover, requestTimeout: number) => Effect.Effect<unknown, never, Scope>
 
 /**
- * Each `Part.remote` key carries its own client constructor, so a client without parts never loads that code.
+ * The constructor of a part's client. `Part.remote` attaches it to the service key, so an application without parts
+ * never loads the code for them.
  */
 export const parts = Attachment.make<Connect>("RemotePart")
 

@@ -25,7 +25,7 @@ export const readWith = (decode: (outcome: Outcome) => Outcome, outcome: Outcome
   }
 }
 
-/** The error for a call that is blocked by members running a different version. */
+/** The error for a call that some member's version does not support. */
 export const busyFor = (reason: string, retryAfter = 1000): Busy =>
   new Busy({ kind: "Unsupported", retryAfter, reason })
 
@@ -40,7 +40,7 @@ export const resultOf = (outcome: Outcome): Effect.Effect<unknown, unknown> => {
   return Effect.fail(new Unknown({ position: undefined }))
 }
 
-/** `resultOf` for a command, which was applied even if this version cannot decode the reply. */
+/** Like `resultOf`, for a command. An undecodable reply becomes `Unknown`, because the command has already run. */
 export const resultOfCommand = (
   { call: [, tag], read }: { readonly call: Call; readonly read: (outcome: Outcome) => Outcome },
   outcome: Outcome

@@ -49,7 +49,7 @@ export class RetryPolicy {
     return this.failures >= members
   }
 
-  /** Whether there have been as many consecutive denials as members. */
+  /** Whether the last `members` attempts were all denied access. */
   areDenied(members: number): boolean {
     return this.denials >= members
   }

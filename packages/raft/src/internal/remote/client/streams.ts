@@ -47,7 +47,7 @@ export const results = (options: Options, watched: Watched): Stream.Stream<unkno
   const { failover, operationOf, poll, requestOf, requestTimeout } = options
   const operation = operationOf(watched.tag)
   const read = operation === undefined ? (outcome: Outcome) => outcome : ReplyDecoder.decoder(operation)
-  /** Why the members that responded cannot serve this version of the query. */
+  /** The reason for the last version mismatch with a member. It is reported if the first result times out. */
   let unsupportedReason: string | undefined
   const next = Effect.fnUntraced(function*(last: Last) {
     const request = requestOf(watched)

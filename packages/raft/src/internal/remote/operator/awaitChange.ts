@@ -4,8 +4,8 @@
  * A node stops waiting after its `requestTimeout`, or when it loses leadership. The change continues, so the operator
  * repeats the request. Requesting a change that is already in effect succeeds.
  *
- * `Operator` starts at a node that the application chooses. The `effect-raft` CLI also rediscovers the leader, and
- * continues when a node is unreachable.
+ * `Operator` sends the first request to the node that the application chose, and gives up if a node is unreachable. The
+ * `effect-raft` CLI instead looks for the leader again and continues.
  */
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
@@ -36,8 +36,8 @@ const outcomeOf = (error: ChangeError): Unknown | MembershipError =>
     : unknown
 
 /**
- * Requests a change from `node`, and retries while the outcome is unknown, following the leader if it moves. A retry
- * must fail with `Stale` if the membership changed since the first request, so that it does not undo another operator's
+ * Requests a change from `node`. While the outcome is unknown, it repeats the request at the current leader. Another
+ * operator may change the membership meanwhile. `attempt` must then fail with `Stale`, so that it does not undo that
  * change.
  */
 export const complete = Effect.fnUntraced(function*(

@@ -86,7 +86,8 @@ export class Remote {
       })
       if (typeof result === "string") {
         const response = decode(result)
-        // Retry if the node is at capacity, because an earlier attempt may have started the change.
+        // The node may be at capacity. That is not a final rejection, because an earlier attempt may have started the
+        // change.
         const isFull = "do" in request && Option.exists(response, (each) => "not" in each && each.not === "now")
         if (Option.isSome(response) && !isFull) return response.value
       } else if (result.isCertain && result.isTimeout !== true) return yield* Effect.fail(result.unreachable)

@@ -23,7 +23,8 @@ import type { Remote } from "./operatorClient.ts"
 export const maxOpen = 16
 
 /**
- * The interval between idle checks, in milliseconds. A response not read since the last check is closed.
+ * The interval between idle checks, in milliseconds. The node closes a response if the operator has not read from it
+ * since the last check.
  */
 export const idleTimeout = 60_000
 

@@ -19,22 +19,22 @@ export type Call = typeof Call.Type
 export const maxCalls = 256
 
 /**
- * A member responds to a poll immediately if the poll's `wait` is at most this many milliseconds. Older members wait
- * the full time.
+ * The largest `wait` of a short poll, in milliseconds. A member responds to a short poll immediately. Older members
+ * wait the full time.
  */
 export const shortWait = 500
 
 /**
- * The client's protocol version. Version 2 adds the outcomes `busy` and `absent`, and responses that cover only the
- * leading commands. From version 3, a client strips all fields from a payload that is declared empty. Older clients do
- * not send `speaks`, and older members ignore it.
+ * The client's protocol version. Version 2 adds the outcomes `busy` and `absent`, and lets a member respond to only the
+ * first few commands of a request. From version 3, if a payload's schema has no fields, the client sends none. Older
+ * clients do not send `speaks`, and older members ignore it.
  */
 const Speaks = Schema.optionalKey(Natural)
 export const speaks = 3
 
 /**
- * The log index (`membersAt`) of the client's member list. The response includes a list only if the member's list is
- * newer. Older clients do not send this field, and older members ignore it.
+ * The version of the client's member list: the `membersAt` index that came with it. The server sends its own list only
+ * if that list is newer. Older clients do not send this field, and older members ignore it.
  */
 const Knows = Schema.optionalKey(Natural)
 
@@ -51,9 +51,9 @@ const RunCommands = Schema.Struct({
   first: Natural.check(Schema.isGreaterThan(0)),
   wait: Natural,
   /**
-   * Set if another member may have accepted some of the commands. A member that rejects such a command cancels the
-   * command's sequence number. The member responds once the log shows which came first, the command or the
-   * cancellation. Older members ignore this field.
+   * Set if another member may have accepted some of the commands. If the receiving member rejects a command, it
+   * proposes a cancellation of the sequence number. Either the command or the cancellation reaches the log first, and
+   * the member waits to report which. Older members ignore this field.
    */
   isInDoubt: Schema.optionalKey(Schema.Literal(true)),
   speaks: Speaks,

@@ -108,7 +108,8 @@ const Summary: Schema.Codec<Summarized, unknown> = Schema.Struct({
 })
 
 /**
- * A member as specified by an operator. The schema is lax, so that the node can explain an invalid value.
+ * A member as specified by an operator. The schema accepts invalid values, so that the node can reject them with a
+ * specific message.
  */
 const MemberInput = Schema.Struct({
   ...Member.fields,

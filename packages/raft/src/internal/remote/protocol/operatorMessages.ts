@@ -6,8 +6,8 @@
  *     do, with the key                    ──►  working               the change is in progress
  *     do, with the same key, once more    ──►  ok or failed
  *
- * The key is an idempotency key: the node starts a change only once per key it has issued, so the operator repeats the
- * request until there is a result. Keys do not survive a restart of the node.
+ * The node issues an idempotency key, and starts at most one change per key. The operator can therefore repeat `do`
+ * until there is a result. Keys do not survive a restart of the node.
  */
 import * as Schema from "effect/Schema"
 

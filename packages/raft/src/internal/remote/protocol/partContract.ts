@@ -23,8 +23,8 @@ export interface Served {
   readonly checkQuery?: ((query: unknown) => void) | undefined
   /**
    * Enables `request`, for a custom protocol of the part. The handler runs outside the apply queue, and interrupting
-   * the caller interrupts the handler. After a failure, the client tries another member. `NotLeader` and `Busy` must
-   * mean "did not happen".
+   * the caller interrupts the handler. After a failure, the client tries another member. Fail with `NotLeader` or
+   * `Busy` only if the request had no effect.
    */
   readonly handle?: ((request: string) => Effect.Effect<string, Failure>) | undefined
 }
@@ -60,8 +60,8 @@ export interface Response {
  * A remote client's access to a part. Commands are applied exactly once, in call order. Queries, results and replies
  * must be JSON.
  *
- * For `read` and `request`, `requestTimeout` limits the search for a member, but not a call that a member is working
- * on. A request that exceeds the transport's message size dies with a `RangeError`.
+ * For `read` and `request`, `requestTimeout` limits only the time to find a member. Once a member is working on the
+ * call, it may take longer. A request that exceeds the transport's message size dies with a `RangeError`.
  *
  * @category models
  * @since 0.1.0

@@ -11,7 +11,7 @@ export interface Operation {
   /** The operation's name in the log, which differs from its tag if a node runs several services. */
   readonly name: string
   readonly payload: Codec
-  /** Strips all fields from a payload that is declared empty. Undefined for any other payload schema. */
+  /** Removes all fields from a payload. Defined only if the payload's schema has no fields. */
   readonly prune?: ReturnType<typeof PayloadEncoder.prunerOf>
   readonly success: Codec
   readonly error: Codec | undefined
@@ -20,8 +20,8 @@ export interface Operation {
 const strictResults = new WeakSet<object>()
 
 /**
- * Marks the schema of a result that is used for read-modify-write. A client rejects such a result if it has a field
- * unknown to the client's version, because the write would erase that field.
+ * Marks a result schema as strict, so that clients reject a result with unknown fields. Read-modify-write needs this:
+ * an older client would otherwise erase a new field when it writes the value back.
  */
 export const strict = <S extends Schema.Top>(success: S): S => {
   strictResults.add(success)

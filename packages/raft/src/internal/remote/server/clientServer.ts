@@ -41,7 +41,9 @@ export interface Channel {
   readonly parts?: ServedParts
 }
 
-/** A response without the fields common to all responses. `seen` overrides the applied index if it is higher. */
+/**
+ * A response without the fields common to all responses. The client gets the higher of `seen` and the applied index.
+ */
 type ResponseBody = Omit<Response, "seen" | "leader" | "origin"> & { readonly seen?: Index }
 
 type Members = Pick<Response, "members" | "membersAt">
@@ -184,8 +186,8 @@ export class RequestServer {
 }
 
 /**
- * Adds a reason if all outcomes are pending because this node is still applying its log. A query is then rejected, so
- * that the client tries another member.
+ * Explains a response without results, if this node is behind in applying its log. Commands stay pending. Queries are
+ * rejected, so that the client tries another member.
  */
 const withReason = (
   body: ResponseBody,

@@ -87,7 +87,8 @@ export const handle = (
     if (isServicePending) return Effect.succeed({ not: "now", pause: 1000 })
     const admitted = targets.map((target, index) => admit(admission, target, calls[index]?.[2]))
     const commands = admitted.map((command) => isCommand(command) ? command : undefined)
-    // A client without a session has no commands to cancel, and an unauthorized client must not open a session.
+    // Cancel only in an existing session. Otherwise there is nothing to cancel, and the cancellation would open a
+    // session for a client that may be unauthorized.
     const cancelsRejected = isInDoubt === true && session !== undefined
     const outcomes = admitted.map((command): Outcome => cancelsRejected || isCommand(command) ? open : command)
     // A request without commands opens the session.
@@ -178,8 +179,8 @@ const forOlderClient = (outcome: Outcome): Outcome =>
   "busy" in outcome || "absent" in outcome ? { lost: true } : outcome
 
 /**
- * Converts a result to an outcome. `rejection` is why this member rejected the command, which another member may still
- * have accepted.
+ * Converts a result to an outcome. `rejection` is set if this member rejected the command. The result may still be a
+ * success, because another member may have accepted the command.
  */
 const outcomeOf = (target: Target | undefined, outcome: Delivered, rejection: Outcome | undefined): Outcome => {
   if (outcome === undefined) return { lost: true }

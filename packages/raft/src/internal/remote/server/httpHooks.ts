@@ -1,11 +1,11 @@
 /**
  * Adds graceful shutdown and CORS to custom HTTP routes, where both are hard to implement or easy to forget.
  *
- * An HTTP server closes before its node and waits for open requests, but does not notify its routes. A browser lets a
- * page read another member's response only if a CORS header allows it. Both cases need the underlying request, but the
- * core may not import Effect's unstable HTTP modules. This module therefore takes the request from the fiber's context,
- * and looks for the fields of Node's server. With any other server the hooks do nothing, and open requests complete
- * only when the node stops.
+ * At shutdown, an HTTP server waits for open requests without notifying its routes, so a long poll would delay the
+ * shutdown. A web page that fails over to another member needs a CORS header to read the response. Both hooks need the
+ * underlying request, but the core may not import Effect's unstable HTTP modules. This module therefore takes the
+ * request from the fiber's context, and looks for the fields of Node's server. With any other server the hooks do
+ * nothing, and open requests complete only when the node stops.
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -45,9 +45,8 @@ const allowPage = (response: unknown): void => {
 }
 
 /**
- * Runs `work` with a function that reports whether the request's server is closing. If the server is closing, the
- * connection is closed after the response. If it stayed open, the client would send another request on it, and the
- * server would wait for that request too.
+ * Runs `work`, which can call `isClosing` to detect a server shutdown. During a shutdown, the response closes the
+ * connection. Otherwise the client would send another request on it, and the server would wait for that request too.
  */
 export const during = <A>(work: (isClosing: () => boolean) => Effect.Effect<A>): Effect.Effect<A> =>
   Effect.contextWith((context: Context.Context<never>) => {

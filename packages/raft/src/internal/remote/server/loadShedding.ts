@@ -1,8 +1,7 @@
 /**
  * Load shedding: limits the remote requests that a node handles concurrently.
  *
- * A request over the limit is rejected immediately and has no effect, so the sender finds out that the node is at
- * capacity without waiting for a timeout.
+ * A request over the limit is rejected immediately and has no effect. The sender does not have to wait for a timeout.
  */
 import * as Effect from "effect/Effect"
 import type * as BatchLimits from "../../primitives/batchLimits.ts"

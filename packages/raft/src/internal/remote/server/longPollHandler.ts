@@ -35,7 +35,7 @@ type ResponseBody = Omit<Response, "seen" | "leader">
 /** How long a poll stays open after one of its requests is rejected, in milliseconds. */
 const rejectDelay = 50
 
-/** How long a response waits for further updates, in milliseconds, to include all updates from one command. */
+/** How long a response waits for further updates, in milliseconds. One command may update several streams. */
 const coalesceDelay = 1
 
 const reject = (pause?: number): ResponseBody => ({ not: "now", ...(pause !== undefined && { pause }) })

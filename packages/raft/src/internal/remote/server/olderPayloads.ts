@@ -1,6 +1,6 @@
 /**
- * Strips undeclared fields from the payloads of older clients. For a payload that is declared empty, such a client
- * sends whatever object its caller passed. Without stripping, a member would assume that the fields belong to a newer
+ * Strips undeclared fields from the payloads of older clients. If a payload's schema has no fields, an older client
+ * sends the caller's object unchanged. Without stripping, a member would assume that the fields belong to a newer
  * version of the service, and reject the command permanently.
  */
 import type { Call, RunCommands } from "../protocol/clientMessages.ts"

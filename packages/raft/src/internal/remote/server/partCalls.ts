@@ -1,7 +1,7 @@
 /**
  * Runs the queries and requests that remote clients send to parts.
  *
- * A call may take longer than a member holds a request, and its result may exceed the transport's message size. Each
+ * A call may not finish within one request, and its result may not fit into one message. Each
  * call therefore runs in its own fiber, and the client polls for the result, chunk by chunk. A call is interrupted when
  * its client cancels it or stops polling. A transport may duplicate a request, so the member remembers recent call IDs
  * and does not restart a call that has ended.
@@ -27,7 +27,10 @@ export interface ServedPart {
   readonly commands: ServedCommands | undefined
   readonly read: ((query: unknown, options: ReadOptions) => Effect.Effect<unknown, Failure>) | undefined
   readonly handle: ((request: string) => Effect.Effect<string, Failure>) | undefined
-  /** The part's state includes its commands up to this index, even if the node is still replaying earlier entries. */
+  /**
+   * The log index that the part's stored state has reached. During log replay, it may be ahead of the node's applied
+   * index.
+   */
   readonly storedIndex: () => Index
 }
 
@@ -92,7 +95,7 @@ interface Running {
   readonly fiber: Fiber.Fiber<string, Failure>
   readonly requestLength: number
   resultLength: number
-  /** A query's result may include the entries up to this index, in addition to those that the node has applied. */
+  /** The part's `storedIndex` when the query finished. The result may reflect the log up to this index. */
   seen: Index
   exit: Exit.Exit<string, Failure> | undefined
   /** Ends the wait of the latest poll. */

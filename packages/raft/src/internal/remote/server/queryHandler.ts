@@ -1,8 +1,8 @@
 /**
  * Handles a remote client's queries on a member.
  *
- * All queries of a request share one read index. If some queries are slow, the response covers only the queries before
- * them, and the client resends the rest. So a result never waits for slow queries.
+ * All queries of a request share one read index. The member does not hold back finished results for a slow query. For
+ * example, if the third query is slow, the response has the first two results, and the client resends the rest.
  */
 import * as Cause from "effect/Cause"
 import * as Clock from "effect/Clock"
@@ -101,7 +101,7 @@ class QueryBatch {
     for (const request of this.requests) this.options.reads.cancel(request)
   }
 
-  /** The outcomes of the leading queries, or the reason why there are none. */
+  /** The outcomes up to the first query without one, or the reason why there are none. */
   get known(): ResponseBody {
     const first: Array<Outcome> = []
     for (const outcome of this.outcomes) {

@@ -1,8 +1,8 @@
 /**
  * Keeps a member's responses within the size limit of the channel to the client.
  *
- * A response carries the leading outcomes that fit, and the client requests the rest. So a call that succeeds alone
- * also succeeds in a batch. An outcome that does not fit even alone is replaced by an error.
+ * A response carries as many outcomes as fit, in order, and the client requests the rest. Batching therefore never
+ * makes a call fail. If a single outcome exceeds the limit, the member sends an error in its place.
  */
 import * as Text from "../../../shared/Text.ts"
 import * as BatchLimits from "../../primitives/batchLimits.ts"
@@ -21,7 +21,10 @@ export const sizeOf = (outcome: Outcome): number => weightOf("ok" in outcome ? o
 export const fitting = <A>(items: ReadonlyArray<A>, size: (item: A) => number = weightOf): ReadonlyArray<A> =>
   BatchLimits.fitting(items, limits, size)
 
-/** Creates a function that returns whether the outcomes available so far, up to the first gap, fill a response. */
+/**
+ * Creates a check for whether the response is full. The check sums the outcomes' sizes, and stops at the first missing
+ * outcome.
+ */
 export const fillsWith = (outcomes: ReadonlyArray<Outcome | undefined>): () => boolean => {
   let bytes = 0
   let index = 0

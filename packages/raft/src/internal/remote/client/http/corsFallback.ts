@@ -3,8 +3,8 @@
  *
  * Before sending JSON cross-origin, a browser sends a preflight request. `ClientRoute` handles preflights, but a custom
  * route that only handles `POST` does not. Plain text needs no preflight, so the client falls back to that content
- * type. A failed preflight is indistinguishable from a lost response, so the server may receive both copies of a
- * request.
+ * type. The client cannot distinguish a failed preflight from a lost response, so the server may receive a request
+ * twice: once as JSON and once as plain text.
  */
 
 const types = ["application/json", "text/plain"] as const

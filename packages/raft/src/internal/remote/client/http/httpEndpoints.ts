@@ -61,8 +61,8 @@ const timedOut = (url: string, detail: string): Failure => ({
 })
 
 /**
- * Adjusts the result of a request that a member may already have processed. Neither a failure nor an expired session
- * then proves that its commands were not applied.
+ * Marks a result as uncertain, because a member may already have applied the request's commands. This affects failures
+ * and "session expired" responses, which could otherwise mean that nothing was applied.
  */
 const inDoubt = (url: string, result: string | Failure): string | Failure => {
   if (typeof result !== "string") return { ...result, isCertain: false }

@@ -5,8 +5,8 @@
  * The member responds when any stream has an update. When another stream starts waiting, the client cancels the open
  * request and sends a new one for all streams.
  *
- * If the streams do not fit into one request, or the client may not hold a long poll, the client falls back to short
- * polling: it sends requests one after another until all streams are covered, and then sleeps.
+ * The client falls back to short polling if the streams do not fit into one request, or if its browser tab has no
+ * long-poll slot (`browserTabs.ts`). It then polls the streams batch by batch, and sleeps after the last batch.
  */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -66,8 +66,8 @@ class LongPoll {
   private readonly batches = new BatchSize()
   private readonly now: () => number
   /**
-   * The deadline for the member's response. The deadline carries over from one request to the next until a response
-   * arrives. Each new stream replaces the open request, so a deadline per request might never expire.
+   * The deadline for the member's response. Each new stream restarts the request, so a deadline per request might never
+   * expire. This deadline is therefore kept across restarts until a response arrives.
    */
   private responseDeadline = never
 
@@ -173,8 +173,8 @@ class LongPoll {
   }
 
   /**
-   * Refreshes `seen`, the highest applied index seen. While a stream waited, it may have risen, or been reset by a
-   * restore.
+   * Sets `seen` to the highest applied index that the client has seen. That index can change while a stream waits:
+   * other responses raise it, and a restore from backup resets it.
    */
   private withLatestSeen(request: Request): RunQueries | AwaitChanges {
     return { ...request, seen: this.failover.seen() }
