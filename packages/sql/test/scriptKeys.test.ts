@@ -167,3 +167,11 @@ it.live("a parent table can be rebuilt under defer_foreign_keys alone", () =>
     yield* sql.unsafe(`${defer}; INSERT INTO lazy VALUES (1); CREATE TABLE new_p (id INTEGER PRIMARY KEY);
       INSERT INTO new_p SELECT id FROM p; DROP TABLE p; ALTER TABLE new_p RENAME TO p; ${undefer}`)
   }).pipe(Effect.scoped))
+
+it.live("a string's transaction keeps no rows if its only statement fails", () =>
+  Effect.gen(function*() {
+    const sql = yield* setup
+    const failing = Effect.flip(sql`BEGIN; INSERT OR FAIL INTO p VALUES (3, 3), (1, 1); COMMIT`)
+    yield* Effect.andThen(failing, sql.withTransaction(failing))
+    assert.deepStrictEqual(yield* sql`BEGIN; INSERT INTO p (n) VALUES (3) RETURNING id; COMMIT`, [{ id: 3 }])
+  }).pipe(Effect.scoped))

@@ -6,6 +6,7 @@
 import type { Slot } from "../parsing/parameters.ts"
 import { nestingOf } from "../parsing/savepoints.ts"
 import type { TransactionControl } from "../parsing/script.ts"
+import { kindOf } from "../parsing/statementKind.ts"
 import { noOp } from "./harmlessPragmas.ts"
 import { assignedTo, KeyPragmas, type Observed } from "./keyPragmas.ts"
 import { violationCheck } from "./pendingViolations.ts"
@@ -96,5 +97,7 @@ export const withoutTransactions = (
       emit(isIgnored && assignedTo("foreign_keys", statement.sql) !== undefined ? plain(noOp) : statement)
     }
   }
+  // A lone write would run as in autocommit mode, where the conflict clause `FAIL` keeps rows.
+  if (result.length === 1 && result.every(({ sql }) => kindOf(sql) === "change")) add(noOp)
   return result
 }
