@@ -2,7 +2,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { copyFileSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
-import { createDocs } from "../../sql/test/files/corruption.ts"
+import { corruptLeaf, createDocs } from "../../sql/test/files/corruption.ts"
 import * as SqlNodes from "./SqlNodes.ts"
 
 const makeCluster = Effect.fnUntraced(function*(third: { readonly isWitness?: true } = {}) {
@@ -49,6 +49,18 @@ it.live.each([
   120_000
 )
 
+it.live("a member that a comparison finds corrupt reports that it has no hash", () =>
+  Effect.gen(function*() {
+    const { flags, nodes: [, , third], path, run, start, succeed } = yield* makeCluster()
+    yield* succeed("backup", path("sound"), "--from", "n3", ...flags)
+    yield* third.stop
+    corruptLeaf(third.file)
+    yield* (yield* start("n3")).sql`PRAGMA user_version = 1`
+    // The test times out if the command waits for the hash.
+    const { code, out } = yield* run("compare", "--timeout", "600s", ...flags)
+    assert.strictEqual(code, 1, out)
+  }), 120_000)
+
 it.live("--keep prunes with a member down, and keeps the oldest backup of a directory", () =>
   Effect.gen(function*() {
     const { flags, nodes: [first, , third], path, rotate, succeed } = yield* makeCluster()
@@ -88,6 +100,7 @@ it.live(
       for (const text of [out, yield* succeed("explain", ...flags)]) assert.include(text, "so restart n1, n2, n3.")
 
       for (const { stop } of nodes) yield* stop
+      assert.include(yield* succeed("doctor", nodes[0].directory), "but EMPTY")
       for (const { sql } of yield* startAll) {
         assert.deepStrictEqual(yield* sql`SELECT count(*) FROM docs`.values, [[1200]])
       }

@@ -9,6 +9,7 @@ import { inspectFile } from "../src/internal/files/inspectFile.ts"
 import { findCorruption } from "../src/internal/files/integrity.ts"
 import { withSource } from "../src/internal/transfer/sourceFile.ts"
 import { type TaskResult, TransferTasks } from "../src/internal/transfer/tasks.ts"
+import { corruptLeaf, createDocs } from "./files/corruption.ts"
 import { application, contentOf, exec } from "./plainFiles.ts"
 import { temporaryDirectory } from "./temporaryDirectory.ts"
 
@@ -112,6 +113,13 @@ describe("an import and an export", () => {
       fs.writeFileSync(source, bytes)
       fs.rmSync(replica)
       assert.match(detailOf(imported()), /^Corrupt: .*missing from index/s)
+    }))
+
+  it.effect("name the corrupt page", () =>
+    Effect.map(files, ({ imported, source }) => {
+      exec(source, createDocs)
+      corruptLeaf(source)
+      assert.match(detailOf(imported()), /^Corrupt: .*page \d+/s)
     }))
 
   it.effect("warn about a stale full-text index, which an application can cause", () =>

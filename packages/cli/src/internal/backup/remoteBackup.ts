@@ -7,6 +7,7 @@ import type { Cluster } from "../connection/connect.ts"
 import * as NodeError from "../connection/nodeError.ts"
 import * as PollNodes from "../connection/pollNodes.ts"
 import * as UnreachableHints from "../connection/unreachableHints.ts"
+import { seeAlarms } from "../console/compare.ts"
 import { Failure } from "../terminal/failure.ts"
 import * as RowComparison from "./rowComparison.ts"
 import * as Snapshot from "./snapshot.ts"
@@ -30,9 +31,6 @@ const candidates = Effect.fnUntraced(function*(cluster: Cluster) {
 const backupFailed = (code: 1 | 2, reason: string) =>
   new Failure({ code, sentence: `Nothing was backed up: ${reason}` })
 
-/** Whether the node withholds a possibly diverged snapshot. Only the message distinguishes this refusal from others. */
-const isDiverged = ({ message }: Error): boolean => message.includes("exports no snapshot")
-
 /** Makes the node take a snapshot that includes index `atLeast`, and starts reading the snapshot. */
 const readFrom = Effect.fnUntraced(function*(cluster: Cluster, id: string, atLeast: LogPosition.Index) {
   yield* Snapshot.untilApplied(cluster, id, atLeast, {
@@ -47,7 +45,8 @@ const readFrom = Effect.fnUntraced(function*(cluster: Cluster, id: string, atLea
   )
   const read = yield* Effect.mapError(
     node.readSnapshot,
-    (error) => isDiverged(error) ? backupFailed(1, error.message) : error
+    // A node refuses if its snapshot is unreadable or may have diverged.
+    (error) => error._tag === "Unreachable" && error.reason === "Refused" ? backupFailed(1, error.message) : error
   )
   if (read.snapshot.index >= atLeast) return read
   // The node had applied entry `atLeast`, so an older snapshot means that the node has restarted since.
@@ -89,7 +88,7 @@ export const read = Effect.fnUntraced(
     if (sources.length === 0) {
       return yield* backupFailed(
         1,
-        `the rows of ${ids.join(", ")} differ from another member's. Run \`effect-raft alarms\``
+        `the rows of ${ids.join(", ")} differ from another member's. ${seeAlarms}`
       )
     }
     const attempts = sources.map((id) => readFrom(cluster, id, atLeast))

@@ -11,7 +11,7 @@ import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import type { Cluster } from "../connection/connect.ts"
 import * as PollNodes from "../connection/pollNodes.ts"
-import { judge, type MemberHash } from "../console/compare.ts"
+import { judge, type MemberHash, seeAlarms } from "../console/compare.ts"
 import * as DataMembers from "../console/dataMembers.ts"
 import { sqlPart } from "../sql/recoveryReach.ts"
 
@@ -21,8 +21,16 @@ export type Comparison =
   /** Later backups cannot be compared either, for example until an upgrade. */
   | { readonly _tag: "Unsupported"; readonly reason: string }
   | { readonly _tag: "Failed"; readonly reason: string }
-  /** The members in `confirmed` have equal rows. See `judge` for `differing`. */
-  | { readonly _tag: "Compared"; readonly confirmed: ReadonlyArray<string>; readonly differing: ReadonlyArray<string> }
+  /**
+   * The members in `confirmed` have equal rows. Those in `missing` were asked for a hash and support the request, but
+   * returned none. See `judge` for `differing`.
+   */
+  | {
+    readonly _tag: "Compared"
+    readonly confirmed: ReadonlyArray<string>
+    readonly differing: ReadonlyArray<string>
+    readonly missing: ReadonlyArray<string>
+  }
 
 export const unneeded: Comparison = { _tag: "Unneeded" }
 
@@ -52,12 +60,14 @@ const compare = Effect.fnUntraced(function*({ operator }: Cluster, ids: readonly
   const [elapsed, index] = yield* Effect.timed(Effect.timeout(hashRows(operator, ids), scanTimeout))
   const duration = 2 * Duration.toMillis(elapsed) + catchUpMillis
   const errors: Array<SqlOperator.Failure> = []
+  const unable = new Set<string>()
   const hashOf = Effect.fnUntraced(function*(id: string): Effect.fn.Return<ReadonlyArray<MemberHash>> {
     const result = yield* Effect.result(
       Effect.timeoutOrElse(hashAt(operator, id, index), { duration, orElse: () => Effect.succeed(null) })
     )
     if (Result.isSuccess(result)) return result.success === null ? [] : [{ id, hash: result.success }]
     errors.push(result.failure)
+    if (isPermanent(result.failure)) unable.add(id)
     return []
   })
   const hashes = (yield* Effect.forEach(ids, hashOf, { concurrency: "unbounded" })).flat()
@@ -66,7 +76,8 @@ const compare = Effect.fnUntraced(function*({ operator }: Cluster, ids: readonly
   }
   const { differing } = judge(index, hashes)
   const confirmed = hashes.map(({ id }) => id).filter((id) => !differing.includes(id))
-  return { _tag: "Compared", confirmed, differing } satisfies Comparison
+  const missing = ids.filter((id) => !unable.has(id) && !hashes.some((each) => each.id === id))
+  return { _tag: "Compared", confirmed, differing, missing } satisfies Comparison
 })
 
 /** Compares the reachable members. It never fails, because an unconfirmed backup is better than none. */
@@ -100,8 +111,10 @@ export const sourcesOf = (comparison: Comparison, candidates: ReadonlyArray<stri
 /** Why a backup from this node must not replace any older backup, if there is a reason. */
 export const objectionTo = (comparison: Comparison, node: string): string | undefined => {
   if (comparison._tag !== "Compared") return comparison._tag === "Failed" ? comparison.reason : undefined
-  const { confirmed, differing } = comparison
+  const { confirmed, differing, missing } = comparison
   // A majority is no proof, because a member that restored another member's snapshot repeats its errors.
-  if (differing.length > 0) return `the rows of ${differing.join(", ")} differ. Run \`effect-raft alarms\``
+  if (differing.length > 0) return `the rows of ${differing.join(", ")} differ. ${seeAlarms}`
+  // A member that is rebuilding a diverged database has no hash.
+  if (missing.length > 0) return `${missing.join(", ")} returned no hash`
   return confirmed.includes(node) ? undefined : `${node} returned no hash`
 }

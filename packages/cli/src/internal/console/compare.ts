@@ -17,7 +17,9 @@ export interface MemberHash {
   readonly error?: string
 }
 
-const advice = "Run `effect-raft alarms`. A member that has diverged from a majority rebuilds its database, and keeps "
+export const seeAlarms = "Run `effect-raft alarms`, which shows the divergence only until the member has been rebuilt"
+
+const advice = `${seeAlarms}.\nA member that has diverged from a majority rebuilds its database, and keeps `
   + "the old file.\nIf an alarm says that no majority agrees, nothing is rebuilt. Equal members may then have copied one "
   + "wrong snapshot, so check the rows with `effect-raft sql --from ID` before you replace a member.\n"
   + "First run `effect-raft doctor` on each member's data directory, and follow its steps if the database is corrupt."

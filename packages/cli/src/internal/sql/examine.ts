@@ -25,7 +25,10 @@ export const examine = (path: string, disk: number | undefined): Effect.Effect<E
       const isOfOtherLog = disk !== undefined && report.disk !== undefined && report.disk !== disk
       const problem = report.problem ??
         (isOfOtherLog ? `it belongs to another log (disk ID ${report.disk})` : undefined)
-      const detail = problem ?? `${FormatUnits.bytes(report.bytes)}, applied up to entry ${report.index}`
+      const content = report.index === 0
+        ? "but EMPTY. If the cluster has SQL data, this node has yet to rebuild its database"
+        : `applied up to entry ${report.index}`
+      const detail = problem ?? `${FormatUnits.bytes(report.bytes)}, ${content}`
       return { path, state: problem === undefined ? "intact" : "corrupt", detail, isReplica: report.disk !== undefined }
     }),
     Effect.catch(({ message }) => other("unchecked", message))

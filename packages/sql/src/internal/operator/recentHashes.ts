@@ -19,14 +19,18 @@ interface CacheEntry {
   /** The ID of the command. Members do not deduplicate it. */
   readonly key: string | undefined
   readonly reply: unknown
+  /** Set once the database has been replaced, after which a failed reply can no longer succeed. */
+  readonly isFinal?: true
 }
 
 const unavailable = (reason: string) => new Busy({ kind: "Unavailable", retryAfter: 250, reason })
 
-/** The hash in a reply, or null if the member skipped the command or had applied it before a restart. */
-const hashOf = ({ reply }: CacheEntry): Effect.Effect<string | null, Failure> =>
+/** The hash in a reply, or null if the member skipped or failed the command, or had applied it before a restart. */
+const hashOf = ({ isFinal, reply }: CacheEntry): Effect.Effect<string | null, Failure> =>
   Effect.map(
-    reply instanceof Pending ? replyOf(reply) : Effect.orElseSucceed(replyOf(reply), () => undefined),
+    reply instanceof Pending && isFinal !== true
+      ? replyOf(reply)
+      : Effect.orElseSucceed(replyOf(reply), () => undefined),
     (reply) => {
       const row = reply !== undefined && "resultSets" in reply ? reply.resultSets[0]?.rows[0] : undefined
       return row !== undefined && "hash" in row ? String(row["hash"]) : null
@@ -42,7 +46,11 @@ export class RecentHashes {
       apply: (commands) =>
         commands.some(({ payload }) => isVerify(payload))
           ? Effect.tap(machine.apply(commands), (replies) => Effect.sync(() => this.#record(commands, replies)))
-          : machine.apply(commands)
+          : machine.apply(commands),
+      restore: (snapshot) =>
+        Effect.map(machine.restore(snapshot), () => {
+          this.#entries = this.#entries.map((entry) => ({ ...entry, isFinal: true }))
+        })
     }
   }
 

@@ -80,9 +80,16 @@ const cannotRebuild = ({ cause, name }: { readonly cause: string; readonly name:
 /** Rows that violate a `CHECK` are the application's concern, and are not corruption. */
 const problemsIn = (database: DatabaseSync, check: Check): ReadonlyArray<string> => {
   database.exec("PRAGMA ignore_check_constraints = ON")
-  const messages = [...new Set(findingsOf(database, check, maxListed))]
+  const messages = new Set<string>()
+  try {
+    for (const finding of findingsOf(database, check, maxListed)) messages.add(finding)
+  } catch (error) {
+    // SQLite lists the invalid pages first, and then fails when it reads their rows.
+    if (!isCorruption(error)) throw error
+    messages.add(error.message)
+  }
   database.exec("PRAGMA ignore_check_constraints = OFF")
-  return messages.flatMap((each) => each.split("\n")).filter((line) => line !== "ok" && !line.startsWith("***"))
+  return [...messages].flatMap((each) => each.split("\n")).filter((line) => line !== "ok" && !line.startsWith("***"))
 }
 
 /**
