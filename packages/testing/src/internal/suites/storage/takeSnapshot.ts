@@ -23,9 +23,12 @@ import {
 
 const membership = Membership.make([{ id: "n1", address: "host:1" }])
 
-/** Generates bytes in which no two blocks are equal. */
+/** Generates bytes with a period of 16 MiB, so that a read at the wrong offset returns different bytes. */
 export const stateOf = (size: number, seed = 1): Uint8Array =>
-  Uint8Array.from({ length: size }, (_, offset) => (offset * 31 + (offset >> 8) * 7 + seed * 101) & 0xff)
+  Uint8Array.from(
+    { length: size },
+    (_, offset) => (offset * 31 + (offset >> 8) * 7 + (offset >> 16) + seed * 101) & 0xff
+  )
 
 export const snapshotOf = (index: number, term: number, bytes: Uint8Array): Log.Snapshot => ({
   index,
