@@ -4,7 +4,7 @@
  * Adding a command to the public type would break applications that implement the service's client, for example as a
  * test double. An internal command has no payload, and a client may lack it. The library sends internal commands
  * automatically, so they must never block a member or prevent a rollback. The admission check therefore rejects them
- * until the cluster has enabled state normalization, a feature that no older version supports.
+ * until the cluster has enabled a capability that no version without the command supports.
  *
  * @since 0.1.0
  */
@@ -13,17 +13,17 @@ import type { Busy, Fatal, NotLeader, Unknown } from "../RaftError.ts"
 
 type Command = () => Effect.Effect<void, NotLeader | Busy | Unknown | Fatal>
 
-const hidden = new WeakSet<object>()
+const hidden = new WeakMap<object, string | undefined>()
 
 /**
  * Erases the type of commands or handlers, so that spreading them into a service's definition leaves its type
- * unchanged.
+ * unchanged. The commands require `capability`, by default that of state normalization.
  *
  * @category constructors
  * @since 0.1.0
  */
-export const hide = (members: Readonly<Record<string, object>>): Record<never, never> => {
-  for (const member of Object.values(members)) hidden.add(member)
+export const hide = (members: Readonly<Record<string, object>>, capability?: string): Record<never, never> => {
+  for (const member of Object.values(members)) hidden.set(member, capability)
   return members
 }
 
@@ -34,6 +34,14 @@ export const hide = (members: Readonly<Record<string, object>>): Record<never, n
  * @since 0.1.0
  */
 export const isInternal = (command: object): boolean => hidden.has(command)
+
+/**
+ * Returns the capability that was passed to `hide` for a command.
+ *
+ * @category getters
+ * @since 0.1.0
+ */
+export const capabilityOf = (command: object): string | undefined => hidden.get(command)
 
 /** Checking for a function is enough, because every function of a client is a command or query. */
 const isCommand = (member: unknown): member is Command => typeof member === "function"

@@ -1,12 +1,14 @@
 /** Handlers for the lifecycle of a queue element. */
 import * as Turns from "effect-raft/shared/Turns"
 import * as SortedMap from "effect-raft/SortedMap"
+import * as HashMap from "effect/HashMap"
 import * as Option from "effect/Option"
 import * as Result from "effect/Result"
 import * as Deduplication from "../deduplication.ts"
 import { digestOf } from "../digest.ts"
 import { type Payload, TicketTaken } from "./queuesApi.ts"
 import {
+  byExpiredTicket,
   byTicket,
   countReady,
   type Element,
@@ -72,9 +74,27 @@ const firstOf = (state: QueuesState, queue: string): Element | undefined => {
 
 export const isReady = (state: QueuesState, queue: string): boolean => firstOf(state, queue) !== undefined
 
+export const enableRefunds = (state: QueuesState): QueuesState =>
+  state.expired === undefined ? { ...state, expired: HashMap.empty() } : state
+
+/** The maximum number of refundable attempts per element. Older attempts stay counted. */
+const maxExpired = 16
+
+/**
+ * Refunds the attempt of a ticket whose lease has expired, and requeues the element if it has failed. A worker sends
+ * `Take`, `Next` and `Leave` only before it starts the handler, so these commands prove that the attempt was unused.
+ */
+const refund = (state: QueuesState, ticket: string, now: number): QueuesState => {
+  const element = byExpiredTicket(state, ticket)
+  if (element?.expired === undefined) return state
+  const expired = element.expired.filter((each) => each !== ticket)
+  const refunded = { ...element, attempts: element.attempts - 1, expired, isRefunded: true }
+  return element.status === "failed" ? enqueue(state, refunded, now) : put(state, refunded)
+}
+
 const takeFirst = (
   state: QueuesState,
-  first: Element,
+  { isRefunded: _isRefunded, ...first }: Element,
   request: Payload<"Take">,
   now: number
 ): readonly [QueuesState, Element] => {
@@ -91,18 +111,20 @@ const takeFirst = (
 }
 
 export const take = (
-  state: QueuesState,
+  before: QueuesState,
   request: Payload<"Take">,
   now: number
 ): readonly [QueuesState, Element | null] => {
+  const state = refund(before, request.ticket, now)
   const alreadyTaken = byTicket(state, request.ticket)
   if (alreadyTaken !== undefined) return [state, alreadyTaken]
   const first = firstOf(state, request.queue)
   return first === undefined ? [state, null] : takeFirst(state, first, request, now)
 }
 
-export const next = (state: QueuesState, request: Payload<"Next">, now: number) => {
+export const next = (before: QueuesState, request: Payload<"Next">, now: number) => {
   const { lease, queue, ticket } = request
+  const state = refund(before, ticket, now)
   const alreadyTaken = byTicket(state, ticket)
   if (alreadyTaken !== undefined) {
     return alreadyTaken.queue === queue
@@ -122,7 +144,7 @@ export const next = (state: QueuesState, request: Payload<"Next">, now: number) 
 export const leave = (state: QueuesState, { queue, ticket }: Payload<"Leave">, now: number): QueuesState => {
   const left = byTicket(state, ticket)?.queue === queue
     ? settle(state, { ticket, result: "returned", delay: 0 }, now)
-    : state
+    : refund(state, ticket, now)
   return left.turns === undefined
     ? left
     : notifyWorkers({ ...left, turns: Turns.leave(left.turns, queue, ticket) }, queue, now)
@@ -135,21 +157,30 @@ export const renew = (state: QueuesState, { lease, ticket }: Payload<"Renew">, n
 
 /** Drops a finished element's payload. The element is kept only for deduplication. */
 const finished = (taken: Element, now: number): Element => {
-  const { failure: _failure, ...element } = taken
+  const { expired: _expired, failure: _failure, ...element } = taken
   return element.isSingle === true
     ? { ...element, status: "over", time: now + deduplicationWindow, text: digestOf(element.text) }
     : { ...element, status: "done", time: now, text: "" }
 }
 
-/** Records a worker's result. The result is ignored if the worker's lease has expired. */
+/** Records a result that arrives after the lease has expired. A success counts only if no redelivery is pending. */
+const settleExpired = (state: QueuesState, { result, ticket }: Payload<"Settle">, now: number): QueuesState => {
+  if (result === "returned") return refund(state, ticket, now)
+  const element = byExpiredTicket(state, ticket)
+  return result === "done" && element?.status === "failed" ? put(state, finished(element, now)) : state
+}
+
+/** Records a worker's result. */
 export const settle = (state: QueuesState, request: Payload<"Settle">, now: number): QueuesState => {
   const { delay, failure, result, ticket } = request
   const taken = byTicket(state, ticket)
-  if (taken === undefined) return state
+  if (taken === undefined) return settleExpired(state, request, now)
   if (result === "done") return put(state, finished(taken, now))
   const element = failure === undefined ? taken : { ...taken, failure }
   if (result === "returned") return enqueue(state, { ...element, attempts: element.attempts - 1 }, now)
-  return result === "retry" ? after(state, element, delay, now) : put(state, { ...element, status: result, time: now })
+  // The worker cannot see a refund that follows its grant, so it may report `failed` although an attempt is left.
+  const isRetried = result === "retry" || element.isRefunded === true && element.attempts < element.maxAttempts
+  return isRetried ? after(state, element, delay, now) : put(state, { ...element, status: "failed", time: now })
 }
 
 export const retry = (
@@ -158,7 +189,9 @@ export const retry = (
   now: number
 ): readonly [QueuesState, isFound: boolean] => {
   const element = find(state, queue, id)
-  return element?.status === "failed" ? [enqueue(state, { ...element, attempts: 0 }, now), true] : [state, false]
+  if (element?.status !== "failed") return [state, false]
+  const { expired: _expired, ...failed } = element
+  return [enqueue(state, { ...failed, attempts: 0 }, now), true]
 }
 
 export const forget = (state: QueuesState, { age, limit, status }: Payload<"Forget">, now: number) => {
@@ -185,8 +218,10 @@ const sweepSize = 1000
 /** Handles an element's timer: its delay elapsed, its worker's lease expired, or its tombstone expired. */
 const onTimer = (state: QueuesState, element: Element, now: number): QueuesState => {
   if (element.status === "over") return remove(state, element)
-  const hasFailed = element.status === "taken" && element.attempts >= element.maxAttempts
-  return hasFailed ? put(state, { ...element, status: "failed", time: now }) : enqueue(state, element, now)
+  if (element.status !== "taken") return enqueue(state, element, now)
+  const { attempts, expired = [], maxAttempts, ticket } = element
+  const next = state.expired === undefined ? element : { ...element, expired: [...expired, ticket].slice(-maxExpired) }
+  return attempts >= maxAttempts ? put(state, { ...next, status: "failed", time: now }) : enqueue(state, next, now)
 }
 
 export const onDue = (state: QueuesState, now: number): QueuesState => {

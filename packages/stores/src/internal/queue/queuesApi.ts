@@ -46,6 +46,8 @@ export const commands = {
   // Enables probes. A probe wakes waiting workers and removes those that do not retry, so that any number of dead
   // workers expire in one round.
   ...InternalCommands.hide({ EnableProbes: Replicated.command({}) }),
+  // Enables refunds of unused attempts; see `refund` in `queueHandlers.ts`.
+  ...InternalCommands.hide({ EnableRefunds: Replicated.command({}) }, "effect-raft/exact-fields"),
   /** Renews the worker's lease. */
   Renew: Replicated.command({ payload: { ticket: Text, lease: Finite }, success: Void }),
   /**

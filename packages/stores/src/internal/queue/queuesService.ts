@@ -1,5 +1,6 @@
 /** The replicated service that backs `PersistedQueueStore`. */
 import * as Replicated from "effect-raft/Replicated"
+import * as InternalCommands from "effect-raft/shared/InternalCommands"
 import * as Turns from "effect-raft/shared/Turns"
 import * as SortedMap from "effect-raft/SortedMap"
 import * as QueueHandlers from "./queueHandlers.ts"
@@ -61,6 +62,9 @@ export class Queues
       Next: (state, request, _, now) => QueueHandlers.next(state, request, now),
       Leave: (state, request, _, now) => [QueueHandlers.leave(state, request, now), undefined],
       ...Turns.probeHandlers,
+      ...InternalCommands.hide({
+        EnableRefunds: (state: QueuesState) => [QueueHandlers.enableRefunds(state), undefined]
+      }),
       Renew: (state, request, _, now) => [QueueHandlers.renew(state, request, now), undefined],
       Settle: (state, request, _, now) => [QueueHandlers.settle(state, request, now), undefined],
       Forget: (state, request, _, now) => QueueHandlers.forget(state, request, now),

@@ -39,7 +39,11 @@ const Element = Schema.Struct({
   /** The ticket of the offer that added the element, if the element has a custom ID. */
   offer: optionalKey(Text),
   /** The reason for the element's last failure. */
-  failure: optionalKey(Text)
+  failure: optionalKey(Text),
+  /** The tickets whose leases on this element expired, and whose attempts can still be refunded. */
+  expired: optionalKey(Schema.Array(Text)),
+  /** Whether an attempt was refunded since the element was last taken. */
+  isRefunded: optionalKey(Flag)
 })
 export type Element = typeof Element.Type
 
@@ -50,6 +54,8 @@ export const QueuesState = Schema.Struct({
   timed: SortedMap.schema(Tuple([Finite, Text, Text]), Null),
   ended: SortedMap.schema(Tuple([Literals(["done", "failed"]), Finite, Text, Text]), Null),
   tickets: Schema.HashMap(Text, Tuple([Text, Text])),
+  /** The index of the elements' `expired` tickets. Absent until `EnableRefunds`. */
+  expired: optionalKey(Schema.HashMap(Text, Tuple([Text, Text]))),
   /** The position for the next element that becomes ready. */
   nextPlace: Int,
   /** The wait queue of workers for each queue. Absent until a worker has waited. */
@@ -76,6 +82,17 @@ export const byTicket = (state: QueuesState, ticket: string): Element | undefine
   return key === undefined ? undefined : find(state, ...key)
 }
 
+export const byExpiredTicket = (state: QueuesState, ticket: string): Element | undefined => {
+  const key = state.expired && Option.getOrUndefined(HashMap.get(state.expired, ticket))
+  return key === undefined ? undefined : find(state, ...key)
+}
+
+const reindexExpired = (state: QueuesState, before: Element | undefined, after: Element | undefined): QueuesState => {
+  if (state.expired === undefined || before?.expired === undefined && after?.expired === undefined) return state
+  const added = after?.expired?.map((ticket) => [ticket, [after.queue, after.id]] as const) ?? []
+  return { ...state, expired: HashMap.setMany(HashMap.removeMany(state.expired, before?.expired ?? []), added) }
+}
+
 const unindex = (state: QueuesState, { id, place, queue, status, ticket, time }: Element): QueuesState => {
   if (status === "ready") return { ...state, line: SortedMap.remove(state.line, [queue, place]) }
   if (status === "done" || status === "failed") {
@@ -99,14 +116,14 @@ const index = (state: QueuesState, { id, place, queue, status, ticket, time }: E
 }
 
 export const remove = (state: QueuesState, element: Element): QueuesState => {
-  const next = unindex(state, element)
+  const next = reindexExpired(unindex(state, element), element, undefined)
   return { ...next, elements: SortedMap.remove(next.elements, [element.queue, element.id]) }
 }
 
 /** Inserts or replaces an element. */
 export const put = (state: QueuesState, element: Element): QueuesState => {
   const before = find(state, element.queue, element.id)
-  const next = index(before === undefined ? state : unindex(state, before), element)
+  const next = reindexExpired(index(before === undefined ? state : unindex(state, before), element), before, element)
   return { ...next, elements: SortedMap.set(next.elements, [element.queue, element.id], element) }
 }
 

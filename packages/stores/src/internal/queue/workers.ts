@@ -1,6 +1,8 @@
 /** Queue workers: take an element, renew its lease during processing, and report the result. */
 import * as Replicated from "effect-raft/Replicated"
+import * as InternalCommands from "effect-raft/shared/InternalCommands"
 import * as Json from "effect-raft/shared/Json"
+import * as Monotonic from "effect-raft/shared/Monotonic"
 import * as Turns from "effect-raft/shared/Turns"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
@@ -45,16 +47,25 @@ const shutdownTimeout = 1000
  */
 const maxExtension = 30_000
 
+/** The delay before a rejected `EnableRefunds` is sent again, in milliseconds. */
+const enableInterval = 5000
+
 /** The workers of this process. */
 export class Workers {
   private readonly queues: Queues["Service"]
   private readonly lease: number
+  /** The lease that suited the latest round trip. The next worker starts with it. */
+  private latestLease: number
   /** Allows one worker per queue to request an element at a time. */
   private readonly semaphores = new Map<string, Semaphore.Semaphore>()
+  /** Whether the cluster has acknowledged `EnableRefunds`. */
+  private hasRefunds = false
+  private nextEnableAt = Number.NEGATIVE_INFINITY
 
   constructor(queues: Queues["Service"], lease: number) {
     this.queues = queues
     this.lease = lease
+    this.latestLease = lease
   }
 
   /** Waits for an element, which this worker holds until the scope closes. */
@@ -97,7 +108,7 @@ export class Workers {
     function*({ maxAttempts, name }: Options, ticket: Turns.LeaseTicket<Replicated.RequestError>) {
       const { queues } = this
       const limit = maxAttempts < Number.MAX_SAFE_INTEGER ? Math.ceil(maxAttempts) : Number.MAX_SAFE_INTEGER
-      let [lease, isQueued, isRepeat] = [this.lease, false, false]
+      let [lease, isQueued, isRepeat] = [this.latestLease, false, false]
       const attempt = ticket.use((ticket) => {
         const request = { queue: name, ticket, lease, maxAttempts: limit }
         const taken = Effect.map(queues.Next(request), (element) => ({ element, isWaiting: true }))
@@ -109,10 +120,15 @@ export class Workers {
       })
       const send = LeaseRequests.make(queues.IsReady({ queue: name }))
       while (true) {
+        const isRefundable = yield* call(this.enableRefunds, Number.POSITIVE_INFINITY)
         const { age, value: { element, isWaiting } } = yield* call(send(attempt), Number.POSITIVE_INFINITY)
+        this.latestLease = this.nextLease(lease, age)
         // A grant must leave time for the first renewal, which starts after a third of the lease duration.
         if (element !== null && age < lease / 2) return { ...element, lease }
-        lease = this.nextLease(lease, age)
+        lease = this.latestLease
+        // Without a refund, discarding the last attempt would fail the element. No other worker can receive it.
+        if (element !== null && !isRefundable && element.attempts >= limit) return { ...element, lease }
+        // The next request renews the lease, or refunds the attempt if the lease has expired.
         if (element !== null) continue
         isQueued = isWaiting
         isRepeat = false
@@ -128,6 +144,16 @@ export class Workers {
       }
     }
   )
+
+  /** Returns whether refunds are enabled. They cannot be while a member runs an older version. */
+  private readonly enableRefunds = Effect.gen({ self: this }, function*() {
+    if (this.hasRefunds || (yield* Monotonic.now) < this.nextEnableAt) return this.hasRefunds
+    yield* orFallback(
+      Effect.map(InternalCommands.send(this.queues, "EnableRefunds"), () => this.hasRefunds = true),
+      Effect.map(Monotonic.now, (now) => this.nextEnableAt = now + enableInterval)
+    )
+    return this.hasRefunds
+  })
 
   private leave(queue: string, ticket: string) {
     const request = withRetries(this.queues.Leave({ queue, ticket }), shutdownTimeout)

@@ -14,7 +14,7 @@
  */
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
-import { isInternal } from "../../../shared/InternalCommands.ts"
+import { capabilityOf, isInternal } from "../../../shared/InternalCommands.ts"
 import * as Text from "../../../shared/Text.ts"
 import type { CommandCheck, Obstacle, OtherMember } from "../../../StateMachine.ts"
 import { messageOf } from "../../primitives/defects.ts"
@@ -27,7 +27,7 @@ import {
 } from "../../primitives/peerAttributes.ts"
 import { type Codecs, parse, Unsupported } from "../codec/codecs.ts"
 import { nestedFieldsTest, prunerOf } from "../codec/payloadEncoder.ts"
-import { capability } from "../determinism/stateRule.ts"
+import { capability, fieldCapability } from "../determinism/stateRule.ts"
 import { boundedFields } from "./boundedFields.ts"
 import * as CommandDigests from "./commandDigests.ts"
 import { fieldsOf, nameOf as nameOfField, type Path, uses } from "./payloadFields.ts"
@@ -43,8 +43,8 @@ export interface Fields {
 }
 
 interface Command extends Fields {
-  /** See `InternalCommands.ts`. */
-  readonly isInternal?: boolean
+  /** The capability that an internal command requires; see `InternalCommands.ts`. */
+  readonly requires?: string | undefined
   /** See `payloadEncoder.ts`. */
   readonly prune?: ReturnType<typeof prunerOf>
   readonly hasNestedFields?: ReturnType<typeof nestedFieldsTest>
@@ -101,7 +101,7 @@ export const commandsOf = (
         inJson,
         isPartial,
         inCode: fieldsOf(command.payload.ast).map(nameOfField),
-        isInternal: isInternal(command),
+        requires: isInternal(command) ? capabilityOf(command) ?? capability : undefined,
         prune: prunerOf(command.payload),
         hasNestedFields: nestedFieldsTest(command.payload),
         fields: boundedFields((limit) => RequiredFields.fieldsOf(ast, [], limit)).fields
@@ -267,9 +267,10 @@ const supportsMore = ({ advertised }: Member, { commands }: Options): boolean =>
 export const make = (
   options: Options,
   others: ReadonlyArray<OtherMember>,
-  agreed: ReadonlyArray<string> = [capability]
+  agreed: ReadonlyArray<string> = [capability, fieldCapability]
 ): CommandCheck => {
   const isLegacy = !agreed.includes(capability)
+  const isPostponed = ({ requires }: Command) => requires !== undefined && !agreed.includes(requires)
   const all = others.flatMap(memberOf)
   const withDigests = others.flatMap(({ attributes: { [digestsAttribute]: text }, id }) =>
     text === undefined ? [] : [{ id, digests: CommandDigests.decode(text) }]
@@ -287,11 +288,12 @@ export const make = (
   const obstacle = (command: Uint8Array | string, isKnown = false): Obstacle | undefined => {
     try {
       const [tag, json] = parse(typeof command === "string" ? command : Text.decode(command))
-      const legacy = isLegacy ? options.commands.get(tag) : undefined
-      if (legacy?.isInternal === true) {
+      const own = options.commands.get(tag)
+      const legacy = isLegacy ? own : undefined
+      if (own !== undefined && isPostponed(own)) {
         // The cluster may have enabled the capability in an entry that this node has not replayed since its restart.
         return {
-          reason: `${options.nameOf(tag)} is postponed until this node applies the entry enabling ${capability}`
+          reason: `${options.nameOf(tag)} is postponed until this node applies the entry enabling ${own.requires}`
         }
       }
       // Older members forward undeclared fields of an empty payload, and the legacy rule applies such commands.
@@ -302,7 +304,7 @@ export const make = (
       return { reason: messageOf(error), isFinal: !(error instanceof Unsupported) }
     }
   }
-  const postpones = isLegacy && [...options.commands.values()].some((command) => command.isInternal)
+  const postpones = [...options.commands.values()].some(isPostponed)
   return {
     isUniform: !postpones && gaps.length === 0 && !hasNewerMember,
     obstacle
