@@ -115,3 +115,52 @@ it.effect.each([3000, 30_000])(
     })),
   60_000
 )
+
+it.effect.each([0, 2000])(
+  "a lagging voter that restarts %i ms after a tie was cleared does not raise it again",
+  (delay) =>
+    seeded(Effect.gen(function*() {
+      const { alarms, all, behind, leader, other, restart, start, stop } = yield* withLaggingVoter("leader", {
+        network: { delay: [40, 40] },
+        config: { snapshotChunkBytes: 1024, maxChunksInFlight: 1 }
+      })
+      const words = ["d", "e", "f"].map((word) => word.repeat(30_000))
+      yield* Effect.andThen(start(behind.id), TestClock.adjust(12_000))
+      yield* Effect.andThen(run(other.raft.snapshot), stop(other.id))
+      yield* Effect.andThen(run(Effect.forEach(words, leader.words.propose)), TestClock.adjust(2500))
+      for (const { raft } of all()) yield* run(raft.snapshot)
+      yield* Effect.andThen(start(other.id), TestClock.adjust(5000))
+      assert.include((yield* alarms).join(), "no majority agrees")
+
+      for (const { raft } of all()) yield* clearAlarms(raft)
+      yield* Effect.all([TestClock.adjust(delay), restart(other.id), TestClock.adjust(25_000)])
+      assert.isEmpty(yield* alarms)
+      assert.deepStrictEqual(other.disk.content.items, leader.disk.content.items)
+    })),
+  60_000
+)
+
+it.effect.each(["the alarm is cleared", "the quorum needs that voter"] as const)(
+  "a leader that copied a wrong state and missed the tie does not overwrite the correct voter until %s",
+  (event) =>
+    seeded(Effect.gen(function*() {
+      const { all, behind, get, leader, other, start, stop } = yield* withLaggingVoter("leader")
+      for (const { disk } of [leader, behind, other]) disk.verifyDelay = 500
+      yield* Effect.andThen(start(behind.id), eventually(Effect.sync(() => behind.disk.restores === 1)))
+      yield* Effect.all([stop(behind.id), TestClock.adjust(3000), run(leader.words.propose("d"))])
+      yield* Effect.all([stop(other.id), start(behind.id), TestClock.adjust(3000)])
+      for (const word of "efghijklmn") yield* Effect.andThen(run(leader.words.propose(word)), TestClock.adjust(1000))
+      yield* Effect.andThen(run(leader.raft.transfer(behind.id)), TestClock.adjust(2500))
+      for (const { raft } of all()) yield* run(raft.snapshot)
+      assert.isNotEmpty((yield* leader.raft.status).alarms)
+      assert.isEmpty((yield* get(behind.id).raft.status).alarms ?? [])
+      yield* Effect.andThen(start(other.id), TestClock.adjust(15_000))
+      assert.strictEqual(other.disk.content.items[0], "a")
+
+      if (event === "the alarm is cleared") yield* Effect.forEach(all(), ({ raft }) => clearAlarms(raft))
+      else yield* stop(leader.id)
+      yield* Effect.andThen(TestClock.adjust(5000), run(get(behind.id).words.propose("o")))
+      assert.strictEqual(other.disk.restores, 1)
+    })),
+  60_000
+)

@@ -25,6 +25,7 @@ import type { EngineClock } from "../engineClock.ts"
 import type { ComparedMachines } from "../partSet.ts"
 import type { Alarms } from "./alarms.ts"
 import { CopyMarks, type Options as MarkOptions } from "./copyMarks.ts"
+import { Disputes } from "./disputes.ts"
 import { advice, repairAdvice, tieAdvice } from "./divergenceAdvice.ts"
 import { type Message, messages } from "./hashMessages.ts"
 import { hashState, maxStepMillis, sleepFactor } from "./hashState.ts"
@@ -36,7 +37,7 @@ export interface Options extends MarkOptions {
   readonly id: NodeId
   readonly clock: EngineClock
   readonly alarms: Pick<Alarms, "all" | "has" | "raise" | "resolve">
-  /** Persists `isUnconfirmed` and `copiedAt`. */
+  /** Persists `Disputes` and `CopyMarks`. */
   readonly record?: Pick<OperatorStore, "read" | "write">
   readonly membership: () => Membership
   readonly notes: Notes
@@ -162,15 +163,12 @@ export class DivergenceCheck {
   private ownDivergence: Divergence | undefined
   /** The last index at which this node was not part of a majority; 0 if it always was. */
   private ownDivergedAt: Index = 0
-  /** Whether this node's state has differed from another member's, and has not matched a majority since. */
-  private isUnconfirmed: boolean
+  private readonly disputes: Disputes
   private readonly marks: CopyMarks
   /** The last index at which this node has started to hash its state. */
   private lastHashed: Index = 0
   /** The highest index at which another member has requested or reported a hash. */
   private lastHeard: Index = 0
-  /** The index of the latest tie whose alarm an operator has cleared. */
-  private clearedTieAt: Index = 0
   /** The last snapshot whose state has not been compared yet, and the deadline for that comparison. */
   private uncompared: { readonly index: Index; readonly until: number } | undefined
   /** The last snapshot index at which this node dropped its hash, and whether it must still recapture the state. */
@@ -183,7 +181,7 @@ export class DivergenceCheck {
       this.machines?.ids ?? [sole],
       () => [this.captureAt, this.captured?.after ?? 0, this.lastHashed]
     )
-    this.isUnconfirmed = options.record?.read("isUnconfirmed") === true
+    this.disputes = new Disputes(options)
     this.marks = new CopyMarks(this.machines?.ids ?? [], options)
     options.notes.listen(this.receive)
   }
@@ -193,26 +191,24 @@ export class DivergenceCheck {
     return this.captureAt > this.lastApplied ? this.captureAt : never
   }
 
-  /** Whether a `state` alarm names this node, and no majority has matched the node's state since. Survives restarts. */
+  /** See `disputes.ts`. */
   get isDisputed(): boolean {
-    const { alarms, id } = this.options
-    const isAlone = this.members.every((member) => member === id)
-    return this.isUnconfirmed && !isAlone &&
-      alarms.all.some(({ about, kind }) => kind === "state" && about.split(", ").includes(id))
+    return this.disputes.isDisputed
   }
 
   /** Like `isDisputed`, but ignores `member`, because that member has discarded its state. */
   isDisputedWithout(member: NodeId): boolean {
     if (!this.isDisputed) return false
-    const parties = this.parties.filter((each) => each !== member)
+    const parties = this.disputes.parties.filter((each) => each !== member)
     return parties.length > 1 && !this.hashes.areEqual(this.inUse, this.ownDivergedAt, parties)
   }
 
-  /** This node, and the members that an alarm names together with it. */
-  private get parties(): ReadonlyArray<NodeId> {
-    const { alarms, id } = this.options
-    const disputes = alarms.all.flatMap(({ about, kind }) => kind === "state" ? [about.split(", ")] : [])
-    return this.members.filter((each) => each === id || disputes.some((ids) => ids.includes(id) && ids.includes(each)))
+  /**
+   * Whether this node's state is an unconfirmed copy, and one of `peers` reports a dispute with `member`. This node may
+   * have copied the disputed state and missed the comparison, in which case it has no alarm of its own.
+   */
+  inheritsDispute(member: NodeId, peers: ReadonlyArray<NodeId>): boolean {
+    return this.marks.copies.length > 0 && this.disputes.isReported(member, peers)
   }
 
   /** Whether this node's state is a copy that no comparison can confirm before a `Repair.verify`. */
@@ -360,7 +356,6 @@ export class DivergenceCheck {
     if (ownDivergence === undefined || alarms.has("state", ownDivergence.members.join(", "))) return Effect.void
     if (ownDivergence.majority !== undefined) return this.report(ownDivergence)
     this.ownDivergence = undefined
-    this.clearedTieAt = this.ownDivergedAt
     return Effect.sync(() => this.send({ after: this.lastApplied }))
   }
 
@@ -368,9 +363,9 @@ export class DivergenceCheck {
    * Whether an operator has cleared this tie, and a later entry exists. Only a newer comparison may then raise the
    * alarm again. A lagging voter repeats its old comparison, and the alarm would withhold the snapshot that it needs.
    */
-  private isObsoleteTie({ after, majority }: Divergence): boolean {
+  private isObsoleteTie(divergence: Divergence): boolean {
     const latest = Math.max(this.lastApplied, this.lastHeard, this.lastRequest.after)
-    return majority === undefined && after <= this.clearedTieAt && after < latest
+    return this.disputes.isClearedTie(divergence) && divergence.after < latest
   }
 
   /** Resumes the waiters whose state is agreed. Returns the milliseconds until the next urgent request. */
@@ -448,8 +443,8 @@ export class DivergenceCheck {
 
   /** A member that repeats a disputed comparison must learn that later entries exist; see `isObsoleteTie`. */
   private handlePeerRequest(after: Index, from: NodeId): void {
-    const { lastApplied, options: { notes }, ownDivergedAt } = this
-    if (after <= ownDivergedAt && after < lastApplied) notes.send(from, messages.write({ after: lastApplied }))
+    const { lastApplied, ownDivergedAt } = this
+    if (after <= ownDivergedAt && after < lastApplied) this.send({ after: lastApplied }, [from])
     this.handleRequest(after)
   }
 
@@ -489,9 +484,10 @@ export class DivergenceCheck {
       (took - before) / budgetFraction
   }
 
-  private send(message: Message): void {
-    const { id, notes } = this.options
-    for (const member of this.members) if (member !== id) notes.send(member, messages.write(message))
+  private send(message: Message, to = this.members): void {
+    const { disputes, options: { id, notes } } = this
+    const full = disputes.isDisputed ? { ...message, dispute: disputes.parties } : message
+    for (const member of to) if (member !== id) notes.send(member, messages.write(full))
   }
 
   private get inUse(): ReadonlyArray<string> {
@@ -506,9 +502,10 @@ export class DivergenceCheck {
     const read = isClient ? Option.none() : messages.read(bytes)
     // Ignore non-members, which could use an unbounded number of IDs.
     if (Option.isNone(read) || !this.members.includes(from)) return
-    const { after, copies = [], isCopy = false, isUrgent = false, parts, state, took = 0 } = read.value
+    const { after, copies = [], dispute, isCopy = false, isUrgent = false, parts, state, took = 0 } = read.value
     const original = state === undefined ? [] : [[this.machines?.original() ?? sole, state] as const]
     this.lastHeard = Math.max(this.lastHeard, after)
+    this.disputes.onPeerMessage(from, dispute)
     if (isUrgent) this.isUrgent = this.options.leaderLastIndex() !== undefined
     else if (state === undefined && parts === undefined) this.handlePeerRequest(after, from)
     else if (this.options.machines && parts) this.recordHash(from, { after, hashes: parts, took }, copies)
@@ -527,12 +524,12 @@ export class DivergenceCheck {
    * later comparisons may lack a majority.
    */
   private settleDispute(): void {
-    const { id, membership } = this.options
+    const { disputes, options: { id, membership } } = this
     const since = Math.max(1, this.ownDivergedAt)
-    if (!this.isUnconfirmed || this.lastAgreement([id]) < since) return
+    if (!disputes.isUnconfirmed || this.lastAgreement([id]) < since) return
     // A majority that depends on copies ends the dispute only if the majority includes all of `parties`.
-    if (this.hashes.isDecided(this.inUse, since, membership(), id) || this.lastAgreement(this.parties) >= since) {
-      this.setUnconfirmed(false)
+    if (this.hashes.isDecided(this.inUse, since, membership(), id) || this.lastAgreement(disputes.parties) >= since) {
+      disputes.settle()
     }
   }
 
@@ -555,11 +552,6 @@ export class DivergenceCheck {
     return this.hashes.lastAgreement(this.inUse, ids, this.options.membership())
   }
 
-  private setUnconfirmed(isUnconfirmed: boolean): void {
-    if (isUnconfirmed !== this.isUnconfirmed) this.options.record?.write({ isUnconfirmed })
-    this.isUnconfirmed = isUnconfirmed
-  }
-
   private report(divergence: Divergence): Effect.Effect<void> {
     const { after, machine, majority, members, message } = divergence
     const { alarms, id, onDiverged } = this.options
@@ -571,7 +563,7 @@ export class DivergenceCheck {
     this.divergedAt = Math.max(this.divergedAt, after)
     if (members.includes(id)) {
       this.ownDivergedAt = Math.max(this.ownDivergedAt, after)
-      this.setUnconfirmed(true)
+      this.disputes.open(divergence)
       if (this.ownDivergence?.majority === undefined) this.ownDivergence = divergence
     }
     const about = members.join(", ")

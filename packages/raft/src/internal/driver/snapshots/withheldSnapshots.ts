@@ -29,7 +29,7 @@ const peersOf = (state: State, to: NodeId): ReadonlyArray<NodeId> => {
  * overlap. Releasing that chunk to a voter triggers `Repair.verify`; see `verifyOnSend.ts`.
  */
 export const isWithheld = (
-  applier: Pick<Applier, "awaitsComparison" | "onSnapshotReleased" | "snapshotTrust">,
+  applier: Pick<Applier, "awaitsComparison" | "inheritsDispute" | "onSnapshotReleased" | "snapshotTrust">,
   state: State,
   to: NodeId,
   { length, offset, snapshot }: InstallSnapshot
@@ -38,6 +38,7 @@ export const isWithheld = (
   if (isWitness(membership, to)) return false
   if (trust !== "Trusted") return trust === "Diverged" || isVoter(membership, to)
   const [peers, isLast] = [peersOf(state, to), offset + length >= snapshot.size]
+  if (isVoter(membership, to) && applier.inheritsDispute(to, peers)) return true
   if (applier.awaitsComparison(snapshot.index, peers)) return isLast
   if (isLast && peers.length > 0 && isVoter(membership, to)) applier.onSnapshotReleased(snapshot)
   return false
