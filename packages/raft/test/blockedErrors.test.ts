@@ -28,5 +28,8 @@ it.effect("a snapshot request on a blocked node fails with the reason why the no
       yield* Effect.sleep("1 second")
       const { message } = yield* cluster.node("n3").run(Raft.Raft.use((raft) => Effect.flip(raft.snapshot)))
       assert.match(message, /has stopped applying entries.*the payload of Add/)
+      const explain = (id: string) => cluster.node(id).run(Raft.Raft.use((raft) => raft.explain()))
+      assert.isNull((yield* explain("n1")).blocked)
+      assert.match((yield* explain("n3")).blocked ?? "", /the payload of Add/)
     })).pipe(Effect.provide(Logger.layer([])))
 })

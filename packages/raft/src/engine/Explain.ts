@@ -54,6 +54,11 @@ export interface Explanation {
   readonly log: LogView
   /** Human-readable reasons, most important first. */
   readonly reasons: ReadonlyArray<string>
+  /**
+   * Why the node has stopped applying entries, or null if it has not. `reasons` includes this reason. Absent if the
+   * explanation comes from an older version or from the engine alone.
+   */
+  readonly blocked?: string | null
   /** The other members. Empty unless this node is the leader. */
   readonly members: ReadonlyArray<MemberView>
 }

@@ -1,4 +1,5 @@
 /** Finds the members that have stopped applying entries. They still vote, so a cluster of them has a leader. */
+import type { Explain } from "effect-raft/engine"
 import * as Effect from "effect/Effect"
 import type { Cluster } from "../connection/connect.ts"
 import type { PollNodes } from "../connection/pollNodes.ts"
@@ -6,18 +7,21 @@ import type { PollNodes } from "../connection/pollNodes.ts"
 /** The reason that each blocked member reports, by ID. */
 export type Blocked = ReadonlyMap<string, string>
 
-/** The text is matched because nodes report this condition only as a reason in `explain`. */
-const blockedReason = /^the state machine cannot .*?, and has stopped applying entries: /
+/** The wordings of older versions, which have no `blocked` field. */
+const legacyReason = /^the state machine cannot .*?, and (has stopped applying entries|applies nothing from there on): /
+
+/** Why a node has stopped applying entries; null if it has not. */
+export const reasonOf = ({ blocked, reasons }: Pick<Explain.Explanation, "blocked" | "reasons">): string | null =>
+  blocked === undefined ? reasons.find((reason) => legacyReason.test(reason)) ?? null : blocked
 
 /** Queries the nodes that have an alarm or unapplied entries. */
 export const find = ({ operator }: Cluster, { responses }: PollNodes): Effect.Effect<Blocked> =>
   Effect.forEach(
     [...responses.values()].filter(({ alarms = [], applied, commit }) => alarms.length > 0 || applied < commit),
     ({ id }) =>
-      Effect.match(operator.node(id).explain(), {
+      Effect.match(Effect.map(operator.node(id).explain(), reasonOf), {
         onFailure: () => [],
-        onSuccess: ({ reasons }) =>
-          reasons.filter((each) => blockedReason.test(each)).map((each) => [id, each] as const)
+        onSuccess: (reason) => reason === null ? [] : [[id, reason] as const]
       }),
     { concurrency: "unbounded" }
   ).pipe(Effect.map((all) => new Map(all.flat())))

@@ -19,7 +19,7 @@ export const fail = Effect.fnUntraced(function*(raft: Raft["Service"], summary: 
     return peer === undefined ? `${member.id} is not connected` : diagnose?.(peer) ?? []
   })
   // A blocked node never applies the entry that enables the service, even if all members run the service.
-  const blocked = (yield* raft.explain()).reasons.find((reason) => reason.startsWith("the state machine cannot "))
+  const { blocked } = yield* raft.explain()
   const reason = blocked ?? (causes.length === 0 ? summary : `${summary}: ${causes.join("; ")}`)
   return yield* Effect.fail(new Busy({ kind: "ServicePending", retryAfter, reason }))
 })

@@ -151,7 +151,7 @@ const explanationOf =
         kind === "disk" && explained.has(about) ? [] : [message]
       )
       const reasons = [...explanation.reasons, ...raised, ...handshake.warnings, ...applier.warnings]
-      return { ...explanation, reasons: [...new Set(reasons)] }
+      return { ...explanation, reasons: [...new Set(reasons)], blocked: applier.blockedReason ?? null }
     })
 
 /** Reads a chunk of the snapshot for a backup, unless the snapshot may contain a diverged state. */

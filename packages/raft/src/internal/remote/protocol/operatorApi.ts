@@ -94,6 +94,7 @@ const Explanation: Schema.Codec<Explained, unknown> = Schema.Struct({
     last: Schema.Natural
   }),
   reasons: Schema.Array(Schema.String),
+  blocked: Schema.optionalKey(Schema.NullOr(Schema.String)),
   members: Schema.Array(MemberView)
 })
 
