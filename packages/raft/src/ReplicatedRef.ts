@@ -98,8 +98,7 @@ export const set: {
 
 /**
  * Atomically computes a result and a new value with an effectful function, and returns the result. If the effect fails,
- * the value is unchanged. If the function returns its argument unmodified, nothing is written, unless the value
- * contains an instance of a custom class other than a `Schema.Class`.
+ * the value is unchanged. If the function returns its argument unmodified, nothing is written.
  *
  * @category mutations
  * @since 0.1.0
@@ -203,7 +202,8 @@ export const updateAndGetEffect: {
 )
 
 /**
- * Updates the value like `update`, and returns the previous value.
+ * Updates the value like `update`, and returns the previous value. As with Effect's `Ref`, the result is the argument
+ * of `f`, so `f` must not mutate it.
  *
  * @category mutations
  * @since 0.1.0
@@ -221,7 +221,8 @@ export const getAndUpdate: {
 )
 
 /**
- * Updates the value like `updateEffect`, and returns the previous value.
+ * Updates the value like `updateEffect`, and returns the previous value. As with Effect's `Ref`, the result is the
+ * argument of `f`, so `f` must not mutate it.
  *
  * @category mutations
  * @since 0.1.0

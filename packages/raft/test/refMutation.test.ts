@@ -92,3 +92,13 @@ check(
   () => new Counter(),
   (counter) => counter.add(1)
 )
+
+it.effect("a mutation that the schema rejects fails, even if a snapshot would omit it", () => {
+  const schema = Schema.Record(Schema.TemplateLiteral(["user-", Schema.Int]), Schema.Int)
+  class Value extends ReplicatedRef.Service<Value>()("app/Value", { schema, initial: {} }) {}
+  const update = Value.use((ref) => ReplicatedRef.update(ref, (value) => Object.assign(value, { "user-1.5": 1 })))
+  return TestCluster.scenario(
+    Value.layer,
+    (cluster) => Effect.map(cluster.leader.run(Effect.exit(update)), (exit) => assert.include(String(exit), "user-1.5"))
+  )
+})

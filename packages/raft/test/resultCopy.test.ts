@@ -74,3 +74,26 @@ it.effect.each(types)("an update through a derived property changes the state on
       assert.deepStrictEqual([Object(before).items, Object(after).items], [[{ count: 0 }], [{ count: 1 }]])
     })))
 })
+
+it("copies an instance of a schema class that was declared without `extends`", () => {
+  const Order = Schema.Class<{ readonly items: unknown }>("Order")({ items })
+  const original = new Order({ items: [{ count: 0 }] })
+  assert.deepStrictEqual(copyOf(original), original)
+  assert.notStrictEqual(Object(copyOf(original)).items, original.items)
+})
+
+it("never runs a constructor, which could change objects of the node's state", () => {
+  const owners = new WeakMap<object, object>()
+  class Order extends Schema.Class<Order>("Order")({ line: Schema.ObjectKeyword }) {
+    constructor(fields: { readonly line: object }) {
+      super(fields)
+      owners.set(this.line, this)
+    }
+  }
+  class Rush extends Order.extend<Rush>("Rush")({}) {}
+  for (const Type of [Order, Rush]) {
+    const original = new Type({ line: new Arrow({ items: [] }) })
+    assert.strictEqual(copyOf(original), original)
+    assert.strictEqual(owners.get(original.line), original)
+  }
+})

@@ -1,6 +1,7 @@
 /**
  * The value that a ref's update function receives, and may mutate. The value is copied through its snapshot codec, so
- * the copy shares no object with the node's state. A mutation counts only if it changes the encoded value.
+ * the copy shares no object with the node's state. A mutation counts if it changes the encoded value or makes the value
+ * invalid.
  */
 import * as Json from "../../shared/Json.ts"
 import { isObject } from "../service/codec/schema/shape.ts"
@@ -21,6 +22,15 @@ const codecOf = (ref: object): Codec | undefined => {
   const ast = Registry.clients.find(ref)?.queries["Get"]?.success.ast
   if (ast !== undefined && !codecs.has(ast)) codecs.set(ast, PartCodec.make(ast, "checked"))
   return ast && codecs.get(ast)
+}
+
+/** Returns the command that would write `value`, or undefined if the schema rejects the value. */
+const writeOf = (ref: object, value: unknown): string | undefined => {
+  try {
+    return Registry.clients.find(ref)?.codecs.encodeCommand("Write", { name: "", after: "", value })
+  } catch {
+    return undefined
+  }
 }
 
 const tracked = <A>(value: A, serialize: (value: A) => string, before = serialize(value)): WorkingCopy<A> => ({
@@ -45,7 +55,10 @@ export const workingCopyOf = <A>(ref: object, value: A): WorkingCopy<A> => {
       const text = serialize(value)
       // The cast is safe because the codec is derived from the schema of `A`.
       const copy = codec.decode(Json.parse(text)) as A
-      return tracked(serialize(copy) === text ? copy : value, serialize, text)
+      if (serialize(copy) !== text) return tracked(value, serialize, text)
+      const { isMutated } = tracked(copy, serialize, text)
+      // A snapshot omits some invalid content, such as a record key that does not match its schema.
+      return { value: copy, isMutated: () => isMutated() || writeOf(ref, copy) !== writeOf(ref, value) }
     }
   } catch {
     // An update must be able to replace a value that cannot be encoded.

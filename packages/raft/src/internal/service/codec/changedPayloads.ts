@@ -3,6 +3,7 @@
  * command is still sent: the change may be intended, and every node decodes the same value.
  */
 import * as DateTime from "effect/DateTime"
+import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type * as Schema from "effect/Schema"
 import * as Json from "../../../shared/Json.ts"
@@ -17,6 +18,7 @@ const sampling = 100
 
 const comparableOf = (value: unknown): unknown => {
   if (value instanceof Map || value instanceof Set) return [...value]
+  if (Duration.isDuration(value)) return Duration.toMillis(value)
   return value instanceof Date ? value.getTime() : DateTime.isDateTime(value) ? value.epochMilliseconds : value
 }
 
@@ -26,6 +28,7 @@ const findChange = (before: unknown, after: unknown, path: string): string | und
   if (sent === undefined || sent === received || Object.is(sent, received)) return undefined
   if (!isObject(sent) || !isObject(received)) return path
   if (!isPlainValue(sent) || ArrayBuffer.isView(sent)) return undefined
+  if (Array.isArray(sent) && sent.length !== Reflect.get(received, "length")) return path
   for (const [name, part] of Object.entries(sent)) {
     const found = findChange(part, Reflect.get(received, name), `${path}.${name}`)
     if (found !== undefined) return found

@@ -6,31 +6,28 @@ import * as Option from "effect/Option"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 
-/** Matches a use of a private field, also as compiled by TypeScript, Babel, SWC or esbuild. */
-const privateAccess = /\.#[\p{L}_$]|_classPrivateField|_class_private_field|__privateGet/u
+/** Matches a constructor or a private member, also as compiled by TypeScript, Babel, SWC or esbuild. */
+const hiddenState = /(?<![.\w])constructor\s*\(|\.#[\p{L}_$]|_classPrivate|_class_private|__private(Get|Method)/u
 
-const results = new WeakMap<object, boolean>()
+const plainClasses = new WeakMap<object, boolean>()
 
-/** Conservative: whether the class of an object, or one of its base classes, uses private fields. */
-const hasPrivateFields = (value: object): boolean => {
-  const prototype = Reflect.getPrototypeOf(value)
-  if (prototype === null) return false
-  const known = results.get(prototype)
-  if (known !== undefined) return known
-  const type: unknown = prototype.constructor
-  const result = (typeof type === "function" && privateAccess.test(Function.prototype.toString.call(type)))
-    || hasPrivateFields(prototype)
-  results.set(prototype, result)
-  return result
+/** Whether the application's classes in a schema class's inheritance chain have no constructor or private member. */
+const isPlainClass = (type: unknown): boolean => {
+  if (typeof type !== "function" || !Schema.isSchema(type)) return true
+  // The classes that Effect generates define `ast`.
+  const isPlain = plainClasses.get(type) ?? (
+    (Object.hasOwn(type, "ast") || !hiddenState.test(Function.prototype.toString.call(type)))
+    && isPlainClass(Object.getPrototypeOf(type))
+  )
+  plainClasses.set(type, isPlain)
+  return isPlain
 }
 
 /** Whether an object is an instance of a `Schema.Class`, and has nothing but declared fields. */
 const hasOnlyDeclaredFields = (value: object): boolean => {
-  const type: unknown = value.constructor
+  const type: unknown = Reflect.getPrototypeOf(value)?.constructor
   if (value instanceof Error || !Schema.isSchema(type) || !("fields" in type)) return false
-  // A subclass that was declared without `.extend` has no schema of its own.
-  return Object.hasOwn(Object.getPrototypeOf(type), "ast") && !hasPrivateFields(value)
-    && Reflect.ownKeys(value).every((name) => Object.hasOwn(Object(type.fields), name))
+  return isPlainClass(type) && Reflect.ownKeys(value).every((name) => Object.hasOwn(Object(type.fields), name))
 }
 
 export const isUrl = (value: object): boolean =>

@@ -6,8 +6,6 @@
  */
 import * as Option from "effect/Option"
 import * as Result from "effect/Result"
-import * as Schema from "effect/Schema"
-import { classCodecOf } from "../codec/classCodec.ts"
 import { isPlainValue, isUrl } from "../codec/plainData.ts"
 import { isObject } from "../codec/schema/shape.ts"
 import { setField } from "../codec/strictJson.ts"
@@ -54,31 +52,9 @@ const copyFields = (value: object, depth: number, pass: Pass): object => {
   return fields
 }
 
-const classCodecs = new WeakMap<object, ReturnType<typeof classCodecOf>>()
-
-/** Rebuilds an instance with the decoder of its class. Returns the original if the result has other properties. */
-const copyInstance = (value: object, copy: (part: unknown) => unknown): unknown => {
-  const type = value.constructor
-  if (!classCodecs.has(type) && Schema.isSchema(type)) classCodecs.set(type, classCodecOf(type.ast))
-  const fields = Reflect.ownKeys(value).map((name) => [name, copy(Reflect.get(value, name))] as const)
-  try {
-    const instance: object = Object(classCodecs.get(type)?.decode(Object.fromEntries(fields)))
-    // A custom constructor may have replaced a field.
-    const isExact = instance.constructor === type && Reflect.ownKeys(instance).length === fields.length
-      && fields.every(([name, field]) =>
-        Object.is(Reflect.get(instance, name), field) || Reflect.set(instance, name, field)
-      )
-    return isExact ? instance : value
-  } catch {
-    // A custom constructor rejects the fields.
-    return value
-  }
-}
-
 const copyObject = (value: object, depth: number, pass: Pass): unknown => {
-  const prototype: unknown = Object.getPrototypeOf(value)
+  const prototype = Reflect.getPrototypeOf(value)
   if (prototype === Object.prototype) return copyFields(value, depth, pass)
-  if (prototype === null) return Object.setPrototypeOf(copyFields(value, depth, pass), null)
   if (!isPlainValue(value)) return value
   const copy = (part: unknown) => copyAt(part, depth, pass)
   if (Array.isArray(value)) return value.map(copy)
@@ -89,5 +65,6 @@ const copyObject = (value: object, depth: number, pass: Pass): unknown => {
   if (value instanceof Set) return new Set(Array.from(value, copy))
   if (Option.isOption(value)) return Option.map(value, copy)
   if (Result.isResult(value)) return Result.mapBoth(value, { onFailure: copy, onSuccess: copy })
-  return isUrl(value) ? Reflect.construct(value.constructor, [String(value)]) : copyInstance(value, copy)
+  if (isUrl(value)) return Reflect.construct(value.constructor, [String(value)])
+  return Object.setPrototypeOf(copyFields(value, depth, pass), prototype)
 }
