@@ -85,6 +85,7 @@ it("copies an instance of a schema class that was declared without `extends`", (
 it("never runs a constructor, which could change objects of the node's state", () => {
   const owners = new WeakMap<object, object>()
   class Order extends Schema.Class<Order>("Order")({ line: Schema.ObjectKeyword }) {
+    // @effect-diagnostics-next-line overriddenSchemaConstructor:off
     constructor(fields: { readonly line: object }) {
       super(fields)
       owners.set(this.line, this)
