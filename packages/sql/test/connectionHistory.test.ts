@@ -40,6 +40,9 @@ const searching = [
   "INSERT INTO geo VALUES (NULL, 1, 2)",
   "SELECT random() % 1000, (SELECT sum(ncol) FROM pragma_table_list)",
   "INSERT INTO words VALUES ('d')",
+  "UPDATE geo SET id = NULL WHERE x0 = 5",
+  "UPDATE words SET rowid = rowid + 100",
+  "SELECT changes(), last_insert_rowid()",
   "INSERT INTO words (words, rank) VALUES ('rank', 'bm25(10)')",
   "SELECT rank FROM words('a')"
 ]
@@ -53,9 +56,9 @@ const reopen = ({ database }: OneDatabase): void => {
 
 const commandOf = (all: ReadonlyArray<string>): Command => command(...all.map((sql) => request(sql)))
 
-const run = (seed: number, setup: ReadonlyArray<string>, pool: ReadonlyArray<string>): void => {
+const run = (seed: number, version: 2 | 3, setup: ReadonlyArray<string>, pool: ReadonlyArray<string>): void => {
   const random = seededRandom(seed)
-  const [used, fresh] = [new OneDatabase(undefined, 2), new OneDatabase(undefined, 2)]
+  const [used, fresh] = [new OneDatabase(undefined, version), new OneDatabase(undefined, version)]
   const apply = (next: Command) => {
     reopen(fresh)
     const results = used.apply(next)
@@ -88,7 +91,7 @@ it.each([
   ["ordinary tables", schema, statements],
   ["virtual tables", [...schema, ...virtualTables], [...statements, ...searching, ...searching]]
 ])("a used and a new connection give the same replies on %s", (_, setup, pool) => {
-  for (const seed of Seeds.several(8, 100)) run(seed, setup, pool)
+  for (const seed of Seeds.several(8, 100)) for (const version of [2, 3] as const) run(seed, version, setup, pool)
 })
 
 it("a stream that is the first to use an R*Tree table returns all its rows", () => {

@@ -2,7 +2,6 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { DatabaseSync } from "node:sqlite"
-import { encodeV2 } from "../src/internal/protocol/commandCodec.ts"
 import { command, OneDatabase, request } from "./OneDatabase.ts"
 import { clientOf, serve, startMember } from "./singleMember.ts"
 import { temporaryDirectory } from "./temporaryDirectory.ts"
@@ -31,15 +30,44 @@ it.live.each(["fts4", "fts5"])("the counters match SQLite after a write to %s", 
     }
   }).pipe(Effect.scoped), 60_000)
 
-it.each([[false, "1/0"], [true, "2/41"]])("an entry with restoresCounters %s stores %s", (restoresCounters, stored) => {
-  const one = new OneDatabase(undefined, 2)
+it.each([[2, "1/0"], [3, "2/41"]] as const)("format version %i stores %s", (version, stored) => {
+  const one = new OneDatabase(undefined, version)
   one.run(...schemaOf("fts4"))
-  const entry = command(
-    request(fill),
-    { ...request(store), restoresCounters },
-    request("SELECT x || '/' || y FROM seen")
+  one.apply(command(request(fill), request(store)))
+  assert.strictEqual(one.value("SELECT x || '/' || y FROM seen"), stored)
+})
+
+it.each(["fts3", "fts4", "fts5"])("triggers, views and defaults see the counters of a write to %s", (module) => {
+  const one = new OneDatabase(undefined, 3)
+  one.run(
+    ...schemaOf(module),
+    "CREATE TABLE defaults (x DEFAULT (changes()), y DEFAULT (last_insert_rowid()))",
+    "CREATE TABLE failing (n)",
+    `CREATE TRIGGER fails AFTER INSERT ON failing WHEN new.n = 2 BEGIN ${fill}; SELECT RAISE(FAIL, 'no'); END`,
+    "CREATE VIEW counters AS SELECT changes() AS x, last_insert_rowid() AS y",
+    `CREATE TRIGGER stores INSTEAD OF INSERT ON counters BEGIN ${store}; END`
   )
-  assert.include(JSON.stringify(one.apply(entry)), stored)
-  // Older members stall on command flags above 1.
-  assert.strictEqual(Number(encodeV2(entry)[2]) > 1, restoresCounters)
+  const writes = [
+    [[fill], 2, 41],
+    [[fill, "SAVEPOINT a", "RELEASE a"], 2, 41],
+    [[fill, "INSERT INTO v (rowid, a) VALUES (0, 'z')"], 1, 0],
+    [[fill, "DELETE FROM v WHERE rowid > 41"], 0, 41],
+    [["INSERT INTO failing VALUES (1), (2)"], 2, 2]
+  ] as const
+  const uses = [
+    "INSERT INTO seen SELECT * FROM counters",
+    "INSERT INTO counters VALUES (0, 0)",
+    "INSERT INTO defaults DEFAULT VALUES"
+  ]
+  for (const [steps, x, y] of writes) {
+    for (const use of uses) {
+      const { execute } = one.begin()
+      for (const sql of [...steps, use]) execute(sql)
+      assert.deepEqual(
+        execute("SELECT * FROM seen UNION SELECT * FROM defaults"),
+        { rows: [{ x, y }] },
+        `${steps}; ${use}`
+      )
+    }
+  }
 })

@@ -2,10 +2,10 @@
 import { assert, it } from "@effect/vitest"
 import { Database } from "../src/internal/database/database.ts"
 import { MemoryStore } from "../src/internal/database/memoryStore.ts"
-import { decode, encode, encodeV2, isSupported } from "../src/internal/protocol/commandCodec.ts"
+import { decode, encode, encodeUpgrade, encodeV2, isSupported } from "../src/internal/protocol/commandCodec.ts"
 import { digest } from "../src/internal/protocol/resultDigest.ts"
 import type { Command } from "../src/internal/protocol/statement.ts"
-import { command, request } from "./OneDatabase.ts"
+import { command, OneDatabase, request } from "./OneDatabase.ts"
 
 const params = [null, 5, -1.5, 2n, "é", Uint8Array.of(9)]
 const step = { sql: "SELECT ?", params, form: "values", bigints: true, at: 1000, seed: "s", resultDigest: "d" } as const
@@ -59,4 +59,32 @@ it("a content sample matches the golden value", () => {
     return database.apply({ terms: [1], indexes: [index], times: [1000 * index], ends: [bytes.length], bytes }).sampled
   })
   assert.deepStrictEqual(samples.at(-1), { second: 3, hash: "YlMkAIf7bNKn5-znDbvQ6E" })
+})
+
+it("the upgrade to version 3 matches the golden value, and is stored", () => {
+  assert.strictEqual(Buffer.from(encodeUpgrade(3)).toString("hex"), "db03000100")
+  const { database } = new OneDatabase(undefined, 3)
+  const restored = new Database(new MemoryStore())
+  restored.beginRestore(1)
+  restored.writeRestore(database.serialize())
+  restored.finishRestore()
+  assert.deepStrictEqual(restored.describe(), { term: 1, index: 1, version: 3 })
+})
+
+it.each([
+  ["fts5 (a)", "VALUES (?)"],
+  ["fts4 (a)", "(docid, a) VALUES (?, 'a')"],
+  ["fts4 (a, content='')", "(docid, a) VALUES (?1 | 0, 'a')"],
+  ["rtree (id, a, b)", "VALUES (?, 0, 0)"],
+  ["rtree (id, a, b)", "VALUES (1, 0, ?)"],
+  ["geopoly ()", "VALUES (geopoly_regular(0, 0, ?, 4))"]
+])("only version 3 samples %s %s", (module, values) => {
+  const sampleOf = (version: 2 | 3, value: number) => {
+    const one = new OneDatabase(undefined, version)
+    one.apply(command(request(`CREATE VIRTUAL TABLE v USING ${module}`), request(`INSERT INTO v ${values}`, value)))
+    return Array.from({ length: 10 }, () => one.applied([command()]).sampled).at(-1)?.hash
+  }
+  assert.strictEqual(sampleOf(2, 1), sampleOf(2, 2))
+  assert.strictEqual(sampleOf(3, 1), sampleOf(3, 1))
+  assert.notStrictEqual(sampleOf(3, 1), sampleOf(3, 2))
 })

@@ -10,27 +10,33 @@ import { command, OneDatabase, request, summarize } from "./OneDatabase.ts"
 import { clientOf, serve, startMember } from "./singleMember.ts"
 import { temporaryDirectory } from "./temporaryDirectory.ts"
 
-describe.each([1, 2] as const)("at format version %i, an exhausted AUTOINCREMENT is the caller's error", (version) => {
-  const next = request("INSERT INTO t VALUES (NULL)")
-  it.each([
-    ["an insert in the same batch", [request("INSERT INTO t VALUES (?)", largestRowId), next]],
-    ["an update of the key", [next, request("UPDATE t SET id = ?", largestRowId), next]],
-    ["an update of the counter", [next, request("UPDATE sqlite_sequence SET seq = ?", largestRowId), next]],
-    ["a parameter of the same statement", [request("INSERT INTO t VALUES (?), (5), (NULL)", largestRowId)]],
-    ["a computed key", [request("INSERT INTO t VALUES (~(1 << 63)), (5), (NULL)")]],
-    ["a computed key below the limit", [next, request("REPLACE INTO t VALUES (~(1 << 63) - 1), (NULL), (5), (NULL)")]],
-    ["a computed key in a new table", [
-      request("CREATE TABLE u (id INTEGER PRIMARY KEY AUTOINCREMENT, n NOT NULL)"),
-      request("INSERT OR IGNORE INTO u VALUES (~(1 << 63), NULL), (NULL, 1)")
-    ]],
-    ["a literal of the same statement", [request(`INSERT INTO t VALUES (${largestRowId}), (5), (NULL)`)]]
-  ])("after %s", (_, steps) => {
-    const one = new OneDatabase(undefined, version)
-    one.run("CREATE TABLE t (id INTEGER PRIMARY KEY AUTOINCREMENT)")
-    assert.include(summarize(one.apply(command(...steps))[0]), "maximum row id")
-    assert.include(summarize(one.apply(...steps.map((step) => command(step))).at(-1)), "maximum row id")
-  })
-})
+describe.each([1, 2, 3] as const)(
+  "at format version %i, an exhausted AUTOINCREMENT is the caller's error",
+  (version) => {
+    const next = request("INSERT INTO t VALUES (NULL)")
+    it.each([
+      ["an insert in the same batch", [request("INSERT INTO t VALUES (?)", largestRowId), next]],
+      ["an update of the key", [next, request("UPDATE t SET id = ?", largestRowId), next]],
+      ["an update of the counter", [next, request("UPDATE sqlite_sequence SET seq = ?", largestRowId), next]],
+      ["a parameter of the same statement", [request("INSERT INTO t VALUES (?), (5), (NULL)", largestRowId)]],
+      ["a computed key", [request("INSERT INTO t VALUES (~(1 << 63)), (5), (NULL)")]],
+      ["a computed key below the limit", [
+        next,
+        request("REPLACE INTO t VALUES (~(1 << 63) - 1), (NULL), (5), (NULL)")
+      ]],
+      ["a computed key in a new table", [
+        request("CREATE TABLE u (id INTEGER PRIMARY KEY AUTOINCREMENT, n NOT NULL)"),
+        request("INSERT OR IGNORE INTO u VALUES (~(1 << 63), NULL), (NULL, 1)")
+      ]],
+      ["a literal of the same statement", [request(`INSERT INTO t VALUES (${largestRowId}), (5), (NULL)`)]]
+    ])("after %s", (_, steps) => {
+      const one = new OneDatabase(undefined, version)
+      one.run("CREATE TABLE t (id INTEGER PRIMARY KEY AUTOINCREMENT)")
+      assert.include(summarize(one.apply(command(...steps))[0]), "maximum row id")
+      assert.include(summarize(one.apply(...steps.map((step) => command(step))).at(-1)), "maximum row id")
+    })
+  }
+)
 
 it.each([
   "REPLACE INTO t (n) VALUES (1)",
@@ -127,6 +133,18 @@ it("no random row ID remains if generated row IDs reach the largest one, which i
 })
 
 it.each([
+  ["INSERT INTO t VALUES (~(1 << 63) - 1, 1), (NULL, 2), (NULL, 3)"],
+  ["INSERT OR ROLLBACK INTO t VALUES (~(1 << 63), 1), (NULL, 2), (3, 2)"],
+  ["INSERT INTO t VALUES (~(1 << 63), 1), (NULL, 9) ON CONFLICT DO UPDATE SET n = excluded.id"],
+  ["INSERT INTO o VALUES (~(1 << 63)), (NULL)", "CREATE TABLE o (id INTEGER PRIMARY KEY CHECK (id % 2))"],
+  [
+    "DROP TABLE p",
+    "CREATE TABLE p (id PRIMARY KEY)",
+    "CREATE TABLE c (p REFERENCES p ON DELETE CASCADE)",
+    "INSERT INTO p VALUES (1)",
+    "INSERT INTO c VALUES (1)",
+    "CREATE TRIGGER g AFTER DELETE ON c BEGIN INSERT INTO t VALUES (~(1 << 63), 1), (NULL, 2); END"
+  ],
   ["REPLACE INTO main.T (n, ID) VALUES (1, 9_223_372_036_854_775_807), (1, NULL)"],
   ["INSERT INTO t VALUES (~(1 << 63), 1), (NULL, 2), (5, 1) ON CONFLICT DO UPDATE SET id = 5"],
   [
@@ -139,10 +157,11 @@ it.each([
     `CREATE TRIGGER leaks AFTER INSERT ON o BEGIN
       INSERT INTO t VALUES (~(1 << new.x), 1), (NULL, 2); UPDATE o SET x = last_insert_rowid(); DELETE FROM t; END`
   ]
-])("a trial finds the random row ID of %s", (sql, ...setup) => {
-  const one = new OneDatabase(undefined, 2)
+])("apply rejects the random row ID of %s", (sql, ...setup) => {
+  const one = new OneDatabase(undefined, 3)
   one.run(...largeTable, ...setup)
-  assert.include(JSON.stringify(one.database.trial(command(request(sql)))), "maximum row id")
+  assert.include(summarize(one.run(sql)[0]), "maximum row id")
+  assert.strictEqual(one.value("SELECT group_concat(n) FROM t"), "9")
 })
 
 it.each([
@@ -156,7 +175,7 @@ it.each([
 })
 
 it.live(
-  "no client can log a repeated statement that computes the largest row ID and replaces it",
+  "no client can commit a repeated statement that computes the largest row ID and replaces it",
   () =>
     Effect.gen(function*() {
       const member = yield* startMember({ file: `${yield* temporaryDirectory}/app.db` })
@@ -189,57 +208,58 @@ it.each([
   throughTrigger("fts5 (a, b)", "rowid"),
   throughTrigger("fts4 (a, b)", "docid"),
   throughTrigger("rtree (id, a, b)", "id")
-])("a trial finds the random row ID of a single insert after %s", (...setup) => {
-  const one = new OneDatabase(undefined, 2)
+])("apply rejects the random row ID of a single insert after %s", (...setup) => {
+  const one = new OneDatabase(undefined, 3)
   one.run(...largeTable, ...setup)
-  const trial = (bits: number) => one.database.trial(command(request("INSERT OR IGNORE INTO t (n) VALUES (?)", bits)))
-  assert.deepStrictEqual(trial(3), [])
-  assert.include(JSON.stringify(trial(63)), "maximum row id")
-  assert.deepStrictEqual(trial(3), [])
+  const insert = (bits: number) =>
+    summarize(one.apply(command(request("INSERT OR IGNORE INTO t (n) VALUES (?)", bits)))[0])
+  assert.deepStrictEqual(insert(3), [[]])
+  assert.include(insert(63), "maximum row id")
+  assert.deepStrictEqual(insert(4), [[]])
+})
+
+const shape = "'[[0,0],[1,0],[1,1],[0,0]]'"
+
+it.each([
+  ["rtree (Id, a, b)", "id, b", "5", "ID = nullif(a, 1)"],
+  ["rtree_i32 (id, a, b, +c)", "id, b", "5", "id = NULL"],
+  ["geopoly (a)", "rowid, _shape", shape, `rowid = NULL, _shape = ${shape}`],
+  ["fts4 (a, b)", "docid, b", "5", "rowid = NULL, docid = NULL"]
+])("apply rejects the random row ID of an update of %s", (module, columns, value, assignment) => {
+  const one = new OneDatabase(undefined, 3)
+  const insert = (id: bigint, a: number) => `INSERT INTO v (${columns}, a) VALUES (${id}, ${value}, ${a})`
+  const update = `UPDATE OR IGNORE v SET ${assignment} WHERE a = 1`
+  const setup = [
+    `CREATE VIRTUAL TABLE v USING ${module}`,
+    "CREATE TABLE t (n)",
+    `CREATE TRIGGER g AFTER INSERT ON t BEGIN ${update}; END`
+  ]
+  for (const result of one.run(...setup, insert(1n, 1), update, insert(largestRowId, 2), insert(-1n, 3))) {
+    assert.property(result, "resultSets")
+  }
+  for (const result of one.run(update, "INSERT INTO t VALUES (1)")) assert.include(summarize(result), "maximum row id")
+})
+
+it("explicit row IDs are accepted beside the largest one", () => {
+  const one = new OneDatabase(undefined, 3)
+  const results = one.run(
+    ...largeTable,
+    "CREATE TRIGGER g BEFORE INSERT ON t WHEN new.n < 0 BEGIN SELECT RAISE(ABORT, 'negative'); END",
+    `REPLACE INTO t VALUES (NULL, 1), (${largestRowId}, 2), (-1, 3), (0, 4)`,
+    "INSERT OR IGNORE INTO t VALUES (0, 5), ('6', 6), (7.0, 7)"
+  )
+  for (const result of results) assert.property(result, "resultSets")
 })
 
 it.each([
-  "UPDATE v SET id = NULL WHERE a = 1",
-  "UPDATE OR IGNORE v SET ID = nullif(a, 1) WHERE a = 1",
-  "INSERT INTO t VALUES (1)"
-])("a trial finds the random R*Tree row ID of %s", (sql) => {
-  const one = new OneDatabase(undefined, 2)
-  one.run("CREATE VIRTUAL TABLE v USING rtree (Id, a, b)", "INSERT INTO v VALUES (1, 1, 1)", "CREATE TABLE t (n)")
-  one.run("CREATE TRIGGER moves AFTER INSERT ON t BEGIN UPDATE v SET id = NULL WHERE a = 1; END")
-  const trial = () => one.database.trial(command(request(sql)))
-  assert.deepStrictEqual(trial(), [])
-  one.run(`INSERT INTO v VALUES (${largestRowId}, 2, 2)`)
-  assert.include(JSON.stringify(trial()), "maximum row id")
-  assert.include(JSON.stringify(one.database.checkVirtualTables(command(request(sql)))), "maximum row id")
-})
-
-it("an in-memory database finds the random row ID of a Geopoly update", () => {
-  const one = new OneDatabase(undefined, 2)
-  const shape = "'[[0,0],[1,0],[1,1],[0,0]]'"
-  one.run("CREATE VIRTUAL TABLE p USING geopoly ()")
-  for (const id of [1, largestRowId]) one.run(`INSERT INTO p (rowid, _shape) VALUES (${id}, ${shape})`)
-  const update = command(request(`UPDATE p SET rowid = NULL, _shape = ${shape} WHERE rowid = 1`))
-  assert.include(JSON.stringify(one.database.checkVirtualTables(update) ?? ""), "maximum row id")
-})
-
-it("the usual triggers of a full-text index need no probe", () => {
-  const one = new OneDatabase(undefined, 2)
+  "UPDATE t SET n = 2",
+  "REPLACE INTO t VALUES (1, 1)",
+  "INSERT INTO t VALUES (1, 1), (2, 2)"
+])("%s needs no temporary triggers, also with the usual trigger of a full-text index", (sql) => {
+  const one = new OneDatabase(undefined, 3)
   one.run(...largeTable, "CREATE VIRTUAL TABLE v USING fts5 (n)")
   one.run(`CREATE TRIGGER sync AFTER UPDATE ON t BEGIN
     DELETE FROM v WHERE rowid = old.id; INSERT INTO v (rowid, n) VALUES (new.id, new.n); END`)
-  const state = { steps: [], base: 0, ignoresForeignKeys: false }
-  const executed = one.database.execute(1, state, request("UPDATE t SET n = 2"))
-  assert.nestedProperty(executed, "outcome.rows")
-  assert.notProperty(executed, "needsTrial")
-})
-
-it("a probe's statements are timed as a replay", () => {
-  const database = new DatabaseSync(":memory:")
-  database.exec(largeTable.join(";"))
-  const executor = new Executor(database)
-  const replays: Array<boolean> = []
-  executor.onStatement = (isReplay) => void replays.push(isReplay)
-  const step = request("REPLACE INTO t VALUES (1, 1), (2, 2)")
-  runTrial(executor, database, command(step, step))
-  assert.deepStrictEqual(replays, [false, false, true, true])
+  assert.property(one.run(sql)[0], "resultSets")
+  assert.strictEqual(one.value("PRAGMA temp.schema_version"), 0)
 })

@@ -24,7 +24,10 @@ const copies = "CREATE TRIGGER copies AFTER INSERT ON fires BEGIN INSERT INTO o 
 const execute = (sql: string, ...params: ReadonlyArray<string>) => {
   const one = new OneDatabase(undefined, 2)
   one.run(...schema, copies)
-  return one.begin().execute(sql, ...params)
+  const before = one.begin().execute(sql, ...params)
+  one.upgrade(3)
+  assert.deepStrictEqual(one.begin().execute(sql, ...params), before)
+  return before
 }
 
 it.each<[string, ...Array<string>]>([
@@ -93,12 +96,23 @@ it.each([
   "DROP TABLE n"
 ])("accepts %s", (sql) => assert.property(execute(sql), "rows"))
 
-it("rejects a write that fires an existing trigger, even after a statement that fails in the trial", () => {
+it("apply rejects a write that fires an existing trigger, or whose view has changed since its trial", () => {
   const write = "INSERT INTO fires VALUES (1)"
   assert.include(JSON.stringify(execute(write)), "different on each node")
   const one = new OneDatabase(undefined, 2)
-  one.run(...schema, copies, "INSERT INTO blocks VALUES (1, 1)")
-  assert.property(one.database.trial(command(request("INSERT INTO blocks VALUES (1, 1)"), request(write))), "rejection")
+  one.run(...schema, copies, "CREATE VIEW w AS SELECT 1")
+  one.upgrade(3)
+  const copy = "INSERT INTO o SELECT * FROM w"
+  assert.notProperty(one.database.trial(command(request(copy))), "rejection")
+  one.run("DROP VIEW w", "CREATE VIEW w AS SELECT n FROM n")
+  for (const result of one.run(write, copy)) assert.include(JSON.stringify(result), "different on each node")
+})
+
+it("the error of a computed debug query has no cursor ID", () => {
+  const one = new OneDatabase(undefined, 3)
+  one.run(...schema)
+  const run = () => one.run("INSERT INTO o SELECT bm25(n) FROM n('*' || 'id')")
+  assert.deepStrictEqual(run(), run())
 })
 
 it.live.each(["a file", ":memory:"])(

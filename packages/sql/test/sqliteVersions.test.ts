@@ -52,8 +52,7 @@ it.effect("members exchange their SQLite versions", () =>
         const attributes = {
           zone: "a",
           [SqliteVersions.attribute]: SqliteVersions.version,
-          "sql-format": "2",
-          "sql-counters": "2",
+          "sql-format": "3",
           "sql-vacuum": "1"
         }
         assert.deepStrictEqual(peers.map((peer) => peer.attributes), [attributes, attributes])

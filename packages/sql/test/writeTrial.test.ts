@@ -13,6 +13,7 @@ const make = () => {
     "CREATE TABLE t (id INTEGER PRIMARY KEY, owner, n)",
     "CREATE INDEX by_owner ON t (owner)",
     "CREATE TABLE child (parent REFERENCES t)",
+    "CREATE TABLE padded (n, text AS (format('%*d', n, 1)) STORED)",
     "CREATE TABLE triggering (n)",
     `CREATE TRIGGER deep AFTER INSERT ON triggering BEGIN SELECT * FROM (${endlessIf("new.n")}); END`,
     `CREATE VIEW hidden AS ${endlessIf("EXISTS (SELECT 1 FROM t WHERE id = 7)")}`
@@ -32,6 +33,11 @@ it.each<[string, boolean]>([
   ["DELETE FROM child WHERE parent > ?", true],
   [`INSERT INTO t (n) ${endlessIf("?")}`, false],
   ["INSERT INTO t (n) WITH c(i) AS (SELECT 1 UNION SELECT i + 1 FROM c LIMIT ?) SELECT i FROM c", false],
+  ["INSERT INTO t (n) VALUES (hex(randomblob(16)) || printf('%05d', replace(?, 'a', 'b')))", true],
+  ...["ZeroBlob(?)", "randomblob(1 + ?)", "printf('%.*c', ?, 'x')", "printf(?)", "replace(n, 'a', ?)"].map((
+    value
+  ): [string, boolean] => [`UPDATE t SET n = ${value}`, false]),
+  ["INSERT INTO padded VALUES (?)", false],
   ["INSERT INTO triggering VALUES (?)", false],
   ["UPDATE t SET n = (SELECT * FROM hidden) WHERE id = ?", false],
   ["INSERT INTO child SELECT a.id FROM t a, t b WHERE a.n + b.n < ?", false],

@@ -28,8 +28,15 @@ const schema = [
   "CREATE TABLE item (id INTEGER PRIMARY KEY, tag INTEGER UNIQUE, n INTEGER NOT NULL CHECK (n < 40), value)",
   "CREATE TABLE part (id INTEGER PRIMARY KEY, item REFERENCES item ON DELETE CASCADE)",
   "CREATE TABLE fresh (id INTEGER PRIMARY KEY, value)",
+  "CREATE TABLE edge (id INTEGER PRIMARY KEY, a UNIQUE, b)",
+  "CREATE TRIGGER checks BEFORE INSERT ON edge WHEN new.a = 7 BEGIN SELECT RAISE(ABORT, 'seven'); END",
+  "CREATE VIEW counters AS SELECT changes() AS changed, last_insert_rowid() AS last",
+  "CREATE TABLE seen (changed DEFAULT (changes()), last DEFAULT (last_insert_rowid()))",
   "CREATE TRIGGER unlucky BEFORE INSERT ON item WHEN new.n = 13 BEGIN SELECT RAISE(ROLLBACK, 'unlucky'); END"
 ]
+
+/** Only the later programs create these, because commands share no SQLite transaction once there is a virtual table. */
+const modules = { words4: "fts4 (a, b)", words5: "fts5 (a, b)", boxes: "rtree (id, a, b)" }
 
 const oddValues: ReadonlyArray<unknown> = [
   null,
@@ -57,6 +64,7 @@ const oddValues: ReadonlyArray<unknown> = [
 class Generator {
   readonly #random: () => number
   #lastKey = 0
+  hasVirtualTables = false
 
   constructor(random: () => number) {
     this.#random = random
@@ -105,6 +113,29 @@ class Generator {
     return { text, params }
   }
 
+  /** A write with extreme row IDs, and a use of its counters. */
+  readonly #counted = (): Program => {
+    const [table, module] = this.#pick([["edge"], ...this.hasVirtualTables ? Object.entries(modules) : []])
+    const key = table === "boxes" ? "id" : "rowid"
+    const id = () => this.#pick([-1n, 0n, 1n, 40n, 2n ** 63n - 2n, 2n ** 63n - 1n])
+    // Beside the largest row ID, a failed insert of -1 has another error than in SQLite, as the guide states.
+    const rows = this.#several(id, 3).map((each) => `(${each}, ${this.#below(each < 0 ? 7 : 8)}, length(zeroblob(?1)))`)
+    const plain = (text: string): Sql => ({ text, params: [] })
+    const all = [
+      ...module === undefined ? [] : [plain(`CREATE VIRTUAL TABLE IF NOT EXISTS ${table} USING ${module}`)],
+      plain(`DELETE FROM ${table} WHERE ${key} = ${id()}`),
+      { text: `REPLACE INTO ${table} (${key}, a, b) VALUES ${rows.join()}`, params: [8 + this.#below(1000)] },
+      plain(this.#pick(["SELECT * FROM counters", "INSERT INTO seen DEFAULT VALUES"])),
+      plain("SELECT * FROM counters")
+    ]
+    return caught(
+      this.#pick<Program>([
+        { kind: "batch", all },
+        { kind: "transaction", all: all.map((sql) => ({ kind: "rows", sql })) }
+      ])
+    )
+  }
+
   readonly #leaf = (): Program => ({ kind: this.#pick(["rows", "rows", "values"] as const), sql: this.#sql() })
 
   /** A transaction of commuting statements that may fail halfway, also for its size. */
@@ -126,6 +157,8 @@ class Generator {
       () => ({ kind: "interrupted", all: this.#several(this.#fresh), ticks: this.#below(12) }),
       () => caught({ kind: "outlived", sql: this.#fresh() }),
       this.#commuting,
+      this.#counted,
+      this.#counted,
       ...depth < 3 ? [transaction, () => caught(transaction())] : [],
       ...depth === 0 ? [transaction, transaction, transaction] : [
         (): Program => ({ kind: "concurrent", all: this.#several(() => caught(this.#leaf()), 5) }),
@@ -142,7 +175,10 @@ const caught = (program: Program): Program => ({ kind: "caught", program })
 export const generate = (seed: number, length: number): Effect.Effect<ReadonlyArray<Program>> =>
   Random.Random.useSync((random) => {
     const generator = new Generator(() => random.nextDoubleUnsafe())
-    return Array.from({ length }, () => caught(generator.program(0)))
+    return Array.from({ length }, (_, at) => {
+      generator.hasVirtualTables = at >= length / 2
+      return caught(generator.program(0))
+    })
   }).pipe(Random.withSeed(seed))
 
 /** Reduces a failure to what an application branches on. */
@@ -205,9 +241,12 @@ export const trace = Effect.fnUntraced(function*(sql: SqlClient.SqlClient, progr
   for (const text of schema) yield* sql.unsafe(text)
   const lines: Array<string> = []
   for (const program of programs) lines.push(serialize(yield* run(sql, program)))
+  // Only internal tables and shadow tables have an underscore.
   const tables = yield* sql<{ name: string }>`
-    SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT GLOB 'effect_raft*' ORDER BY name`
-  for (const { name } of tables) lines.push(`${name} ${serialize(yield* sql`SELECT * FROM ${sql(name)} ORDER BY id`)}`)
+    SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT GLOB '*_*' ORDER BY name`
+  for (const { name } of tables) {
+    lines.push(`${name} ${serialize(yield* sql`SELECT rowid, * FROM ${sql(name)} ORDER BY 1`)}`)
+  }
   return lines
 }, Effect.provideService(SqlClient.SafeIntegers, true))
 

@@ -41,8 +41,6 @@ export class Transaction implements TransactionState {
   hasReserved = false
   /** The statements that ran on this member. They need no trial: see `workers/writeTrial.ts`. */
   readonly executed: Array<Step> = []
-  /** Whether the commit needs a trial even if all statements ran on this member. */
-  needsTrial = false
   contention: Contention | undefined
   /**
    * On a member, the name that a remote client assigned to all attempts of the transaction. It is set even without

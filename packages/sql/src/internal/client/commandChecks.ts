@@ -19,7 +19,7 @@ import { cascades } from "../semantics/foreignKeys.ts"
 import { isDropTable } from "../semantics/textRules.ts"
 import { foreignKeyFailed } from "./errors.ts"
 import { assignedTo, isKeysOff, isOffFor, KeyPragmas } from "./keyPragmas.ts"
-import { pendingViolation, saveChanges, violationCheck } from "./pendingViolations.ts"
+import { pendingViolation, violationCheck } from "./pendingViolations.ts"
 
 /** The authorizer sees neither the parent of a foreign key nor a table's new name. */
 const usesReservedName = ({ sql }: Step): boolean =>
@@ -186,11 +186,6 @@ class Enforcement {
   }
 }
 
-/** Whether a statement from offset `at` reads a restored `changes()` before the next write replaces that value. */
-const readsChanges = (steps: ReadonlyArray<Step>, at: number): boolean =>
-  steps.slice(at).find((step) => step.restoresCounters === true || kindOf(step.sql) === "change")
-    ?.restoresCounters === true
-
 /** Adds assertions against the cases in which a foreign key pragma would hide a violation or delete rows. */
 export const withAssertions = (command: Command): Command => {
   const { id, ignoresForeignKeys, isChecked, steps } = command
@@ -200,9 +195,7 @@ export const withAssertions = (command: Command): Command => {
     // A rollback restores the rows and the pending violations, so the statements that it undoes need no assertion.
     const guarded = rolledBack.has(at) ? [step] : enforcement.guard(step)
     enforcement.pragmas.observe(step)
-    return guarded.map((each) =>
-      each.sql.endsWith(saveChanges) && readsChanges(steps, at) ? { ...each, restoresCounters: true } : each
-    )
+    return guarded
   })
   // Base 0 makes members validate every result.
   return { id, ignoresForeignKeys, isChecked, base: 0, steps: extended }

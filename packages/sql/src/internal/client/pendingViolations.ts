@@ -16,14 +16,13 @@ export const pendingViolation = "FOREIGN KEY constraint failed: a deferred viola
 
 const [saved, probe, deleted] = ["[key check: changes]", "[key check: probe]", "[key check: deleted]"]
 
-export const saveChanges = `INSERT INTO ${saved} VALUES (changes())`
+const saveChanges = `INSERT INTO ${saved} VALUES (changes())`
 
 /** The tables have no row IDs, so `last_insert_rowid()` keeps its value. */
 const statements = [
   "SAVEPOINT key_check",
   `CREATE TABLE ${saved} (n PRIMARY KEY) WITHOUT ROWID`,
   saveChanges,
-  // The view keeps `restoredCounters.ts` from replacing the result of `DROP TABLE`.
   `CREATE VIEW ${deleted} AS SELECT changes() AS n`,
   `CREATE TABLE ${probe} (id PRIMARY KEY, n REFERENCES ${saved} DEFERRABLE INITIALLY DEFERRED) WITHOUT ROWID`,
   `INSERT INTO ${probe} VALUES (0, NULL)`,

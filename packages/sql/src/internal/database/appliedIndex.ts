@@ -39,7 +39,8 @@ export const isIntact = (position: Position, row: Readonly<Record<string, unknow
 
 const into = `INSERT OR REPLACE INTO ${ownTable} (id, term, position, log, second, sample`
 const insertInVersion1 = `${into}) VALUES (0, ?, ?, ?, ?, ?)`
-const insert = `${into}, outcomes, unverified) VALUES (0, ?, ?, ?, ?, ?, ?, ?)`
+const insertInVersion3 = `${into}, outcomes, unverified, version) VALUES (0, ?, ?, ?, ?, ?, ?, ?, 3)`
+const insertInVersion2 = `${into}, outcomes, unverified) VALUES (0, ?, ?, ?, ?, ?, ?, ?)`
 
 export class AppliedIndex {
   readonly #connection: SqliteConnection
@@ -47,7 +48,7 @@ export class AppliedIndex {
   /** The disk ID of the log that the database is bound to. */
   #log: number | null
   #sampled: Sampled
-  /** See `divergence/outcomeHash.ts`. Only format version 2 stores this field and the next. */
+  /** See `divergence/outcomeHash.ts`. Format version 1 stores neither this field nor the next. */
   outcomes: string
   /** Whether a checked command has been applied since the last `verify`. See `divergence/mixedVersions.ts`. */
   isUnverified: boolean
@@ -117,7 +118,9 @@ export class AppliedIndex {
     const { index, term } = this.#now
     const { hash, second } = this.#sampled
     const values = [term, index, this.#log, second, hash]
-    if (this.#connection.version === 1) this.#connection.control(insertInVersion1, ...values)
-    else this.#connection.control(insert, ...values, this.outcomes, this.isUnverified ? 1 : checksumOf(this.#now))
+    const { version } = this.#connection
+    if (version === 1) return this.#connection.control(insertInVersion1, ...values)
+    const insert = version === 2 ? insertInVersion2 : insertInVersion3
+    this.#connection.control(insert, ...values, this.outcomes, this.isUnverified ? 1 : checksumOf(this.#now))
   }
 }

@@ -71,10 +71,7 @@ export interface Speculation {
   readonly replies: ReadonlyArray<Reply>
 }
 
-/** With `needsTrial`, the transaction needs a trial before it is logged. See `semantics/transientRowIds.ts`. */
-export type ExecuteResult = Executed & { readonly base: number; readonly needsTrial?: true } | Denied | {
-  readonly conflict: string
-}
+export type ExecuteResult = Executed & { readonly base: number } | Denied | { readonly conflict: string }
 
 /** The last applied command and the format version of a state. */
 export interface Described extends Position {
@@ -280,19 +277,15 @@ export class Database {
   }
 
   /**
-   * Runs a trial only if the command has unchecked statements that could expose the per-connection state of FTS5, or if
-   * it could draw a random row ID in an R*Tree table.
+   * Runs a trial only if the command has unchecked statements that could expose the per-connection state of FTS5.
+   * Format version 3 checks that at apply.
    */
   checkVirtualTables(command: Pick<Command, "ignoresForeignKeys" | "steps">): Denied | undefined {
-    const needsTrial = command.steps.some(({ resultDigest, sql }) =>
-      resultDigest === undefined && (this.#executor.connection.searchState.isInUse || /fts5/i.test(sql))
-    )
-    // The loaded transaction may have dropped a table.
-    if (this.#executor.connection.hasChangedPlans) this.#executor.rollBack()
-    const { schema } = this.#executor.connection
-    const usesRTree = schema.usesModule("rtree") || schema.usesModule("geopoly") ||
-      command.steps.some(({ sql }) => /rtree|geopoly/i.test(sql))
-    const result = needsTrial || usesRTree ? this.trial(command) : []
+    const needsTrial = this.#executor.version < 3 &&
+      command.steps.some(({ resultDigest, sql }) =>
+        resultDigest === undefined && (this.#executor.connection.searchState.isInUse || /fts5/i.test(sql))
+      )
+    const result = needsTrial ? this.trial(command) : []
     return "rejection" in result ? result : undefined
   }
 
@@ -337,8 +330,7 @@ export class Database {
     try {
       const executed = this.#executor.execute(transaction, request)
       if ("rejection" in executed) return executed
-      const needsTrial = (this.#executor.connection.tablesToProbe(request.sql)?.length ?? 0) > 0
-      return { ...executed, base: transaction.readsInternals ? 0 : transaction.base, ...needsTrial && { needsTrial } }
+      return { ...executed, base: transaction.readsInternals ? 0 : transaction.base }
     } catch (error) {
       return conflictOf(error)
     }

@@ -126,8 +126,11 @@ export class Executor {
       this.#record({ steps: [], base: 0, ignoresForeignKeys: false, id }, skipped)
       return skipped
     },
-    // `#applyAlone` has already upgraded the database.
-    upgrade: () => ({ resultSets: [] }),
+    // `#applyAlone` has already upgraded the database, possibly before a restart.
+    upgrade: (_, index) => {
+      if (this.version === 3) this.#changed = index
+      return { resultSets: [] }
+    },
     verify: () => {
       this.appliedIndex.isUnverified = false
       return { resultSets: [{ rows: [{ hash: this.#rows.ofDatabase() }] }] }
@@ -177,7 +180,7 @@ export class Executor {
   /** The commit table without speculative records. Undefined at format version 1. */
   appliedCommits(): CommitTable | undefined {
     if (this.#speculated !== undefined) this.rollBack()
-    return this.version === 2 ? this.#commits : undefined
+    return this.version >= 2 ? this.#commits : undefined
   }
 
   // ---- optimistic and speculative execution ----
@@ -214,11 +217,10 @@ export class Executor {
     this.#connection.touched = new Set()
     this.appliedIndex.persist()
     this.outcomes.beginCommand()
-    this.#connection.beginCommand()
     // `base` can exceed the applied index, if the results came from a node that is ahead of this one.
     const isUnchanged = transaction.base >= this.#changed && transaction.base <= this.appliedIndex.index
     for (const step of transaction.steps) {
-      if (isUnchanged && this.#connection.isSkippable(step)) continue // Faster: the result is unchanged.
+      if (isUnchanged && this.#connection.isSkippable(step.sql)) continue // Faster: the result is unchanged.
       const outcome = this.#runOptimistically(transaction, step)
       if (!isUnchanged && this.#digest(outcome) !== step.resultDigest) throw new Conflict(describeStatement(step))
     }
@@ -230,8 +232,6 @@ export class Executor {
     const { internalReads } = this.#connection
     const outcome = this.#isTransaction ? this.#run(request) : rolledBack
     transaction.readsInternals ||= this.#connection.internalReads > internalReads
-    // An older member may log this transaction without `restoresCounters`, so its results must always be validated.
-    transaction.readsInternals ||= request.restoresCounters === true
     return outcome
   }
 
@@ -291,11 +291,13 @@ export class Executor {
   }
 
   #checkAndRun(transaction: OpenTransaction, request: Request): Executed | Denied {
-    const denial = this.#connection.searchState.denialOf(request)
+    // At format version 3, the check is part of the statement.
+    const searchState = this.version < 3 ? this.#connection.searchState : undefined
+    const denial = searchState?.denialOf(request)
     if (denial !== undefined) return { rejection: denied(denial) }
     // The check above may have run `EXPLAIN` on a write, which resets `changes()`. Replaying the transaction restores
     // that counter. A replay is needed only if the write reads the counter, or fails before setting it.
-    const { explained } = this.#connection.searchState
+    const explained = searchState?.explained
     if (explained?.callsChanges === true) {
       this.rollBack()
       this.resume(transaction)
@@ -439,7 +441,7 @@ export class Executor {
     return replies
   }
 
-  /** Whether this is the first version 2 command, which upgrades the database. */
+  /** Whether the command has a newer version than the database, and so upgrades it. */
   #upgrades({ bytes }: EncodedCommand): boolean {
     return versionOf(bytes) > this.version
   }
@@ -448,9 +450,9 @@ export class Executor {
   #applyAlone(entry: Entry): Reply {
     if (this.#upgrades(entry)) {
       this.onEntry?.(entry.index)
-      // Open transactions have version 1 results, so they must be validated.
+      // Open transactions have the results of the older version, so they must be validated.
       this.#changed = entry.index
-      const rejected = this.#connection.upgrade()
+      const rejected = this.#connection.upgrade(versionOf(entry.bytes))
       if (rejected !== undefined) {
         this.appliedIndex.move({ term: entry.term, index: entry.index })
         return rejected
@@ -490,7 +492,6 @@ export class Executor {
       if (!isFull(error) || "kind" in entry.command) throw error
       restart()
       this.appliedIndex.persist()
-      this.#connection.beginCommand()
       if (!reachesRowIdLimit(this.#connection, entry.command.steps)) throw error
       restart()
       this.#connection.reachesRowIdLimit = true
@@ -529,7 +530,6 @@ export class Executor {
   /** Executes a command and adds its outcome to the outcome hash. */
   #executeAt(index: number, command: LogCommand): Reply {
     this.outcomes.beginCommand()
-    this.#connection.beginCommand()
     const isChecked = "steps" in command && command.isChecked === true
     if (isChecked) this.appliedIndex.isUnverified = true
     const [reply, written] = isChecked
@@ -568,9 +568,9 @@ export class Executor {
     const resultSets: Array<ResultSet> = []
     let bytes = 0
     for (const step of steps) {
-      if (isUnchanged && step.resultDigest !== undefined && this.#connection.isSkippable(step)) continue
+      if (isUnchanged && step.resultDigest !== undefined && this.#connection.isSkippable(step.sql)) continue
       let reply = this.#step(step, isUnchanged)
-      if ("rows" in reply && this.version === 2) bytes += memoryOfRows(reply.rows)
+      if ("rows" in reply && this.version >= 2) bytes += memoryOfRows(reply.rows)
       if (bytes > maxResultBytes) reply = { rejection: this.#connection.rejectionOf(new ResultTooLarge()) }
       if ("rows" in reply) {
         if (step.resultDigest === undefined) resultSets.push(reply)
@@ -591,7 +591,7 @@ export class Executor {
     const outcome = this.#run(step)
     if (step.resultDigest === undefined) return outcome
     // A client can handle an error, but it cannot commit a transaction that the error has rolled back.
-    if (this.version === 2 && !this.#isTransaction) return { conflict: describeStatement(step) }
+    if (this.version >= 2 && !this.#isTransaction) return { conflict: describeStatement(step) }
     return isUnchanged || this.#digest(outcome) === step.resultDigest
       ? { rows: [] }
       : { conflict: describeStatement(step) }

@@ -5,8 +5,11 @@
  * database is at version 1 until it applies a version 2 command. From then on every statement has version 2 semantics,
  * including queries and commands that are encoded in version 1.
  *
- * The version is an extra column of the internal table. Older versions of this package cannot write to that table, so
- * they fail at startup instead of applying commands with version 1 semantics.
+ * Version 3 adds three rules: `semantics/rowIdGuard.ts`, `determinism/searchState.ts` at apply, and `flushing` in
+ * `semantics/atomicWrite.ts`. Its content samples include virtual tables.
+ *
+ * Each version adds a column to the internal table. Older versions of this package then cannot write to that table, so
+ * they fail at startup instead of applying commands with older semantics.
  */
 import type { DatabaseSync } from "node:sqlite"
 import { ownTable } from "../determinism/authorizer.ts"
@@ -16,8 +19,10 @@ import type { FormatVersion } from "../protocol/statement.ts"
 import { quote } from "./catalog.ts"
 import { commitSchema } from "./commitTable.ts"
 
-export const storedVersion = (database: DatabaseSync): FormatVersion =>
-  database.prepare(`PRAGMA table_info(${ownTable})`).all().some(({ name }) => name === "format") ? 2 : 1
+export const storedVersion = (database: DatabaseSync): FormatVersion => {
+  const columns = database.prepare(`PRAGMA table_info(${ownTable})`).all().map(({ name }) => name)
+  return columns.includes("version") ? 3 : columns.includes("format") ? 2 : 1
+}
 
 /** The statements that change the internal schema to version 2. Internal tables start with `ownTable`. */
 const version2Schema: ReadonlyArray<string> = [
@@ -40,15 +45,24 @@ const tablesToReindex = (database: DatabaseSync): ReadonlySet<string> =>
       .filter(({ sql }) => callsChangedFunction(String(sql))).map(({ tbl_name }) => String(tbl_name))
   )
 
-/**
- * Upgrades the content of a version 1 database. The caller provides the SQLite transaction and the functions of
- * version 2.
- */
-export const upgradeContent = (database: DatabaseSync): void => {
+const upgradeTo2 = (database: DatabaseSync): void => {
   for (const sql of version2Schema) database.exec(sql)
   for (const table of tablesToReindex(database)) database.exec(`REINDEX main.${quote(table)}`)
   // Version 1 accepted `CREATE TABLE temp.t`. Such objects exist only on the nodes that have not restarted since.
   for (const { name, type } of database.prepare("SELECT name, type FROM sqlite_temp_schema").all()) {
     if (!String(name).startsWith("sqlite_")) database.exec(`DROP ${type} IF EXISTS temp.${quote(String(name))}`)
   }
+}
+
+/** The new column has no default, which makes older writers fail. SQLite adds such a column only to an empty table. */
+const upgradeTo3 = (database: DatabaseSync): void => {
+  const rows = database.prepare(`DELETE FROM ${ownTable} RETURNING *`).all().map((row) => Object.values(row))
+  database.exec(`ALTER TABLE ${ownTable} ADD COLUMN version INTEGER NOT NULL`)
+  for (const row of rows) database.prepare(`INSERT INTO ${ownTable} VALUES (${"?, ".repeat(row.length)}3)`).run(...row)
+}
+
+/** Upgrades an older database. The caller provides the SQLite transaction and the functions of the new version. */
+export const upgradeContent = (database: DatabaseSync, version: FormatVersion): void => {
+  if (storedVersion(database) === 1) upgradeTo2(database)
+  if (version === 3) upgradeTo3(database)
 }

@@ -25,8 +25,7 @@ export interface Executed {
 /** Whether two statements are identical. The seed should suffice, but a remote client could reuse one. */
 const isSame = (one: Request, other: Request | undefined): boolean =>
   one.seed === other?.seed && one.sql === other.sql && one.at === other.at && one.form === other.form &&
-  one.bigints === other.bigints && !one.restoresCounters === !other.restoresCounters &&
-  isDeepStrictEqual(one.params, other.params)
+  one.bigints === other.bigints && isDeepStrictEqual(one.params, other.params)
 
 /** An optimistic transaction that this node is executing. */
 export class OpenTransaction implements TransactionState {

@@ -18,6 +18,9 @@ export const ownTable = "effect_raft"
 /** An internal SQL function that stops date functions from reading the clock. See `semantics/clockGuard.ts`. */
 export const clockSwitch = `${ownTable}_clock`
 
+/** An internal SQL function that observes inserts. See `semantics/rowIdGuard.ts`. */
+export const rowIdObserver = `${ownTable}_row_id`
+
 const words = (text: string): ReadonlySet<string> => new Set(text.split(/\s+/))
 
 /** Pragmas that behave identically on all nodes. */
@@ -145,8 +148,8 @@ export const denialOf = (source: Source, compiled: Action): string | undefined =
   // SQLite reports `CREATE TABLE temp.t` as an ordinary table, but every definition inserts into the schema table.
   if (action === constants.SQLITE_INSERT && schema === "temp") return temporaryDenial
   if (action === constants.SQLITE_FUNCTION) {
-    const isForeign = second === clockSwitch && trigger?.startsWith(clockSwitch) !== true
-    if (isForeign) return `${clockSwitch}() is reserved for @effect-raft/sql`
+    const isForeign = (second === clockSwitch || second === rowIdObserver) && trigger?.startsWith(second) !== true
+    if (isForeign) return `${second}() is reserved for @effect-raft/sql`
     // This function of FTS3 and FTS4 rewrites the index.
     if (second === "optimize" && source !== "log") return readOnlyDenial
   }

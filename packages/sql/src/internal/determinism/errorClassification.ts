@@ -54,6 +54,10 @@ const isLocalToNode = (error: Error): boolean =>
 export const mayBeLocal = (error: unknown): boolean =>
   !(error instanceof Error) || isLocalToNode(error) || localCodes.has(errcodeOf(error) & 0xff)
 
+/** Whether every node gets this error, whatever the context of the statement. */
+export const isDeterministic = (error: unknown): boolean =>
+  !mayBeLocal(error) || virtualTableCodes.has(errcodeOf(error))
+
 /** Context about the failed statement. */
 export interface StatementContext {
   /** Why the authorizer denied the statement. */

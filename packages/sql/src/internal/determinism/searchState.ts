@@ -1,14 +1,15 @@
 /**
- * Detects statements that expose the per-connection state of FTS5. The check runs before a command is logged, so
- * commands that are already in the log keep their semantics. The check reads the bytecode, which includes views and
- * triggers and shows how a column is used.
+ * Detects statements that expose the per-connection state of FTS5. Format version 3 runs the check with each statement.
+ * Older versions run it only before logging, where a concurrent schema change can evade it. The check reads the
+ * bytecode, which includes views and triggers and shows how a column is used.
  */
 import type { DatabaseSync } from "node:sqlite"
 import { definitions, isFts5, quote } from "../database/catalog.ts"
 import { textOf, tokensOf } from "../parsing/scanner.ts"
 import { kindOf } from "../parsing/statementKind.ts"
-import type { Request, Value } from "../protocol/statement.ts"
+import type { Rejection, Request, Value } from "../protocol/statement.ts"
 import { isTableFromQuery } from "../semantics/dateExpressions.ts"
+import { isDropTable } from "../semantics/textRules.ts"
 import { mayBeLocal } from "./errorClassification.ts"
 import { type Bytecode, callsLocale, exposesLocale, localeDenial, subprogramAt } from "./searchLocale.ts"
 import { withTrigger } from "./triggerSandbox.ts"
@@ -29,6 +30,10 @@ const auxiliary = /^(?:bm25|highlight|snippet|fts5_get_locale)\(/
 const isDebugQuery = (value: Value | undefined): boolean =>
   typeof value === "string" && /^\* *(?:id|reads)(?: |$)/i.test(value)
 const debugDenial = "the full-text queries '*id' and '*reads' are different on each node"
+
+/** Removes that counter from the error, because a computed query evades `isDebugQuery`. */
+export const withoutCursorId = (rejection: Rejection): Rejection =>
+  rejection.message.startsWith("no such cursor: ") ? { ...rejection, message: "no such cursor" } : rejection
 
 /** `OPFLAG_NOCHNG`: an `UPDATE` passes the column back to its table unchanged. */
 const unchanged = 1
@@ -92,13 +97,13 @@ export class SearchState {
     return this.#isInUse ??= this.#database.prepare(mentions).get() !== undefined
   }
 
-  /** Returns the reason to keep a statement out of the log, or undefined to allow it. */
-  denialOf({ params, sql }: Request): string | undefined {
+  /** Returns the reason to reject a statement, or undefined to allow it. `around` wraps the work on a cache miss. */
+  denialOf({ params, sql }: Request, around = (inspect: () => Verdict): Verdict => inspect()): string | undefined {
     this.explained = undefined
     if (!this.isInUse && !callsLocale(sql)) return undefined
     let verdict = this.#verdicts.get(sql)
     if (verdict === undefined) {
-      verdict = this.#inspect(sql)
+      verdict = around(() => this.#inspect(sql))
       this.#verdicts.set(sql, verdict)
       this.#cachedLength += sql.length
       if (this.#verdicts.size > maxCached || this.#cachedLength > maxCachedLength) this.clear()
@@ -116,8 +121,8 @@ export class SearchState {
     const tokens = tokensOf(sql)
     const text = textOf(sql, tokens)
     if (tokens[0]?.word === "create" && tokens[1]?.word === "trigger") return this.#inspectTrigger(text)
-    // SQLite runs some pragmas while it compiles them.
-    if (tokens[0]?.word === "pragma" || kindOf(text) === "schema" && !isTableFromQuery(tokens)) {
+    // SQLite runs some pragmas while it compiles them. `DROP TABLE` can fire triggers through a foreign key.
+    if (tokens[0]?.word === "pragma" || kindOf(text) === "schema" && !isTableFromQuery(tokens) && !isDropTable(text)) {
       return callsLocale(sql) ? { denial: localeDenial } : {}
     }
     const program = this.#explain(text)
@@ -142,7 +147,7 @@ export class SearchState {
     return callsAuxiliary && program.some(({ p4 }) => isDebugQuery(p4)) ? { denial: debugDenial } : { callsAuxiliary }
   }
 
-  /** A write that passed its check before the trigger existed may fire it, so the trigger is checked too. */
+  /** Rejects a trigger that would make the writes to its table fail. */
   #inspectTrigger(sql: string): Verdict {
     return withTrigger(this.#database, sql, (sandbox, writes) => {
       const state = new SearchState(sandbox)

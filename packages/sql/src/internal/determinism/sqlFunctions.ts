@@ -172,7 +172,7 @@ export const changedFunctions: ReadonlyArray<string> = [...dateFunctions, ...Obj
  * of the running statement.
  */
 export const install = (database: DatabaseSync, version: FormatVersion, current: () => TimeAndSeed): void => {
-  const isVersion2 = version === 2
+  const isVersion2 = version >= 2
   database.function("random", () => current().bytes(8).readBigInt64LE())
   database.function("randomblob", { useBigIntArguments: isVersion2 }, (size) => {
     const length = Math.max(1, isVersion2 ? Math.trunc(realOf(size)) : Number(size))

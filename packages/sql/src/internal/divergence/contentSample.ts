@@ -31,7 +31,16 @@ export const tablesOf = `SELECT name, wr FROM temp.pragma_table_list
   WHERE schema = 'main' AND type = 'table' AND name NOT LIKE 'sqlite\\_%' ESCAPE '\\' AND name NOT GLOB 'effect_raft*'
   ORDER BY name`
 
-/** Format version 2 samples only the size of a value that has more bytes than this. */
+/**
+ * Selects the shadow tables that have one row for each row of a virtual table. A full-text table without its own
+ * content has only `_docsize`.
+ */
+const shadowTables = `SELECT name, wr, type FROM temp.pragma_table_list
+  WHERE schema = 'main' AND type = 'shadow' AND (name GLOB '*_content' OR name GLOB '*_rowid' OR name GLOB '*_docsize'
+    AND substr(name, 1, length(name) - 7) || 'content' NOT IN (SELECT name FROM sqlite_schema))
+  ORDER BY name`
+
+/** Since format version 2, a sample has only the size of a value that has more bytes than this. */
 const maxValueBytes = 16 * 1024
 
 /** The quoted names of a table's columns, except for virtual generated columns. */
@@ -50,12 +59,13 @@ export class ContentSample {
 
   /** Returns the hash of the sample for this second. */
   take(second: number): string {
-    const tables = this.#connection.rowsOf(tablesOf)
+    const queries = this.#connection.version < 3 ? [tablesOf] : [tablesOf, shadowTables]
+    const tables = queries.flatMap((query) => this.#connection.rowsOf(query))
     const first = Math.floor(hashToUnit(second) * tables.length)
     const chosen = [...tables.slice(first), ...tables.slice(0, first)].slice(0, maxTables)
-    const found = chosen.map(({ name, wr }) => {
+    const found = chosen.map(({ name, type, wr }) => {
       const table = String(name)
-      return `${table} ${wr === 1 ? this.#sampleByKey(table) : this.#sampleByRowId(table, second)}`
+      return `${table} ${wr === 1 ? this.#sampleByKey(table) : this.#sampleByRowId(table, second, type === "shadow")}`
     })
     return hash("sha256", [tables.length, ...found].join("\n"), "base64url").slice(0, 22)
   }
@@ -64,9 +74,10 @@ export class ContentSample {
    * The select list for a table. A large value is replaced by its size, which SQLite finds without reading the value.
    * Strings and blobs are read as hex, because Node versions convert NUL characters and empty blobs differently.
    */
-  #columnsOf(table: string): string {
+  #columnsOf(table: string, isShadow = false): string {
     if (this.#connection.version === 1) return "*"
-    return storedColumns(this.#connection, table).map((
+    const values = isShadow ? this.#virtualValues(table) : storedColumns(this.#connection, table)
+    return values.map((
       name,
       at
     ) => `CASE WHEN octet_length(${name}) > ${maxValueBytes} THEN octet_length(${name})
@@ -74,16 +85,28 @@ export class ContentSample {
         ELSE ${name} END AS effect_raft_${at}`).join()
   }
 
-  #sampleByRowId(name: string, second: number): string {
+  /** The application's values for a row of a shadow table. Index data may differ between SQLite versions. */
+  #virtualValues(shadow: string): ReadonlyArray<string> {
+    if (shadow.endsWith("_content")) return storedColumns(this.#connection, shadow)
+    if (shadow.endsWith("_docsize")) return ["rowid"]
+    const tree = shadow.slice(0, -"_rowid".length)
+    return storedColumns(this.#connection, tree)
+      .map((column) => `(SELECT ${column} FROM ${quote(tree)} WHERE _rowid_ = ${quote(shadow)}.rowid)`)
+  }
+
+  #sampleByRowId(name: string, second: number, isShadow: boolean): string {
     const table = quote(name)
-    const select = `SELECT rowid, ${this.#columnsOf(name)} FROM ${table}`
+    const select = (clauses: string) =>
+      this.#collect(() =>
+        this.#connection.iterate(`SELECT rowid, ${this.#columnsOf(name, isShadow)} FROM ${table} ${clauses}`)
+      )
     const query = (sql: string) => this.#collect(() => this.#connection.iterate(sql))
     // `SELECT min(rowid), max(rowid)` would scan the whole table.
     const ends = query(`SELECT (SELECT min(rowid) FROM ${table}), (SELECT max(rowid) FROM ${table})`)
     const [first = 0, last = 0] = "rows" in ends ? Object.values<Value>(ends.rows[0] ?? []).map(Number) : []
     const start = Math.floor(first + hashToUnit(second, name) * Math.max(0, last - first + 1 - inWindow))
-    return digest(query(`${select} ORDER BY rowid DESC LIMIT ${atEnd}`))
-      + digest(query(`${select} WHERE rowid >= ${start} ORDER BY rowid LIMIT ${inWindow}`))
+    return digest(select(`ORDER BY rowid DESC LIMIT ${atEnd}`))
+      + digest(select(`WHERE rowid >= ${start} ORDER BY rowid LIMIT ${inWindow}`))
   }
 
   /** A `WITHOUT ROWID` table has no range to pick a window from, so both ends are sampled. */

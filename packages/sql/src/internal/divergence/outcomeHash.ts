@@ -1,5 +1,5 @@
 /**
- * A running hash of every command's outcome and of every content sample, in format version 2.
+ * A running hash of every command's outcome and of every content sample, since format version 2.
  *
  * The hash is stored with the applied index and travels in snapshots, so a difference between members remains until
  * the database is rebuilt. It is chained per command, so it does not depend on batch boundaries. It leaves out error
@@ -64,7 +64,7 @@ export class OutcomeHash {
   }
 
   addSample(sample: string): void {
-    if (this.#connection.version === 2) this.#pending.push(`sample ${sample}`)
+    if (this.#connection.version >= 2) this.#pending.push(`sample ${sample}`)
   }
 
   /**

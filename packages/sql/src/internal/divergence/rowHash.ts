@@ -68,7 +68,10 @@ export class RowHash {
     )
     triggers.forEach((definition, at) => database.exec(`CREATE TEMP TRIGGER ${add}_${at} ${definition}`))
     this.#sum = 0n
+    // The triggers change the bytecode, and a cached verdict must equal a new one.
+    this.#connection.searchState.clear()
     const result = run()
+    this.#connection.searchState.clear()
     triggers.forEach((_, at) => database.exec(`DROP TRIGGER IF EXISTS temp.${add}_${at}`))
     return [result, this.#sum.toString(16)]
   }

@@ -47,7 +47,7 @@ export class SelfRepair {
    */
   readonly verify: Effect.Effect<boolean> = Effect.gen({ self: this }, function*() {
     const raft = yield* Deferred.await(this.#raft)
-    if ((yield* this.#call("format")).version === 2) yield* verify(raft)
+    if ((yield* this.#call("format")).version >= 2) yield* verify(raft)
   }).pipe(Effect.isSuccess)
 
   /**

@@ -3,6 +3,7 @@
  *
  *     version 1: 0xDB · 1 · flags · statements
  *     version 2: 0xDB · 2 · flags · kind · ID · statements, or the fields of a control command
+ *     version 3: as version 2, and only for the upgrade command
  *     statements: base · count · per statement: flags · SQL · parameters · time · seed · digest
  *
  * The first two bytes are never the start of valid UTF-8. An empty ID means none.
@@ -15,15 +16,10 @@ const magic = 0xdb
 const forms: ReadonlyArray<Form> = ["rows", "values", "raw"]
 
 /** Statement flags. The two lowest bits hold the form. */
-const [hasBigints, hasDigest, restores] = [4, 8, 16] as const
+const [hasBigints, hasDigest] = [4, 8] as const
 
-/** Command flags. Older members ignore the statement flag `restores`, so `hasRestores` makes them stall instead. */
-const [ignoresKeys, hasRestores] = [1, 64] as const
-
-const areKnown = (flags: number): boolean => (flags & ~(ignoresKeys | hasRestores)) === 0
-
-const flagsOf = ({ ignoresForeignKeys, steps }: Command): number =>
-  (ignoresForeignKeys ? ignoresKeys : 0) + (steps.some((step) => step.restoresCounters) ? hasRestores : 0)
+/** Command flag. */
+const ignoresKeys = 1
 
 /** The kind byte of a command with statements, without and with `isChecked`. */
 const [statementsCode, checkedCode] = [0, 24] as const
@@ -64,10 +60,10 @@ const controls: { readonly [Kind in ControlKind]: ControlCodec<Kind> } = {
 
 const controlsByCode = new Map(Object.values(controls).map((codec) => [codec.code, codec]))
 
-const writeHeader = (writer: Writer, version: FormatVersion, flags: number): void => {
+const writeHeader = (writer: Writer, version: FormatVersion, ignoresForeignKeys: boolean): void => {
   writer.byte(magic)
   writer.byte(version)
-  writer.byte(flags)
+  writer.byte(ignoresForeignKeys ? ignoresKeys : 0)
 }
 
 const writeStatements = (writer: Writer, { base, steps }: Command): void => {
@@ -82,7 +78,7 @@ const writeControl = <Kind extends ControlKind>(writer: Writer, command: Control
 /** Encodes a command in version 1, which every member can read and which never upgrades a database. */
 export const encode = (command: Command): Uint8Array<ArrayBuffer> =>
   written((writer) => {
-    writeHeader(writer, 1, flagsOf(command))
+    writeHeader(writer, 1, command.ignoresForeignKeys)
     writeStatements(writer, command)
   }).slice()
 
@@ -90,17 +86,20 @@ export const encode = (command: Command): Uint8Array<ArrayBuffer> =>
 export const encodeV2 = (command: LogCommand): Uint8Array<ArrayBuffer> =>
   written((writer) => {
     const isControl = "kind" in command
-    writeHeader(writer, 2, isControl ? 0 : flagsOf(command))
+    writeHeader(writer, 2, !isControl && command.ignoresForeignKeys)
     writer.byte(isControl ? controls[command.kind].code : command.isChecked === true ? checkedCode : statementsCode)
     writer.text(command.id ?? "")
     if (isControl) writeControl(writer, command)
     else writeStatements(writer, command)
   }).slice()
 
-export const writeStep = (writer: Writer, step: Step): void => {
-  const { at, bigints, form, params, restoresCounters, resultDigest, seed, sql } = step
-  const options = (bigints ? hasBigints : 0) + (restoresCounters === true ? restores : 0)
-  writer.byte(forms.indexOf(form) + options + (resultDigest === undefined ? 0 : hasDigest))
+/** Encodes the command that upgrades a database to this version. Members that lack the version stall on it. */
+export const encodeUpgrade = (version: 2 | 3): Uint8Array<ArrayBuffer> => encodeV2({ kind: "upgrade" }).with(1, version)
+
+const isUpgradeTo3 = (bytes: Uint8Array): boolean => bytes[1] === 3 && bytes[3] === controls.upgrade.code
+
+export const writeStep = (writer: Writer, { at, bigints, form, params, resultDigest, seed, sql }: Step): void => {
+  writer.byte(forms.indexOf(form) + (bigints ? hasBigints : 0) + (resultDigest === undefined ? 0 : hasDigest))
   writer.text(sql)
   writer.natural(params.length)
   for (const param of params) writer.value(param)
@@ -110,15 +109,16 @@ export const writeStep = (writer: Writer, step: Step): void => {
 }
 
 /** The format version of a supported command. */
-export const versionOf = (bytes: Uint8Array): FormatVersion => bytes[1] === 2 ? 2 : 1
+export const versionOf = (bytes: Uint8Array): FormatVersion => isUpgradeTo3(bytes) ? 3 : bytes[1] === 2 ? 2 : 1
 
 /** Whether the bytes start like a command of any version. */
 export const hasMagic = (bytes: Uint8Array): boolean => bytes[0] === magic
 
 /** Whether the header is that of a command that this version supports. */
 export const isSupported = (bytes: Uint8Array): boolean => {
-  if (bytes[0] !== magic || !areKnown(bytes[2] ?? 255)) return false
-  return bytes[1] === 1 || bytes[1] === 2 && (hasStatements(bytes[3]) || controlsByCode.has(bytes[3] ?? 255))
+  if (bytes[0] !== magic || (bytes[2] ?? 255) > ignoresKeys) return false
+  return bytes[1] === 1 || isUpgradeTo3(bytes) ||
+    bytes[1] === 2 && (hasStatements(bytes[3]) || controlsByCode.has(bytes[3] ?? 255))
 }
 
 /** Returns undefined for a newer format. Throws a `RangeError` if the bytes are not a command. */
@@ -126,9 +126,9 @@ export const decode = (bytes: Uint8Array): LogCommand | undefined => {
   const reader = new Reader(bytes)
   if (reader.byte() !== magic) throw new RangeError("the bytes are not an @effect-raft/sql command")
   const version = reader.byte()
-  if (version !== 1 && version !== 2) return undefined
+  if (version !== 1 && version !== 2 && !isUpgradeTo3(bytes)) return undefined
   const flags = reader.byte()
-  if (!areKnown(flags)) return undefined
+  if (flags > ignoresKeys) return undefined
   if (version === 1) return readStatements(reader, flags)
   const code = reader.byte()
   const control = controlsByCode.get(code)
@@ -157,7 +157,7 @@ export const decodeReservation = (bytes: Uint8Array): ControlCommand<"reservatio
 
 const readStatements = (reader: Reader, flags: number): Command => {
   const base = reader.natural()
-  return { base, ignoresForeignKeys: (flags & ignoresKeys) !== 0, steps: reader.list(readStep) }
+  return { base, ignoresForeignKeys: flags === ignoresKeys, steps: reader.list(readStep) }
 }
 
 const readValue = (reader: Reader): Value => reader.value()
@@ -168,7 +168,5 @@ export const readStep = (reader: Reader): Step => {
   const params = reader.list(readValue)
   const [at, seed] = [reader.natural(), reader.text()]
   const resultDigest = (flags & hasDigest) === 0 ? undefined : reader.text()
-  const form = forms[flags & 3] ?? "rows"
-  const step = { form, bigints: (flags & hasBigints) !== 0, sql, params, at, seed, resultDigest }
-  return (flags & restores) === 0 ? step : { ...step, restoresCounters: true }
+  return { form: forms[flags & 3] ?? "rows", bigints: (flags & hasBigints) !== 0, sql, params, at, seed, resultDigest }
 }

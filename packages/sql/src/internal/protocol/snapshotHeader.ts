@@ -1,7 +1,7 @@
 /**
  * The header of a snapshot: 24 bytes that precede the database file. It holds `RAFTSQL`, the format version, and the
  * term and index of the last applied command. The header has the database's current format version, not the newest
- * version that this member supports. Members that support only version 1 can therefore restore its snapshots until the
+ * version that this member supports. Older members can therefore restore its snapshots until the
  * database is upgraded.
  */
 import type { Position } from "../database/appliedIndex.ts"
@@ -28,6 +28,6 @@ export const isHead = (head: Uint8Array): boolean => head.length === headBytes &
 
 /** Returns the index in a snapshot header, or undefined if the format is unsupported. */
 export const indexIn = (head: Uint8Array): number | undefined => {
-  if (!isHead(head) || head[magic.length] !== 1 && head[magic.length] !== 2) return undefined
+  if (!isHead(head) || ![1, 2, 3].includes(head[magic.length] ?? 0)) return undefined
   return new DataView(head.buffer, head.byteOffset).getFloat64(16)
 }

@@ -22,8 +22,6 @@ export interface Request {
   readonly seed: string
   /** Whether the first row of a stream is its column names. It is never encoded, so only a member can set it. */
   readonly hasHeader?: boolean
-  /** Whether `changes()` and `last_insert_rowid()` are restored first. See `client/restoredCounters.ts`. */
-  readonly restoresCounters?: boolean
 }
 
 /** A statement in a command. */
@@ -71,7 +69,7 @@ export interface Command {
 
 /** The fields of each kind of control command. A new kind also needs a row in `commandCodec.ts` and `executor.ts`. */
 export interface ControlFields {
-  /** Upgrades the database to format version 2, as every version 2 command does, and has no other effect. */
+  /** Upgrades the database to the format version in its header, as every command does, and has no other effect. */
   readonly upgrade: unknown
   /** Hashes all rows, for the divergence check. The reply is one row with the column `hash`. */
   readonly verify: unknown
@@ -99,7 +97,7 @@ export type ControlCommand<Kind extends ControlKind = ControlKind> = {
 export type LogCommand = Command | ControlCommand
 
 /** The format version of a database, a command or a snapshot. See `database/formatVersion.ts`. */
-export type FormatVersion = 1 | 2
+export type FormatVersion = 1 | 2 | 3
 
 /** The outcome of a command. */
 export type Reply =

@@ -1,24 +1,26 @@
 /**
- * Upgrades the database to format version 2 once all members support it. See `database/formatVersion.ts`.
+ * Upgrades the database to the newest format version that all members support. See `database/formatVersion.ts`.
  *
- * An older member stops applying at the first version 2 command, so it never diverges. To avoid that stall, a node
- * proposes the upgrade only if every member has announced support in its peer metadata. There is one exception: if the
- * cluster has never had a command, the node does not wait for members that have never connected.
+ * An older member stops applying at the first command of a newer version, so it never diverges. To avoid that stall, a
+ * node proposes the upgrade only if every member has announced support in its peer metadata. There is one exception: if
+ * the cluster has never had a command, the node does not wait for members that have never connected.
  */
 import type { Raft } from "effect-raft/Raft"
 import { Busy, type Fatal, type NotLeader, type Unknown } from "effect-raft/RaftError"
 import * as Effect from "effect/Effect"
 import type { Database } from "../database/database.ts"
-import { encodeV2 } from "../protocol/commandCodec.ts"
+import { encodeUpgrade } from "../protocol/commandCodec.ts"
 import type { FormatVersion } from "../protocol/statement.ts"
 import { orBusy } from "../transactions/optimisticExecution.ts"
 import { Pending } from "../workers/applyPipeline.ts"
 import type { Call } from "../workers/calls.ts"
 
-const [attribute, countersAttribute] = ["sql-format", "sql-counters"]
+const attribute = "sql-format"
 
-/** The peer metadata that announces the newest formats that this node supports. */
-export const attributes = { [attribute]: "2", [countersAttribute]: "2" }
+const newest = 3
+
+/** The peer metadata that announces the newest format version that this node supports. */
+export const attributes = { [attribute]: `${newest}` }
 
 /**
  * In milliseconds: the delay between checks of the members' support, and the delay before a retry if the stored data
@@ -28,7 +30,7 @@ const [pollInterval, rejectedDelay] = [1000, 60_000] as const
 
 export interface FormatUpgrade {
   /** The version in which to encode commands. It can lag behind the database, and it never decreases. */
-  readonly version: FormatVersion
+  readonly version: 1 | 2
   /**
    * Upgrades the database if all members support that. Run it before a statement. If it fails, the statement has not
    * run.
@@ -37,34 +39,38 @@ export interface FormatUpgrade {
 }
 
 /** A `FormatUpgrade` that stays at one version. */
-export const fixed = (version: FormatVersion): FormatUpgrade => ({ version, ensure: Effect.void })
+export const fixed = (version: 1 | 2): FormatUpgrade => ({ version, ensure: Effect.void })
 
 type Node = Pick<Raft["Service"], "peers" | "propose" | "read" | "status">
 
-/** Whether the other members announce version 2 in the attribute `name`. Witnesses apply no commands. */
-const supportOf = ({ peers, status }: Node, name = attribute): Effect.Effect<"all" | "unknown" | "lacking"> =>
+/**
+ * The newest version that the other members have announced, and whether all of them have connected. Witnesses apply no
+ * commands.
+ */
+const supportOf = ({ peers, status }: Node): Effect.Effect<{ version: FormatVersion; isComplete: boolean }> =>
   Effect.zipWith(status, peers, ({ id, members }, peers) => {
     const others = members.filter((member) => member.id !== id && member.isWitness !== true)
     const known = peers.filter((peer) => others.some((member) => member.id === peer.id))
-    if (!known.every((peer) => Number(peer.attributes[name]) >= 2)) return "lacking"
-    return members.length > 0 && others.every((member) => known.some((peer) => peer.id === member.id))
-      ? "all"
-      : "unknown"
+    const supports = (version: number) => known.every((peer) => Number(peer.attributes[attribute]) >= version)
+    return {
+      version: ([newest, 2] as const).find(supports) ?? 1,
+      isComplete: members.length > 0 && others.every((member) => known.some((peer) => peer.id === member.id))
+    }
   })
-
-/** Whether all members can apply a statement with `restoresCounters`. */
-export const supportsCounters = (raft: Node): Effect.Effect<boolean> =>
-  Effect.map(supportOf(raft, countersAttribute), (support) => support === "all")
 
 /** Converts `Unknown` to `Busy`: the upgrade may have happened, but the statement that waits for it did not. */
 const unknownAsBusy = ({ reason = "the format upgrade has no outcome yet" }: Unknown) =>
   Effect.fail(new Busy({ kind: "Unavailable", retryAfter: 100, reason }))
 
 class Upgrader implements FormatUpgrade {
-  version: FormatVersion = 1
+  /** The database's version, as last read. */
+  #stored: FormatVersion = 1
   readonly #raft: Node
   readonly #call: Call<Database>
-  /** Whether the data prevented the last upgrade. Statements then keep version 1 until the next background attempt. */
+  /**
+   * Whether the data prevented the last upgrade. Statements then keep the old version until the next background
+   * attempt.
+   */
   #isRejected = false
 
   constructor(raft: Node, call: Call<Database>) {
@@ -72,47 +78,56 @@ class Upgrader implements FormatUpgrade {
     this.#call = call
   }
 
+  get version(): 1 | 2 {
+    return this.#stored === 1 ? 1 : 2
+  }
+
   readonly ensure = Effect.suspend(() =>
-    this.version === 2 || this.#isRejected
+    this.#stored === newest || this.#isRejected
       ? Effect.void
       : Effect.catchTag(this.#beforeStatement, "Unknown", unknownAsBusy)
   )
 
   /** Checks until the database is upgraded. An empty database is upgraded by its first statement instead. */
   readonly run: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
-    while (this.version === 1) {
+    while (this.#stored < newest) {
       this.#isRejected = false
       yield* Effect.ignore(Effect.gen({ self: this }, function*() {
-        const { isEmpty, version } = yield* this.#refresh
-        if (version === 1 && !isEmpty && (yield* supportOf(this.#raft)) === "all") yield* this.#propose
+        const { isEmpty } = yield* this.#refresh
+        const { isComplete, version } = yield* supportOf(this.#raft)
+        if (!isEmpty && isComplete) yield* this.#upgradeTo(version)
       }))
-      if (this.version === 1) yield* Effect.sleep(this.#isRejected ? rejectedDelay : pollInterval)
+      if (this.#stored < newest) yield* Effect.sleep(this.#isRejected ? rejectedDelay : pollInterval)
     }
   })
 
   readonly #refresh = Effect.map(orBusy(Effect.suspend(() => this.#call("format"))), (format) => {
-    if (format.version === 2) this.version = 2
+    if (format.version > this.#stored) this.#stored = format.version
     return format
   })
 
   readonly #beforeStatement = Effect.gen({ self: this }, function*() {
-    const support = yield* supportOf(this.#raft)
-    if (support === "lacking") return
+    const { isComplete, version } = yield* supportOf(this.#raft)
+    // Only a database at version 1 can be empty.
+    if (version <= this.#stored || !isComplete && this.#stored > 1) return
     const local = yield* this.#refresh
-    if (local.version === 2) return
-    if (support === "all") return yield* this.#propose
+    if (isComplete) return yield* this.#upgradeTo(version)
     if (!local.isEmpty) return
     // The database may be empty only because this node is behind.
     yield* this.#raft.read(undefined, {})
-    if ((yield* this.#refresh).isEmpty && (yield* supportOf(this.#raft)) !== "lacking") yield* this.#propose
+    if ((yield* this.#refresh).isEmpty) yield* this.#upgradeTo((yield* supportOf(this.#raft)).version)
   })
 
-  readonly #propose = Effect.gen({ self: this }, function*() {
-    const sent = yield* this.#raft.propose(encodeV2({ kind: "upgrade" }))
+  readonly #upgradeTo = (version: FormatVersion) => Effect.gen({ self: this }, function*() {
+    if (version === 1 || version <= this.#stored) return
+    const sent = yield* this.#raft.propose(encodeUpgrade(version))
     const reply = sent instanceof Pending ? yield* orBusy(sent.reply) : sent
-    if ((yield* this.#refresh).version === 2) return
+    if ((yield* this.#refresh).version >= version) return
     this.#isRejected = true
-    yield* Effect.logWarning("the database cannot be upgraded to format version 2, and keeps version 1", reply)
+    yield* Effect.logWarning(
+      `the database cannot be upgraded to format version ${version}, and keeps version ${this.#stored}`,
+      reply
+    )
   })
 }
 

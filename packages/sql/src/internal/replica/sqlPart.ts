@@ -11,7 +11,6 @@ import * as Option from "effect/Option"
 import { Reactivity } from "effect/reactivity"
 import { SqlClient } from "effect/sql"
 import * as LocalBackend from "../client/localBackend.ts"
-import { withRestoredCounters } from "../client/restoredCounters.ts"
 import * as Client from "../client/sqlClient.ts"
 import * as SqliteVersions from "../determinism/sqliteVersions.ts"
 import * as MixedVersions from "../divergence/mixedVersions.ts"
@@ -98,8 +97,7 @@ const open = Effect.fnUntraced(function*(options: Options) {
     const unchecked = LocalBackend.make({ ...raft, propose }, call, readers, config, format)
     const local = MixedVersions.checkWrites(unchecked, mixed)
     yield* Effect.forkScoped(MixedVersions.verifyWhenEqual({ ...raft, propose }, call))
-    const restoring = withRestoredCounters(replica.guard?.(local) ?? local, FormatUpgrade.supportsCounters(raft))
-    const vacuuming = Vacuum.extend(restoring, { ...raft, propose }, format)
+    const vacuuming = Vacuum.extend(replica.guard?.(local) ?? local, { ...raft, propose }, format)
     yield* Effect.forkScoped(vacuums.run(raft))
     yield* Effect.forkScoped(monitor.run)
     const backend = statements.wrap(monitor.wrap(reservations.wrap(vacuuming, raft, format, yield* Effect.scope)))

@@ -1,16 +1,19 @@
-/** Runs a write so that it is atomic and gives the same result on every node. This is part of format version 2. */
+/** Runs a write so that it is atomic and gives the same result on every node. Format version 1 does not use it. */
 import { errcodeOf } from "../database/errcode.ts"
 import { ownTable } from "../determinism/authorizer.ts"
 import { mayBeLocal } from "../determinism/errorClassification.ts"
 import type { TimeAndSeed } from "../determinism/timeAndSeed.ts"
 import type { Request } from "../protocol/statement.ts"
 import { withClockGuard } from "./clockGuard.ts"
-import { type Counters, readCounters, setCounters } from "./counters.ts"
+import { keepingCounters, readCounters, setCounters } from "./counters.ts"
 import { type Internal, largeRowId, type TableFacts } from "./schemaCache.ts"
 import { checksumOfRowIds, hasLargestRowId, randomRowIdDenial, watchRowIds } from "./sqliteRandomness.ts"
 
 const savepoint = `${ownTable}_statement`
-const [begin, undo, end] = [`SAVEPOINT ${savepoint}`, `ROLLBACK TO ${savepoint}`, `RELEASE ${savepoint}`]
+const [begin, end] = [`SAVEPOINT ${savepoint}`, `RELEASE ${savepoint}`]
+
+/** Undoes the work so far inside `atomically`. */
+export const undo = `ROLLBACK TO ${savepoint}`
 
 /** `SQLITE_CONSTRAINT`, and `SQLITE_CONSTRAINT_DATATYPE` for a value that a `STRICT` table rejects. */
 const [constraint, wrongType] = [19, 3091] as const
@@ -24,6 +27,7 @@ const isResolved = (error: unknown): boolean =>
 
 export interface Connection extends Internal {
   readonly isTransaction: () => boolean
+  readonly setDefensive: (isOn: boolean) => void
   readonly control: (sql: string) => void
 }
 
@@ -40,12 +44,20 @@ export const atomically = <A>({ control, isTransaction }: Connection, work: () =
   }
 }
 
-/** Sets the counters and changes no row. Must be the first action inside `atomically`. */
-export const restoreCounters = (connection: Connection, counters: Counters): void => {
-  const { changes, lastRowId } = readCounters(connection)
-  if (changes === counters.changes && lastRowId === counters.lastRowId) return
-  setCounters(connection, counters)
-  connection.control(undo)
+/**
+ * Runs a write inside `atomically`, and flushes the full-text indexes. Otherwise the next savepoint would flush them,
+ * which overwrites `changes()` and `last_insert_rowid()`.
+ */
+export const flushing = <A>(connection: Connection, write: () => A): A => {
+  const flush = () => keepingCounters(connection, () => [begin, end].forEach(connection.control))
+  try {
+    const result = write()
+    flush()
+    return result
+  } catch (error) {
+    if (connection.isTransaction() && isResolved(error)) flush()
+    throw error
+  }
 }
 
 /** A statement that changes rows. */
@@ -82,9 +94,9 @@ const resultOf = <A>(run: Attempt<A>): A => {
 const isUndone = (run: Attempt<unknown>): boolean => "error" in run && !isResolved(run.error)
 
 /**
- * Runs a write inside `atomically`. In the rare case that SQLite may have picked a row ID at random, the write runs
- * twice, and is rejected unless both runs agree. A write without random row IDs must get the same outcome and counters
- * in every release, however often it runs.
+ * Runs a write of format version 2 inside `atomically`. In the rare case that SQLite may have picked a row ID at
+ * random, the write runs twice, and is rejected unless both runs agree. A write without random row IDs must get the
+ * same outcome and counters in every release, however often it runs.
  */
 export const guarded = <A>(connection: Connection, write: RowWrite<A>): A => {
   const { functions, rowIds } = write

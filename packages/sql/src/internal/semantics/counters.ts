@@ -23,3 +23,29 @@ export const setCounters = ({ exec, rows }: Internal, { changes, lastRowId }: Co
     REPLACE INTO ${ownTable} SELECT ${columns.join(", ")} FROM ${ownTable} AS own, copies`)
   if (changes === 0) exec(`DELETE FROM ${ownTable} WHERE 0`)
 }
+
+/** Like `setCounters`, but leaves every row as it was. No full-text index may have unflushed data. */
+export const restoreCounters = (internal: Internal, { changes, lastRowId }: Counters): void => {
+  const { rows } = internal
+  const current = readCounters(internal)
+  if (current.lastRowId === lastRowId && current.changes === changes) return
+  if (current.lastRowId !== lastRowId) {
+    if (lastRowId === 0n) rows(`REPLACE INTO ${ownTable} SELECT * FROM ${ownTable}`)
+    else rows(`INSERT INTO ${ownTable} (id, version) VALUES (?, 0)`, lastRowId)
+    rows(`DELETE FROM ${ownTable} WHERE id <> 0`)
+  }
+  // An upsert that updates a row counts as a change, but not as an insert.
+  rows(
+    `WITH RECURSIVE copies (id) AS (SELECT 0 UNION ALL SELECT 0 FROM copies LIMIT +?)
+      INSERT INTO ${ownTable} (id, version) SELECT id, 0 FROM copies WHERE 1 ON CONFLICT DO UPDATE SET term = term`,
+    changes
+  )
+}
+
+/** Runs internal SQL without its effect on the counters. Needs format version 3 and an open SQLite transaction. */
+export const keepingCounters = <A>(internal: Internal, work: () => A): A => {
+  const counters = readCounters(internal)
+  const result = work()
+  restoreCounters(internal, counters)
+  return result
+}

@@ -1,4 +1,4 @@
-/** Runs the statements of commands and transactions with the semantics of format version 2. */
+/** Runs the statements of commands and transactions with the semantics of format versions 2 and 3. */
 import { constants } from "node:sqlite"
 import type { PreparedStatement } from "../database/connection/preparedStatement.ts"
 import type { Action } from "../determinism/authorizer.ts"
@@ -7,16 +7,19 @@ import type { TimeAndSeed } from "../determinism/timeAndSeed.ts"
 import { isOn, pragmaOf } from "../parsing/pragma.ts"
 import { tokensOf } from "../parsing/scanner.ts"
 import { memoize, type StatementKind } from "../parsing/statementKind.ts"
-import type { Request, ResultSet } from "../protocol/statement.ts"
-import { atomically, type Connection, guarded, restoreCounters } from "./atomicWrite.ts"
-import { type Counters, readCounters } from "./counters.ts"
+import type { FormatVersion, Request, ResultSet } from "../protocol/statement.ts"
+import { atomically, type Connection, flushing, guarded } from "./atomicWrite.ts"
+import { withClockGuard } from "./clockGuard.ts"
 import { isTableFromQuery } from "./dateExpressions.ts"
 import { ForeignKeys } from "./foreignKeys.ts"
+import { RowIdGuard } from "./rowIdGuard.ts"
 import type { RowIdQueries, SchemaCache } from "./schemaCache.ts"
 import { rejectRandomNames } from "./sqliteRandomness.ts"
 import { isDropTable } from "./textRules.ts"
+import { riskOf } from "./transientRowIds.ts"
 
 export interface LoggedStatement {
+  readonly version: FormatVersion
   readonly request: Request
   readonly kind: StatementKind
   /** Whether the statement is not part of a transaction or a batch. */
@@ -36,24 +39,17 @@ const isPragma = memoize((sql) => /pragma/i.test(sql) && pragmaOf(tokensOf(sql))
 export class LoggedStatements {
   readonly #connection: Connection
   readonly #schema: SchemaCache
+  readonly rowIds: RowIdGuard
   readonly #foreignKeys: ForeignKeys
   /** The tables and views whose column names the running statement reveals. */
   readonly #inspected = new Set<string>()
   #isRunning = false
-  /**
-   * The counters as the command's own statements have left them. Tracked only if there is a full-text table: the
-   * savepoint of `atomically` flushes its index, which overwrites SQLite's counters.
-   */
-  #counters: Counters | undefined
 
   constructor(connection: Connection, schema: SchemaCache) {
     this.#connection = connection
     this.#schema = schema
+    this.rowIds = new RowIdGuard(connection)
     this.#foreignKeys = new ForeignKeys(connection)
-  }
-
-  beginCommand(): void {
-    this.#counters = undefined
   }
 
   /** Resets the foreign key pragmas after a SQLite transaction that contained a schema statement or a pragma. */
@@ -75,19 +71,14 @@ export class LoggedStatements {
     const { kind, request } = statement
     this.#isRunning = true
     try {
-      if (kind === "change" && this.#schema.usesModule("fts")) this.#counters ??= readCounters(this.#connection)
-      const restored = request.restoresCounters === true ? this.#counters : undefined
       if (kind === "read" || kind === "savepoint") {
-        if (restored !== undefined) atomically(this.#connection, () => restoreCounters(this.#connection, restored))
         return this.#execute(statement.prepare(!isPragma(request.sql)), request)
       }
       if (isPragma(request.sql)) return atomically(this.#connection, () => this.#setPragma(statement))
-      return atomically(this.#connection, () => {
-        if (restored !== undefined) restoreCounters(this.#connection, restored)
-        return this.#foreignKeys.isOffFor(request.sql)
+      return atomically(this.#connection, () =>
+        this.#foreignKeys.isOffFor(request.sql)
           ? this.#foreignKeys.unenforced(() => statement.prepare(false), (prepared) => this.#write(statement, prepared))
-          : this.#write(statement, statement.prepare(true))
-      })
+          : this.#write(statement, statement.prepare(true)))
     } finally {
       this.#isRunning = false
       if (this.#inspected.size > 0) this.#inspected.clear()
@@ -110,6 +101,25 @@ export class LoggedStatements {
   }
 
   #write(statement: LoggedStatement, prepared: PreparedStatement): ResultSet {
+    const { request, restart, version } = statement
+    if (version === 2) return this.#writeInVersion2(statement, prepared)
+    const [connection, { access, kind }] = [this.#connection, prepared]
+    const changeSchema = () => flushing(connection, () => this.#changeSchema(statement, prepared))
+    // `DROP TABLE` can fire triggers through a foreign key.
+    if (kind === "schema" && !isDropTable(request.sql)) return changeSchema()
+    const tables = [...access.filled].map((name) => this.#schema.table(name))
+    const mayBuffer = [...access.tables].some((name) => this.#schema.table(name).module?.startsWith("fts"))
+    const execute = () => this.#execute(prepared, request)
+    const write = kind === "schema" ? changeSchema : mayBuffer ? () => flushing(connection, execute) : execute
+    const risk = prepared.rowIdRisk ??= riskOf(connection, this.#schema, request.sql, access)
+    return this.rowIds.run(
+      risk,
+      access.triggers.size > 0,
+      () => withClockGuard(connection, tables, access.functions, restart(), write)
+    )
+  }
+
+  #writeInVersion2(statement: LoggedStatement, prepared: PreparedStatement): ResultSet {
     const { request, restart } = statement
     if (prepared.kind === "schema") return this.#changeSchema(statement, prepared)
     const { filled, functions, hasOtherWrites, inserted } = prepared.access
@@ -118,15 +128,7 @@ export class LoggedStatements {
     for (const table of tables) if (inserted.has(table.name)) rowIds.push(...table.rowIds)
     const execute = () => this.#execute(prepared, request)
     const mayRemoveRows = hasOtherWrites || /replace/i.test(request.sql) || tables.some((table) => table.mayReplace)
-    const write = { tables, rowIds, functions, request, mayRemoveRows, restart, execute }
-    if (this.#counters === undefined) return guarded(this.#connection, write)
-    const before = readCounters(this.#connection)
-    try {
-      return guarded(this.#connection, write)
-    } finally {
-      const { changes, lastRowId } = readCounters(this.#connection)
-      this.#counters = { changes, lastRowId: lastRowId === before.lastRowId ? this.#counters.lastRowId : lastRowId }
-    }
+    return guarded(this.#connection, { tables, rowIds, functions, request, mayRemoveRows, restart, execute })
   }
 
   #changeSchema({ isAlone, request, restart }: LoggedStatement, prepared: PreparedStatement): ResultSet {

@@ -31,11 +31,14 @@ export interface RowIdQueries {
 
 export interface TableFacts {
   readonly name: string
+  /** The lowercased module name of a virtual table. */
+  readonly module: string | undefined
   readonly columns: ReadonlyArray<string>
   /** The queries for the table, or for a virtual table's shadow tables. Empty without row IDs. */
   readonly rowIds: ReadonlyArray<RowIdQueries>
-  /** Whether a constraint may have `ON CONFLICT REPLACE`. */
+  /** Whether a constraint may have `ON CONFLICT REPLACE`, or `ON CONFLICT ROLLBACK`. */
   readonly mayReplace: boolean
+  readonly mayRollBack: boolean
   /** The expressions of its indexes, generated columns and `CHECK` constraints that call date functions. */
   readonly dateExpressions: ReadonlyArray<string>
   /** The date functions that `dateExpressions` call. */
@@ -57,13 +60,15 @@ const rowIdQueries = (table: string, column: string): RowIdQueries => ({
 /** The suffixes of the shadow tables in which full-text search and R*Tree allocate row IDs. */
 const shadowSuffixes = ["_content", "_docsize", "_rowid"]
 
+const moduleOf = (definition: string): string =>
+  unquoted(tokensOf(definition).find((_, at, tokens) => tokens[at - 1]?.word === "using"))
+
 export class SchemaCache {
   readonly #internal: Internal
   readonly #tables = new Map<string, TableFacts>()
   /** Maps a lowercased name to the views whose definitions mention it. */
   #views: Map<string, Array<string>> | undefined
   #limitQueries: ReadonlyMap<string, string> | undefined
-  readonly #modules = new Map<string, boolean>()
   #hasVocabularyTable: boolean | undefined
 
   constructor(internal: Internal) {
@@ -72,16 +77,7 @@ export class SchemaCache {
 
   clear(): void {
     this.#tables.clear()
-    this.#modules.clear()
     this.#views = this.#limitQueries = this.#hasVocabularyTable = undefined
-  }
-
-  /** Whether the schema may have a virtual table whose module name contains `name`. */
-  usesModule(name: "fts" | "geopoly" | "rtree"): boolean {
-    const query = "SELECT 1 FROM sqlite_schema WHERE type = 'table' AND rootpage = 0 AND sql LIKE ?"
-    const isUsed = this.#modules.get(name) ?? this.#internal.rows(query, `%${name}%`).length > 0
-    this.#modules.set(name, isUsed)
-    return isUsed
   }
 
   /** Whether the schema may have an `fts5vocab` table. */
@@ -145,11 +141,14 @@ export class SchemaCache {
       }))
     ).filter(({ functions }) => functions.length > 0)
     const stored = root === 0 ? shadowSuffixes.map((suffix) => name + suffix) : this.#isOfRTree(name) ? [] : [name]
+    const definition = String(definitions[0]?.["sql"])
     return {
       name,
+      module: root === 0 ? moduleOf(definition) : undefined,
       columns: columns.map((column) => String(column["name"])),
       rowIds: stored.flatMap((table) => this.#rowIdsOf(table)),
-      mayReplace: /replace/i.test(String(definitions[0]?.["sql"])),
+      mayReplace: /replace/i.test(definition),
+      mayRollBack: /\brollback\b/i.test(definition),
       dateExpressions: expressions.map(({ text }) => text),
       rowFunctions: expressions.flatMap(({ functions }) => functions),
       defaultFunctions: columns.flatMap(({ dflt_value }) => dateCalls(tokensOf(String(dflt_value))))

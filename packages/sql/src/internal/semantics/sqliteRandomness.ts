@@ -19,7 +19,7 @@ export const checksumOfRowIds = ({ rows }: Internal, tables: ReadonlyArray<RowId
  * Call this before a write. After the write, the returned function lists the tables that may have got a random row ID.
  * A write can insert the largest row ID and remove it again. A table is suspect if it gets its first large row ID. A
  * table that already had one is suspect if the table or the request contains a number near the limit.
- * `transientRowIds.ts` covers computed row IDs.
+ * That misses computed row IDs, so format version 3 uses `rowIdGuard.ts` instead.
  */
 export const watchRowIds = (
   internal: Internal,

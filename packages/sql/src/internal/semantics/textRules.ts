@@ -29,7 +29,7 @@ const denialOf = (sql: string, version: FormatVersion, source: "log" | "query"):
   }
   // Some Node versions compile this to a statement that fails as if the database were closed.
   if (isEmpty(sql)) return "the SQL string has no statement"
-  if (version === 2) return schemaDenial(sql)
+  if (version >= 2) return schemaDenial(sql)
   return dependsOnTime(sql) ? clockDenial : undefined
 }
 

@@ -71,7 +71,6 @@ export class OptimisticExecution {
         transaction.steps.push({ ...request, resultDigest: executed.resultDigest })
         transaction.base = executed.base
         transaction.isFinal = executed.isFinal
-        transaction.needsTrial ||= executed.needsTrial === true
         if (executed.hasEnded) transaction.end = "rolled back"
         return Effect.succeed(executed.outcome)
       })

@@ -2,9 +2,9 @@
  * Runs a trial (a dry run) of each unproven write before it is logged. Every member must run a logged command to its
  * end, whereas a trial is local and can be cancelled.
  *
- * A SQL string is proven once a trial has shown that it is fast and has a bounded plan. It stays proven until the
- * schema changes. The statements of a transaction that ran on this member need no trial either. A trial is no
- * guarantee, because other commands may precede this one in the log: see `stuckApply.ts`.
+ * A SQL string is proven once a trial has shown that it is fast and that its plan and its values are bounded. It stays
+ * proven until the schema changes. The statements of a transaction that ran on this member need no trial either. A
+ * trial is no guarantee, because other commands may precede this one in the log: see `stuckApply.ts`.
  */
 import { Busy } from "effect-raft/RaftError"
 import * as Effect from "effect/Effect"
@@ -25,7 +25,6 @@ export const withTrials = (backend: Backend, writer: Pick<Writer, "call" | "prov
   const isProven = (step: Step): boolean =>
     writer.proven.has(step.sql) && sizeOf(step) - step.sql.length <= maxProvenBytes
   const needsTrial = (command: Command): boolean => {
-    if (command instanceof Transaction && command.needsTrial) return true
     const executed = new Set(command instanceof Transaction ? command.executed : undefined)
     return command.steps.some((step) => !executed.has(step) && !isProven(step))
   }

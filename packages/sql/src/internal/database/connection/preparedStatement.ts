@@ -2,7 +2,7 @@
 import type { StatementSync } from "node:sqlite"
 import type { StatementKind } from "../../parsing/statementKind.ts"
 import type { Request, ResultSet, Row, Value } from "../../protocol/statement.ts"
-import type { TransientRowIds } from "../../semantics/transientRowIds.ts"
+import type { RowIdRisk } from "../../semantics/transientRowIds.ts"
 import { maxResultBytes, memoryOf, recordOf, ResultTooLarge } from "./rowChunks.ts"
 import type { StatementAccess } from "./statementAccess.ts"
 
@@ -28,8 +28,8 @@ export class PreparedStatement {
   readonly #names: ReadonlyArray<string>
   readonly kind: StatementKind
   readonly access: StatementAccess
-  /** Computed on demand, only for statements that are not in the log yet. */
-  transientRowIds: TransientRowIds | undefined
+  /** Computed on demand. */
+  rowIdRisk: RowIdRisk | undefined
 
   constructor(statement: StatementSync, kind: StatementKind, access: StatementAccess) {
     this.#statement = statement

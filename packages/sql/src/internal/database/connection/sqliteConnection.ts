@@ -7,19 +7,20 @@ import {
   isModuleProbe,
   ownTable,
   readOnlyDenial,
+  rowIdObserver,
   type Source
 } from "../../determinism/authorizer.ts"
-import { indexedClock, rejectionOf } from "../../determinism/errorClassification.ts"
-import { SearchState } from "../../determinism/searchState.ts"
+import { denied, indexedClock, rejectionOf } from "../../determinism/errorClassification.ts"
+import { SearchState, withoutCursorId } from "../../determinism/searchState.ts"
 import { install } from "../../determinism/sqlFunctions.ts"
 import { TimeAndSeed } from "../../determinism/timeAndSeed.ts"
 import { kindAt, type StatementKind } from "../../parsing/statementKind.ts"
 import type { FormatVersion, Outcome, Rejection, Request, Row, Value } from "../../protocol/statement.ts"
+import { keepingCounters } from "../../semantics/counters.ts"
 import { LoggedStatements } from "../../semantics/loggedStatements.ts"
 import { OpenedIndexes } from "../../semantics/openedIndexes.ts"
-import { SchemaCache, type TableFacts } from "../../semantics/schemaCache.ts"
+import { SchemaCache } from "../../semantics/schemaCache.ts"
 import { isExplain, rejectText } from "../../semantics/textRules.ts"
-import * as TransientRowIds from "../../semantics/transientRowIds.ts"
 import { definitions, hasContentOption, hasStatistics, quote, virtualTables } from "../catalog.ts"
 import { storedVersion, upgradeContent } from "../formatVersion.ts"
 import { PreparedStatement } from "./preparedStatement.ts"
@@ -69,8 +70,6 @@ export class SqliteConnection {
   #denial: string | undefined
   /** The running statement. Anything that SQLite compiles meanwhile usually comes from a virtual table module. */
   #running: PreparedStatement | undefined
-  /** The statement of the last `run`, if it has compiled. */
-  #last: PreparedStatement | undefined
   /** Whether the running statement could exhaust an `AUTOINCREMENT` table. */
   #isNearRowIdLimit = never
   /** Whether the current command is known to reach the row ID limit. See `rowIdProbe.ts`. */
@@ -92,6 +91,7 @@ export class SqliteConnection {
       this.#asNode(() => this.#prepareInternal(sql).all(...values)),
     exec: (sql: string) => this.#asNode(() => this.database.exec(sql)),
     control: (sql: string) => this.#asNode(() => this.control(sql)),
+    setDefensive: (isOn: boolean) => this.#setDefensive(isOn),
     isTransaction: () => this.database.isTransaction
   }
   readonly schema = new SchemaCache(this.#internal)
@@ -102,7 +102,7 @@ export class SqliteConnection {
     this.database = database
     this.searchState = new SearchState(database)
     this.#version = storedVersion(database)
-    this.setDefensive(true)
+    this.#setDefensive(true)
     this.#installFunctions(this.#version)
     database.setAuthorizer((action, first, second, schema, trigger) =>
       this.#authorize({ action, first, second, schema, trigger })
@@ -111,6 +111,9 @@ export class SqliteConnection {
 
   #installFunctions(version: FormatVersion): void {
     install(this.database, version, () => this.#timeAndSeed)
+    if (this.#version === 3) {
+      this.database.function(rowIdObserver, { useBigIntArguments: true }, this.#logged.rowIds.observe)
+    }
   }
 
   #authorize(compiled: Action): number {
@@ -121,8 +124,8 @@ export class SqliteConnection {
     if (source === "node" || this.#running !== undefined && isModuleProbe(action, first)) return constants.SQLITE_OK
     // A virtual table may compile its internal writes during a read, but only once per connection. Denying them would
     // fail the read only on the nodes that have not compiled them yet.
-    const isForModule = this.#version === 2 && source === "transactionRead" && this.#running !== undefined &&
-      !this.#openedIndexes.has(first)
+    const isForModule = this.#version >= 2 && source === "transactionRead" && this.#running !== undefined &&
+      (this.#version === 3 || !this.#openedIndexes.has(first))
     if (action === constants.SQLITE_CREATE_TABLE && this.#running !== undefined) this.#openedIndexes.add(first)
     if ((this.#isExplaining || isForModule) && rowWrites.has(action)) return constants.SQLITE_OK
     // A query is not in the log, so it gets the current rules at any version.
@@ -160,8 +163,7 @@ export class SqliteConnection {
    * Whether later statements get the same results if this one is omitted. Not every read can be omitted: an `fts5vocab`
    * query flushes a full-text index.
    */
-  isSkippable({ restoresCounters, sql }: Request): boolean {
-    if (restoresCounters === true) return false
+  isSkippable(sql: string): boolean {
     return this.kindOf(sql) === "read" && (this.#version === 1 || !this.schema.hasVocabularyTable)
   }
 
@@ -187,13 +189,13 @@ export class SqliteConnection {
     this.searchState.clear()
   }
 
-  /** Upgrades the database to version 2 in its own SQLite transaction. Returns the error if the data prevents that. */
-  upgrade(): { readonly rejection: Rejection } | undefined {
+  /** Upgrades the database in its own SQLite transaction. Returns the error if the data prevents that. */
+  upgrade(version: FormatVersion = 2): { readonly rejection: Rejection } | undefined {
     this.control("BEGIN IMMEDIATE")
     try {
       this.#timeAndSeed = new TimeAndSeed(internalRequest)
-      this.#installFunctions(2)
-      upgradeContent(this.database)
+      this.#installFunctions(version)
+      upgradeContent(this.database, version)
       this.control("COMMIT")
       return undefined
     } catch (error) {
@@ -216,11 +218,6 @@ export class SqliteConnection {
     this.#prepared.log.clear()
     this.searchState.clear()
     this.control(`PRAGMA foreign_keys = ${enforcement}`)
-  }
-
-  /** Must precede the first statement of each command or transaction. */
-  beginCommand(): void {
-    this.#logged.beginCommand()
   }
 
   /** Runs an internal statement. */
@@ -259,14 +256,8 @@ export class SqliteConnection {
   }
 
   /** Defensive mode prevents writes to the shadow tables of virtual tables. Available since Node 24.12. */
-  setDefensive(isOn: boolean): void {
+  #setDefensive(isOn: boolean): void {
     if ("enableDefensive" in this.database) this.database.enableDefensive(isOn)
-  }
-
-  /** Creates a trigger that the caller will roll back. `restorePlans` then discards whatever was compiled with it. */
-  createProbe(definition: string): void {
-    this.#hasChangedPlans = true
-    this.database.exec(`CREATE TEMP TRIGGER ${definition}`)
   }
 
   rowsOf(sql: string): ReadonlyArray<Readonly<Record<string, Value>>> {
@@ -300,7 +291,6 @@ export class SqliteConnection {
    */
   run(request: Request, source: "log" | "query", isAlone = false): Outcome {
     const { sql } = request
-    this.#last = undefined
     if (source === "query") {
       return this.#query(new TimeAndSeed(request), () => this.#start(request, source, true).execute(request, true))
     }
@@ -312,7 +302,8 @@ export class SqliteConnection {
       new TimeAndSeed(request),
       kind === "read" ? "transactionRead" : "log",
       () =>
-        this.#logged.run({
+        this.#checkSearchState(request) ?? this.#logged.run({
+          version: this.#version,
           request,
           kind,
           isAlone,
@@ -321,26 +312,18 @@ export class SqliteConnection {
         })
     )
     if (kind === "schema" && "rows" in outcome) this.#openedIndexes.afterSchemaChange(sql)
-    return outcome
+    return this.#version === 3 && "rejection" in outcome ? { rejection: withoutCursorId(outcome.rejection) } : outcome
   }
 
-  /**
-   * The tables in which the statement that has just run may have drawn a random row ID unnoticed. Undefined if no
-   * parameters or rows could make it do so.
-   */
-  tablesToProbe(sql: string): ReadonlyArray<TableFacts> | undefined {
-    const last = this.#last
-    if (last?.kind !== "change" || !this.database.isTransaction) return undefined
-    const { mayLeak, tables } = last.transientRowIds ??= TransientRowIds.find(
-      this.#internal,
-      this.schema,
-      sql,
-      last.access
+  /** At format version 3, rolls back the transaction if the statement exposes the per-connection state of FTS5. */
+  #checkSearchState(request: Request): Outcome | undefined {
+    if (this.#version < 3) return undefined
+    const denial = this.#asNode(() =>
+      this.searchState.denialOf(request, (inspect) => keepingCounters(this.#internal, inspect))
     )
-    if (tables.length === 0) return undefined
-    return tables.filter(({ rowIds }) =>
-      mayLeak || rowIds.some(({ hasLarge }) => this.#internal.rows(hasLarge).length > 0)
-    )
+    if (denial === undefined) return undefined
+    this.#internal.control("ROLLBACK")
+    return { rejection: denied(denial) }
   }
 
   #start(request: Request, source: "log" | "query", isAlone: boolean, isCached = true): PreparedStatement {
@@ -361,7 +344,7 @@ export class SqliteConnection {
       const counters = this.schema.nearRowIdLimit(prepared.access.inserted)
       this.#isNearRowIdLimit = () => counters.some((isNear) => isNear || this.reachesRowIdLimit)
     }
-    this.#running = this.#last = prepared
+    this.#running = prepared
     return prepared
   }
 
@@ -455,10 +438,14 @@ export class SqliteConnection {
     const kind = kindAt(version, sql)
     rejectText(sql, version, source)
     const isExplained = isExplain(sql)
-    this.#isExplaining = isExplained && version === 2
+    this.#isExplaining = isExplained && version >= 2
     // SQLite checks for schema changes when it runs a statement, but not when it explains one.
     if (isExplained) this.#internal.control("SELECT 1 FROM sqlite_schema LIMIT 1")
-    const made = this.#compile(sql, kind)
+    let made = this.#compile(sql, kind)
+    // On first use, an R*Tree table compiles writes of its own. `access` must be the same on every node.
+    if (version === 3 && [...made.access.inserted].some((name) => name.endsWith("_rowid"))) {
+      made = this.#compile(sql, kind)
+    }
     if (kind === "change") this.#rejectContentOption(made.access.tables)
     if (kind === "schema" || kind === "savepoint" && this.#hasChangedPlans) {
       // Do not cache: the effect of IF EXISTS depends on the schema. Also clear the cache, because triggers determine

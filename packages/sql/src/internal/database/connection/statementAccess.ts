@@ -16,7 +16,7 @@ export class StatementAccess {
   readonly deleted = new Set<string>()
   /** The columns that it may update, as `table.column` with the column in lower case. */
   readonly updated = new Set<string>()
-  /** The triggers through which it may write. */
+  /** The triggers that it may fire, and the views that it uses. */
   readonly triggers = new Set<string>()
   readonly created = new Set<string>()
   readonly altered = new Set<string>()
@@ -34,12 +34,12 @@ export class StatementAccess {
 
   record({ action, first, second, trigger }: Action): void {
     const name = first ?? ""
+    if (trigger !== null) this.triggers.add(trigger)
     switch (action) {
       case SQLITE_INSERT:
       case SQLITE_UPDATE:
       case SQLITE_DELETE:
         this.hasOtherWrites ||= action !== SQLITE_INSERT || trigger !== null
-        if (trigger !== null) this.triggers.add(trigger)
         if (action === SQLITE_DELETE) this.deleted.add(name)
         if (action === SQLITE_UPDATE) this.updated.add(`${name}.${second?.toLowerCase()}`)
         return this.#recordWrite(action, name)
