@@ -124,9 +124,9 @@ const units = {
  * A duration setting, parsed to milliseconds. Accepts a number with a unit: `ms`, `millis`, `s`, `sec`, `min`, or the
  * spelled-out `millisecond`, `second` and `minute`, singular or plural.
  *
- * A number without a unit means milliseconds, but is rejected if it was probably meant as seconds. That is assumed if
- * the number is at most 60 and is closer to `typical` (by ratio) as seconds than as milliseconds. `typical` is in
- * milliseconds. For example, `time(5000)` rejects `5` but accepts `5 ms`.
+ * A number without a unit means milliseconds. It is rejected if it is at most 60 and was probably meant as seconds,
+ * judging by `typical`, the setting's usual value in milliseconds. For example, `time(5000)` rejects `5`, because 5 s
+ * is closer to 5000 ms (by ratio) than 5 ms is. It accepts `5 ms`.
  *
  * @category kinds
  * @since 0.1.0
@@ -168,7 +168,7 @@ const candidates = Effect.fnUntraced(function*(load: Load, prefix: Path) {
   return paths.filter((path) => normalize(path.join("")).startsWith(normalize(prefix.join(""))))
 })
 
-/** Suffixes of the variables that Kubernetes and Docker inject for a service with the same name as the prefix. */
+/** Kubernetes and Docker inject variables such as `RAFT_SERVICE_HOST` and `RAFT_PORT` if a service is named `raft`. */
 const platformSuffixes = ["SERVICE", "PORT", "NAME", "ENV"]
 
 /** The Levenshtein edit distance between two strings. */
@@ -213,7 +213,7 @@ const checkName = Effect.fnUntraced(function*(
   const isEmpty = found === undefined || (found._tag === "Value" && clean(found.value) === "")
   if (known !== undefined) {
     if (isEmpty) return yield* fail(`${given} is empty: set a value, or remove it`)
-    // A provider may map names, so that the value is also found under the known name.
+    // If the provider maps names, both spellings resolve to the same value. That is not a conflict.
     const preferred = yield* load(pathOf(prefix, known))
     const name = pathOf(prefix, known).join("_")
     if (preferred !== undefined) {
@@ -286,8 +286,8 @@ export const setting = <A>(name: string, { expected, isSecret, parse, why }: Kin
 }
 
 /**
- * Validates the settings under `prefix`, and fails with a `ConfigError` if one would be ignored because it is empty or
- * has an unknown name. For a likely typo, the error suggests the correct name.
+ * Validates the settings under `prefix`, and fails with a `ConfigError` if a setting is empty or has an unknown name.
+ * For a likely typo, the error suggests the correct name.
  *
  * - `prefix`: the path segments, such as `["RAFT", "TCP"]` for `RAFT_TCP_…`.
  * - `names`: the valid names under the prefix. A name may have several segments, such as `tls_key`.

@@ -19,7 +19,7 @@ export interface Named {
 }
 
 /**
- * Stray characters and their descriptions. They get into a list by accident, for example when pasted from a document.
+ * Characters that end up in a list by accident, for example when a user pastes the list from a document.
  */
 const strayCharacters: ReadonlyArray<readonly [pattern: RegExp, name: string]> = [
   [/["'`\u2018-\u201f\u00ab\u00bb]/, "a quotation mark"],

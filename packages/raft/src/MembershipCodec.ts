@@ -1,8 +1,9 @@
 /**
  * The encoding of a membership in log entries, snapshots, backups and messages.
  *
- * The encoding is JSON, because memberships are small and rare, and JSON is readable when inspecting a log. A
- * membership with a log `format` is wrapped in an outer object, so that older versions reject it:
+ * The encoding is JSON, because memberships are small and rare, and JSON is readable when inspecting a log. If a
+ * membership specifies a log `format`, it is wrapped in an outer object. Older versions cannot decode the wrapper, so
+ * they reject the membership:
  *
  * ```text
  * {"members":[…],"voters":[…],"outgoing":[…],"departing":[…],"promoting":[…]}
@@ -30,7 +31,7 @@ const Plain = Schema.Struct({
   lastChange: Schema.optionalKey(Schema.Natural)
 })
 
-/** 0 and 1 are reserved for clusters without a cluster ID (`origin`). */
+/** The smallest valid cluster ID (`origin`). The values 0 and 1 are reserved for clusters that have no ID. */
 const smallestOrigin = 2
 
 const WithFormat = Schema.Struct({

@@ -1,7 +1,7 @@
 /**
  * Parts: custom state machines that share a node with other services, such as a database with its own files.
  *
- * A part shares the node's log, port, snapshots, backups and divergence check, but no state. It has its own apply
+ * A part uses the node's log, port, snapshots, backups and divergence check. It has its own state and its own apply
  * queue, so a slow command delays only that part.
  *
  * @since 0.1.0
@@ -45,8 +45,8 @@ export const make = <Self, Client>(definition: Definition<Self, Client>): PartLa
   Object.assign(PartNode.layerOf<Self>(definition), { definition })
 
 /**
- * Creates the key of a part's remote client, to pass to `Replicated.client`. The result of the part's `connect` must
- * have the field `served`.
+ * Creates the service key of a part's remote client. Pass the key to `Replicated.client`. To serve remote clients, the
+ * part must return `served` from its `connect` function.
  *
  * ```ts
  * const Remote = Part.remote<"app/Words/Remote">("app/Words")

@@ -55,8 +55,8 @@ export interface Options extends Settings.Settings {
   readonly maxHeldMessages: number
   /**
    * The newest log format that this node allows the cluster to write. Once all members allow format 1, the log contains
-   * entries that older versions cannot read. Set it to 0 on one node to keep a rollback to such a version possible.
-   * Default: 1.
+   * entries that older versions cannot read. To be able to roll back to such a version, set this to 0 on at least one
+   * node. Default: 1.
    */
   readonly maxLogFormat?: number
   /**

@@ -118,8 +118,8 @@ export const farther = (before: Reach | undefined, now: Reach): Reach => {
 }
 
 /**
- * Returns the state from which a node resumes when only `intact` has survived corruption. The node
- * may have lost its vote in `term`, so it resumes in a later term.
+ * Returns the state from which a node resumes after corruption. `intact` is the data that survived. The node may have
+ * voted in `term` and lost the record of that vote, so it resumes in a later term.
  *
  * @category combinators
  * @since 0.1.0
@@ -130,8 +130,8 @@ export const damaged = (intact: Recovered, { term }: { readonly term: number }):
 })
 
 /**
- * If the log ends before the snapshot's last entry, returns a state with an empty log that starts after that entry.
- * Only corruption leaves a log that short.
+ * Corruption can leave a log that ends before the snapshot's last entry. This function replaces such a log with an
+ * empty log that starts after the snapshot.
  *
  * @category combinators
  * @since 0.1.0

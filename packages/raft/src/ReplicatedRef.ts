@@ -2,9 +2,10 @@
  * A replicated mutable reference, with the API of Effect's `Ref` and `SynchronizedRef`.
  *
  * Update functions run on the calling node or client, so they may use clocks, randomness and services. Updates are
- * optimistic: if another caller changes the value first, the caller joins a wait queue and reruns its function while
- * the other callers wait. A function therefore usually runs once, or twice after a conflict. It can run more often only
- * if another caller uses `set`, the calling process stalls for three seconds, or a member runs an older version.
+ * optimistic. If another caller changes the value first, the update joins a wait queue. At the front of the queue, it
+ * reruns its function while all other updates wait. A function therefore usually runs once, or twice after a conflict.
+ * It can run more often only if another caller uses `set`, the calling process stalls for three seconds, or a member
+ * runs an older version.
  *
  * After `NotLeader` or `Busy` the value was not changed. After `Unknown` or `Fatal` it may have changed, and the
  * function is not rerun.
@@ -57,7 +58,7 @@ export type RefClass<Self, Id extends string, A> = RefService.RefClass<Self, Id,
  * **Gotchas**
  *
  * - The ID identifies the stored data. Never change it, and never use it for another ref.
- * - The log contains older values, so the rules for command payloads apply: a newer version may add optional fields.
+ * - The schema must still decode the older values in the log. As with command payloads, you may add optional fields.
  * - Updating a ref from inside its own `updateEffect` or `modifyEffect` can deadlock.
  *
  * @category constructors

@@ -88,8 +88,8 @@ export interface Envelope {
  */
 export interface Past {
   /**
-   * The random cluster ID, once the log entry that contains it is known to be committed. The value is 1 if the log has
-   * no cluster ID, and 0 if the log is empty.
+   * The random cluster ID, which is stored in a log entry. A node reports the ID only once it knows that this entry is
+   * committed. The value is 1 if the log has no cluster ID, and 0 if the log is empty.
    */
   readonly origin: number
   /** While the log is empty, a checksum of this node's list of initial members. Otherwise 0. */
@@ -202,8 +202,8 @@ export interface Connection {
    * Sets the nodes to stay connected to, with their addresses. The node calls it whenever the membership in its log
    * changes. The list includes members that are being removed, and may include this node.
    *
-   * `fallbacks` lists addresses to try when a member does not respond at its address in `members`. A transport
-   * that ignores it cannot reconnect a cluster whose members all changed address at the same time.
+   * `fallbacks` lists addresses to try when a member does not respond at its address in `members`. Without `fallbacks`,
+   * a cluster cannot reconnect after all its members change address at the same time.
    */
   readonly setMembers: (members: ReadonlyArray<Member>, fallbacks?: ReadonlyArray<Member>) => Effect.Effect<void>
   /**
@@ -249,9 +249,9 @@ export class Transport extends Context.Service<Transport, {
    * Joins the network until the scope closes. The transport calls `receive` for each incoming message, one at a time,
    * and `receive` does not block.
    *
-   * Messages are delivered only from nodes with the same cluster name, under the ID from their handshake. `incarnation`
-   * is the sender's disk ID. `past` is the cluster identity that the sender last advertised, or undefined if the two
-   * nodes' versions do not exchange it.
+   * The transport delivers messages only from nodes with the same cluster name. A message's sender must be the node ID
+   * from the handshake. `incarnation` is the sender's disk ID. `past` is the cluster identity that the sender last
+   * advertised, or undefined if the two nodes' versions do not exchange it.
    */
   readonly join: (
     self: Self,

@@ -10,7 +10,7 @@ export interface Limits {
   readonly longest: number
 }
 
-/** Returns the delay after a failure. `failures` is the number of consecutive failures before it. */
+/** Returns the delay after a failure. `failures` counts the earlier consecutive failures, so it starts at 0. */
 export const after = ({ first, longest }: Limits, failures: number): number => Math.min(longest, first * 2 ** failures)
 
 export class Backoff {

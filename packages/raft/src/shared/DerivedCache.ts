@@ -1,5 +1,6 @@
 /**
- * A cache of data derived from a map or set in a replicated state, such as an index that snapshots must not contain.
+ * A cache for derived data, such as an index over a map or set in the replicated state. The cached data stays out of
+ * snapshots.
  *
  * A `WeakMap` is not enough: after a handler returns, state normalization replaces the collection with an equal copy.
  * This cache moves its values to the copy.

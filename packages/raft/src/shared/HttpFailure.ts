@@ -60,7 +60,7 @@ const isUnsent = (error: unknown): boolean => {
   if (!(error instanceof Error)) return false
   // Node reports one error for each address of a host.
   if (error instanceof AggregateError && error.errors.length > 0) return error.errors.every(isUnsent)
-  // The system call takes precedence, because codes such as EHOSTUNREACH also occur on an established connection.
+  // Check the system call before the error code: EHOSTUNREACH, for example, also occurs on an established connection.
   const syscall: unknown = Reflect.get(error, "syscall")
   if (syscall !== undefined) return syscall === "connect" || syscall === "getaddrinfo"
   const code = String(Reflect.get(error, "code"))
@@ -80,7 +80,7 @@ const linesOf = (error: unknown): ReadonlyArray<string> => {
 }
 
 /**
- * Classifies an error thrown by `fetch`. `isCertain` does not apply to an error from reading the response body.
+ * Classifies an error thrown by `fetch`. If the error came from reading the response body, ignore `isCertain`.
  *
  * @category constructors
  * @since 0.1.0

@@ -3,8 +3,9 @@
  *
  * Adding a command to the public type would break applications that implement the service's client, for example as a
  * test double. An internal command has no payload, and a client may lack it. The library sends internal commands
- * automatically, so they must never block a member or prevent a rollback. The admission check therefore rejects them
- * until the cluster has enabled a capability that no version without the command supports.
+ * automatically, so they must never block a member or prevent a rollback. Each internal command therefore requires a
+ * capability, and every version with that capability supports the command. Nodes reject the command until the cluster
+ * has enabled the capability.
  *
  * @since 0.1.0
  */
@@ -17,7 +18,7 @@ const hidden = new WeakMap<object, string | undefined>()
 
 /**
  * Erases the type of commands or handlers, so that spreading them into a service's definition leaves its type
- * unchanged. The commands require `capability`, by default that of state normalization.
+ * unchanged. `capability` is the capability that the commands require. Default: state normalization.
  *
  * @category constructors
  * @since 0.1.0

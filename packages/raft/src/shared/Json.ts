@@ -53,8 +53,8 @@ const withPlaceholders = (text: string, keys: Map<string, string>): string => {
 }
 
 /**
- * Parses JSON like `JSON.parse`, with a result that does not depend on what the process has parsed before. Use it for
- * all JSON whose keys come from applications.
+ * Like `JSON.parse`, but avoids a V8 bug that can return a wrong key. Use it for all JSON whose keys come from
+ * applications.
  *
  * @category parsing
  * @since 0.1.0

@@ -9,7 +9,8 @@ import { toSchema } from "../internal/service/codec/losslessCodec.ts"
 import { partsOf } from "../internal/service/codec/schema/schemaAst.ts"
 
 /**
- * Like `Schema.toCodecJson`, but fails if it would drop a field that is declared by a matching member of a union.
+ * Like `Schema.toCodecJson`, but fails instead of dropping a field in a union. For example, a value `{ a, b }` matches
+ * both members of the union `{ a } | { a, b }`, and encoding it as the first member would drop `b`.
  *
  * @category constructors
  * @since 0.1.0

@@ -1,5 +1,5 @@
 /**
- * Reads a snapshot and the log after it as a node does, for tools that replay them outside a node.
+ * Log replay for tools that run outside a node. It reads a snapshot and the later entries exactly as a node does.
  *
  * @since 0.1.0
  */
@@ -18,11 +18,11 @@ import type { Command } from "../StateMachine.ts"
  */
 export interface LogReplay {
   /**
-   * Returns the state machine's bytes in a snapshot. The session table is restored before the first chunk is emitted.
-   * Dies with `SnapshotUnsupported` if a newer version wrote the snapshot.
+   * Extracts the state machine's bytes from a snapshot. The session table is restored before the first chunk is
+   * emitted. Dies with `SnapshotUnsupported` if a newer version wrote the snapshot.
    */
   readonly state: <E>(snapshot: Stream.Stream<Uint8Array, E>) => Stream.Stream<Uint8Array, E>
-  /** Returns the commands that a node applies for the next entries, without duplicates. Throws for a newer format. */
+  /** Returns the deduplicated commands of the next batch of entries. Throws if an entry has a newer format. */
   readonly commands: (entries: Entries.Entries) => ReadonlyArray<Command>
 }
 

@@ -81,8 +81,8 @@ export const seconds = (
 })
 
 /**
- * Registers series with the labels of their node, until the scope closes. Returns a function that registers one more
- * series and returns a callback to unregister it.
+ * Registers series with the labels of their node, until the scope closes. Returns a function for registering more
+ * series later. Each call of that function returns a callback that unregisters the series.
  *
  * @category constructors
  * @since 0.1.0

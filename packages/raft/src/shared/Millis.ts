@@ -1,4 +1,4 @@
-/** Converts the durations that options accept to milliseconds. */
+/** Converts duration options to milliseconds. */
 import * as Duration from "effect/Duration"
 import * as Option from "effect/Option"
 

@@ -1,5 +1,6 @@
 /**
- * The capabilities that were enabled in the snapshot that a state machine is restoring.
+ * A snapshot records which capabilities the cluster had enabled. A state machine can read that list here while it
+ * restores the snapshot.
  *
  * @since 0.1.0
  */

@@ -4,9 +4,9 @@
  *
  *     0xFF "parts" │ version 1 │ size 4 │ table of contents as JSON │ for each section: (size 4 │ bytes)* │ 0 4
  *
- * The table of contents comes first, so that a reader can stop after the last section that it needs. As long as all
- * commands have gone to the typed services, or all to SQL, the snapshot has that state machine's own format, without
- * sections.
+ * The table of contents comes first, so that a reader can stop after the last section that it needs. If only the typed
+ * services or only SQL have received commands, the snapshot has no sections. It then uses that state machine's own
+ * format.
  *
  * @since 0.1.0
  */
@@ -165,7 +165,7 @@ const sectionReader = <E>(reader: ByteReader<E>) => {
 }
 
 /**
- * An opened snapshot: either its sections, or the bytes of a single state machine, with the first 16 bytes in `head`.
+ * An opened snapshot. `Single` is a snapshot without sections, and its `head` is a copy of the first 16 bytes.
  *
  * @category models
  * @since 0.1.0

@@ -10,7 +10,8 @@ const decode = Schema.decodeUnknownOption(
 )
 
 /**
- * Returns the paths in a stored string, or none if the string is corrupt or an older version wrote it without paths.
+ * Extracts the paths from the string that `keepAlarms` stored. Returns an empty list if the string is corrupt or comes
+ * from an older version.
  */
 export const pathsIn = (stored: string | undefined): ReadonlyArray<string> =>
   Option.match(decode(stored), { onNone: () => [], onSome: (sections) => sections[section] })

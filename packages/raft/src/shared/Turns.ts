@@ -5,12 +5,13 @@
  * become free, the service wakes (`call`) one waiter per resource, which avoids a thundering herd. A woken waiter
  * retries with its ticket and is served. Each waiter costs one log entry to join and one to be served.
  *
- * A woken waiter that does not retry in time has crashed or given up, and is removed. All other waiters of its queue
- * are then probed: each is woken and must retry to keep its position. Dead waiters thus expire together.
+ * A woken waiter that does not retry in time has crashed or given up, and is removed. The service then probes the
+ * queue: it wakes all remaining waiters, and each must retry to keep its position. Dead waiters thus expire together
+ * instead of one by one.
  *
- * Older versions have no probes. When a woken waiter fails to retry (a missed wake-up), they double the number of woken
- * waiters instead, and serve whichever retries first. That rule applies until the log contains the service's
- * `EnableProbes` command, so that older entries replay unchanged.
+ * Older versions have no probes. If a woken waiter does not retry (a missed wake-up), those versions wake twice as many
+ * waiters, and serve the first to retry. That rule applies until the log contains the service's `EnableProbes` command,
+ * so that older entries replay unchanged.
  *
  * The queue operations are pure, and `now` is the cluster time that a service's handlers receive.
  *
@@ -111,9 +112,10 @@ export const drawTicket: Effect.Effect<string> = SessionKey.generateClientId
 /**
  * The ticket of a caller that requests a lease.
  *
- * A retry with the same ticket renews the lease, so a caller that receives no responses would hold the resource forever
- * without using it. The caller therefore releases its ticket after two consecutive `Unknown` outcomes. Once the
- * release is acknowledged, the caller continues with a new ticket, because a duplicate release may still be in flight.
+ * A retry with the same ticket renews the lease. If all responses are lost, the caller would keep renewing a lease
+ * without ever learning that it holds the lease. The caller therefore releases its ticket after two consecutive
+ * `Unknown` outcomes. Once the release is acknowledged, the caller continues with a new ticket, because a duplicate
+ * release may still be in flight.
  *
  * @category models
  * @since 0.1.0
@@ -121,7 +123,10 @@ export const drawTicket: Effect.Effect<string> = SessionKey.generateClientId
 export interface LeaseTicket<ReleaseError> {
   /** The only ticket that may hold the lease. */
   readonly current: () => string
-  /** Sends a request that may acquire the lease. If a release is due and fails, the request is not sent. */
+  /**
+   * Sends a request that may acquire the lease. If the old ticket must be released first and that release fails, the
+   * request is not sent.
+   */
   readonly use: <A, E, R>(request: (ticket: string) => Effect.Effect<A, E, R>) => Effect.Effect<A, E | ReleaseError, R>
 }
 
@@ -229,8 +234,9 @@ export const serve = (turns: Turns, name: string, ticket: string): Turns => {
 }
 
 /**
- * Checks whether a caller may be served when `free` resources are available. A waiter must have been woken for a free
- * resource, not just probed. A caller that is not in the queue is served only if there are more resources than waiters.
+ * Checks whether a caller may be served when `free` resources are available. A waiter must have been woken. A probe
+ * wakes all waiters, so with probes enabled, the waiter must also be among the first `free` in the queue. A caller that
+ * is not in the queue is served only if there are more resources than waiters.
  *
  * @category getters
  * @since 0.1.0
@@ -302,8 +308,8 @@ export const probeHandlers: Record<never, never> = InternalCommands.hide({
 const enabledClients = new WeakSet<object>()
 
 /**
- * Sends `EnableProbes`, unless this client's command has already succeeded. Fails while a member runs an older version,
- * or while a rollback must stay possible. `prepare` runs only if the command is needed.
+ * Sends `EnableProbes`, unless this client has already sent it successfully. Fails while a member runs an older
+ * version, or is configured to allow a rollback. `prepare` runs only if the command is needed.
  *
  * @category running
  * @since 0.1.0

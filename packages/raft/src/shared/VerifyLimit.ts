@@ -1,7 +1,7 @@
 /** The size limit for routine runs of `Repair.verify`. */
 
 /**
- * A restart or a snapshot from the leader triggers `Repair.verify` only for a state of up to this size, in bytes.
- * Unlike rebuilds, those events are routine, and `Repair.verify` delays all writes by one scan of the state.
+ * `Repair.verify` hashes the whole state, and all writes wait until it finishes. After a routine event (a restart or a
+ * snapshot install), a node therefore runs it only if the state has at most this many bytes.
  */
 export const maxRoutineBytes = 16 * 1024 * 1024

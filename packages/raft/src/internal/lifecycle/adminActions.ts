@@ -42,7 +42,10 @@ const describeChange = (change: Change): string => {
 /** How often to check a stuck entry, and how often to append its skip command, in milliseconds. */
 const [pollInterval, appendInterval] = [50, 1000] as const
 
-/** Appends the skip command until the stuck entry ends. One append may be dropped during a leadership transfer. */
+/**
+ * Appends the skip command repeatedly, until the node is no longer stuck at the entry. A single attempt is not enough,
+ * because a leader may drop the command during a leadership transfer.
+ */
 const skipAsLeader = Effect.fnUntraced(function*(append: () => boolean, isSlow: () => boolean, timeout: number) {
   for (let waited = 0; isSlow(); waited += pollInterval) {
     const isLeader = waited % appendInterval !== 0 || append()
@@ -67,7 +70,7 @@ export const make = (
 ) => {
   const application = `the application on ${current.state.id}`
   const record = (message: string, by: string) => Effect.sync(() => events.add("changed", message, by))
-  /** Records a change with an unknown outcome only once, although the caller retries it after each timeout. */
+  /** Records that a change has an unknown outcome. The caller retries after each timeout, so repeats are skipped. */
   const recordUnknown = (change: Change, by: string) => {
     const message = `it is not known whether ${describeChange(change)}`
     const last = events.all.findLast(({ kind }) => kind === "changed")

@@ -78,14 +78,14 @@ const partitionedAfter = 3
 
 /**
  * How many entries a node with several state machines may apply while a snapshot is being written; see
- * `SnapshotBackpressure`. The limit is high, so that a slow part that delays the snapshot does not stall the other
- * state machines.
+ * `SnapshotBackpressure`. One slow state machine can delay the snapshot. The limit is high so that this delay does not
+ * stall the other state machines.
  */
 const maxEntriesPastSnapshot = 1_000_000
 
 /**
- * The delay before a snapshot is retried while a part's disk is ahead of the log, in milliseconds. All state in a
- * snapshot must be at the same log position.
+ * The delay before a postponed snapshot is retried, in milliseconds. All state in a snapshot must be at the same log
+ * position. The node therefore postpones a snapshot while a part's files are ahead of the applied index.
  */
 const snapshotRetryDelay = 100
 
@@ -157,8 +157,8 @@ const makeWriter = (
   clock,
   onTimed: (millis) => activity.writes.add(millis),
   inBackground: () => Engine.countsOnOthers(current.state),
-  // Persist the mark that says this state is a copy of another member's (`markAsCopy`). If a crash lost the mark, the
-  // divergence check would count the copy as an independent state.
+  // An installed snapshot makes this node's state a copy of another member's. Persist that fact (`markAsCopy`) first.
+  // Otherwise, after a crash, the divergence check would count the copy as an independent state.
   beforeInstall: record.flush,
   onPersisted: (write) => {
     sender.release(write)

@@ -31,7 +31,7 @@ const isPermanent = (error: unknown): boolean => {
   return error instanceof Config.ConfigError || error instanceof MembershipError
 }
 
-/** The exit code for a fatal error. Log corruption gives 1 (restart), because startup can determine what was lost. */
+/** The exit code for a fatal error. Log corruption gives 1, because a restarted node can determine what it lost. */
 export const ofFatal = ({ cause }: Fatal): number =>
   cause instanceof Error && cause.cause === lasting ? needsOperator : 1
 

@@ -37,7 +37,7 @@ export const validateInitialMembers = (
   return MemberValidation.ofMembers(members, members) ?? validateForTransport(members, connection)
 }
 
-/** Returns why a member that the change adds or moves would be unreachable, or undefined if all are valid. */
+/** Checks each added or modified member against the transport's rules. Returns the first problem, if any. */
 export const validateChange = ({ log }: State, change: Change, connection: Connection): string | undefined => {
   const named = "member" in change ? [change.member] : "members" in change ? change.members : []
   const current = Log.membership(log)

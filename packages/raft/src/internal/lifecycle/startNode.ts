@@ -121,7 +121,7 @@ const join = Effect.fnUntraced(function*({ cluster, id }: Options, context: Node
 /** How often to poll `peers` on a transport without handshake callbacks, in milliseconds. */
 const peersInterval = 1000
 
-/** Polls for peer metadata, which lists what each member can apply. Only for a transport that does not call `judge`. */
+/** Polls for peer metadata if the transport has no handshake callbacks. The metadata lists each peer's capabilities. */
 const pollPeers = ({ introduce, peers }: Connection, handshake: PeerHandshake) =>
   introduce === undefined
     ? Effect.map(peers, (known) => known.forEach((peer) => handshake.recordPeer(peer))).pipe(
@@ -203,8 +203,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
   const { bootstrap: { members: fallbacks } = { members: [] }, cluster, forwards } = options
   const context: NodeContext = { ...kept, spans, activity, config, clock, current, inbox, tail, forwards }
 
-  // The network gets its own scope, so that a node disconnects immediately on a fatal error, while the outer scope is
-  // still open.
+  // A fatal error leaves the outer scope open. The network has its own scope, so that the node can still disconnect.
   const networkScope = yield* Scope.fork(yield* Effect.scope)
   const { maxDiskStall, shutdownTimeout = defaults.shutdownTimeout } = config
   const machine = yield* StateMachine

@@ -20,7 +20,7 @@ const reasonOf = (exit: Exit.Exit<unknown, Failure>): Fatal => {
 
 /**
  * Runs the fibers until the scope closes or one of them fails, then runs `onStop` once. Returns an effect that waits
- * for the stop and yields its reason.
+ * until the node has stopped, and yields the reason.
  */
 export const supervise = Effect.fnUntraced(function*(
   id: NodeId,

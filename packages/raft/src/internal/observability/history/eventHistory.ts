@@ -2,7 +2,8 @@
  * The event history: lifecycle events of the members, and changes made by operators.
  *
  * Each node records its own events and broadcasts them. These messages may be lost, so `effect-raft history` queries
- * all members. The history is persisted in the `OperatorStore`; if it ends with a start and no stop, the node crashed.
+ * all members. The history is persisted in the `OperatorStore`. At startup, a node detects an earlier crash by finding
+ * its last `started` event without a later `stopped` or `failed` event.
  */
 import type * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -134,7 +135,7 @@ export class EventHistory {
       const isLong = now - since >= minOutageMillis
       // This runs in every iteration, so handle each outage only once.
       this.silentSince.set(node, isLong ? Number.POSITIVE_INFINITY : since)
-      // A node that was stopped has already reported that.
+      // Do not report a node as lost if the history already shows that it is down.
       if (!isLong || ["stopped", "failed", "lost"].includes(this.lastLifecycleEventOf(node)?.kind ?? "")) continue
       const message = `${node} does not respond to ${id}. It has crashed or is partitioned`
       this.publish({ node, kind: "lost", message }, now - since)

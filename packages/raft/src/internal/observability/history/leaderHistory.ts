@@ -1,9 +1,9 @@
 /**
  * The leader history: the cluster's leaders, and the reason for each change of leader.
  *
- * No single node has all of this information. A leader that transfers leadership has the reason for the transfer, and
- * the new leader has the reason for its election, so each broadcasts its reason. These messages may be lost, in which
- * case some members lack the reason.
+ * No single node has all of this information. Only the old leader knows why it transferred leadership, and only the new
+ * leader knows why it started an election. Each broadcasts its reason. These messages may be lost, in which case some
+ * members lack the reason.
  *
  * The history is persisted in the `OperatorStore`. After startup, a node queries its peers for the leader changes that
  * it missed.
@@ -104,7 +104,8 @@ export class LeaderHistory {
       this.broadcastTransfer(after, after.transfer)
     }
     if (before.term === after.term && before.leader === after.leader && before.role._tag === after.role._tag) return
-    // Only a transfer target skips the pre-vote. A sole voter's pre-vote completes within one iteration.
+    // Only a transfer target skips the pre-vote and goes straight from follower to candidate. A sole voter looks the
+    // same, because its pre-vote completes within one iteration, so exclude that case.
     const { voters } = Log.membership(after.log)
     if (after.role._tag === "Candidate") this.isTransferTarget ||= before.role._tag === "Follower" && voters.length > 1
     else if (after.role._tag !== "Leader") this.isTransferTarget = false
@@ -142,7 +143,7 @@ export class LeaderHistory {
     return `no contact with ${leader} for ${Math.round(now - heardLeaderAt)} ms`
   }
 
-  /** Describes the previous leader's transfer. Undefined if it started no transfer, or remained the leader anyway. */
+  /** Describes the previous leader's leadership transfer. Undefined if there was no transfer, or if it failed. */
   private transferReason({ heardLeaderAt, leader, settings }: State): string | undefined {
     const { transfer } = this
     if (transfer === undefined || transfer.from !== this.leaders.at(-1)?.leader) return undefined

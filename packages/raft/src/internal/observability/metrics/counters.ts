@@ -27,7 +27,7 @@ export class Counters {
   readonly commits = new Histogram()
   /** Storage write latency. */
   readonly writes = new Histogram()
-  /** How many entries of its own terms this node has committed as the leader. */
+  /** How many entries this node has committed as the leader, excluding entries inherited from earlier terms. */
   committed = 0
   /** How many messages the transport has rejected. */
   unsent = 0
@@ -59,14 +59,14 @@ export class Counters {
       this.committed += Math.max(0, after.commit - Math.max(before.commit, after.role.since - 1))
       this.commitUpTo(after.commit, after.now)
     }
-    // The iteration in which a node wins an election appends only the first entry of the term.
+    // Do not time the entry that a new leader appends to start its term.
     if (after.log.last > before.log.last && isLeader(before) && this.batches.length < maxBatches) {
       this.batches.push({ last: after.log.last, appendedAt: after.now })
     }
   }
 
   private countChange(before: State, after: State): void {
-    // Entries from an earlier term may be overwritten.
+    // Stop timing the pending batches, because a new leader may overwrite their entries.
     this.batches = []
     if (after.term !== before.term && after.role._tag === "Candidate") this.elections++
     if (after.leader !== undefined) this.leaderChanges++

@@ -55,7 +55,7 @@ const counter = (
   { ...gauge(name, `${description}. Use ${name}_total`, read), attributes }
 ]
 
-/** A histogram in seconds, as Prometheus expects, plus one in milliseconds under the name from older versions. */
+/** A histogram in seconds, as Prometheus expects, plus an alias in milliseconds under its old name. */
 const timer = (name: string, description: string, durations: Histogram): ReadonlyArray<Series> => [
   MetricSeries.seconds(name, description, durations),
   {

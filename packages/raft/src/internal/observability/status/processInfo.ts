@@ -9,7 +9,7 @@ export interface ProcessInfo {
   readonly dataBytes?: number
 }
 
-/** Describes the effect-raft and application versions of a node with these attributes. */
+/** Formats the effect-raft version, followed by the application's `version` attribute if it is set. */
 export const describeVersion = ({ version }: Readonly<Record<string, string>>): string =>
   `effect-raft ${release}${version === undefined ? "" : `, version ${version}`}`
 

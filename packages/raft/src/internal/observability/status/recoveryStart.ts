@@ -9,6 +9,6 @@ export const of = (
 ): { readonly recoverableFrom?: RetainedSnapshot } => {
   if (snapshots === undefined) return {}
   if (boundary.index === 0) return { recoverableFrom: { index: 0 } }
-  // The storage lists a new snapshot only once the write that makes it current is durable.
+  // The storage does not list a new snapshot until it is durable, so fall back to the engine's snapshot index.
   return { recoverableFrom: snapshots().find(({ index }) => index >= boundary.index) ?? { index: snapshot.index } }
 }

@@ -56,7 +56,7 @@ const logAll = <A>(all: ReadonlyArray<A> | undefined, log: (each: A) => Effect.E
 const logHealthChange = ({ isResolved, message }: LocalHealth.HealthChange) =>
   isResolved ? Effect.logInfo(message) : Effect.logWarning(message)
 
-/** Returns a function that reads the fields of the status that depend on the storage. */
+/** Returns a getter for the storage-related status fields. */
 const storageReport = Effect.fnUntraced(function*({ clock, current }: Options) {
   const storage = yield* Storage
   const processInfo = ProcessInfo.make(storage, () => clock.now(), (yield* StateMachine).files?.size)

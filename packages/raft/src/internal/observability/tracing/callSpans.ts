@@ -38,7 +38,7 @@ export const ofService = (
 export const isRecorded = (tracer: Tracer.Tracer | undefined): boolean =>
   tracer !== undefined && tracer !== Tracer.nativeTracer
 
-/** Runs a call, in a span if tracing is enabled. Only then does `make` receive a callback for the log index. */
+/** Runs a call. With tracing enabled, the call gets a span, and `make` gets a callback that records the log index. */
 export const during = <A, E>(
   call: Call,
   make: (applied?: Applied) => Effect.Effect<A, E>

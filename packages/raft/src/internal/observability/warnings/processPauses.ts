@@ -2,8 +2,8 @@
  * Detects and logs process pauses.
  *
  * A pause means that the machine was suspended, the process was stopped, or other code blocked the event loop. The node
- * could not respond meanwhile, so the other members may have elected a new leader. Only the node itself can detect
- * this.
+ * could not respond meanwhile, so the other members may have elected a new leader. Only the node itself can detect the
+ * pause.
  */
 import * as Effect from "effect/Effect"
 import type { State } from "../../../engine/data/State.ts"
