@@ -74,7 +74,7 @@ const divergedError = new Busy({
     "this node's state has diverged from the majority, so it rejects queries; run `effect-raft alarms` for details"
 })
 
-/** The query error if the state machine itself, rather than a comparison, has declared the state wrong. */
+/** Queries fail with this error after the state machine has reported its own state as damaged. */
 const damagedError = new Busy({
   kind: "Blocked",
   retryAfter: 1000,
@@ -108,7 +108,7 @@ export class Applier {
   /** The indexes at which a snapshot is due, in ascending order. */
   private snapshotsDue: Array<Index> = []
   private pendingReads: Array<Ready> = []
-  /** Whether the last task served reads. Callers may query again immediately, which must not starve other tasks. */
+  /** Whether the last task served reads. If so, other work goes next, so that constant queries cannot starve it. */
   private hasServedReads = false
   private readonly log: StateMachineLog
   private readonly divergenceCheck: DivergenceCheck
@@ -342,7 +342,8 @@ export class Applier {
   /** Returns the next task that is not a read. */
   private nextOther(): Effect.Effect<void, Fatal | StorageError> | undefined {
     const { blocked, exclusive, restoring } = this
-    // Opening the latch counts as a task, because the rebuild may release the state machine synchronously.
+    // Opening the latch resumes the rebuild, which may finish synchronously. Return an empty task, so that `next` runs
+    // again.
     if (exclusive !== undefined) return exclusive.openUnsafe() ? Effect.void : undefined
     if (restoring !== undefined) return this.persisted >= restoring.after ? this.restoreSnapshot(restoring) : undefined
     if (this.reported < this.lastApplied) this.report(Math.min(this.lastApplied, this.applyLimit))
@@ -492,7 +493,7 @@ export class Applier {
     this.parts?.restored()
     this.lastApplied = position.index
     this.log.restored()
-    // Reported even if unchanged, because that wakes the loop.
+    // Report the index even if it is unchanged, to wake the loop.
     this.reported = Math.max(this.reported, dispatched)
     this.options.onApplied(this.reported)
     const blockedReason = this.options.machine.restored(position)

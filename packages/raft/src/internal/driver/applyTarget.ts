@@ -19,7 +19,7 @@ export interface Applied {
   readonly replies: ReadonlyArray<unknown>
   /** When execution of the commands started, on the engine clock. */
   readonly startedAt: number
-  /** Why this version cannot apply the next entry, if it cannot. */
+  /** Set if this application version cannot apply the next entry. */
   readonly blockedReason?: string | undefined
 }
 
@@ -49,7 +49,7 @@ export interface ApplyTarget {
   readonly nameOf: ((work: unknown) => string | undefined) | undefined
   /** See `StateMachine`. */
   readonly timeInFunctions: (() => number | undefined) | undefined
-  /** Captures all state that later replies depend on, between two batches of commands; see `StateMachine`. */
+  /** Captures the state for the divergence check. Called between two batches of commands; see `StateMachine`. */
   readonly keep: (() => KeptState | undefined) | undefined
   /** Marks the state as diverged, so that it is never written to a snapshot. */
   readonly markDiverged: () => void

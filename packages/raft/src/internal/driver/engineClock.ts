@@ -2,8 +2,8 @@
  * The engine clock: monotonic milliseconds that keep advancing while the machine is suspended.
  *
  * A platform's monotonic clock may stop during a suspension, so a leader could wake up and treat an expired lease as
- * valid. This clock therefore also reads the wall clock: if that runs ahead of the monotonic clock, the difference
- * counts as elapsed time. If the wall clock was merely set forward, the cost is one unnecessary leadership
+ * valid. This clock therefore also reads the wall clock: if the wall clock runs ahead of the monotonic clock, the
+ * difference counts as elapsed time. If the wall clock was merely set forward, the cost is one unnecessary leadership
  * confirmation. Setting it back has no effect.
  *
  * A follower promises its leader to reject candidates for an election timeout, and a wall clock jump must not end that

@@ -1,9 +1,9 @@
 /**
  * The inbox buffers the inputs for the next loop iteration: messages from peers, and reports from this node's tasks.
  *
- * Messages are bounded by count and by bytes; the excess is dropped, as a network might do. Reports from the writer,
- * the applier and the sender are cumulative, so each needs only one number and none is ever dropped. The node takes one
- * snapshot at a time, so there is at most one snapshot report.
+ * Messages are bounded by count and by bytes; the excess is dropped, as a network might do. Reports from the log
+ * writer, the applier and the message sender are never dropped. They are cumulative ("applied up to index 7"), so the
+ * inbox stores one number for each. The node takes one snapshot at a time, so there is at most one snapshot report.
  */
 import type { WriteId } from "../../engine/data/Durability.ts"
 import type { Input } from "../../engine/data/Input.ts"

@@ -5,8 +5,9 @@
  * oldest durable batches. Batches that are not yet durable must stay, because this node has no other copy, so the bound
  * can be exceeded. While `isFull` is true, the driver accepts no entries from other nodes.
  *
- * Even below `maxBytes`, a durable batch is evicted unless a member is known to need it. Short-lived memory is nearly
- * free to collect, whereas freeing 32 MiB of older memory makes the garbage collector scan the whole heap.
+ * Even below `maxBytes`, the cache evicts durable batches that no member is known to need. This keeps garbage
+ * collection cheap: short-lived buffers cost almost nothing, but every 32 MiB of long-lived buffers causes a scan of
+ * the whole heap.
  */
 import type { Index } from "../../engine/data/LogPosition.ts"
 import * as Sizes from "../../engine/data/Sizes.ts"

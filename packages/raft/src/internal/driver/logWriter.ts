@@ -2,7 +2,7 @@
  * Writes to storage in order, with group commit.
  *
  * While one batch is being fsynced, the next one accumulates, so no timer is needed. A write is never interrupted, and
- * never retried after a failure. On shutdown, all issued writes are still written.
+ * never retried after a failure. On shutdown, the writer flushes all queued writes.
  */
 import * as Effect from "effect/Effect"
 import type { WriteId } from "../../engine/data/Durability.ts"
@@ -23,7 +23,9 @@ export interface LogWriter {
 export interface Options {
   readonly storage: Storage["Service"]
   readonly clock: EngineClock
-  /** Whether other nodes' disks are likely to form the quorum before this one; see `WriteOptions` of `Storage`. */
+  /**
+   * Whether a quorum will probably have the entries before this node's write finishes; see `WriteOptions` of `Storage`.
+   */
   readonly inBackground: () => boolean
   /** Runs before a batch that replaces the log with a leader's snapshot. */
   readonly beforeInstall?: Effect.Effect<void>

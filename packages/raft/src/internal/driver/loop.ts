@@ -127,8 +127,7 @@ export const run = (options: Options): Effect.Effect<never, Fatal> => {
 
   const next = (): Effect.Effect<void> | undefined => {
     if (inbox.takeWakeup()) return iterate()
-    // Set the timer only when no iteration is due: callers often send a new request immediately, which moves the
-    // deadline.
+    // Set the timer only when the loop goes idle, because another iteration would probably move the deadline.
     setTimer()
     // If the deadline has already passed, the timer has woken the loop.
     return inbox.takeWakeup() ? iterate() : undefined

@@ -40,7 +40,7 @@ const isSame = (left: ReadonlyArray<Run>, right: ReadonlyArray<Run>): boolean =>
   left.length === right.length
   && left.every((run, i) => run.start === right[i]?.start && run.term === right[i]?.term)
 
-/** The part of a message that these entries cover, or undefined if the message refers to different entries. */
+/** Trims `message` to the range of `entries`. Returns undefined if their terms differ, because the log has changed. */
 const partWith = (message: AppendEntries, entries: Entries.Entries): AppendEntries | undefined => {
   const last = Entries.last(entries)
   const isWhole = last === message.last && entries.first === message.previous.index + 1

@@ -24,7 +24,10 @@ export interface Parts {
   readonly operations: AdminRequests
 }
 
-/** The payloads of the entries to write: from a peer's message, from callers, or none. */
+/**
+ * Returns the entries to write. Payloads come from a peer's message or from a proposal. The leader's no-op and
+ * membership entries are built here.
+ */
 const entriesOf = ({ append }: Write, { commands, inbox }: Parts): Entries.Entries | undefined => {
   if (append === undefined) return undefined
   const { batch, from, memberships, runs, to } = append

@@ -2,8 +2,8 @@
  * A batch of commands, stored without an object per command.
  *
  * Payloads stay in the entries' buffer, and a `Command` is allocated only on demand. A node retains thousands of
- * commands and replaces them all many times a second. V8 copies every object that survives a collection, so an object
- * per command made each command a sixth more expensive.
+ * commands and replaces them all many times a second. V8 copies every object that survives a collection, so one object
+ * per command would raise the cost of a command by a sixth.
  */
 import type * as Context from "effect/Context"
 import type * as Effect from "effect/Effect"
@@ -122,7 +122,7 @@ const decode = (bytes: Uint8Array): string => {
   }
 }
 
-/** Like a state machine's `apply`, but may apply the commands before the node runs the returned effect. */
+/** An eager variant of `StateMachine.apply`: the call itself may apply the commands, before its effect runs. */
 export type ApplyPacked = (commands: PackedCommands) => Effect.Effect<ReadonlyArray<unknown>>
 
 /**

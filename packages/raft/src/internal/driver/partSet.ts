@@ -1,4 +1,7 @@
-/** The driver's interface to a node's parts. It complements the `StateMachine` that represents them. */
+/**
+ * Parts are state machines that share one node's log. The driver applies commands to them through one combined
+ * `StateMachine`, and uses this interface for status, repair and other per-part operations.
+ */
 import type * as Effect from "effect/Effect"
 import type * as Schema from "effect/Schema"
 import type * as Stream from "effect/Stream"
@@ -35,8 +38,8 @@ export interface ComparedMachines {
   /** The IDs of the state machines that have a state to compare. An alarm ends only when all of them agree. */
   readonly inUse: () => ReadonlyArray<string>
   /**
-   * The ID of the only state machine that members on the previous version run. Undefined once there can be no such
-   * member.
+   * During a rolling upgrade from one state machine to several, the ID of the state machine that the older members run.
+   * Undefined once all members run several.
    */
   readonly original: () => string | undefined
   /** Captures all states after the last command that the applier has dispatched. */
@@ -71,13 +74,13 @@ export interface PartSet {
   readonly isAhead: (applied: Index) => boolean
   /**
    * Marks a state machine as diverged, so that the next restore replaces its state. `isDeclared` means that the state
-   * machine has reported its current state as wrong. Otherwise the mark comes from a hash comparison, which may concern
-   * a state that has since been replaced.
+   * machine has reported its current state as wrong. Otherwise a hash comparison found the divergence, and a restore
+   * may already have replaced the hashed state.
    */
   readonly markDiverged: (id: string, isDeclared: boolean) => void
   /**
-   * Whether a part is still marked as diverged. A mark survives a restore if it was set after the restore had processed
-   * that part.
+   * Whether a part is still marked as diverged. A restore handles the parts one by one. If a part is marked after its
+   * turn, the mark outlasts the restore.
    */
   readonly isDiverged: (id: string) => boolean
   /** Called before the node restores its own snapshot or a leader's, with the term of the snapshot's last entry. */
@@ -103,7 +106,10 @@ export interface PartSet {
   readonly queues: Queues | undefined
 }
 
-/** Attached to the stream of a snapshot that holds resources before it is read; see `Taken.release`. */
+/**
+ * Attached to a snapshot stream. Releases the snapshot's resources, even if the stream is never read; see
+ * `Taken.release`.
+ */
 export const snapshotRelease = Attachment.make<Effect.Effect<void>>("snapshotRelease")
 
 /** Attached to the `StateMachine` of a node that has parts. */

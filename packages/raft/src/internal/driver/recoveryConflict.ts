@@ -1,6 +1,7 @@
 /**
- * Explains why the engine has stopped a node that was added again after a disaster recovery. The new leader may
- * overwrite entries that were committed on this node, and the engine reports that as a violated invariant.
+ * After a disaster recovery, an operator may add a node back with its old disk. The new leader may then try to
+ * overwrite entries that this node has committed. The engine stops with an invariant violation, and this module adds
+ * advice to that error.
  */
 import type { Input } from "../../engine/data/Input.ts"
 import { lastTerm } from "../../engine/data/Log.ts"

@@ -1,8 +1,8 @@
 /**
  * Wakes the loop at the engine's deadline.
  *
- * Every message from the leader postpones the deadline, so a later deadline is only recorded: the timer wakes at the
- * old deadline and then sleeps until the new one. An earlier deadline interrupts the sleep immediately.
+ * Every message from the leader postpones the deadline. To keep that cheap, the timer still wakes at the old deadline,
+ * and then sleeps until the new one. An earlier deadline interrupts the sleep immediately.
  */
 import * as Effect from "effect/Effect"
 import * as FiberHandle from "effect/FiberHandle"

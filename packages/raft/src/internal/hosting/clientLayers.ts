@@ -158,8 +158,8 @@ export interface AnswerOptions {
 }
 
 /**
- * The response that declines to open a session, so that read-only clients cannot fill the session table. Such a client
- * then sends its command without a session, as it does to an older member, and receives the rejection reason.
+ * The response to a read-only client that requests a session. No session is opened, so such clients cannot fill the
+ * session table. The client then sends its command without a session, and receives the authorization error.
  */
 const withoutSession = "{\"seen\":0}"
 

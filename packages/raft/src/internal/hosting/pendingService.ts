@@ -7,10 +7,10 @@ import type { OtherMember } from "../../StateMachine.ts"
 /** The retry delay suggested to callers, in milliseconds. */
 const retryAfter = 1000
 
-/** Returns how a member delays the service; undefined if its peer metadata shows no cause. */
+/** Returns why the service must wait for this member; undefined if its peer metadata shows no cause. */
 type Diagnose = (member: OtherMember) => string | undefined
 
-/** Fails with `Busy`, and adds the members that cause the delay to `summary`. */
+/** Fails with `Busy`. The reason is `summary`, followed by the members that cause the delay. */
 export const fail = Effect.fnUntraced(function*(raft: Raft["Service"], summary: string, diagnose?: Diagnose) {
   const { id, members } = yield* raft.status
   const peers = yield* raft.peers

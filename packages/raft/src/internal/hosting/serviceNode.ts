@@ -89,7 +89,10 @@ const sourceOf = (
   return { feed, read: TypedClient.changeOf(part.described.id, codecs, (name) => tags.get(name)) }
 }
 
-/** Delays a service's commands until all members run the service. With parts, this includes the first service. */
+/**
+ * Delays a service's commands until all members run the service. A node's first typed service needs a gate only if the
+ * node also has parts, such as SQL.
+ */
 export interface Gate {
   readonly isOpen: () => boolean
   /** Waits until the gate is open, for up to `requestTimeout`. */
@@ -172,8 +175,8 @@ const initialLossesOf = ({ first, others }: HostedServices) =>
 type Guard = (storage: Storage["Service"]) => Storage["Service"]
 
 /**
- * Wraps the storage to reject a bootstrap if normalization would drop a field of the initial state. A node with
- * existing data still starts, because it must replay its log.
+ * Wraps the storage, so that a new cluster fails to start if a union in the state schema would drop a field of the
+ * initial state. A node with existing data still starts, because it must replay its log.
  */
 const guardOf = (parts: HostedServices, { bootstrap }: Raft.Options): Guard => (storage) => {
   if (bootstrap === undefined) return storage
@@ -322,7 +325,7 @@ export const together = <Self>(
   return host === undefined ? run(partsOf(layers), options) : host<Self>(layers, options)
 }
 
-/** Describes the state machine and commands of a node that hosts these services, without its parts. */
+/** Describes the state machine and commands of the typed services in `layers`. Ignores parts. */
 export const describe = (layers: ReadonlyArray<NodeLayer<never>>): Description => {
   const parts = partsOf(layers.filter((layer) => hosts.find(layer) === undefined))
   const { codecs } = optionsOf(parts)

@@ -23,7 +23,7 @@ import { lostReply, QueuedReply, QueuedResult, Waiters } from "./replies.ts"
 export const limits = { commands: 16_384, bytes: 16 * 1024 * 1024 }
 
 /**
- * The multiple of `limits` at which the applier waits for the part. The queue can exceed `limits`, because other
+ * The applier pauses when a queue reaches this multiple of `limits`. The queue can exceed `limits`, because other
  * members still admit commands.
  */
 export const overflowFactor = 4
@@ -146,8 +146,8 @@ export class ApplyQueue {
 
   /**
    * Returns the result of a query, or a `QueuedResult`. The query runs after all earlier commands. To avoid splitting a
-   * batch, it may also run after later commands, which is safe because they are committed too. The query is skipped if
-   * its caller stops waiting. Otherwise each timeout and retry would add to the backlog.
+   * batch, it may also run after later commands, which is safe because they are committed too. If the caller has
+   * stopped waiting, the query is skipped, so that retries do not add to the backlog.
    */
   read(query: (applied: Index) => Effect.Effect<unknown>, dispatched: Index): unknown {
     const { id } = this.part
@@ -166,7 +166,7 @@ export class ApplyQueue {
     return new QueuedResult(this.waiters, Effect.onInterrupt(result, () => Effect.sync(() => isAbandoned = true)))
   }
 
-  /** Captures the part's state at this position of the queue. At most one capture waits behind a slow command. */
+  /** Captures the part's state at this position of the queue. Returns undefined if a capture is already queued. */
   keep(): KeptState | undefined {
     const { keep } = this.part.machine
     if (keep === undefined || this.#isCapturing) return undefined
@@ -185,7 +185,10 @@ export class ApplyQueue {
     }
   }
 
-  /** Waits for all earlier calls, even if the part has stopped, and delays later ones until the scope closes. */
+  /**
+   * Takes exclusive access to the part until the scope closes. Waits for earlier calls first. Also works on a stopped
+   * part.
+   */
   readonly acquire: Effect.Effect<void, never, Scope> = Effect.gen({ self: this }, function*() {
     const [isAcquired, isReleased] = [Latch.makeUnsafe(), Latch.makeUnsafe()]
     yield* Effect.addFinalizer(() => isReleased.open)
@@ -255,7 +258,7 @@ export class ApplyQueue {
     return commands.map((_, i) => i < replies.length ? replies[i] : lostReply)
   }
 
-  /** Stops the node on a defect, and on a self-interruption, which may leave a batch partially applied. */
+  /** Stops the node if `call` dies or interrupts itself, because a batch may be partially applied. */
   #fatalOnDefect<A>(call: Effect.Effect<A>): Effect.Effect<A> {
     return Effect.tapCause(call, (cause) =>
       Effect.sync(() => {

@@ -4,8 +4,8 @@
  *     typed services    [ …
  *     a part            0xFF "P" │ size 1 │ ID │ command
  *
- * A part with `recognizes` has no prefix. A node that ran only typed services, or only such a part, can therefore keep
- * its log when it starts to run both.
+ * A part that defines `recognizes`, such as SQL, identifies its own commands and gets no prefix. An existing log
+ * therefore stays valid when an application adds SQL to its typed services, or typed services to SQL.
  */
 import * as Text from "../../shared/Text.ts"
 

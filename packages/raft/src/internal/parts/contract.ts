@@ -12,7 +12,8 @@ import type { Loaded, StorageError } from "../../Storage.ts"
 import type { Served } from "../remote/protocol/partContract.ts"
 
 /**
- * The state machine of a part: a `StateMachine` without timed changes, which may keep its state on its own disk.
+ * The state machine of a part: a `StateMachine` without timers (`due` and `wake`). It may keep its state on its own
+ * disk.
  *
  * It receives only its own commands, so their indexes have gaps. The node calls `apply`, `read`, `snapshot`, `restore`,
  * `agree` and `keep` one at a time, in log order. A call that suspends delays no other service. The names in
@@ -147,7 +148,7 @@ export interface Definition<Self, Client> {
   /** Peer metadata, which is added to the node's `attributes`. */
   readonly attributes?: Readonly<Record<string, string>> | undefined
   /**
-   * Only for a state machine that has run on `Raft.layer` before, and whose logs and snapshots must stay valid.
+   * Set this only to convert a state machine from `Raft.layer` into a part while keeping its logs and snapshots.
    * Receives a command or the first 16 bytes of a snapshot, and returns whether the bytes belong to this part. The
    * part's commands and snapshots are then stored without the part's ID, and must not start with `[` or 0xFF. A node
    * can have one such part.

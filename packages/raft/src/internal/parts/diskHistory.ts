@@ -20,17 +20,18 @@ export const isInLog = (log: Log.Log, position: LogPosition): boolean =>
   position.index < log.boundary.index && epochOf(position.term) === epochOf(log.boundary.term)
 
 /**
- * Whether a disk at `position` could keep commands that a disaster recovery dropped, even after it receives a snapshot
- * of `epoch`. The snapshot contains every surviving command of earlier epochs. `entry` is the part's last command in
- * the snapshot, if known. A disk that is behind `entry` keeps nothing, because the snapshot replaces its state.
+ * Whether a part's disk must be reset before a snapshot from `epoch` is restored. Each disaster recovery starts a new
+ * epoch and may drop commands, so a disk from an earlier epoch may contain dropped commands. `position` is the part's
+ * last command on the disk, and `entry` is its last command in the snapshot, if known. The disk is safe if it matches
+ * `entry`. It is also safe if it is behind `entry`, because the restore then overwrites it.
  */
 export const mayKeepDropped = (position: LogPosition, epoch: number, entry: Entry | undefined): boolean =>
   position.index > 0 && epochOf(position.term) < epoch &&
   (entry === undefined || position.index > entry.last || position.index === entry.last && position.term !== entry.term)
 
 /**
- * Whether a position that was in the log at startup is not yet known to be committed, and the node has seen no disaster
- * recovery since. `lastTerm` is the log's last term at startup.
+ * Whether the entry at `position` still waits to commit. False if a disaster recovery has happened since startup.
+ * `lastTerm` is the log's last term at startup.
  */
 export const isPending = (raft: Raft["Service"], position: LogPosition, lastTerm: Term): Effect.Effect<boolean> =>
   Effect.zipWith(

@@ -23,8 +23,8 @@ import { lostReply } from "./replies.ts"
 const maxDetailsLength = 4096
 
 /**
- * A placeholder for the position of a part's last command. It is used if the part was restored from a snapshot without
- * sections, and no disk reports the position. No real command has term 0.
+ * A placeholder for the position of a part's last command. An older snapshot without sections does not record that
+ * position, and a part without a disk cannot report it. No real command has term 0.
  */
 const unknownLast: LogPosition = { term: 0, index: 1 }
 
@@ -54,7 +54,10 @@ export class HostedPart {
   readonly #report: Opened<unknown>["report"]
   /** The last command that was on the disk at startup, or after the last restore. */
   #stored: LogPosition = { term: 0, index: 0 }
-  /** Closed until `#unconfirmed` is either committed or can no longer commit, or until `#presumed` can be checked. */
+  /**
+   * Blocks calls at startup. If the log lacks the disk's last command (`#unconfirmed`), the latch opens once that
+   * command is committed or lost. Otherwise it is open by the time the node has started.
+   */
   readonly #isConfirmed = Latch.makeUnsafe(true)
   #unconfirmed: LogPosition | undefined
   /**
@@ -64,11 +67,14 @@ export class HostedPart {
    */
   #presumed: { readonly position: LogPosition; readonly lastTerm: Term; hasSkipped: boolean } | undefined
   #raft: Raft["Service"] | undefined
-  /** Set if the disk needs a reset after the part has skipped commands. Only a restore or a restart recovers them. */
+  /**
+   * Set if the disk needs a reset after the part has skipped commands. Only a restore or a restart brings the skipped
+   * commands back.
+   */
   #needsRestore = false
   /**
-   * The disk's last command, if the log cannot confirm it. The next call resets the state, unless that call
-   * restores a snapshot that confirms the command.
+   * The disk's last command, if the log cannot confirm it. The next call resets the state. The exception is a restore
+   * from a snapshot that ends with the same command.
    */
   #suspect: LogPosition | undefined
   /** The epoch of the node's snapshot at startup, and of the latest snapshot that it has started to restore. */
@@ -160,7 +166,10 @@ export class HostedPart {
     })
   }
 
-  /** Calls the state machine once the log, or this `entry` of a snapshot, has confirmed the history on the disk. */
+  /**
+   * Calls the state machine after checking the disk against the log. A restore passes its snapshot's `entry` to check
+   * against too.
+   */
   #whenConfirmed<A, E>(use: (machine: Machine) => Effect.Effect<A, E>, entry?: Entry): Effect.Effect<A, E> {
     const run = Effect.suspend(() => {
       const position = this.#suspect
@@ -192,8 +201,8 @@ export class HostedPart {
   }
 
   /**
-   * The index up to which the disk had the part's commands at startup or after a restore; 0 until the disk's history is
-   * confirmed.
+   * The index of the last command on the disk, as of startup or the last restore. It is 0 until the log has confirmed
+   * that command.
    */
   get storedIndex(): Index {
     return this.#isConfirmed.isOpen() && this.#suspect === undefined ? this.#stored.index : 0
@@ -218,7 +227,10 @@ export class HostedPart {
     this.#epochs.latest = epochOf(term)
   }
 
-  /** Resets a disk that a leader's snapshot does not confirm. `bind` checks the disk against the node's own history. */
+  /**
+   * Resets the disk if it may contain commands that a disaster recovery dropped. `bind` covers recoveries before
+   * startup.
+   */
   #resetIfDropped(entry: Entry | undefined): Effect.Effect<void> {
     const [{ disk }, { atStartup, latest }] = [this.machine, this.#epochs]
     if (disk === undefined || !this.isTrusted || latest <= atStartup) return Effect.void
@@ -259,8 +271,7 @@ export class HostedPart {
   }
 
   /**
-   * Handles a snapshot that has no section of this part, because the part had received no command when the snapshot was
-   * taken.
+   * Handles a snapshot from before this part's first command. Such a snapshot has no section for the part.
    */
   get restoreEmpty(): Effect.Effect<void> {
     const reset = Effect.map(this.#reset, () => void (this.#trust = "Discarded"))

@@ -12,7 +12,7 @@ import * as Routing from "./routing.ts"
 
 type Machine = StateMachine["Service"]
 
-/** Applies commands that have the part's prefix, up to the first command without it. */
+/** Applies commands in order, and stops at the first command that lacks the part's prefix. */
 const applyPrefixed = (part: HostedPart, commands: ReadonlyArray<Command>): Effect.Effect<ReadonlyArray<unknown>> => {
   const end = commands.findIndex(({ payload }) => !part.owns(payload))
   const own = commands.slice(0, end < 0 ? commands.length : end)

@@ -1,6 +1,6 @@
 /**
- * Proposals and queries on a node with parts: both wait for the apply queues. A proposal first waits until all members
- * run its state machine.
+ * `propose` and `read` on a node with parts. Both wait for the result from the part's apply queue. During a rolling
+ * upgrade, a command for a new part first waits until all members run that part.
  */
 import * as Effect from "effect/Effect"
 import type { Raft } from "../../Raft.ts"
@@ -73,7 +73,7 @@ export const accessOf = (options: Options, part: HostedPart): Access => {
   }
 }
 
-/** The node's `Raft` service for the application. It returns no placeholders, and is ready once the parts are. */
+/** The node's `Raft` service for the application. `propose` and the readiness probe also wait for the apply queues. */
 export const exposed = (options: Options, queues: ReadonlyArray<ApplyQueue>): Raft["Service"] => {
   const { raft } = options
   const fullQueueOf = (command: Uint8Array | string) =>

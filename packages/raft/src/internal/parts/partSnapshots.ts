@@ -1,9 +1,8 @@
 /**
- * Combines the snapshots of a node's state machines, and distributes a snapshot among them.
+ * Combines the snapshots of a node's state machines into one, with a section for each, and splits it again on restore.
  *
- * As long as the cluster uses only the state machine that it originally ran alone, the snapshot has that state
- * machine's format, without sections. Members of the previous version can then install it, and a node can be rolled
- * back.
+ * Suppose that a rolling upgrade adds a second state machine. Until all members run it, snapshots keep the first state
+ * machine's format, without sections. Older members can then install them, and a node can be rolled back.
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -55,8 +54,8 @@ export const restore = Effect.fnUntraced(
 )
 
 /**
- * The resources of one snapshot of a node, such as a database's read transaction. Each part's stream is opened as soon
- * as it exists, so that its finalizers run even if the snapshot is abandoned before that part's section is written.
+ * The resources of one snapshot of a node, such as a database's read transaction. A stream runs its finalizers only if
+ * it was opened. Each part's stream is therefore opened immediately, in case the snapshot is abandoned.
  */
 export class OpenSnapshot {
   readonly #scope = Scope.makeUnsafe()
@@ -77,7 +76,7 @@ export class OpenSnapshot {
     return { ...entry, bytes: Stream.unwrap(Effect.catch(taken, ({ reason = "" }) => unavailable(reason))) }
   }
 
-  /** Lets the node release the resources once it has written these bytes, or has failed to. */
+  /** Attaches the cleanup to `bytes`. The node runs it after the write has succeeded or failed. */
   releasedWith(bytes: Stream.Stream<Uint8Array>): Stream.Stream<Uint8Array> {
     return snapshotRelease.attach(bytes, Scope.close(this.#scope, Exit.void))
   }

@@ -4,7 +4,7 @@
  * The engine takes the next snapshot when the log is as large as the previous snapshot. If that snapshot includes a 1
  * GB database, the log can grow to 20 million commands of typed services. After a restart, the database skips the
  * commands that it already contains, but the typed services must replay all of theirs. So the node also requests a
- * snapshot after a fixed number of commands whose state is only in memory.
+ * snapshot after a fixed number of commands to in-memory services.
  */
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"

@@ -1,11 +1,11 @@
-/** The placeholders for results that a part's apply queue has not produced yet, and the wait for them. */
+/** A part's apply queue returns a placeholder if a result is not ready. This module defines and awaits placeholders. */
 import * as Effect from "effect/Effect"
 import type { LogPosition } from "../../engine/data/LogPosition.ts"
 import { Busy, Unknown } from "../../RaftError.ts"
 import { ofReply } from "../commands/commandResult.ts"
 import { PendingReply } from "../primitives/pendingReply.ts"
 
-/** The placeholder reply to a committed command that the part skipped, or did not reach before it stopped. */
+/** Replaces the reply to a committed command if the part skipped the command, or stopped before applying it. */
 export const lostReply = Symbol("effect-raft/lostReply")
 
 /** Counts this node's callers that wait for the apply queue of a part, so that a graceful shutdown can drain them. */

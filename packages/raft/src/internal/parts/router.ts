@@ -2,9 +2,9 @@
  * The router dispatches committed commands to the state machines of a node: to the typed services, which apply
  * them synchronously, and to the apply queue of each part.
  *
- * It also tracks which state machines all members run. A member of the previous version skips the commands of a state
- * machine that it lacks, and would diverge. So a state machine's commands are not admitted until the cluster has
- * enabled the capability `runs <id>`, unless the log or the snapshot already has commands of that state machine.
+ * It also tracks which state machines all members run. During a rolling upgrade, an older member would skip a new state
+ * machine's commands and diverge. The node therefore admits those commands only after the cluster has enabled the
+ * capability `runs <id>`. A state machine that has already received commands does not wait.
  */
 import * as Effect from "effect/Effect"
 import { typedId } from "../../shared/SnapshotSections.ts"
@@ -75,7 +75,7 @@ export class Router {
     return id === typedId ? this.isTypedUsed : (this.queueOf(id)?.part.last ?? 0) > 0
   }
 
-  /** The state machine that the cluster originally ran alone. Undefined once the cluster has enabled another. */
+  /** The only state machine that all members run. Undefined if they share none, or several. */
   get original(): string | undefined {
     const [first, ...others] = this.ids.filter((id) => this.isCommon(id))
     return others.length === 0 ? first : undefined

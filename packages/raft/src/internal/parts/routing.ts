@@ -1,4 +1,4 @@
-/** Routes the commands that a node inspects without applying them: for the admission check, and for stuck entries. */
+/** Delegates a command's admission check and stuck-entry handling to the state machine that owns the command. */
 import * as SnapshotSections from "../../shared/SnapshotSections.ts"
 import * as Text from "../../shared/Text.ts"
 import {

@@ -10,7 +10,10 @@ import type { HostedPart } from "./hostedPart.ts"
 import { accessOf, gateOf, type Options } from "./partAccess.ts"
 import { lostReply } from "./replies.ts"
 
-/** Waits for the apply queue, and for the part's own placeholder. Undefined if this node will not have the reply. */
+/**
+ * Waits for a command's final reply. The apply queue and the part may each return a placeholder first. Returns
+ * undefined if the reply is lost.
+ */
 const finalReply = (reply: unknown): Effect.Effect<Exit.Exit<unknown> | undefined> => {
   if (reply instanceof PendingReply) return Effect.flatMap(reply.reply, finalReply)
   return Effect.succeed(reply === lostReply ? undefined : ofReply(reply))

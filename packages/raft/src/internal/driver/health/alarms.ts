@@ -1,8 +1,8 @@
 /**
  * Alarms: problems that need an operator's attention, stored until an operator clears them.
  *
- * The cause may leave no other trace: the leader repairs a corrupt log, and a restart loses the record of a command
- * that threw. The node therefore persists its alarms in the `OperatorStore`.
+ * A problem may leave no other trace. For example, the leader repairs a follower's corrupt log automatically. The node
+ * therefore persists its alarms in the `OperatorStore`.
  */
 import type * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"

@@ -1,6 +1,7 @@
 /**
- * Records which of a node's state machines hold an unconfirmed copy of another member's state; see `stateHashes.ts` for
- * the rule. Each state machine is confirmed separately, so one that reports no hash does not delay the others.
+ * Marks the state machines that were restored from another member's snapshot. Such a copy repeats any error in its
+ * source, so it stays marked until a hash comparison confirms it; see `stateHashes.ts`. Each state machine has its own
+ * mark, so a missing hash does not delay the other state machines.
  */
 import * as Schema from "effect/Schema"
 import type { Index } from "../../../engine/data/LogPosition.ts"
@@ -13,7 +14,7 @@ export interface Options {
   readonly restoresOf?: ((machine: string) => number | undefined) | undefined
 }
 
-/** The mark of a copy that no comparison may confirm until `Repair.verify` has run. */
+/** The mark of a copy that waits for `Repair.verify`. No comparison reaches this index. */
 const unverified = Number.MAX_SAFE_INTEGER
 
 const isStored = Schema.is(Schema.Record(Schema.String, Schema.Natural))
@@ -31,8 +32,7 @@ export class CopyMarks {
     this.options = options
     const stored = options.record?.read("copiedAt")
     const entries = Object.entries(isStored(stored) ? stored : {})
-    // A state machine's ID changes when its node gains or loses other services. An unknown ID therefore marks all
-    // machines.
+    // Adding or removing a service can change a state machine's ID. If a stored ID is unknown, mark all state machines.
     this.marks = new Map(
       entries.every(([machine]) => machines.includes(machine))
         ? entries
@@ -41,8 +41,8 @@ export class CopyMarks {
   }
 
   /**
-   * The state machines whose hashes count as copies. A part that has kept its disk is excluded. It stays marked,
-   * because a restart may restore it from the copied snapshot.
+   * The state machines whose hashes count as copies. A part may have kept its own files instead of restoring the
+   * snapshot, and is then not a copy. It keeps its mark, because a restart may still restore that snapshot.
    */
   get copies(): ReadonlyArray<string> {
     return [...this.marks.keys()].filter((machine) => {
@@ -71,7 +71,7 @@ export class CopyMarks {
     this.persist()
   }
 
-  /** Lets comparisons from `index` on confirm the copies that waited for `Repair.verify`. */
+  /** Records that `Repair.verify` has run. Comparisons from `index` on can now confirm the copies. */
   onVerified(index: Index): void {
     for (const [machine, mark] of this.marks) if (mark === unverified) this.marks.set(machine, index)
     this.persist()

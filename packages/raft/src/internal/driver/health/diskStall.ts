@@ -1,8 +1,8 @@
 /**
  * Disk stall detection.
  *
- * If the process itself was blocked, by a slow command or by another process, a write may have finished without the
- * event loop having reported it. An overdue write is therefore only suspected at first, and gets a grace period.
+ * A write can look overdue only because the event loop was blocked, for example by a slow command. An overdue write
+ * therefore gets a grace period before it counts as a stall.
  */
 import type { LogWriter } from "../logWriter.ts"
 

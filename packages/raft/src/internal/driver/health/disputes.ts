@@ -1,6 +1,6 @@
 /**
- * Tracks whether this node's state is disputed: a `state` alarm names the node, and no majority has matched the node's
- * state since. A dispute survives restarts.
+ * Tracks whether this node's state is disputed. A dispute starts when a hash mismatch raises a `state` alarm about this
+ * node. It ends when the node's state matches a majority, or when the alarm is cleared. A dispute survives restarts.
  */
 import type { Index, NodeId } from "../../../engine/data/LogPosition.ts"
 import type { Membership } from "../../../engine/data/membership/Membership.ts"
@@ -20,7 +20,7 @@ export class Disputes {
   private readonly options: Options
   /** Whether this node's state has differed from another member's, and has not matched a majority since. */
   isUnconfirmed: boolean
-  /** The index of the latest tie that this node has reported; 0 if there is none. */
+  /** The index of the latest tie (a mismatch without a majority) that this node has reported; 0 if there is none. */
   private tiedAt: Index
   /** The parties to each peer's dispute, according to the peer's latest message. */
   private readonly ofPeers = new Map<NodeId, ReadonlyArray<NodeId>>()
@@ -46,7 +46,7 @@ export class Disputes {
     return this.isUnconfirmed && this.named.length > 0 && membersOf(membership()).some((member) => member !== id)
   }
 
-  /** This node, and the members that an alarm names together with it. */
+  /** The members in the dispute: this node, and every member that shares a `state` alarm with it. */
   get parties(): ReadonlyArray<NodeId> {
     const { named, options: { id, membership } } = this
     return membersOf(membership()).filter((member) => member === id || named.includes(member))

@@ -6,8 +6,8 @@
  *
  *     leader picks an index ─► each member applies it and captures its state ─► hashes it and broadcasts the hash
  *
- * Capturing a state is free, but hashing it takes as long as writing a snapshot. The leader therefore waits a hundred
- * times that long before the next check, and hashing yields to other fibers.
+ * Capturing a state is free, but hashing it takes as long as writing a snapshot. The leader therefore spaces the checks
+ * so that hashing takes at most 1% of the time. Hashing also yields to other fibers.
  *
  * A restarted node replays its log, possibly with another version. If no new entry triggers a check, the node requests
  * a check itself.
@@ -82,8 +82,8 @@ const burstMillis = 500
 const urgentTimeout = 250
 
 /**
- * The base timeout for a snapshot that waits for a comparison, in milliseconds. Twice the duration of the last
- * comparison is added to it. The timeout is long enough for a mismatch to be reported first; see `isDisputed`.
+ * A node compares state hashes before it sends a snapshot. It waits for the result for this many milliseconds, plus
+ * twice the duration of the last comparison. That is long enough to detect a mismatch; see `isDisputed`.
  */
 const snapshotTimeout = 3000
 
@@ -113,7 +113,7 @@ const soleMachine = (keep: NonNullable<Options["keep"]>, repairs: boolean): Comp
   canRepair: () => repairs
 })
 
-/** A caller that waits until a quorum has this node's state at or after `index`. */
+/** A caller of `awaitAgreement`. It waits until this node's hash matches a quorum's, at or after `index`. */
 interface Waiter {
   readonly index: Index
   readonly machine: string
@@ -139,8 +139,7 @@ export class DivergenceCheck {
   private slowest = { after: 0, took: 0 }
   private interval = minInterval
   /**
-   * True unless a check of a new entry is scheduled. A scheduled repeat of the last check does not count. While this is
-   * true, applying a new entry on the leader wakes `run`.
+   * If true, the leader's next applied entry wakes `run`. False while a check at a new index is scheduled.
    */
   private isIdle = true
   /** When this node next requests hashes in `requestWhileIdle`; undefined until the first request is due. */
@@ -157,11 +156,11 @@ export class DivergenceCheck {
   private divergedAt: Index = 0
   private resolvedAt: Index = 0
   /**
-   * The latest divergence that involves this node. Its alarm is raised again if an operator clears it while the cause
-   * persists.
+   * The latest divergence that involves this node. Kept for `renewAlarm`, in case an operator clears the alarm too
+   * early.
    */
   private ownDivergence: Divergence | undefined
-  /** The last index at which this node was not part of a majority; 0 if it always was. */
+  /** The last index at which this node was outvoted or tied; 0 if there is none. */
   private ownDivergedAt: Index = 0
   private readonly disputes: Disputes
   private readonly marks: CopyMarks
@@ -171,7 +170,7 @@ export class DivergenceCheck {
   private lastHeard: Index = 0
   /** The last snapshot whose state has not been compared yet, and the deadline for that comparison. */
   private uncompared: { readonly index: Index; readonly until: number } | undefined
-  /** The last snapshot index at which this node dropped its hash, and whether it must still recapture the state. */
+  /** The index of the last snapshot that needed a fresh hash. `isPending` is true until `run` has handled it. */
   private rehash = { index: 0, isPending: false }
 
   constructor(options: Options) {
@@ -211,7 +210,7 @@ export class DivergenceCheck {
     return this.marks.copies.length > 0 && this.disputes.isReported(member, peers)
   }
 
-  /** Whether this node's state is a copy that no comparison can confirm before a `Repair.verify`. */
+  /** Whether this node has copied another member's state, and must run `Repair.verify` to confirm the copy. */
   get needsVerify(): boolean {
     return this.marks.needsVerify
   }
@@ -229,7 +228,7 @@ export class DivergenceCheck {
     this.wakeup.openUnsafe()
   }
 
-  /** Must be called once `Repair.verify` has covered this node's copy, with an index at or after its command. */
+  /** Must be called after `Repair.verify` has checked this node's copy. `index` is at or after the verify command. */
   onVerified(index: Index): void {
     this.marks.onVerified(index)
     this.wakeup.openUnsafe()
@@ -360,8 +359,9 @@ export class DivergenceCheck {
   }
 
   /**
-   * Whether an operator has cleared this tie, and a later entry exists. Only a newer comparison may then raise the
-   * alarm again. A lagging voter repeats its old comparison, and the alarm would withhold the snapshot that it needs.
+   * Whether to ignore a tie (a mismatch without a majority). True if an operator has cleared its alarm and the log has
+   * grown since the tie. A lagging voter keeps reporting its old hash. Raising the alarm again would block the snapshot
+   * that this voter needs to catch up.
    */
   private isObsoleteTie(divergence: Divergence): boolean {
     const latest = Math.max(this.lastApplied, this.lastHeard, this.lastRequest.after)
@@ -409,8 +409,8 @@ export class DivergenceCheck {
   }
 
   /**
-   * After this node has replayed its log at startup or copied a snapshot, requests the members' hashes until a new
-   * entry follows or all members have responded. Returns the milliseconds until the next request.
+   * Requests the members' hashes after a restart or a snapshot install, because an idle cluster runs no checks. Retries
+   * until all members have responded or a new entry is applied. Returns the milliseconds until the next request.
    */
   private requestWhileIdle(): number {
     const { lastApplied: after, machines, options: { clock, id, lastAtStart } } = this
@@ -441,7 +441,9 @@ export class DivergenceCheck {
     }
   }
 
-  /** A member that repeats a disputed comparison must learn that later entries exist; see `isObsoleteTie`. */
+  /**
+   * If a lagging peer requests a disputed index again, also sends it this node's applied index; see `isObsoleteTie`.
+   */
   private handlePeerRequest(after: Index, from: NodeId): void {
     const { lastApplied, ownDivergedAt } = this
     if (after <= ownDivergedAt && after < lastApplied) this.send({ after: lastApplied }, [from])
@@ -527,16 +529,16 @@ export class DivergenceCheck {
     const { disputes, options: { id, membership } } = this
     const since = Math.max(1, this.ownDivergedAt)
     if (!disputes.isUnconfirmed || this.lastAgreement([id]) < since) return
-    // A majority that depends on copies ends the dispute only if the majority includes all of `parties`.
+    // The matching majority may rely on copied states. In that case, all members in the dispute must match too.
     if (this.hashes.isDecided(this.inUse, since, membership(), id) || this.lastAgreement(disputes.parties) >= since) {
       disputes.settle()
     }
   }
 
   /**
-   * Confirms this node's copied state once a comparison has been decided (`StateHashes.isDecided`). If the member that
-   * supplied the copy had a wrong state, that comparison would have outvoted the member. A comparison at the snapshot's
-   * own index counts only if this node's hash matches too, because the supplier's hash may predate the snapshot.
+   * Confirms the state that this node copied from another member, the source. Any decided comparison after the snapshot
+   * is enough (`StateHashes.isDecided`), because it would have exposed a wrong source. At the snapshot's own index, the
+   * source's hash may be older than the snapshot, so this node's hash must match too.
    */
   private confirmCopy(): void {
     const { hashes, options: { id, membership } } = this

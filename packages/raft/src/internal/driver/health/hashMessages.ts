@@ -10,7 +10,7 @@ import * as JsonChannel from "../peers/jsonChannel.ts"
  *   `isCopy` (for `state`) and `copies` (for `parts`) identify unconfirmed copies; see `stateHashes.ts`.
  * - Otherwise, it requests the hashes at index `after`.
  *
- * A node with several state machines reports their hashes in `parts`. Its `state` is then only for members that still
+ * A node with several state machines reports their hashes in `parts`. It also fills in `state` for members that still
  * run a single state machine.
  */
 const Message = Schema.Struct({

@@ -15,12 +15,12 @@ const maxWorkMillis = 2
 export const sleepFactor = 4
 
 /**
- * The maximum time charged for one uninterrupted hashing step, in milliseconds. A longer step is treated as a process
- * pause. Charging the whole pause to the time budget would suspend checks for a hundred times as long.
+ * The maximum duration recorded for one hashing step, in milliseconds. A longer step probably means that the process
+ * was paused. Checks may use 1% of the time, so recording a 10 s pause would suspend them for about 1,000 s.
  */
 export const maxStepMillis = 250
 
-/** Hashes a state incrementally. A state that cannot be encoded is skipped; its snapshots report the error. */
+/** Hashes a state incrementally. A state that cannot be encoded is skipped, and the next snapshot reports the error. */
 export const hashState = (clock: EngineClock, machine: string, state: KeptState) => {
   const hash = Effect.gen(function*() {
     const { ready } = state

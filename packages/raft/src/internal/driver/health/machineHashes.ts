@@ -47,7 +47,7 @@ export class MachineHashes {
     for (const hashes of this.all) hashes.forget(id, at)
   }
 
-  /** The index since which `ids` have matched the majority in each of these state machines; 0 if none. */
+  /** The lowest `StateHashes.lastAgreement` among these state machines; 0 if the list is empty. */
   lastAgreement(machines: ReadonlyArray<string>, ids: ReadonlyArray<NodeId>, membership: Membership): Index {
     const indexes = machines.map((machine) => this.byMachine.get(machine)?.lastAgreement(ids, membership) ?? 0)
     return indexes.length === 0 ? 0 : Math.min(...indexes)

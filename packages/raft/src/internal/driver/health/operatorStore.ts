@@ -31,7 +31,7 @@ export class OperatorStore {
   private readonly storage: Options["storage"]
   // Older versions treat a record without these two fields as corrupt.
   private sections: Readonly<Record<string, unknown>> = { alarms: [], cleared: 0 }
-  /** Open while a flush is pending: an immediate one, or one within `delay`. */
+  /** Opening a latch requests a flush: `flushNow` immediately, and `flushLater` after `delay`. */
   private readonly flushNow = Latch.makeUnsafe()
   private readonly flushLater = Latch.makeUnsafe()
   private readonly writing = Semaphore.makeUnsafe(1)
@@ -60,8 +60,8 @@ export class OperatorStore {
   }
 
   /**
-   * Like `write`, but defers the flush by up to a second. A process that exits sooner never writes these sections, so
-   * it does not wait for the disk on shutdown.
+   * Like `write`, but defers the flush by up to a second. If the node stops before its first flush, these sections are
+   * dropped, so that a short-lived process does not wait for the disk.
    */
   writeLater(sections: Readonly<Record<string, unknown>>): void {
     this.add(sections)

@@ -2,7 +2,7 @@
  * Collects the state hashes that members report, and finds the members that have diverged.
  *
  * The safety rule of the divergence check and of rebuilds: only independently computed states can outvote a member.
- * A state that was restored from another member's snapshot repeats that member's errors, so it is a copy and does not
+ * A state that was restored from another member's snapshot is a copy, and repeats that member's errors. A copy does not
  * count until a later comparison confirms it. `isDecisive` enforces the rule.
  */
 import type { Index, NodeId } from "../../../engine/data/LogPosition.ts"
@@ -43,8 +43,8 @@ export const membersOf = (membership: Membership): ReadonlyArray<NodeId> =>
 
 /**
  * Whether a group of members with equal states can outvote other states. The group must be a majority. Unconfirmed
- * copies count towards that majority only if the group's independent voters outnumber the voters outside the group, or
- * if no voter is outside it. Witnesses hold no state, so they are on neither side.
+ * copies count towards that majority in two cases only: all voters are in the group, or the group outnumbers the other
+ * voters even without its copies. Witnesses hold no state, so they are on neither side.
  */
 const isDecisive = (group: ReadonlyArray<NodeId>, { copies }: Comparison, membership: Membership): boolean => {
   const voters = membersOf(membership).filter((id) => isVoter(membership, id))
@@ -64,7 +64,7 @@ export class StateHashes {
   private readonly all = new Map<Index, Comparison>()
   private readonly pinned: () => ReadonlyArray<Index>
 
-  /** `pinned` returns the indexes that this node is about to report. A lagging node must retain their comparisons. */
+  /** `pinned` returns the indexes that this node is about to report. Comparisons at these indexes are never evicted. */
   constructor(pinned: () => ReadonlyArray<Index>) {
     this.pinned = pinned
   }
@@ -102,7 +102,10 @@ export class StateHashes {
     return Math.max(0, ...agreed.map(([after]) => after))
   }
 
-  /** Whether a decisive group has agreed at or after `index`. With `id`, the group must include that member. */
+  /**
+   * Whether a comparison at or after `index` has a group that passes `isDecisive`. With `id`, the group must include
+   * that member.
+   */
   isDecided(index: Index, membership: Membership, id?: NodeId): boolean {
     return [...this.all].some(([after, comparison]) =>
       after >= index &&

@@ -16,8 +16,8 @@ export interface Options {
   /** The time of the last loop iteration. A state machine that runs in its own thread does not block the loop. */
   readonly lastIterationAt: () => number
   /**
-   * Whether this node is the only member. It then sends no heartbeats, so `lastIterationAt` does not show whether the
-   * loop was blocked, and no other member can become the leader.
+   * Whether this node is the only member. A sole member cannot lose its leadership. It also sends no heartbeats, so an
+   * old `lastIterationAt` may only mean that the loop was idle.
    */
   readonly isAlone: () => boolean
   readonly nameOf: ((work: unknown) => string | undefined) | undefined

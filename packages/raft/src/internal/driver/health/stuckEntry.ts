@@ -2,7 +2,7 @@
  * Monitors an entry that the state machine cannot finish: raises an alarm, and lets an operator skip the entry. For a
  * part without `StuckEntries`, skipping is not possible, so the monitor only raises an alarm while a call hangs.
  *
- * The skip command follows the stuck entry in the log, where the applier never reaches it. The monitor therefore reads
+ * The skip command is appended after the stuck entry, so the applier cannot reach it. The monitor therefore reads
  * the committed commands after a slow entry, and passes them to the state machine ahead of time.
  */
 import * as Effect from "effect/Effect"

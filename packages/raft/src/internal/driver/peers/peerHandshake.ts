@@ -47,12 +47,13 @@ const maxWarnings = 256
 /** Advertises the admission check on forwarded commands. Capabilities are URI-encoded, so none has this name. */
 const admissionFlag = "@door"
 
-/** Whether a capability enables a stricter rule of the library. No service needs such a capability to run. */
+/** Whether a capability only turns on one of effect-raft's own stricter rules. Services also run without it. */
 const isRule = (capability: string): boolean => /^-?effect-raft\/[a-z-]+$/.test(capability)
 
 /**
- * Adds the `effect-raft` attribute. Until the metadata fits, this omits, in order: the kinds of service, the commands,
- * the capabilities (rules first), and the log format. `omitted` lists the omissions that need a warning.
+ * Adds the `effect-raft` attribute. If the metadata is too large, drops items in this order until it fits: service
+ * kinds, command lists, capabilities (`isRule` first), log format. `omitted` lists the dropped items that need a
+ * warning.
  */
 const withFormat = (
   given: Attributes,
@@ -222,8 +223,8 @@ export class PeerHandshake {
   }
 
   /**
-   * Whether a node runs the admission check on the commands that it forwards. False if the node lacks one of the
-   * `agreed` capabilities, because it then uses outdated rules and may forward a command that no member can apply.
+   * Whether a node runs the admission check on the commands that it forwards. Also false if the node lacks one of the
+   * `agreed` capabilities. Its check is then outdated, and may accept a command that no member can apply.
    */
   checksCommands(id: NodeId, agreed: ReadonlyArray<string>): boolean {
     if (id === this.current.state.id) return true
@@ -249,7 +250,7 @@ export class PeerHandshake {
     return this.cached
   }
 
-  /** Why this node and its peers reject each other, and what its metadata omits, with instructions for operators. */
+  /** Warnings for operators about rejected handshakes and truncated metadata. */
   get warnings(): ReadonlyArray<string> {
     const { state } = this.current
     const mismatches = this.mismatched.filter(this.holdsState).map((peer) => mismatchWarning(state.id, peer))

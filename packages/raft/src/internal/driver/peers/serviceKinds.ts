@@ -4,7 +4,10 @@
  */
 import * as Attachment from "../../primitives/attachment.ts"
 
-/** The handshake's words for typed services, for a part with `recognizes`, and for any other part. */
+/**
+ * The kinds that a node can advertise in the handshake. `@typed` is a `Replicated` service. `@unprefixed` is a part
+ * that identifies its commands with `Part.recognizes`. `@prefixed` is any other part.
+ */
 const all = ["@typed", "@unprefixed", "@prefixed"] as const
 
 export type ServiceKind = typeof all[number]
@@ -13,7 +16,8 @@ export type ServiceKind = typeof all[number]
 export const serviceKinds = Attachment.make<ReadonlyArray<ServiceKind>>("serviceKinds")
 
 /**
- * Whether a peer advertises kinds, but none of this node's. Older versions and plain state machines advertise no kind.
+ * Whether this node and a peer share no kind. False if either advertises none, as older versions and plain state
+ * machines do.
  */
 export const areDisjoint = (own: ReadonlyArray<ServiceKind>, words: ReadonlyArray<string>): boolean => {
   const advertised = all.filter((kind) => words.includes(kind))

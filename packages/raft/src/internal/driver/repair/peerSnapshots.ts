@@ -27,7 +27,10 @@ const Request = Schema.Struct({
 })
 type Wanted = Pick<typeof Request.Type, "atLeast" | "skipsVerify">
 
-/** Requests a `Repair.verify` after an index. The result is the member's applied index when that has finished. */
+/**
+ * Requests that a member run `Repair.verify` once it has applied `verifyAfter`. The member then responds with its
+ * applied index.
+ */
 const VerifyRequest = Schema.Struct({ id: Schema.Natural, verifyAfter: Schema.Natural })
 type AnyRequest = typeof Request.Type | typeof VerifyRequest.Type
 
@@ -76,7 +79,7 @@ export interface Options {
   readonly exporter: Pick<SnapshotExport, "read">
   /** The index of this node's current snapshot. */
   readonly snapshotIndex: () => Index
-  /** The last applied index. Undefined if `to` must not copy this node's state or snapshot, which may be wrong. */
+  /** The last applied index. Undefined if this node's state or snapshot may be wrong, so that `to` must not copy it. */
   readonly trustedIndex: (to: NodeId) => Index | undefined
   /** Whether the current snapshot must wait for a comparison with the members other than `to`. */
   readonly awaitsComparison: (to: NodeId) => boolean

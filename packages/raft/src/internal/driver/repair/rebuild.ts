@@ -30,7 +30,7 @@ export interface Parts {
   readonly current: { readonly state: Pick<State, "commit" | "id" | "leader" | "snapshot"> }
   /** Whether this node forwards commands to the leader. */
   readonly forwards: boolean
-  /** Persists `installedAt` and `suspectUpTo`. Point-in-time recovery reads `suspectUpTo` for older snapshots. */
+  /** Persists `installedAt` and `suspectUpTo`. Point-in-time recovery also reads `suspectUpTo`. */
   readonly record: Pick<OperatorStore, "flush" | "read" | "write">
   /** Requests a snapshot, and waits until it is durable or has failed. */
   readonly takeSnapshot: Effect.Effect<unknown>
@@ -96,12 +96,12 @@ export class Rebuild {
   /** A snapshot of this node up to this index may contain the diverged state. */
   private suspectUpTo: Index = -1
   /**
-   * The index of a leader's snapshot that no comparison covers; 0 if there is none. Members compare states, not
-   * snapshots. If a part keeps its disk during an install, its section of the snapshot can be wrong although this
-   * node's state is correct.
+   * The index of a snapshot that was installed from the leader and is still unchecked; 0 if there is none. The
+   * divergence check compares live states, not snapshot files. A part may keep its own files during an install, and
+   * then nothing checks that part's section of the snapshot.
    */
   private installedAt: Index
-  /** Open from the restore of the snapshot at `installedAt` until this node has replaced that snapshot. */
+  /** Open while the snapshot at `installedAt` is restored but not yet replaced. */
   private readonly hasUncompared = Latch.makeUnsafe()
   /** The index of the last fetched snapshot. A restore that fails halfway leaves some state machines at this index. */
   private fetchedUpTo: Index = 0
@@ -175,9 +175,9 @@ export class Rebuild {
   }
 
   /**
-   * Replaces the snapshot at `installedAt` once a later entry is applied. This is a precaution: the snapshot's sender
-   * may be found to have diverged while this node is down. Point-in-time recovery treats the replaced snapshot as
-   * suspect.
+   * Replaces the leader's unchecked snapshot (`installedAt`) with this node's own, once a later entry is applied. This
+   * is a precaution: if this node is down, it can miss the report that the leader had diverged. Point-in-time recovery
+   * treats the replaced snapshot as suspect.
    */
   private readonly replaceInstalled = Effect.gen({ self: this }, function*() {
     const { applier, current, takeSnapshot } = this.options
@@ -230,8 +230,8 @@ export class Rebuild {
   })
 
   /**
-   * Runs `verify`, on the leader if this node cannot propose commands. Returns an index at or after its command, or
-   * undefined if it has failed.
+   * Runs `verify`, on the leader if this node cannot propose commands. Returns an index at or after the verify
+   * command's entry, or undefined on failure.
    */
   private runVerify(): Effect.Effect<Index | undefined> {
     const { delegate, options: { applier }, verify } = this
@@ -275,7 +275,7 @@ export class Rebuild {
     yield* applier.exclusively(Effect.suspend(() => {
       // A snapshot from the leader may have repaired the state already.
       if (!applier.isDiverged()) return Effect.void
-      // A suspect snapshot that waits to be restored is ahead of the applied index.
+      // Do not lower `suspectUpTo`: it may refer to an installed snapshot that is not restored yet.
       if (this.suspectUpTo > applier.lastApplied()) return repair.discard
       this.suspectUpTo = applier.lastApplied()
       record.write({ suspectUpTo: this.suspectUpTo })

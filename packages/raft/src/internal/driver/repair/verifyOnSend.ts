@@ -1,10 +1,11 @@
 /**
- * Runs `Repair.verify` as soon as the leader has released a snapshot to a voter. The install replaces the voter's own
- * state with a copy, so the other members' states must be compared before they are overwritten too. The receiver also
- * runs `verify`, but only after it has caught up. By then, a rolling restart may have stopped the next member.
+ * Runs `Repair.verify`, a full comparison of the members' states, when the leader starts to send a snapshot to a voter.
+ * Each install replaces an independently computed state with a copy of the leader's. A rolling restart can do that to
+ * every voter in turn, which would hide an error in the leader's state. The receiver runs `verify` too, but only after
+ * it has caught up, which may be too late.
  *
- * The snapshot does not wait for the result. If it did, a tie would block the receiver, although the cluster may need
- * the receiver to form a quorum or to break that tie.
+ * The snapshot does not wait for the result. Otherwise a tie between the other members would block the receiver. The
+ * cluster may need the receiver to form a quorum or to break that tie.
  */
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"

@@ -41,7 +41,7 @@ interface Request<E = unknown> extends Caller<E> {
   readonly exitOf: (outcome: Outcome, leader: NodeId | undefined) => Exit.Exit<unknown, E>
   /** The error if the engine does not respond in time. */
   readonly timeoutError: E
-  /** The error if no leader is known in time. A request without it does not wait for a leader. */
+  /** The error if no leader is known in time. If absent, the request does not wait for a leader. */
   readonly noLeaderError?: E
   /** The reason for a leadership transfer, for the leader history. */
   readonly why?: string | undefined
@@ -54,8 +54,8 @@ interface Request<E = unknown> extends Caller<E> {
 }
 
 /**
- * A snapshot request tolerates failed attempts for at most `failureTimeout`, even if `requestTimeout` is longer. After
- * that, the request checks for a failure every `failureInterval`. Both are in milliseconds.
+ * A snapshot request first checks for a failed attempt after `failureTimeout`, and then every `failureInterval`. If the
+ * last attempt has failed, the request fails without waiting for `requestTimeout`. Both are in milliseconds.
  */
 const [failureTimeout, failureInterval] = [8000, 500] as const
 

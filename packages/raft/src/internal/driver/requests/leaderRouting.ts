@@ -20,8 +20,8 @@ const isAwaited = (state: State): boolean =>
 export const routingOf = (state: State): LeaderRouting => ({ leader: state.leader, isAwaited: isAwaited(state) })
 
 /**
- * Where commands go: to the local engine, which appends or rejects them, or to the leader. With `wait` they stay queued
- * until one of the two is possible.
+ * Where commands go. `engine`: the local engine appends or rejects them. `leader`: the node forwards them. `wait`: they
+ * stay queued.
  */
 export type Route = "engine" | "leader" | "wait"
 

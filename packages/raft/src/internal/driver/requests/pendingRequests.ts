@@ -1,7 +1,8 @@
 /**
  * The local callers that are waiting for responses to one kind of request.
  *
- * Timeouts start in the next loop iteration, because reading the clock per caller would cost more than everything else.
+ * Timeouts start in the next loop iteration, so that all new callers share one clock reading. Reading the clock is the
+ * most expensive step of queuing a caller.
  */
 import * as Exit from "effect/Exit"
 import type { Index } from "../../../engine/data/LogPosition.ts"

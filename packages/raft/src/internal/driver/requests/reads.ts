@@ -56,7 +56,7 @@ export interface Ready {
 export interface ReadExecutor {
   /** The last entry that the state machine has applied. */
   readonly applied: Index
-  /** Open while the state machine applies nothing, so that waiting does not help. */
+  /** Open while the state machine is blocked and cannot apply entries. */
   readonly blocked: { readonly isOpen: () => boolean }
   readonly read: (ready: Ready) => void
   readonly start: () => void
@@ -78,8 +78,8 @@ export class Reads {
   private readonly wake: () => void
   private readonly executor: ReadExecutor
   /**
-   * Returns undefined if this node's state is within the staleness bound. Otherwise the leader returns `confirm`, which
-   * makes the read linearizable, and any other node returns the error for the caller.
+   * Checks the staleness bound, and returns undefined if it is met. Otherwise returns `confirm` on the leader, which
+   * then runs the read as linearizable, and `NotLeader` on any other node.
    */
   private readonly unfit: (maxAge: number) => NotLeader | "confirm" | undefined
   /** Reads not yet submitted to the engine. They stay queued until a leader is known. */

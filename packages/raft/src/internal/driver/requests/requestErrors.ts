@@ -10,7 +10,7 @@ export class RequestErrors {
   /** The number of failures per error tag. */
   readonly counts: Record<RequestError["_tag"], number> = { Busy: 0, NotLeader: 0, Unknown: 0, Fatal: 0 }
 
-  /** Counts a request that failed with a `RequestError`. A command that throws is not counted: that is its result. */
+  /** Counts a request that failed with a `RequestError`. Exceptions from command handlers are not counted. */
   record(exit: Exit.Exit<unknown, unknown>): void {
     if (Exit.isSuccess(exit)) return
     const error = Result.getOrUndefined(Exit.findError(exit))

@@ -1,9 +1,9 @@
 /**
  * Reads snapshot chunks from disk and sends them, sequentially for each member.
  *
- * Chunks are sent in the engine's order. That includes empty chunks, which probe how much the member has received: if
- * one overtook other chunks, the member would report a gap. If a chunk cannot be read or sent, the chunks after it are
- * dropped and the engine is notified. The engine bounds the queue.
+ * Chunks are sent in the engine's order. That includes empty chunks, which probe how much the member has received. If a
+ * probe overtook other chunks, the member would report a gap. If a chunk cannot be read or sent, the chunks after it
+ * are dropped and the engine is notified. The engine bounds the queue.
  */
 import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"

@@ -1,8 +1,8 @@
 /**
  * Saves snapshots from the state machine to storage in the background, and restores them.
  *
- * Snapshots are streamed in chunks and never held in memory as a whole. Only one is written at a time: when the engine
- * requests another, the one in flight is abandoned, because the engine no longer waits for it.
+ * Snapshots are streamed in chunks and never held in memory as a whole. Only one snapshot is written at a time. A new
+ * request from the engine cancels the snapshot in flight.
  *
  * A node can continue without a new snapshot because it keeps its log, so a failed snapshot is only logged. The failure
  * is reported to the engine after an exponential backoff, and the engine then requests the next snapshot that is due.
@@ -32,8 +32,8 @@ export interface SaveAndRestore {
   /** Reports that the state has already passed `index`, so that the engine requests a later snapshot. */
   readonly skip: (index: Index) => void
   /**
-   * Replaces the state with the snapshot. Returns false if the snapshot can no longer be read because a newer snapshot
-   * has replaced it; `isWanted` is then also false.
+   * Replaces the state with the snapshot. Returns false if the read fails because a newer snapshot has arrived, which
+   * `isWanted` reports.
    */
   readonly restore: (
     snapshot: Snapshot,

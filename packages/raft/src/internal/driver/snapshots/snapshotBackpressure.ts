@@ -2,9 +2,9 @@
  * Backpressure on the state machine while a snapshot is being written too slowly.
  *
  * No snapshot starts while another is in flight. Under heavy load the log could grow without bound in the meantime, and
- * a restarted node would have to replay all of it. The state machine therefore waits at the entry where the next
- * snapshot would be due: after `snapshotEntries` entries, or when the log since the snapshot is as large as the
- * snapshot data written so far, whichever comes last.
+ * a restarted node would have to replay all of it. The state machine therefore pauses when two conditions hold: it has
+ * applied `snapshotEntries` entries since the snapshot started, and those entries are larger than the snapshot data
+ * written so far.
  */
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
@@ -56,7 +56,9 @@ export class SnapshotBackpressure {
       }))
   }
 
-  /** Waits for snapshot progress. Undefined if `bytes` of entries after index `applied` may be applied now. */
+  /**
+   * Called before a batch of `bytes` is applied. Returns an effect to wait on, or undefined if the batch may proceed.
+   */
   throttle(applied: Index, bytes: number): Effect.Effect<void> | undefined {
     const { inFlight } = this
     if (inFlight === undefined) return undefined

@@ -10,7 +10,10 @@ import type { InstallSnapshot } from "../../../engine/data/Message.ts"
 import { isLeader, type State } from "../../../engine/data/State.ts"
 import type { Applier } from "../applier.ts"
 
-/** The members other than `to` that can report a state hash: they respond, and compute their state from the log. */
+/**
+ * The members that can report a state hash. Excludes `to`, witnesses, and members that are unresponsive, blocked or in
+ * need of a snapshot.
+ */
 const peersOf = (state: State, to: NodeId): ReadonlyArray<NodeId> => {
   if (!isLeader(state)) return []
   const { log, now, role, settings } = state
@@ -24,9 +27,9 @@ const peersOf = (state: State, to: NodeId): ReadonlyArray<NodeId> => {
 
 /**
  * Whether a chunk is withheld from a member. A learner receives the snapshot even if the leader's state is disputed
- * (`Applier.snapshotTrust`), so that an operator can choose a state and copy it to replacement members. Until a
- * comparison has covered the snapshot, only the snapshot's last chunk is withheld, so the transfer and the comparison
- * overlap. Releasing that chunk to a voter triggers `Repair.verify`; see `verifyOnSend.ts`.
+ * (`Applier.snapshotTrust`), so that an operator can choose a state and copy it to replacement members. Normally the
+ * members compare their state hashes during the transfer, and only the last chunk waits for the result. Releasing that
+ * chunk to a voter triggers `Repair.verify`; see `verifyOnSend.ts`.
  */
 export const isWithheld = (
   applier: Pick<Applier, "awaitsComparison" | "inheritsDispute" | "onSnapshotReleased" | "snapshotTrust">,
