@@ -27,8 +27,8 @@ export const replyOf = (outcome: Pair): unknown => {
 }
 
 /**
- * Handles a result of the command `name` that is not a `Pair`, and returns its declared error. If the result is not an
- * error either, throws a `TypeError` that explains what to return.
+ * Returns the error of a handler that returned `Result.fail`. For any other value, throws a `TypeError` that explains
+ * what a handler must return. Call this only if `outcome` is not a `Pair`.
  */
 export const errorOf = (name: string, outcome: unknown): unknown => {
   if (Result.isResult(outcome) && Result.isFailure(outcome)) return outcome.failure

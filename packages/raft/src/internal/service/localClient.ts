@@ -21,8 +21,8 @@ export interface Propose {
   /** Calls `applied` before the effect completes, unless the node is a mock. */
   (command: string, applied?: CallSpans.Applied): Effect.Effect<unknown, RequestError>
   /**
-   * The callback variant. It is a property of the function above, so a mock that replaces that function also removes
-   * this variant, and receives all commands.
+   * The callback variant of the function above. A mock of that function lacks this property, so no command can bypass
+   * the mock.
    */
   readonly submit?: (command: string, resume: Resume, applied?: CallSpans.Applied) => void
 }

@@ -186,8 +186,8 @@ const nameIn = (parts: HostedServices): (name: string) => string => {
 /**
  * Throws unless every name in the log identifies one operation of one service.
  *
- * The commands of a retired service are no longer declared, so all names that start with its prefix are ignored. Logs
- * of released versions must replay that way. The commands of a running service therefore must not have that prefix.
+ * A node does not know the commands of a retired service, so it skips every command that starts with that service's
+ * prefix. Old logs depend on this behaviour. A running service therefore must not have a command with that prefix.
  */
 export const checkNames = (parts: HostedServices): void => {
   const { first, others, retired } = parts
@@ -269,7 +269,7 @@ const handlersOf = (parts: HostedServices, replace: Replace): object => {
       const apply: Apply = (state, payload, at, now) => {
         const states = statesOf(state)
         const outcome = own(states.of(part), payload, at, now)
-        // The state machine classifies all other results.
+        // `stateMachine.ts` handles errors and invalid return values.
         return HandlerResult.isPair(outcome) ? [replace(states, part, outcome[0]), outcome[1]] : outcome
       }
       handlers.set(prefixOf(part, parts) + tag, apply)
@@ -290,7 +290,10 @@ const handlersOf = (parts: HostedServices, replace: Replace): object => {
 /** The tag that replaces commands of retired services. */
 const ignored = ""
 
-/** Returns the error for a command that has no prefix and that only later services declare. */
+/**
+ * Detects that the services were reordered. Only the first service logs commands without a prefix, so this returns an
+ * error if such a command belongs to another service.
+ */
 const misorderedCommand = ({ first, others }: HostedServices, text: string): Codecs.Unsupported | undefined => {
   const tagIn = ({ described }: HostedService) =>
     Object.keys(described.commands).find((tag) => text.startsWith(`[${JSON.stringify(tag)},`))
@@ -344,7 +347,7 @@ const codecsOf = (parts: HostedServices, replace: Replace): Codecs.Codecs => {
   }
 }
 
-/** Reads a snapshot without service IDs. A failure may mean that another service was first and wrote the snapshot. */
+/** Reads a snapshot without service IDs. If that fails, the error suggests that the services were reordered. */
 function* withOrderHint({ described: { id } }: HostedService, reading: Reading<unknown>): Reading<unknown> {
   try {
     return yield* reading
@@ -362,8 +365,8 @@ const opening = "[\"effect-raft/services\","
 
 /**
  * The snapshot format is `["effect-raft/services",{"app/A":…,"app/B":…},["app/C"]]`, with retired service IDs last.
- * While no other service has changed its state and none is retired, the snapshot is that of the first service alone, so
- * members that run only that service can read it.
+ * There is one exception: no service is retired, and all services after the first still have their initial state. The
+ * snapshot then has the single-service format, so members that run only the first service can read it.
  */
 const snapshotsOf = ({ first, others, retired }: HostedServices, replace: Replace): StateCodec => {
   const all = [first, ...others]

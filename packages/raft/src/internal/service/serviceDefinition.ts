@@ -142,7 +142,7 @@ export type { RequestError }
 /** Consistency options for a query; see `Raft.ReadOptions`. */
 export type QueryOptions<Time extends Duration.Input = number> = Raft.ReadOptions<Time>
 
-/** Declared as methods, whose parameters are bivariant, so that a mock may accept `maxAge` only as a number. */
+/** Method syntax makes the parameters bivariant. A mock that types `maxAge` as `number` therefore still compiles. */
 interface QueryMethods<Payload, Reply> {
   optionalPayload(payload?: Payload, options?: QueryOptions<Duration.Input>): Effect.Effect<Reply, RequestError>
   requiredPayload(payload: Payload, options?: QueryOptions<Duration.Input>): Effect.Effect<Reply, RequestError>
@@ -211,9 +211,9 @@ export type ClusterTime = number & { readonly "no date"?: never }
  * The handlers that `toLayer` accepts: `Handlers`, extended with the cluster time and declared errors.
  *
  * The fourth argument is the cluster time. A command receives the time recorded with it, which is the same on all
- * nodes. For queries the time also advances between commands, and is monotonic on each node. After a restart, queries
- * see the latest timestamp in the log plus the time since the restart, until the next command supplies the current
- * time. A command with an `error` schema may return `Result.fail(error)` instead of a new state.
+ * nodes. For queries the time also advances between commands, and is monotonic on each node. After a restart, a node
+ * estimates the time as the latest timestamp in its log plus the time since the restart. The next command corrects the
+ * estimate. A command with an `error` schema may return `Result.fail(error)` instead of a new state.
  *
  * @category models
  * @since 0.1.0
@@ -287,8 +287,8 @@ export const earlierState: typeof migrateFrom = migrateFrom
 export interface LayerOptions<State> {
   /**
    * Returns the cluster time (the handlers' `now`) at which `onDue` should next run, or `Infinity` for never. It is
-   * called after each batch of commands, so keep it cheap. It takes effect once all members run a version that defines
-   * it.
+   * called after each batch of commands, so keep it cheap. `due` takes effect once all members run a version that
+   * defines it.
    */
   readonly due?: ((state: State) => number) | undefined
   /** Returns the state as of `now`. No command or query after the `due` time observes the previous state. */
@@ -325,7 +325,7 @@ export interface Description {
   readonly payloads: Readonly<Record<string, Codec>>
   /** Encodes a command in its log format. */
   readonly encodeCommand: (name: string, payload: unknown) => Uint8Array
-  /** The peer metadata in which a node advertises its commands to the other members' admission checks. */
+  /** The peer metadata that lists the node's commands. Other members use it to reject commands that this node lacks. */
   readonly attributes?: Readonly<Record<string, string>>
 }
 

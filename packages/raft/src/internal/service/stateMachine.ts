@@ -79,15 +79,15 @@ export interface Options {
   readonly snapshots: StateCodec
   readonly initial: unknown
   readonly handlers: object
-  /** Normalizes the initial states that a restored snapshot omits, if the node runs several services. */
+  /** For a node with several services: normalizes the initial state of each service that the snapshot lacks. */
   readonly normalizeOmitted?: (state: unknown) => unknown
   /** See `stabilize.ts`. */
   readonly stabilize?: (state: unknown, rule: StableRule) => unknown
   /** Whether some service's initial state fails to round-trip through a snapshot. */
   readonly hasLossyInitial?: boolean
   /**
-   * Whether a union drops a field of some service's initial state. If so, snapshots tolerate the loss, because existing
-   * clusters must still be able to take them.
+   * Whether a union drops a field of some service's initial state. If so, snapshots skip the check for lost fields.
+   * With the check, an existing cluster could no longer take snapshots.
    */
   readonly losesInitialField?: boolean
   /** See `StateMachine`. */
@@ -112,7 +112,7 @@ const maxTimedBatch = 8
 class Machine {
   private readonly options: Options
   private readonly handlers: ReadonlyMap<string, unknown>
-  /** The conversion for stored snapshots. */
+  /** Selects the JSON codec for stored snapshots. */
   private readonly conversion: Conversion
   private state: unknown
   /** Increases with every state change. */
@@ -123,7 +123,7 @@ class Machine {
   /** The revision of the state that was last restored from a snapshot. */
   private restoredRevision: number | undefined
   private findings = findingsFor([])
-  /** Commands that have returned a state that fails a check. Each is logged only once. */
+  /** The commands that already caused a warning about a failed schema check. Each command warns only once. */
   private readonly logged = new Set<string>()
   private warnings: Array<Effect.Effect<void>> = []
   private readonly mutationCheck: MutationCheck
@@ -197,7 +197,7 @@ class Machine {
     return result
   }
 
-  /** Evaluates a watched query. The handler runs only once per state, or per value of its selector. */
+  /** Evaluates a watched query. Reuses `last` if the state, or the part that the query selects, is unchanged. */
   private rerun(request: QueryRequest, last: QueryResult, applied: Index, now: number): QueryResult {
     const { payload, tag } = request
     const revision = this.options.revisionOf?.(this.state, tag) ?? this.revision
@@ -254,7 +254,11 @@ class Machine {
     })
   }
 
-  /** Selects the rule for states. Normalization visits only changes, so it must start from a restored state. */
+  /**
+   * Selects how new states are checked, from the capabilities that the cluster has enabled; see `stateRule.ts`.
+   * Normalization visits only what a command changed. So when normalization is first enabled, this method encodes and
+   * decodes the whole state once.
+   */
   agree(agreed: ReadonlyArray<string>): Effect.Effect<void> {
     const [before, rule] = [this.rule, ruleFor(agreed)]
     const isRestored = this.restoredRevision === this.revision
@@ -265,10 +269,10 @@ class Machine {
       const checksTypes = rule !== "legacy" && agreed.includes(typeCapability)
       if (stabilize !== undefined) {
         if (isStable && (isRestored || !this.isStable)) this.setState(stabilize(this.state, "normalize"))
-        // An initial state, or one that an earlier rule accepted, may contain a union member that cannot be identified
-        // from its JSON.
+        // The current state has not passed the `tagged` rule, so a snapshot may restore a value as the wrong union
+        // member.
         if (rule === "tagged" && (isRestored || before !== rule)) this.setState(stabilize(this.state, rule))
-        // Such a state may also have a value that `Schema.Void` drops from snapshots.
+        // The current state may also have a value that `Schema.Void` drops from snapshots.
         if (checksTypes && (isRestored || this.findings.checksTypes !== true)) {
           this.setState(stabilize(this.state, "typed"))
         }
@@ -283,7 +287,7 @@ class Machine {
     const conversion = codecs.hasAmbiguousUnion && !agreed.includes(unionCapability) ? "original" : "frozen"
     return this.restore(Stream.fromIterable(snapshots.encode(this.state, conversion), { chunkSize: 1 }), conversion)
       .pipe(
-        // Only an initial state, or a state that the legacy rule accepted, fails here. It fails on every member.
+        // The state is either the initial state or was accepted by the legacy rule. Every member gets this error.
         Effect.catchDefect((defect) =>
           isExhaustion(defect)
             ? Effect.die(defect)
@@ -372,7 +376,7 @@ const whyUnsupported = (defect: unknown): string | undefined => {
   }
 }
 
-/** Without `normalizes`, the node asks the cluster to disable normalization; see `Replicated.NormalizesStates`. */
+/** If `normalizes` is false, the node asks the cluster to disable normalization; see `Replicated.NormalizesStates`. */
 export const make = (options: Options, normalizes = true): StateMachine.StateMachine["Service"] => {
   const machine = new Machine(options)
   const applyIn = (context: Context.Context<never>): ApplyPacked => {

@@ -1,6 +1,6 @@
 /**
- * Detects the fields that a union drops. A union takes the first member that matches, and that member ignores the
- * fields that only another member declares. That member may also decode another member's JSON to a different value.
+ * Detects data that a union schema loses. A union uses the first member that matches. For example, `{ a } | { a, b }`
+ * drops the field `b`, and `String | Date` decodes an encoded date as a string.
  */
 import * as Chunk from "effect/Chunk"
 import * as Option from "effect/Option"
@@ -61,7 +61,7 @@ export const hasAmbiguousUnion = (ast: AST): boolean =>
       canDropFields(first) && all.slice(index + 1).some((later) => mayShadow(first, later))
     ))
 
-/** The schemas that a value passes through when it is encoded. The struct of a class is one of its parts. */
+/** The schemas that a value passes through when it is encoded. Empty for a class, whose struct `partsOf` returns. */
 const linksOf = (ast: AST): ReadonlyArray<AST> =>
   structOf(ast) === undefined ? ast.encoding?.map(({ to }) => to) ?? [] : []
 
@@ -87,7 +87,7 @@ export const isAmbiguous = cached((ast) => {
 /** Whether a type's values are instances, such as dates, maps or objects of a custom class. */
 const isInstanceType = (ast: AST): boolean => ast._tag === "Declaration" && !isOpen(ast)
 
-/** Conservative: whether an instance of one member, or its JSON, may match another member, or vice versa. */
+/** Conservative: whether a union may confuse two members, one of which is an instance type such as `Date`. */
 const mayConfuseTypes = (first: AST, later: AST): boolean => {
   const [one, other] = [structOf(first) ?? first, structOf(later) ?? later]
   return (isInstanceType(first) || isInstanceType(later))
@@ -95,7 +95,7 @@ const mayConfuseTypes = (first: AST, later: AST): boolean => {
 }
 
 /**
- * Whether a union has a `Schema.Void`, which converts the values of later members, and invalid values, to undefined.
+ * Whether a union has a `Schema.Void` member. If no earlier member matches, `Void` converts any value to undefined.
  */
 export const hasVoidMember = cached((ast) => {
   const tags = membersOf(ast).map(({ _tag }) => _tag)
@@ -188,7 +188,7 @@ const typesAt = (ast: AST, name: string): ReadonlyArray<AST> => {
   return (declared.length > 0 ? declared : struct.indexSignatures).map(({ type }) => type)
 }
 
-/** Adds to `names` the other fields of `value` that the structs among `types` declare, such as getters. */
+/** Extends `names` with every field that `value` has and a struct in `types` declares. This adds getters. */
 const withDeclared = (
   names: ReadonlyArray<string>,
   types: ReadonlyArray<AST>,
@@ -251,13 +251,13 @@ const encodersOf = (types: ReadonlyArray<AST>, value: unknown): ReadonlyArray<AS
   types.flatMap((type) => type.encoding === undefined ? alternativesOf(type) : [type])
     .filter((member) => Schema.is(Schema.make(member))(value)).slice(0, 1)
 
-/** Separates a path from the number of an instance type, or from a value. */
+/** In a key of `countFields`, separates the path from the type ID or value that follows. */
 const typeMark = "\0"
 
 /**
- * Counts the fields of `root` by path. A field counts only if its object is at risk (`IsAtRisk`) and a matching union
- * member declares it. The elements of a map or set share one path, because their order may change. `ids` numbers the
- * instance types.
+ * Counts the fields of `root` by path, so that callers can compare the counts before and after a conversion. Counts
+ * only declared fields, and only inside objects that `isAtRisk` selects. The elements of a map or set share one path,
+ * because their order may change. The ID of an instance type is its index in `ids`.
  */
 const countFields = (ast: AST, root: unknown, counting: Counting, ids: Array<AST> = []): Map<string, number> => {
   const { countsTags, countsTypes = false, countsValues = false, expected, isAtRisk } = counting
@@ -335,14 +335,14 @@ const finderOf = (counting: Counting): Finder => (ast, value, result) => {
 
 const matchesSeveral: IsAtRisk = (_types, _members, matching) => matching.length > 1
 
-/** A value that matches one member is also at risk if its encoded form may match several, as with classes. */
+/** Also considers the encoded form. For example, an instance matches only one class, but its JSON may match several. */
 const mayChangeMember = (isSuspect: (ast: AST) => boolean): IsAtRisk => (types, members, matching) =>
   matching.length > 1 || (members.length > 1 && types.some(isSuspect))
   || members.some((member) => linksOf(member).some(isSuspect))
 
 /**
- * If a value matches only one member, and that member is unambiguous, returns the value after a round trip through that
- * member. Returns any other value unchanged.
+ * Encodes and decodes a value with its own union member, so that fields omitted on purpose are not reported as lost.
+ * Returns the value unchanged unless exactly one member matches and that member is unambiguous.
  */
 const asConverted = (isSuspect: (ast: AST) => boolean): Expected => ([only, ...others], value) => {
   if (only === undefined || others.length > 0 || isSuspect(only)) return value
@@ -363,18 +363,21 @@ const lossFinderOf = (isSuspect: (ast: AST) => boolean, options?: Partial<Counti
 }
 
 /**
- * Describes a declared field that `value` has and its converted form `result` lacks. Ignores fields that the matching
- * union member itself omits, as `Schema.Defect` does with an error's `code`.
+ * Compares `value` with its converted form `result`, and describes a declared field that was lost. Ignores fields that
+ * a schema omits on purpose. For example, `Schema.Defect` omits an error's `code`.
  */
 export const findLostField = lossFinderOf(isAmbiguous)
 
 /**
- * Like `findLostField`, but also describes an instance that lost its type. Entries logged after `typeCapability` was
- * enabled depend on this function's results.
+ * Like `findLostField`, but also describes an instance that lost its type. Its results must never change, because log
+ * replay uses them once `typeCapability` is enabled.
  */
 export const findLostContent = lossFinderOf(mayLoseContent, { countsTypes: true })
 
-/** Like `findLostContent`, but includes inherited fields. Entries logged after `fieldCapability` depend on it. */
+/**
+ * Like `findLostContent`, but includes inherited fields. Its results must never change, because log replay uses them
+ * once `fieldCapability` is enabled.
+ */
 export const findAnyLoss = lossFinderOf(mayLoseContent, { countsTypes: true, readsInherited: true })
 
 /** Returns the path of the first declared field that is inherited, such as a getter of a class. */
@@ -385,7 +388,7 @@ export const findInheritedField = (ast: AST, value: unknown): string | undefined
   return first
 }
 
-/** Whether a type's own union has a collision, or a union that its transformation encodes to. */
+/** Like `hasCollision`, but also checks the unions on the encoded side of a transformation. */
 const isColliding = cached((ast) =>
   [ast, ...alternativesOf(ast)].some((each) => hasCollision(each) || linksOf(each).some(mayChangeValue))
 )
@@ -417,14 +420,14 @@ const isCheckedRecord = cached((ast) =>
   ast._tag === "Objects" && ast.indexSignatures.length > 0 && hasCheckedKeyParts(ast)
 )
 
-/** Creates a conservative test for whether several members of a union match some part of a schema's JSON. */
+/** Creates a conservative test: does any part of a JSON value match more than one union member? */
 export const choiceTest = (ast: AST, jsonAst: AST): (json: unknown) => boolean => {
   // A transformation may hide a union, for example inside a JSON string.
   if (some(ast, (each) => linksOf(each).length > 0 && isAmbiguous(each))) return () => true
   return (json) => countFields(jsonAst, json, { isAtRisk: matchesSeveral, countsTags: false }).size > 0
 }
 
-/** Whether an optional field's `undefined` has the same JSON, null, as another of its values. */
+/** Whether `undefined` and another value of an optional field both encode to null, as in `optional(NullOr(…))`. */
 const isOptionalNullable = cached((ast) =>
   SchemaAST.isOptional(ast) && ast.encoding === undefined && allowsUndefined(ast)
   && alternativesOf(ast).some((member) =>
@@ -434,7 +437,7 @@ const isOptionalNullable = cached((ast) =>
 
 interface Stripping {
   readonly memo: Memo
-  /** If set, counts the undefined nullable fields that were omitted. Only values that contain one are then copied. */
+  /** The number of fields that `omittingUndefined` has removed. If set, `strip` copies only objects that changed. */
   omitted?: number
 }
 

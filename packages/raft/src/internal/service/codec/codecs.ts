@@ -42,8 +42,8 @@ interface Definition {
 export interface Codecs {
   readonly encodeCommand: (tag: string, payload: unknown) => string
   /**
-   * With `isStrict`, any field in a payload that is declared empty counts as unknown. Older versions logged such fields
-   * by accident.
+   * A command may declare an empty payload, yet older versions logged any fields that the caller passed. With
+   * `isStrict`, such fields are rejected as unknown.
    */
   readonly decodeCommand: (text: string, isStrict?: boolean) => readonly [tag: string, payload: unknown]
   /**
@@ -178,7 +178,7 @@ const encodePayload = ({ encode, name }: Command, payload: unknown): unknown => 
   }
 }
 
-/** Throws, before anything is written, if nodes could not decode the payload from the log. */
+/** Encodes a command for the log. Throws if the nodes would be unable to decode it. */
 const encodeCommand = (command: Command | undefined, tag: string, payload: unknown): string => {
   if (command === undefined) throw new Error(`the service has no command ${tag}`)
   const fast = command.fast?.write(payload)

@@ -1,4 +1,4 @@
-/** Makes `Schema.fromJsonString` parse with `Json.parse`, because `JSON.parse` can return a wrong key. */
+/** Makes `Schema.fromJsonString` parse with `Json.parse`, because V8's `JSON.parse` can misread an escaped key. */
 import * as Effect from "effect/Effect"
 import type * as SchemaAST from "effect/SchemaAST"
 import * as SchemaGetter from "effect/SchemaGetter"

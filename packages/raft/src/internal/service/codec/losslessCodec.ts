@@ -1,9 +1,9 @@
 /**
- * The rule for unions: a conversion by a user's schema keeps every field that a matching member declares, or throws.
+ * Codecs that throw if a union in the user's schema would drop a declared field.
  *
- * Each conversion is reversed and compared with its input. Selecting the best member instead is not enough: logged
- * commands and states must convert as they always did, and a value may fit no member. A schema without an ambiguous
- * union is not checked.
+ * Each conversion is reversed and compared with its input. Choosing the best union member cannot replace this check,
+ * for two reasons. Logged commands and states must keep using the member that they always used. And for some values,
+ * every member drops a field. A schema without an ambiguous union is not checked.
  */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
@@ -51,8 +51,9 @@ const attempt = (convert: Convert, input: unknown): unknown => {
 const exactly = (parse: CompiledParsers.Parse): Convert => (input) => parse(input, { onExcessProperty: "error" })
 
 /**
- * Makes a codec throw `LostField` instead of losing a field. `fallback` is tried if the codec loses a field. Snapshots
- * omit `checksTypes`, so that a cluster can still take snapshots of a state that it accepted earlier.
+ * Makes a codec throw `LostField` instead of losing a field. `fallback` is tried if the codec loses a field.
+ * `checksTypes` also rejects a value that changes its type. Snapshots do not set it, because an existing state may
+ * already contain such a value.
  */
 export const checked = (
   schema: AnySchema,
@@ -88,9 +89,9 @@ export const checked = (
 }
 
 /**
- * Like `checked`, for the log's decoder, which takes the first matching union member. That member's transformation can
- * hide a lost field in a default, a scalar or a class instance, so the result must also have the same JSON as the
- * result of a strict decode.
+ * Like `checked`, for the log's decoder, which takes the first matching union member. A transformation can hide a lost
+ * field, for example by filling in a default. So this function also decodes the input with excess fields forbidden, and
+ * throws if the two results encode to different JSON.
  */
 export const checkedDecoder = (schema: AnySchema, codec: Codec): Convert => {
   if (!isAmbiguous(schema.ast)) return codec.decode
@@ -101,7 +102,7 @@ export const checkedDecoder = (schema: AnySchema, codec: Codec): Convert => {
   const hasChoice = choiceTest(schema.ast, SchemaAST.toEncoded(json.ast))
   return (input) => {
     const value = decode(input)
-    // Compare only if several members match: an encoding that differs each time, as with a nonce, never compares equal.
+    // Skip the comparison if only one member matches. It would always fail for an encoder that adds a random nonce.
     if (!hasChoice(input)) return value
     const texts = [attempt(textOf, value), attempt(() => textOf(decodeExactly(input)), input)]
     if (texts[0] === texts[1] || texts.includes(failed)) return value
@@ -132,7 +133,7 @@ const rejectingInvalidKeys = (schema: AnySchema, encoder: CompiledParsers.Parse,
   }
 }
 
-/** Makes an encoder reject a value that another union member would decode. */
+/** Makes an encoder reject a value whose JSON would be decoded as the wrong union member. */
 const rejectingChangedValues = ({ ast }: AnySchema, { decode, encode }: Codec): Convert => {
   if (!mayChangeValue(ast)) return encode
   return (value) => {

@@ -1,9 +1,9 @@
 /**
  * Encodes payloads, and removes any fields from a payload that is declared empty.
  *
- * `Schema.Struct({})` passes all fields through, and is the schema of a command that declares no payload. If those
- * fields were kept, a node could not distinguish a field that a newer version adds from a field that a caller passed by
- * accident. Inside a payload, an empty struct stands for any object, and keeps its fields.
+ * A command without a payload has the schema `Schema.Struct({})`, which passes all fields through. A caller could
+ * therefore log a field by accident, and nodes would mistake it for a field of a newer version. An empty struct nested
+ * inside a payload is different: it means "any object", and keeps its fields.
  */
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
@@ -44,8 +44,8 @@ export const prunerOf = (payload: Codec): Prune | undefined => {
 }
 
 /**
- * `candidates` are the types that the JSON can have. The JSON counts as an empty struct only if all candidates are
- * empty structs.
+ * Whether the JSON has fields at a path where the schema allows only an empty struct. `candidates` are the types that
+ * the JSON can have.
  */
 const fillsEmptyStruct = (candidates: ReadonlyArray<SchemaAST.AST>, json: unknown): boolean => {
   const types = hasFields(json) ? candidates.flatMap(objectTypesOf) : []

@@ -31,18 +31,17 @@ type Parser = (input: unknown, options: Options) => Effect.Effect<unknown, unkno
 /** The number of recursions after which a parser unwinds the stack. */
 const levelsPerStep = 32
 
-/** Ends the parsing of a cyclic value. One level of a value can take several recursions. */
+/** The recursion limit, which stops the parser on a cyclic value. One nesting level can take several recursions. */
 const maxLevel = 16_000
 
 /**
- * Marks the result of a parser that did not change its input. Effect recognizes such a result only if it is returned
- * directly.
+ * When a parser leaves its input unchanged, it returns a sentinel with this key. Effect does not recognize the sentinel
+ * inside another effect, so `resolved` replaces it with the input.
  */
 const unchanged = Symbol.for("effect/schema/parser/missing")
 
 /**
- * The result that a parser returns for an unchanged input, as captured by the self-test. Effect 4.1.0 does not mark
- * this result, and compares it by identity.
+ * In Effect 4.1.0 the sentinel lacks the `unchanged` key and is compared by identity. The self-test stores it here.
  */
 let unchangedResult: unknown
 
@@ -63,7 +62,9 @@ const backtracks = (ast: AST): boolean => {
   return structs.length > 1 && tagOf(structs, false) === undefined
 }
 
-/** Replaces a failure that recurs during backtracking. Otherwise the error message would grow exponentially. */
+/**
+ * A short error for an input that has already failed. Repeating the full error would grow the message exponentially.
+ */
 const repeatedFailure = Effect.fail(new SchemaIssue.InvalidValue({ message: "Invalid value" }))
 
 const memoized = (ast: AST, parse: Parser): Parser => {

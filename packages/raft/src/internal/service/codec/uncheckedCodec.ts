@@ -42,8 +42,8 @@ export const retryUnchecked = (parse: CompiledParsers.Parse, byParts?: Convert):
 
 /**
  * Makes a parser prefer the union member that declares all of a value's fields. If there is none, it takes the first
- * matching member, as schemas normally do. The default of `isNeeded` misses wrapped members, such as those of a nested
- * union. That default must not change, because logged entries depend on it.
+ * matching member, as schemas normally do. By default, `isNeeded` does not detect every overlap, such as one between
+ * nested unions. Do not fix that default: old log entries must replay with the same result.
  */
 export const closestIn = (
   schema: Schema.Codec<unknown, unknown>,

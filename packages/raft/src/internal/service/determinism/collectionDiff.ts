@@ -74,7 +74,7 @@ function* inHashSet(before: AnySet | undefined, after: AnySet): Generator<Change
   }
 }
 
-/** An entry, and the entry with the same key that it replaced in this slot, if any. */
+/** A map entry. `replaced` is the previous entry in the same tree slot, if it had the same key. */
 interface Leaf {
   readonly key: unknown
   readonly value: unknown
@@ -104,7 +104,7 @@ const slotsOf = ({ bitmap, children }: Inner): ReadonlyArray<unknown> => {
   return found
 }
 
-/** Returns the entries in those tree nodes of `after` that are not shared with `before`. */
+/** Returns the entries of `after`, skipping every subtree that it shares with `before`. */
 export const newLeaves = (before: unknown, after: unknown): ReadonlyArray<Leaf> => {
   const found: Array<Leaf> = []
   const rootOf = (map: unknown) => Predicate.hasProperty(map, "_root") ? map._root : undefined

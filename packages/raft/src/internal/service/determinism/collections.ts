@@ -16,7 +16,10 @@ import { isObject, type Of } from "../codec/schema/shape.ts"
 import { keyMapOf, newLeaves } from "./collectionDiff.ts"
 import { type Accept, type Findings, Rejection } from "./stateRule.ts"
 
-/** Each object of `before` is used at most once: either it is retained, or a new element shares parts with it. */
+/**
+ * Normalizes the new elements of an array. No object may occur twice in a state, so each old element is reused at most
+ * once (`isUsed`). It either stays in the array, or supplies the unchanged parts of the element that replaces it.
+ */
 export const normalizeArray = (
   accept: Accept,
   before: ReadonlyArray<unknown>,

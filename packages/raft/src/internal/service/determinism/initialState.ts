@@ -33,7 +33,10 @@ export const findToleratedLoss = (service: Service): string | undefined => {
   return inUnion ?? findInherited(service) ?? findRejected(service)
 }
 
-/** Describes why a command could not return the initial state, unless `serviceNode.ts` already warns about it. */
+/**
+ * Checks the initial state as if a command had returned it, and describes why it would be rejected. Skips the cases
+ * that `serviceNode.ts` already warns about.
+ */
 const findRejected = ({ described: { codecs, id }, initial }: Service): string | undefined => {
   const rejectionOf = (findings: Findings): string | undefined => {
     try {
@@ -48,7 +51,10 @@ const findRejected = ({ described: { codecs, id }, initial }: Service): string |
   return `the initial state of ${id} does not round-trip through a snapshot: ${reason}`
 }
 
-/** Normalization cannot keep such a field, because another member may have restored an older snapshot that lacks it. */
+/**
+ * Reports a getter or inherited field in the initial state. Older snapshots omit such a field, and another member may
+ * have restored one of them. Keeping the field could therefore make the members diverge.
+ */
 const findInherited = ({ described: { id, state }, initial }: Service): string | undefined => {
   try {
     const path = findInheritedField(state.ast, initial)

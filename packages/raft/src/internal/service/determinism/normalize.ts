@@ -62,7 +62,7 @@ const ofShape = (ast: SchemaAST.AST, shape: Shape): Accept => {
   }
 }
 
-/** Calls `accept` for the field `name`, and adds the name to its findings. */
+/** Calls `accept` for the field `name`, and prefixes any error message with that name. */
 const within = (name: string, accept: Accept, before: unknown, after: unknown, findings: Findings): unknown => {
   const { invalid, lostField } = findings
   try {
@@ -114,7 +114,7 @@ const ofField = (signature: SchemaAST.PropertySignature): Field => {
   }
 }
 
-/** A transformation may add or omit the field itself, so the field round-trips inside a struct. */
+/** A transformation may add or remove the field's key, so this encodes and decodes a struct with only that field. */
 const ofEncodedField = (name: string, signature: SchemaAST.PropertySignature): Field => {
   const accept = ofOpaque(new SchemaAST.Objects([signature], []))
   return (before, after, kept, findings) => {
@@ -160,7 +160,7 @@ const ofArray = (shape: Of<"Array">): Accept => {
 
 const mayBeOmitted = (element: SchemaAST.AST): boolean => SchemaAST.isOptional(SchemaAST.toEncoded(element))
 
-/** An element that a transformation omits from the JSON can only round-trip inside its tuple. */
+/** A transformation may omit an element from the JSON, so `keepsFields` encodes and decodes the tuple as a whole. */
 const ofShortenedTuple = (acceptWhole: Accept, acceptParts: Accept): Accept => (before, after, findings) =>
   (findings.keepsFields === true ? acceptWhole : acceptParts)(before, after, findings)
 
@@ -186,8 +186,8 @@ const ofClass = (ast: SchemaAST.AST, accept: Accept): Accept => {
 }
 
 /**
- * Rejects an instance of a subclass if `kept` lacks a field that the subclass declares. `kept` is the instance as
- * rebuilt by the base class. Other properties are ignored, because a cache may be filled on only some nodes.
+ * If the schema names a base class, a subclass instance is rebuilt as that base class (`kept`). Throws if this drops a
+ * schema field of the subclass. Other properties are ignored: they may be caches that only some nodes have filled.
  */
 const checkSubclass = (instance: object, kept: object): void => {
   if (Object.getPrototypeOf(instance) === Object.getPrototypeOf(kept)) return
@@ -231,7 +231,8 @@ const byRoundTrip = (ast: SchemaAST.AST): Accept => {
   const restore = RoundTripCheck.restorer(ast)
   const schema = Schema.make<Schema.Codec<unknown, unknown>>(ast)
   if (!hasOverlap(schema)) return (_, after, findings) => restore(after, findings)
-  // With an undeclared field, a value matches no member exactly. The first match may drop declared fields.
+  // A value with an undeclared field matches no union member exactly. The first member that accepts the value may drop
+  // declared fields too, so choose the member that keeps the most data.
   const isExact = RoundTripCheck.matchesExactly(schema)
   const members = ast._tag === "Union" && ast.encoding === undefined ? ast.types.map(make) : []
   return (_, after, findings) => {

@@ -65,7 +65,7 @@ export const make = (ast: SchemaAST.AST, hasOnlyKnownFields = KnownFields.make(a
   }
 }
 
-/** Creates a function that returns a value as a snapshot restores it, or throws `Rejection` if it loses content. */
+/** Creates a function that encodes and decodes a value, as a snapshot would. It throws `Rejection` if data is lost. */
 export const restorer = (ast: SchemaAST.AST): (value: unknown, findings: Findings) => unknown => {
   const schema = Schema.make<Schema.Codec<unknown, unknown>>(ast)
   const keepsPrimitives = alwaysRoundTrips(ast)
@@ -120,7 +120,10 @@ export const matchesExactly = (
   }
 }
 
-/** Creates a function that returns why a whole collection or struct fails its own checks, such as its size. */
+/**
+ * Creates a validator for the checks on a collection or struct as a whole, such as a maximum size. The validator
+ * returns the error message, if any.
+ */
 export const ownChecks = ({ checks }: SchemaAST.AST): ((value: unknown) => string | undefined) | undefined => {
   if (checks === undefined) return undefined
   const schema = Schema.Unknown.check(...checks)

@@ -10,7 +10,7 @@ import type * as SchemaAST from "effect/SchemaAST"
 import { partsOf } from "../codec/schema/schemaAst.ts"
 import * as RoundTripCheck from "./roundTripCheck.ts"
 
-/** Throws an error that names the first field whose values do not all round-trip through a snapshot. */
+/** Throws if a snapshot would change some value of a field. The error names the first such field. */
 export const check = (service: string, state: SchemaAST.AST): void => {
   const found = find(Schema.toType(Schema.make(state)).ast, "", new Set())
   if (found === undefined) return

@@ -1,5 +1,5 @@
 /**
- * Encodes and decodes a lossy state, such as an initial state, until a snapshot restores it unchanged.
+ * Encodes and decodes a state repeatedly, until the round trip no longer changes it. An initial state may need this.
  *
  * One round trip may not suffice: a price of 0.58 that is stored as `Math.floor(100 * price)` is restored as 0.57, and
  * then as 0.56. A member that restored a snapshot would be one round trip ahead of the other members.

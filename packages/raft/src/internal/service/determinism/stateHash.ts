@@ -117,7 +117,7 @@ function* fields(value: object, names: ReadonlyArray<string>, visitOf: (name: st
 const declaredIn = (instance: object, names: ReadonlyArray<string>): ReadonlyArray<string> =>
   names.filter((name) => Object.hasOwn(instance, name))
 
-/** Returns the content of a built-in object if its enumerable fields or `toJSON` would omit part of that content. */
+/** Returns the values to hash for a built-in such as `Error` or `RegExp`, whose fields and `toJSON` omit some data. */
 const contentOfBuiltIn = (value: object): ReadonlyArray<unknown> | undefined => {
   if (value instanceof Error) return [value.name, value.message, value.cause, { ...value }]
   if (DateTime.isDateTime(value) && DateTime.isZoned(value)) {
@@ -206,8 +206,9 @@ const ofCollection = (shape: Of<"Collection">): Visit => {
 const isHashed = (ast: SchemaAST.AST): boolean => kindOf(ast) === "HashMap" || kindOf(ast) === "HashSet"
 
 /**
- * Returns an encoder whose output does not depend on the iteration order of a hash collection, or undefined if no such
- * encoder exists. A custom type that wraps a hash collection is encoded to that collection, not to JSON.
+ * Returns an encoder to run before hashing. The hash must not depend on the iteration order of a `HashMap` or
+ * `HashSet`. If a custom type wraps such a collection, the encoder therefore only unwraps it and does not produce JSON.
+ * Returns undefined if encoding could expose the order.
  */
 const encoderOf = (ast: SchemaAST.AST): ((value: unknown) => unknown) | undefined => {
   const schema = Schema.make<Schema.Codec<unknown, unknown>>(ast)

@@ -2,43 +2,53 @@
  * The rule for states: after every command, taking a snapshot and restoring it must reproduce the live state. Otherwise
  * the command fails. `normalize.ts` implements the rule.
  *
- * Which commands fail is part of the meaning of the log. The rule therefore applies from the entry at which all members
- * agree on `capability`. Earlier entries are applied by the rule in `legacy`.
+ * A replay of the log must fail the same commands as the original run. The rule therefore starts at the log entry that
+ * enables `capability`. Earlier entries use the older checks in the `legacy` folder.
  */
 
 /** See `StateMachine.abilities`. */
 export const capability = "effect-raft/normalized-states"
 
 /**
- * Once this capability is enabled, members replace lossy states; see `stabilize.ts`. Only a node with a lossy initial
- * state requests the capability, so that other clusters can still roll back to a version that lacks it.
+ * Once this capability is enabled, members encode and decode the state until it stops changing; see `stabilize.ts`. A
+ * node requests the capability only if a snapshot would change its initial state. Unaffected clusters can therefore
+ * still roll back to a version without the capability.
  */
 export const stableCapability = "effect-raft/stable-states"
 
 /**
- * Once this capability is enabled, a command fails if its state would lose a field to a union; see
- * `ambiguousUnions.ts`. Only a node whose state schema has such a union requests the capability.
+ * Once this capability is enabled, a command fails if a union schema would drop a field of the new state; see
+ * `ambiguousUnions.ts`. A node requests the capability only if its state schema has such a union.
  */
 export const unionCapability = "effect-raft/union-fields"
 
 /**
- * Once this capability is enabled, a command fails if its state would be restored as another union member, because the
- * tag is not in the JSON. Only a node whose state schema has such a tag requests the capability.
+ * If the JSON omits a union's tag, a snapshot may restore a value as the wrong union member. Once this capability is
+ * enabled, a command that stores such a value fails. A node requests the capability only if its state schema is
+ * affected.
  */
 export const tagCapability = "effect-raft/encoded-tags"
 
 /**
- * Once this capability is enabled, a command fails if a union would convert a value in its state to another type: for
- * example, a date to an empty struct, or anything to `Schema.Void`. A command also fails if the schema of a base class
- * would drop a field of a subclass. The capability also corrects the depth test (`depthLimit.ts`). A node requests the
- * capability only if its state schema is affected.
+ * Once this capability is enabled:
+ *
+ * - A command fails if a union would change a value's type, such as a date to an empty struct or to `Schema.Void`.
+ * - A command fails if it stores a subclass instance under the base class's schema and a field would be lost.
+ * - States are checked with the corrected depth test; see `depthLimit.ts`.
+ *
+ * A node requests the capability only if its state schema is affected.
  */
 export const typeCapability = "effect-raft/exact-types"
 
 /**
- * Once this capability is enabled, a state keeps inherited fields, such as getters, and may have a tuple element that
- * its JSON omits. A command fails if a template literal would drop a record key. A snapshot with an unknown field is
- * always rejected. Every node requests the capability, because any struct may be affected.
+ * Once this capability is enabled:
+ *
+ * - Normalization keeps inherited fields, such as getters.
+ * - A tuple may have an element that a transformation omits from the JSON.
+ * - A command fails if a record would drop a template literal key that fails a check.
+ * - A node always rejects a snapshot with an unknown field.
+ *
+ * Every node requests the capability, because any struct may be affected.
  */
 export const fieldCapability = "effect-raft/exact-fields"
 
@@ -66,8 +76,8 @@ export interface Findings {
 }
 
 /**
- * Returns the value to keep in place of `after`, or throws `Rejection`. `before` is the value that was kept at this
- * position, or undefined. Parts that `after` shares with `before` are not visited.
+ * Checks the new value `after`, and returns the value to store or throws `Rejection`. `before` is the previous value at
+ * the same path in the state, if any. Unchanged parts are skipped.
  */
 export type Accept = (before: unknown, after: unknown, findings: Findings) => unknown
 

@@ -3,7 +3,7 @@
  * parts of a state, and keeps them as the handler returned them.
  *
  * **Frozen.** Replay must accept and reject the same states as older versions, even where those versions were
- * wrong. `test/compatible/verdicts.test.ts` compares the verdicts with the last release.
+ * wrong. `test/compatible/verdicts.test.ts` compares the results with those of the last release.
  */
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
@@ -18,8 +18,8 @@ import { type Accept, Rejection } from "../determinism/stateRule.ts"
 import * as StripUnknownFields from "./stripUnknownFields.ts"
 
 /**
- * Returns why a part of `after` that changed since `before` would not round-trip through a snapshot, or undefined if
- * all would. Calls `onInvalid` with the reason if a part round-trips but fails a schema check.
+ * Checks the parts of `after` that differ from `before`. Returns an error message if a snapshot would not restore one
+ * of them. If a part only fails a schema check, calls `onInvalid` instead.
  */
 export type Check = (before: unknown, after: unknown, onInvalid: (reason: string) => void) => string | undefined
 
@@ -96,9 +96,9 @@ interface Field {
 }
 
 /**
- * Fields that cannot grow and always round-trip are checked together. Every other field is checked only if it changed.
- * A field that cannot grow but may not round-trip is checked inside a one-field struct, so that the reason includes the
- * field's path.
+ * One test covers all simple fields, such as strings and numbers. Each remaining field is checked only if it changed. A
+ * collection checks its own elements. A field such as a date is tested as `{ [name]: value }`, so that the error
+ * message names the field.
  */
 const ofStruct = ({ fields: propertySignatures }: Of<"Struct">): Check => {
   const isSimple = ({ type }: SchemaAST.PropertySignature) => RoundTripCheck.alwaysRoundTrips(type) && !canGrow(type)

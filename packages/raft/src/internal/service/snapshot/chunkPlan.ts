@@ -1,9 +1,9 @@
 /**
- * The chunk plan of a state: the parts of its schema that can grow large, and so are encoded and decoded a few elements
+ * A chunk plan lists the parts of a state that can grow large. Snapshots encode and decode these parts a few elements
  * at a time.
  *
  * These are arrays, sets, maps and records, at any depth under structs, maps, arrays, `NullOr` and `optional`. A part
- * with a custom encoding is a single value (`Whole`), because its JSON need not consist of its elements' JSON.
+ * with a custom encoding is a single value (`Whole`), because its encoder may need all elements together.
  */
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"

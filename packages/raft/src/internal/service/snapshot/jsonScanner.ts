@@ -22,11 +22,11 @@ const malformed = (expected: string) => new SyntaxError(`the JSON of a snapshot 
 
 export class JsonScanner {
   /**
-   * Set by readers: the first content that they dropped. A loss is not an error, because older versions restored such
-   * snapshots.
+   * Describes the first data that the decoder dropped, such as a duplicate map key. A loss is not an error, because
+   * older versions restored such snapshots.
    */
   loss: string | undefined
-  /** Set by readers: the first unknown field that they dropped. */
+  /** The first unknown field that the decoder dropped. */
   unknownField: string | undefined
   private bytes = new Uint8Array(0)
   /** The bytes from here to `end` are buffered but not yet consumed. */

@@ -1,6 +1,7 @@
 /**
- * The snapshot codec of a value. If the value fails a check, the codec converts each of its parts separately, as
- * normalization does. With checks disabled for the whole value, a union in a valid part could select another member.
+ * The snapshot codec of a value. A value that fails a schema check must still be stored. Disabling all checks could
+ * make a union in a valid field select the wrong member. So the codec converts such a value part by part, as
+ * normalization does, and disables checks only for the invalid parts.
  */
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
@@ -20,12 +21,12 @@ type Convert = (input: unknown) => unknown
 const schemaOf = (ast: AST) => Schema.make<Schema.Codec<unknown, unknown>>(ast)
 
 /**
- * The variants of the snapshot codec. A round trip through a snapshot is part of the meaning of some log entries, so
- * older variants remain.
+ * The variants of the snapshot codec. Applying the log entry that enables normalization encodes and decodes the state.
+ * A replay must get the same result, so the older variants must stay.
  *
- * - `checked` keeps every field of a union, or throws. If a field would be lost, it converts part by part,
- *   because an undeclared field in one part makes the unions in all parts select their first matching member.
- * - `frozen` is the variant that came with `unionCapability`. It may drop such a field.
+ * - `checked` keeps every field of a union, or throws. One undeclared field makes every union in the value select its
+ *   first matching member. So before it throws, this variant retries part by part.
+ * - `frozen` is the variant that came with `unionCapability`. It may drop a field of a union.
  * - `original` predates that capability. It never converts part by part, and passes a struct's large fields to the
  *   codec for its small fields.
  */

@@ -30,7 +30,10 @@ export const notHosted = (what: string): SnapshotUnsupported =>
     detail: `it contains the state of ${what}, which this node does not run. Start the node with a version that does`
   })
 
-/** The snapshot of typed services is JSON. A part that ran alone, such as SQL, writes other bytes, without an ID. */
+/**
+ * The snapshot of typed services is JSON. A snapshot from a node that ran only SQL or another part has no section ID,
+ * so the first bytes must tell them apart.
+ */
 const mayBeJson = (head: Uint8Array): boolean => /^\s*([-\d"[{tfn]|$)/.test(String.fromCharCode(...head))
 
 /** Returns the bytes of a snapshot. Dies with `SnapshotUnsupported` if it contains the state of a part. */
@@ -75,7 +78,8 @@ const readChunks = Effect.fnUntraced(
     yield* Stream.runForEach(chunks, proceed)
     const { value } = yield* proceed(undefined)
     const capabilities = yield* SnapshotCapabilities
-    // Older versions allowed a service to remove such a field without a migration, and their snapshots must still open.
+    // Older versions let a service remove some fields without a migration. Their snapshots have neither capability, and
+    // must still open.
     const isStrict = capabilities().some((name) => name === fieldCapability || name === typeCapability)
     if (source.unknownField !== undefined && isStrict) {
       return yield* Effect.die(new UnknownField(`unexpected key ${JSON.stringify(source.unknownField)}`))

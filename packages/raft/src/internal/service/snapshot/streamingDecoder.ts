@@ -16,7 +16,7 @@ const batchBytes = 8 * 1024
 /** The maximum number of elements added to a collection per step. Each `HashSet` insertion allocates a kilobyte. */
 const maxAddedPerStep = 50
 
-/** An element is itself streamed once this many of its bytes are buffered. */
+/** The decoder buffers about this many bytes of one element. It decodes a larger element incrementally, if it can. */
 const largeBytes = 128 * 1024
 
 /** Decodes one value according to its chunk plan. */

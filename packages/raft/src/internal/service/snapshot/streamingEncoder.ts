@@ -124,8 +124,8 @@ function* inBatches<A>(
 }
 
 /**
- * Returns a struct's small fields. Their codec would treat a large field as undeclared, and then could not select the
- * closest member of a union.
+ * Returns a struct's small fields. Their codec would treat a large field as undeclared. Each union would then select
+ * its first matching member, which may drop fields.
  */
 const smallFieldsOf = (struct: object, { large, names }: Fields): object => {
   const small = names.filter((name) => !large.has(name) && hasField(struct, name))

@@ -11,7 +11,7 @@ export const unlimited: Limit = () => unlimited
 /** The maximum number of steps for a complete list. */
 const maxSteps = 5000
 
-/** The maximum number of steps for a partial list, which should be short enough for its digests to be advertised. */
+/** The maximum number of steps for a partial list. It is small so that the digests fit in the peer metadata. */
 const maxPartialSteps = 200
 
 const depths = [Number.POSITIVE_INFINITY, 4, 3, 2, 1]

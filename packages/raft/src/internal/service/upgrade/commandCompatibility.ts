@@ -2,14 +2,15 @@
  * Rejects commands that some member does not support, during a rolling upgrade of a service.
  *
  * Such a command in the log would stall every node on the older version until it is upgraded (`strictDecoder.ts`). So
- * each node advertises its commands and their fields in its peer metadata. This is best effort: a member is assumed to
- * support everything if it has not connected to this node or has no space for the attribute. If that assumption is
- * wrong, the member stalls.
+ * each node advertises its commands and their fields in its peer metadata. This is best effort. A member's list is
+ * missing if the member has not connected yet, or if the list did not fit. This node then assumes that the member
+ * supports everything, so the member may still stall.
  *
- * Fields are identified by their JSON names. Older library versions know only the names used in code. So nodes
- * advertise both, plus a marker, and check a renamed field only against members that sent the marker.
+ * Fields are identified by their JSON names. Older library versions know only the names used in code. A node therefore
+ * advertises both names, and adds `marker` to show that it does. If a field's two names differ, the check skips members
+ * without the marker.
  *
- * Nodes also advertise their required fields if there is space, so that a command that omits one is rejected too.
+ * If there is space, a node also advertises its required fields. Its peers then reject commands that omit one.
  * If the names do not fit or are ambiguous, nodes add digests (`commandDigests.ts`).
  */
 import * as Option from "effect/Option"
@@ -36,7 +37,7 @@ import * as RequiredFields from "./requiredFields.ts"
 /** The fields of a payload. */
 export interface Fields {
   readonly inJson: ReadonlyArray<Path>
-  /** Whether `inJson` lacks deep fields. Such a list is not advertised, because members would reject those fields. */
+  /** Whether `inJson` was cut off at a depth limit. If so, it is not advertised: peers would reject unlisted fields. */
   readonly isPartial?: boolean
   /** The names used in code, as older library versions derive them. */
   readonly inCode: ReadonlyArray<string>
@@ -54,7 +55,7 @@ interface Command extends Fields {
 /** A node's commands, with their payload fields. */
 export type Commands = ReadonlyMap<string, Command>
 
-/** The commands that a member advertises. Null means all fields: there was no space for their names. */
+/** The commands that a member advertises. Null means that the fields are not listed, so any field is allowed. */
 type Advertised = Readonly<Record<string, ReadonlyArray<string> | null>>
 
 /** Describes which of a command's payloads a member does not support. */
@@ -68,8 +69,8 @@ interface Gap {
 const marker = ["effect-raft/fields", "json"] as const
 
 /**
- * Marks that the node accepts fields in a nested empty struct. Older library versions with state normalization stop
- * applying entries at such a field.
+ * Marks that the node accepts fields in a nested empty struct. Some older library versions stop applying entries at
+ * such a field once state normalization is enabled.
  */
 const nestedMarker = ["effect-raft/empty-structs", "open"] as const
 
@@ -291,12 +292,12 @@ export const make = (
       const own = options.commands.get(tag)
       const legacy = isLegacy ? own : undefined
       if (own !== undefined && isPostponed(own)) {
-        // The cluster may have enabled the capability in an entry that this node has not replayed since its restart.
+        // The capability may already be enabled: after a restart, this node may not have replayed that entry yet.
         return {
           reason: `${options.nameOf(tag)} is postponed until this node applies the entry enabling ${own.requires}`
         }
       }
-      // Older members forward undeclared fields of an empty payload, and the legacy rule applies such commands.
+      // An older member may forward extra fields in a payload that is declared empty. The legacy rule allows them.
       options.codecs.acceptPayload(tag, isKnown && legacy?.prune !== undefined ? legacy.prune(json) : json)
       const gap = gaps.find((each) => each.tag === tag && each.includes(json))
       return gap && { reason: gap.reason }

@@ -1,10 +1,10 @@
 /**
  * Command digests: a compact form of a node's commands and payload fields, for its peer metadata.
  *
- * The list of names (`commandCompatibility.ts`) does not fit for a large service, and cannot distinguish fields with
- * the same name in different members of a tagged union or tuple. A command's digest is a hash of its name, followed by
- * a hash of each struct and field in its payload. A field is compared only if both nodes have a struct at that
- * position, so changing the type that encloses a field does not cause any rejections. A hash collision can hide a
+ * The plain list of names (`commandCompatibility.ts`) is too long for a large service. It is also ambiguous if two
+ * union members or tuple elements have a field with the same name. A command's digest is a hash of its name, followed
+ * by a hash of each struct and field in its payload. Nodes compare a field only if its parent is a struct in both
+ * versions. For example, digests report no difference if a record becomes a struct. A hash collision can hide a
  * difference between two versions, but equal versions never appear to differ.
  */
 import { crc32 } from "../../../shared/Checksum.ts"
@@ -15,7 +15,7 @@ import { type Field, type Presence, type Requirement, requirementOf, type Steps 
 /** A node's commands, with their payload fields. */
 type Commands = ReadonlyMap<string, { readonly fields?: ReadonlyArray<Field> }>
 
-/** The hashes of a member's structs and fields, by the hash of their command. Empty if there was no space for them. */
+/** Maps each command's hash to the hashes of its structs and fields. A set is empty if its hashes did not fit. */
 export type Digests = ReadonlyMap<string, ReadonlySet<string>>
 
 const alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
@@ -48,8 +48,8 @@ const digestsOf = (commands: Iterable<readonly [string, { readonly fields?: Read
 const isBuiltIn = (tag: string): boolean => tag.startsWith("effect-raft/")
 
 /**
- * Encodes the digests in at most `maxBytes`, or returns undefined if not even the commands fit. Fields are included
- * while there is space, the application's before the library's.
+ * Encodes the digests in at most `maxBytes`, or returns undefined if not even the commands fit. The remaining space
+ * goes first to the fields of application commands, then to those of built-in commands.
  */
 export const encode = (commands: Commands, maxBytes: number): string | undefined => {
   const digests = digestsOf([...commands].toSorted(([a], [b]) => Number(isBuiltIn(a)) - Number(isBuiltIn(b))))

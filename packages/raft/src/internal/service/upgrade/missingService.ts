@@ -1,4 +1,4 @@
-/** Explains from a member's advertised commands why the cluster has not enabled a typed service. */
+/** Explains why the cluster has not enabled a typed service, based on the commands that a member advertises. */
 import type { OtherMember } from "../../../StateMachine.ts"
 import { commandsAttribute, digestsAttribute } from "../../primitives/peerAttributes.ts"
 import type { Described } from "../registry.ts"

@@ -1,9 +1,8 @@
 /**
  * Lists the fields of a payload schema at any depth, and tests whether a payload uses a given field.
  *
- * Only the JSON is common to all versions of a service; in code, a field may be renamed or belong to a class. So nodes
- * compare JSON fields before a new field is used. Older versions advertise exactly these paths, which are less precise
- * than those of `requiredFields.ts`.
+ * Nodes compare the field names in the JSON, because a version may rename a field in code without changing its JSON.
+ * `requiredFields.ts` has more precise paths, but older versions advertise the paths of this module.
  */
 import type * as SchemaAST from "effect/SchemaAST"
 import { unlimited } from "./boundedFields.ts"

@@ -2,7 +2,8 @@
  * Lists the fields of a payload schema at any depth and whether each is required. Also tests whether a payload omits a
  * required field.
  *
- * A version that makes a field optional, or removes it, can encode a payload that another version cannot decode.
+ * Suppose a new version removes a field or makes it optional. The old version cannot decode a payload without that
+ * field.
  */
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
@@ -10,8 +11,8 @@ import { isObject } from "../codec/schema/shape.ts"
 import { unlimited } from "./boundedFields.ts"
 
 /**
- * A step towards a field: a field name, a tuple index, `null` for all elements of an array or record, or a discriminant
- * with the value that selects one member of a union.
+ * One segment of a field's path: a field name, a tuple index, or `null` for all elements of an array or record. A pair
+ * such as `["_tag", "Circle"]` selects one member of a union.
  */
 const Step = Schema.Union([
   Schema.String,
@@ -22,8 +23,8 @@ const Step = Schema.Union([
 type Step = typeof Step.Type
 
 /**
- * The steps to a required field. `Schema.optional` encodes `undefined` as null, so null counts as an omission too,
- * unless the steps end with `false`.
+ * The path to a required field. A null value counts as omitted, because `Schema.optional` encodes `undefined` as null.
+ * If the field accepts null, the path ends with `false`.
  */
 export const Requirement = Schema.Array(Schema.Union([Step, Schema.Literal(false)]))
 export type Requirement = typeof Requirement.Type

@@ -40,7 +40,10 @@ const opening = `{"effect-raft/state":`
 /** The bytes after the opening bracket in the envelopes of this module and of `multiService.ts`. */
 const reserved = Text.encode(`"effect-raft/`)
 
-/** Inserts a space into plain JSON that starts like an envelope, so that all versions read it as plain JSON. */
+/**
+ * A user's state may happen to start like an envelope. This inserts a space after its opening bracket, so that no
+ * version mistakes it for an envelope.
+ */
 function* withoutEnvelope(chunks: Iterable<Uint8Array>): Iterable<Uint8Array> {
   let isFirst = true
   for (const chunk of chunks) {
@@ -107,7 +110,7 @@ export const make = (
       throw new TypeError(`the state of ${id} cannot be encoded: ${lineOf(cause)}`, { cause })
     }
   }
-  // Under the legacy rule, a live state may differ from a restored one on healthy members.
+  // Under the legacy rule, a restart can change a healthy member's state. So hash the state after a round trip.
   function* hashRestored(state: unknown): Iterable<Uint8Array> {
     yield* codecs.hashState(yield* roundTrip(encode(state), read))
   }

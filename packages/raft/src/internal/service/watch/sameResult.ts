@@ -12,7 +12,7 @@ import { isCollection } from "../codec/schema/isCollection.ts"
 import { isObject } from "../codec/schema/shape.ts"
 import { wrappedIn } from "../codec/schema/wrappedValues.ts"
 
-/** Returns the parts of a value in order. The values of a `HashMap` are in the order of the keys of `first`. */
+/** Returns the parts of a value in order. For a `HashMap`, it follows the key order of `first`. */
 const partsOf = (value: object, first: object): ReadonlyArray<unknown> => {
   if (Object.getPrototypeOf(value) === Object.prototype) return Object.entries(value).flat()
   if (HashMap.isHashMap(value) && HashMap.isHashMap(first)) {

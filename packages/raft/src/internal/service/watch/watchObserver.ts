@@ -1,9 +1,9 @@
 /**
- * Lets the consumer of a stream control the watches that the stream is built from, through any stream operators.
+ * Lets a stream's consumer restart the watches that feed the stream, even if stream operators lie in between.
  *
- * A watch emits only results that differ from its previous one. A consumer that removes each result from the state,
- * like `Outbox`, would therefore miss an equal result that follows. The consumer cannot restart its whole stream
- * instead, because other sources would repeat or lose elements.
+ * A watch emits only results that differ from its previous one. `Outbox`, for example, removes each result from the
+ * state after processing it. If the next result is equal, the watch emits nothing, and `Outbox` would miss it. The
+ * consumer cannot restart its whole stream instead, because other sources would repeat or lose elements.
  */
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
@@ -22,7 +22,7 @@ interface Watch {
   last: unknown
   /** Whether the watch has emitted a result since `mark`. */
   hasEmitted: boolean
-  /** Whether the consumer has received `last` unchanged, so that no stream operator still holds it. */
+  /** Whether the consumer has received a value equal to `last`. If so, `last` is no longer buffered in the stream. */
   isConsumed: boolean
 }
 
@@ -40,10 +40,9 @@ export class WatchObserver {
   }
 
   /**
-   * Makes the watches that have been silent since `mark` emit their current result, unless their last result is null.
-   * `Consumed` restarts a watch only if the consumer has received its last result unchanged. `All` also restarts a
-   * watch whose last result was transformed or is still in flight. The consumer then receives an in-flight result
-   * twice.
+   * Restarts each watch that has emitted nothing since `mark`, so that it emits its current result. Skips a watch whose
+   * last result is null. `Consumed` also skips a watch unless `isConsumed` is set. With `All`, the consumer may receive
+   * an in-flight result twice.
    */
   restartSilent(which: "Consumed" | "All"): void {
     for (const { hasEmitted, isConsumed, last, restart } of this.watches) {
@@ -51,7 +50,10 @@ export class WatchObserver {
     }
   }
 
-  /** Whether `element` is the last result of a watch whose query now has another result. False if the query fails. */
+  /**
+   * Finds the watch that last emitted `element`, re-runs its query, and returns whether the result has changed. Returns
+   * false if there is no such watch or the query fails.
+   */
   isOutdated(element: unknown): Effect.Effect<boolean> {
     return Effect.suspend(() => {
       const source = [...this.watches].find(({ last }) => Equal.equals(last, element))

@@ -101,8 +101,8 @@ export class WatchScheduler {
   /** The queries not yet run in this round. Empty between rounds. */
   private readonly remaining = new Set<Query>()
   /**
-   * The change notifier's version when the latest round started (`version`), and just before queries last ran
-   * (`lastRunVersion`).
+   * `version` is the change notifier's version at the start of the latest round. `lastRunVersion` is its version at the
+   * start of the latest time slice.
    */
   private version = -1
   private lastRunVersion = -1
@@ -173,7 +173,7 @@ export class WatchScheduler {
     return query
   }
 
-  /** Whether the state changed after a result and no round will pick up that change. */
+  /** Whether a result predates the latest state change, and the round for that change has already ended. */
   private hasMissed({ version }: VersionedResult): boolean {
     const { feed } = this.node
     // Faster: a false positive only makes consumers run the query themselves.

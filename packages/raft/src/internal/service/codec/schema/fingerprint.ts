@@ -12,7 +12,8 @@ type Codec = Schema.Codec<unknown, unknown>
 const maxVisits = 100_000
 
 /**
- * Fingerprints a schema's JSON shape and collection types. Two collection types may order the same JSON differently.
+ * Fingerprints a schema's JSON shape and collection types. The collection type matters because it determines the order
+ * of the elements in the JSON.
  */
 export const fingerprint = (schema: Codec): string => {
   const budget = { visits: maxVisits }

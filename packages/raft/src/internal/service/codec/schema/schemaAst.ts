@@ -94,7 +94,10 @@ const trustedDeclarations: ReadonlySet<unknown> = new Set([
     .map((name) => `effect/schema/${name}`)
 ])
 
-/** Whether a schema may reject a value once its parts have lost undeclared fields or become another union member. */
+/**
+ * Whether a valid value may become invalid in a round trip. For example, a check on a struct may read an undeclared
+ * field, which encoding drops. Or the JSON may match two members of a `oneOf` union.
+ */
 const dependsOnExactParts = (ast: SchemaAST.AST): boolean =>
   (ast.checks !== undefined && partsOf(ast).length > 0) || (ast._tag === "Union" && ast.options?.mode === "oneOf")
 

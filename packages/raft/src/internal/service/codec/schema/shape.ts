@@ -31,7 +31,7 @@ export type Shape =
     readonly _tag: "Union"
     readonly members: ReadonlyArray<AST>
     readonly indexOf: (value: unknown) => number
-    /** Whether the discriminant has a transformation that may keep a snapshot from restoring the member. */
+    /** Whether a snapshot may restore the wrong member, because a transformation changes or omits the tag. */
     readonly hasEncodedTag: boolean
   }
   | { readonly _tag: "Opaque" }
@@ -116,8 +116,9 @@ const ofDeclaration = (ast: SchemaAST.Declaration): Shape => {
 const scalars = ["Null", "Undefined", "Void", "String", "Number", "Boolean", "BigInt", "Literal", "Enum"]
 
 /**
- * A union is `Opaque` unless its non-scalar members are a single object type, or structs with a discriminant. Scalar
- * members are unambiguous, because an object never encodes to a JSON scalar.
+ * A union can be split into parts in two cases: it has only one object member, or its object members are structs with a
+ * discriminant. Any other union is `Opaque`. Scalar members are ignored, because their JSON never looks like an
+ * object's.
  */
 const ofUnion = ({ types }: SchemaAST.Union): Shape => {
   const members = types.filter(({ _tag, encoding }) => encoding !== undefined || !scalars.includes(_tag))
@@ -144,8 +145,8 @@ const areDistinctInJson = (tags: ReadonlyArray<AST>): boolean => {
 }
 
 /**
- * Whether a union may select another member once checks are disabled. If an invalid value has an encoded tag, the
- * snapshot codec disables checks for the whole value (`partCodec.ts`).
+ * Whether a union may select another member once checks are disabled. This matters inside a value with an encoded tag:
+ * if one check fails there, `partCodec.ts` disables all checks for that value.
  */
 const maySelectByChecks = (ast: AST): boolean => {
   const types = ast._tag === "Union" ? ast.types.filter(({ _tag }) => _tag !== "Null" && _tag !== "Undefined") : []

@@ -1,6 +1,6 @@
 /**
- * Reads the content of Effect containers that cannot be traversed field by field, because their fields hide the content
- * or include caches and cycles.
+ * Reads the content of Effect containers such as `Redacted`, `Chunk` and `Exit`. Visiting their fields would miss the
+ * content, or run into caches and cycles.
  */
 import * as Cause from "effect/Cause"
 import * as Chunk from "effect/Chunk"
