@@ -84,8 +84,8 @@ const isFile = (path: string): boolean => existsSync(path) && statSync(path).isF
 const hasLock = (file: string): boolean => existsSync(`${realpathSync(file)}-lock`)
 
 /**
- * Detects a path that names a SQL database or its directory, which would otherwise be reported as a corrupt
- * `SqliteStorage`.
+ * The user may pass a SQL database, or its directory, instead of the node's data directory. This function detects that
+ * case and checks the database. Otherwise `doctor` would mistake the file for a corrupt `SqliteStorage`.
  */
 const databaseInsteadOfLog = (path: string, inspected: Result.Result<Inspection.Report, OfBackup>) => {
   const file = Result.getOrUndefined(inspected)?.damage[0]?.path ?? path

@@ -102,7 +102,7 @@ const Token = Schema.fromJsonString(Schema.Struct({
   membership: Schema.String
 }))
 
-/** Encodes a summary as a single token that needs no shell quoting. */
+/** Encodes a survivor's summary as a value for `--also`. The value needs no shell quoting. */
 const encode = ({ membership, ...summary }: LastResort.Summary): string => {
   const text = Buffer.from(MembershipCodec.encode(membership)).toString()
   return Buffer.from(Schema.encodeSync(Token)({ ...summary, membership: text })).toString("base64url")

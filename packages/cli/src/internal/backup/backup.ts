@@ -150,7 +150,7 @@ const hints: { readonly [Reason in Backup.BackupError["reason"]]?: string } = {
   NoState: "The node is a witness. Back up another node"
 }
 
-/** Appends the next step to an error that has a known remedy. */
+/** Appends advice to the error message, if `hints` has any for this error. */
 const withHint = <E extends Error>(error: E): E | Failure => {
   const hint = error instanceof Backup.BackupError ? hints[error.reason] : undefined
   return hint === undefined ? error : new Failure({ code: 2, sentence: `${error.message}. ${hint}` })

@@ -20,7 +20,7 @@ export interface Target {
   readonly pattern: string
   /** The number of backups to keep, or undefined to keep all. */
   readonly keep: number | undefined
-  /** Whether older backups are deleted without a comparison of the members' rows. */
+  /** Whether to delete older backups without first checking that the members have the same SQL rows. */
   readonly skipsCompare?: boolean
 }
 
@@ -57,7 +57,7 @@ export const write = Effect.fnUntraced(function*(source: Source, { keep, pattern
     ? RowComparison.unneeded
     : yield* Progress.onTerminal(source.compare, Effect.succeed("comparing the members"))
   const save = withProgress(Effect.flatMap(source.read(comparison), (read) => Backup.save(read, file)))
-  // A member that differs starts a rebuild, which can replace the snapshot while it is being read.
+  // If a member's rows differ, it rebuilds its database. The rebuild can replace the snapshot during the download.
   const mayRebuild = comparison._tag === "Compared" && comparison.differing.length > 0
   const saved = yield* Effect.retry(save, { times: mayRebuild ? 2 : 0, schedule: Schedule.spaced("500 millis") })
   const { members, node } = saved.description
@@ -73,8 +73,9 @@ export const write = Effect.fnUntraced(function*(source: Source, { keep, pattern
 })
 
 /**
- * Deletes older backups, and returns the sentences for the summary. A series that can never be compared must not fill
- * the disk, so it is pruned too, except for its oldest backup.
+ * Deletes older backups, and returns the text to append to the summary. Some setups, such as directory backups, can
+ * never compare the members' rows. Their backups are still pruned so that the disk does not fill up, but the oldest
+ * backup is kept as a fallback.
  */
 const prune = Effect.fnUntraced(
   function*(pattern: string, keep: number, file: string, comparison: RowComparison.Comparison) {
@@ -91,8 +92,8 @@ const prune = Effect.fnUntraced(
 )
 
 /**
- * Deletes a new backup whose database is corrupt. Older backups may be pruned only after the new backup has passed this
- * check. Returns whether the backup has a database.
+ * Checks the SQL database in a new backup, and returns whether the backup has one. If the database is corrupt, deletes
+ * the backup and fails. Call this before deleting older backups.
  */
 const assertIntact = Effect.fnUntraced(function*(file: string, node: string, prunes: boolean) {
   const checking = Effect.flatMap(Backup.open(file), (backup) => Verify.checkDatabase(backup, dirname(file)))
@@ -115,7 +116,6 @@ const assertIntact = Effect.fnUntraced(function*(file: string, node: string, pru
 const withProgress = <A, E, R>(work: Effect.Effect<A, E, R | Scope.Scope>) =>
   Progress.onTerminal(Effect.scoped(work), Effect.succeed("copying the snapshot"))
 
-/** Writes the backup to stdout. */
 const writeToStdout = Effect.fnUntraced(function*(reading: Reading) {
   const stdio = yield* Stdio.Stdio
   if (yield* stdio.stdoutIsTerminal) {

@@ -1,7 +1,7 @@
 /**
  * Backup retention: keeps the newest files of a timestamped series in one directory, for scheduled backups.
  *
- * Only backups of the same cluster whose names match the pattern are ever deleted.
+ * A backup is deleted only if its name matches the pattern and it comes from the same cluster as the new backup.
  */
 import * as Backup from "@effect-raft/storage/Backup"
 import { LogPosition } from "effect-raft/engine"
@@ -56,8 +56,8 @@ const isNewer = (one: Listed, other: Listed): boolean =>
   one.name > other.name && LogPosition.isUpToDate(one.description, other.description)
 
 /**
- * Deletes every backup that has at least `keep` newer ones, and returns the number deleted. `newest`, the backup just
- * written, is always kept. With `keepsOldest`, so is the oldest of the backups that would be deleted.
+ * Deletes the backups older than the latest `keep`, and returns the number deleted. It never deletes `newest`, the file
+ * just written. With `keepsOldest`, it also keeps the oldest expired backup.
  */
 export const prune = Effect.fnUntraced(
   function*(
@@ -86,7 +86,7 @@ export const prune = Effect.fnUntraced(
       .map(({ name }) => name)
       .toSorted()
       .slice(keepsOldest ? 1 : 0)
-    // The temporary file of a run in progress has a later timestamp, so it is kept.
+    // Another backup may be in progress. Its temporary file has a recent timestamp, so this filter skips it.
     const temporaries = names.filter((temporary) =>
       isTemporary(temporary) && sameCluster.filter(({ name }) => name > temporary).length >= keep
     )

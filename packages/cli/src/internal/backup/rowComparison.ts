@@ -2,8 +2,8 @@
  * Compares the members' SQL rows before a backup that may replace older ones. SQLite has no page checksums, so only
  * another member can reveal a flipped bit in an unindexed value.
  *
- * The comparison precedes the snapshot. Afterwards, a write or a rebuild could already have corrected the member, but
- * not the backup.
+ * The comparison must run before the snapshot. Otherwise the snapshot could capture a corrupt row, a write or a rebuild
+ * could then fix that row, and the comparison would pass.
  */
 import type * as SqlOperator from "@effect-raft/sql/SqlOperator"
 import * as Duration from "effect/Duration"
@@ -16,14 +16,14 @@ import * as DataMembers from "../console/dataMembers.ts"
 import { sqlPart } from "../sql/recoveryReach.ts"
 
 export type Comparison =
-  /** The database has no second copy, or the operator has waived the comparison. */
+  /** For example, only one member has the database, or the user passed `--skip-compare`. */
   | { readonly _tag: "Unneeded" }
-  /** Later backups cannot be compared either, for example until an upgrade. */
+  /** The comparison cannot run, and a retry will not help. For example, the members run an older version. */
   | { readonly _tag: "Unsupported"; readonly reason: string }
   | { readonly _tag: "Failed"; readonly reason: string }
   /**
-   * The members in `confirmed` have equal rows. Those in `missing` were asked for a hash and support the request, but
-   * returned none. See `judge` for `differing`.
+   * `confirmed` lists the members whose rows match. `differing` lists the members whose rows do not (see `judge`).
+   * `missing` lists the members that support the comparison but returned no hash.
    */
   | {
     readonly _tag: "Compared"
@@ -108,11 +108,13 @@ export const sourcesOf = (comparison: Comparison, candidates: ReadonlyArray<stri
     .sort((one, other) => Number(confirmed.includes(other)) - Number(confirmed.includes(one)))
 }
 
-/** Why a backup from this node must not replace any older backup, if there is a reason. */
+/**
+ * Returns undefined if a backup from this node may replace older backups. Otherwise returns the reason to keep them.
+ */
 export const objectionTo = (comparison: Comparison, node: string): string | undefined => {
   if (comparison._tag !== "Compared") return comparison._tag === "Failed" ? comparison.reason : undefined
   const { confirmed, differing, missing } = comparison
-  // A majority is no proof, because a member that restored another member's snapshot repeats its errors.
+  // Even the majority may be wrong, because snapshots copy corrupt rows from one member to another.
   if (differing.length > 0) return `the rows of ${differing.join(", ")} differ. ${seeAlarms}`
   // A member that is rebuilding a diverged database has no hash.
   if (missing.length > 0) return `${missing.join(", ")} returned no hash`

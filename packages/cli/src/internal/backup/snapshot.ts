@@ -18,9 +18,8 @@ import * as Progress from "../terminal/progress.ts"
 const commitTimeout = "3 seconds"
 
 /**
- * The leader's commit index, once it covers the entries that earlier leaders have acknowledged. A new leader's commit
- * index may lag until the leader commits an entry of its own term (§6.4). Nothing else advances that index, so it is
- * enough to wait for any increase.
+ * Waits until the leader's commit index is up to date, and returns it. A new leader's commit index may lag until the
+ * leader commits an entry of its own term (§6.4). Only such a commit advances the index, so any increase ends the wait.
  */
 const currentCommitIndex = ({ node, status: first }: FindLeader.FindLeader) =>
   first.commit >= first.last ? Effect.succeed(first.commit) : node.status.pipe(

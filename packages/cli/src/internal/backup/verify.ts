@@ -1,4 +1,4 @@
-/** `effect-raft verify`, and its check of a backup's SQL database, which `backup` and `restore` also run. */
+/** `effect-raft verify`: checks a backup for corruption. `backup` and `restore` reuse its SQL database check. */
 import * as Backup from "@effect-raft/storage/Backup"
 import * as LogReplay from "effect-raft/shared/LogReplay"
 import * as SnapshotSections from "effect-raft/shared/SnapshotSections"
@@ -48,7 +48,7 @@ const unchecked = (reason: string) => Effect.succeed<Verdict>({ database: "unche
 /** Checks the SQL database in a backup, with a temporary copy in `directory`. */
 export const checkDatabase = (backup: Backup.Backup, directory: string): Effect.Effect<Verdict> =>
   Effect.gen(function*(): Effect.fn.Return<Verdict, Error> {
-    // The state of another kind of state machine, or of a newer version, is only checksummed.
+    // The snapshot may have no SQL database, or use a newer format. In both cases only its checksum is verified.
     if (!(yield* Effect.catchDefect(hasDatabase(backup), () => Effect.succeed(false)))) return { database: "none" }
     const module = yield* Effect.option(load(() => import("@effect-raft/sql/Verification")))
     if (module._tag === "None") return yield* unchecked("@effect-raft/sql is not installed alongside the CLI")

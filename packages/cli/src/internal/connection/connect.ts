@@ -54,7 +54,7 @@ export interface Flags {
 
 export interface Cluster {
   readonly name: string
-  /** The seed nodes from the flags or the environment, by ID, or by address if the ID is unknown. */
+  /** The seed nodes from the flags or the environment. Each is a node ID, or an address if no ID was given. */
   readonly seeds: ReadonlyArray<string>
   readonly operator: Operator.Connected
   /** The transport to the nodes, for service clients. */
@@ -91,7 +91,7 @@ const noCluster = "No cluster specified. Pass --nodes HOST:PORT, or set RAFT_mem
 
 const setting = (name: string) => Config.withDefault(Environment.setting(name, Environment.text), undefined)
 
-/** The local address of a node with this `listen` setting. */
+/** Converts a `listen` setting to an address to dial. For example, `0.0.0.0:7101` becomes `127.0.0.1:7101`. */
 export const localAddress = (listen: string): string => {
   const endpoint = Address.locate(listen)
   if (endpoint === undefined || "path" in endpoint || !Address.isWildcard(endpoint)) return listen
@@ -108,7 +108,10 @@ const defaultNodes = Effect.gen(function*() {
 /** Timeout for probing a node at a new address, in milliseconds. */
 const probeTimeout = 2000
 
-/** Requests a node's status over a separate connection, because the cluster may still use the node's old address. */
+/**
+ * Requests a node's status at the given address. It opens a new connection, because the existing one may use the node's
+ * old address.
+ */
 export const statusAt = (
   { name, transport }: Pick<Cluster, "name" | "transport">,
   id: LogPosition.NodeId,
@@ -164,7 +167,7 @@ const withFile = (path: string) =>
       const warning = EnvFile.warningOf(text)
       if (warning !== undefined) yield* Console.error(`${path}: ${warning}`)
       const file = ConfigProvider.fromDotEnvContents(EnvFile.keepHashes(text), { preserveEmptyStrings: true })
-      // An upper-case name in the file also overrides the mixed-case spelling in the environment.
+      // `RAFT_MEMBERS` in the file also overrides `RAFT_members` in the environment.
       return ConfigProvider.orElse(file, ConfigProvider.constantCase(file))
     }),
     { asPrimary: true }
@@ -174,8 +177,8 @@ const withFile = (path: string) =>
 export const unlimited = 2 ** 31 - 1
 
 /**
- * Connects to the cluster for the duration of `use`. After `requestTimeout` milliseconds the outcome of a membership
- * change is unknown, and `ApplyChange` retries it.
+ * Connects to the cluster for the duration of `use`. If a membership change takes longer than `requestTimeout`
+ * milliseconds, it fails with `Unknown` and `ApplyChange` retries it.
  */
 export const using = <A, E, R>(
   flags: Flags,

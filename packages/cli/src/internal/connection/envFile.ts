@@ -19,7 +19,7 @@ export const keepHashes = (text: string): string =>
     return !value.includes("#") || isComment || quote === undefined ? line : `${name}${quote}${value}${quote}`
   })
 
-/** A warning for a secret followed by a comment, which Docker and systemd would read as part of the secret. */
+/** Returns a warning if a comment follows a secret. Docker and systemd would read the comment as part of the secret. */
 export const warningOf = (text: string): string | undefined => {
   const [, name] = /^\s*(?:export\s+)?(RAFT_TCP_\w*secret)\s*=[^\r\n]*\S[ \t]+#/im.exec(text) ?? []
   return name &&
@@ -30,7 +30,7 @@ export const warningOf = (text: string): string | undefined => {
 /** Matches an unquoted member list and the line after it. */
 const memberList = /^[ \t]*(?:export\s+)?(RAFT_members)[ \t]*=[ \t]*(?![ \t"'`])([^\r\n]*)\r?\n([^\r\n]*)/gim
 
-/** An error message for a member list that continues on a second line, because every parser would drop that line. */
+/** Returns an error message if `RAFT_members` continues on a second line. Env file parsers would drop that line. */
 export const errorOf = (text: string): string | undefined => {
   for (const [, name, value = "", next = ""] of text.matchAll(memberList)) {
     const isOpen = /(^|[,\\])$/.test(value.replace(/\s+#.*$/, "").trim())

@@ -19,7 +19,7 @@ export class NoLeader extends Data.TaggedError("NoLeader")<{
   readonly unreachable: ReadonlyArray<Unreachable>
   /** Whether at least one node responded. */
   readonly anyResponded: boolean
-  /** If other nodes report a leader that is unreachable, the error from contacting that leader. */
+  /** The error from contacting the leader. It is set only if another node named a leader. */
   readonly leader: Unreachable | undefined
 }> {
   override get message() {

@@ -17,13 +17,13 @@ const unknownOutcome = (error: Exclude<Any, Failure>) => {
   return new Failure({ code: 1, sentence: message })
 }
 
-/** Whether leadership may still change, through this transfer or the one that superseded it. */
+/** Whether the leader may still change despite this error. For example, a transfer may complete after its timeout. */
 const mayTransfer = ({ reason }: TransferError): boolean =>
   reason === "Timeout" || reason === "Aborted" || reason === "Superseded"
 
 /** Converts the error. `isPending` means that an earlier attempt may still succeed. */
 export const toFailure = (error: Any, isPending = false): Failure => {
-  // A leader that rejects the change does not have the earlier attempt in its log, and never will.
+  // A rejection also rules out the earlier attempt: that attempt is not in the leader's log, and never will be.
   const isRejected = error._tag === "MembershipError" && error.reason !== "Pending"
   if (isPending && !isRejected && error._tag !== "Fatal" && error._tag !== "Failure") return unknownOutcome(error)
   switch (error._tag) {

@@ -10,7 +10,7 @@ import * as FindLeader from "./findLeader.ts"
 
 export interface PollNodes {
   readonly cluster: string
-  /** The membership according to the leader or, without one, to the node with the latest membership. */
+  /** The members that the leader reports. If no leader responded, the newest membership that any node reports. */
   readonly members: ReadonlyArray<Membership.Member>
   readonly leader: RaftStatus | undefined
   readonly responses: ReadonlyMap<LogPosition.NodeId, RaftStatus>
@@ -24,7 +24,7 @@ const newest = (statuses: ReadonlyArray<RaftStatus>): RaftStatus | undefined =>
     undefined
   )
 
-/** The status with the most authoritative membership. */
+/** The leader's status. If no leader responded, the status of the node with the newest membership. */
 export const sourceOf = ({ responses, leader }: Pick<PollNodes, "responses" | "leader">): RaftStatus | undefined =>
   leader ?? newest([...responses.values()])
 
@@ -32,7 +32,7 @@ export const sourceOf = ({ responses, leader }: Pick<PollNodes, "responses" | "l
 export const reportedLeader = ({ responses }: Pick<PollNodes, "responses">): LogPosition.NodeId | undefined =>
   [...responses.values()].sort((one, other) => other.term - one.term)[0]?.leader
 
-/** Polls every known node, and every further member that their responses list. */
+/** Polls every known node. If a response names other members, polls them too. */
 export const make = Effect.fnUntraced(function*(cluster: Cluster) {
   const responses = new Map<LogPosition.NodeId, RaftStatus>()
   const unreachable = new Map<string, Unreachable>()

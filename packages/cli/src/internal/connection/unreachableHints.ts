@@ -24,8 +24,8 @@ export const explain = ({ detail, reason }: Unreachable): string => {
 }
 
 /**
- * Like `explain`, for a member's address. If the node at that address has a different ID, `add` or `move` got a wrong
- * argument.
+ * Like `explain`, for a node whose ID and address the user passed to a command such as `add`. Only the hint for a wrong
+ * node ID differs.
  */
 export const atAddress = (error: Unreachable): string =>
   error.reason === "Name"

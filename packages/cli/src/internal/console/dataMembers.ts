@@ -10,7 +10,10 @@ import { nothingChanged } from "../terminal/failure.ts"
 
 export const loadSqlOperator = load(() => import("@effect-raft/sql/SqlOperator"))
 
-/** Returns `only`, or all members except witnesses. The first is the one that responded first. */
+/**
+ * Returns the IDs of all members except witnesses, starting with the fastest to respond. `only` restricts the result to
+ * that member.
+ */
 export const find = Effect.fnUntraced(function*(cluster: Cluster, only?: string) {
   const unreachable: Array<Unreachable> = []
   const statusOf = (name: string) =>

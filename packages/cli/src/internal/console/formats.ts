@@ -12,7 +12,7 @@ export type Printer = (chunk: Rows) => string
 export const names = ["table", "json", "csv"] as const
 export type Name = typeof names[number]
 
-/** A real always has a point or an exponent, which distinguishes it from an integer. */
+/** Formats a REAL with a decimal point or an exponent, so that `1.0` differs from the INTEGER `1`. */
 const realOf = (value: number): string => {
   const text = Object.is(value, -0) ? "-0" : String(value)
   return /^-?\d+$/.test(text) ? `${text}.0` : text
@@ -78,8 +78,8 @@ const table = (): Printer => {
 // ---- JSON ----
 
 /**
- * Encodes a value as JSON. If a JSON parser could not return the value exactly, it is wrapped in an object, as in
- * `effect-raft sql log`.
+ * Encodes a value as JSON. Blobs, large integers and infinities have no exact JSON form, so they become objects such as
+ * `{"blob":"…"}`. `effect-raft sql log` does the same.
  */
 const jsonOf = (value: Value): string => {
   if (value instanceof Uint8Array) return `{"blob":"${Buffer.from(value).toString("base64")}"}`
@@ -116,8 +116,8 @@ const json = (): Printer => {
 // ---- CSV ----
 
 /**
- * Whether a spreadsheet could evaluate a string as a formula, or the string already starts with the escaping
- * apostrophe.
+ * Matches the strings that get an apostrophe as a prefix. The prefix stops a spreadsheet from evaluating `=1+1` as a
+ * formula. A string that starts with an apostrophe also gets the prefix, to keep the escaping reversible.
  */
 const needsApostrophe = /^(?:['\t\r\n]|[\s\p{Cc}\p{Cf}]*[=+\-@＝＋－＠])/u
 

@@ -34,7 +34,7 @@ export const parseDot = (text: string) => {
 
 export const isQuit = ({ kind, text }: Item): boolean => kind === "dot" && parseDot(text).name === "quit"
 
-/** The application's schema objects whose table matches the pattern. */
+/** The FROM and WHERE clauses that select schema objects by table name. Internal tables are excluded. */
 const objectsLike = (
   pattern: string
 ): string => `FROM sqlite_schema WHERE sql IS NOT NULL AND name NOT GLOB 'sqlite_*' AND name NOT GLOB 'effect_raft*'

@@ -6,7 +6,7 @@ import * as FormatUnits from "../terminal/formatUnits.ts"
 import * as Output from "../terminal/output.ts"
 import { describe, InvalidCommand, isInDoubt, isQuit, parseDot, type RunError, type Runner } from "./runner.ts"
 
-/** One item, or the statements between `BEGIN` and `COMMIT`. */
+/** A single statement or dot command, or all statements between `BEGIN` and `COMMIT` as one batch. */
 export type Step = { readonly place: string } & ({ readonly item: Item } | { readonly batch: ReadonlyArray<string> })
 
 /** Groups a script's items into steps. Fails before anything has run if a transaction or a dot command is invalid. */
@@ -31,8 +31,8 @@ export const plan = Effect.fnUntraced(function*(items: ReadonlyArray<Item>) {
     if (kind === "begin") return yield* reject(`the transaction from line ${begin.line} is still open`)
     if (kind === "statement" || kind === "dot") body.push(item)
     else {
-      // A transaction that ends in COMMIT and has no dot command runs as a batch, which takes one request and cannot
-      // conflict. Any other transaction runs item by item, and never enters the log if it is rolled back.
+      // A transaction normally runs as a batch, which takes one request and cannot conflict. If it contains a dot
+      // command or ends in ROLLBACK, it runs item by item instead. A rolled-back transaction never enters the log.
       if (kind === "commit" && body.every((each) => each.kind === "statement")) {
         steps.push({ place: `lines ${begin.line} to ${line}`, batch: body.map((each) => each.text) })
       } else for (const each of [begin, ...body, item]) steps.push(stepOf(each))

@@ -1,11 +1,14 @@
-/** Reads a script as editors save it: UTF-8 with or without a byte order mark, or UTF-16 with one. */
+/** Reads a script in UTF-8 or UTF-16. The byte order mark is optional for UTF-8, and required for UTF-16. */
 import * as SqliteHeader from "effect-raft/shared/SqliteHeader"
 import * as Effect from "effect/Effect"
 import { Buffer, isUtf8 } from "node:buffer"
 import type { Readable } from "node:stream"
 import { type Failure, nothingChanged } from "../terminal/failure.ts"
 
-/** The maximum size of a script. A script is read whole, so that nothing runs if its end is invalid. */
+/**
+ * The maximum size of a script. The whole script is held in memory, so that it can be validated before any statement
+ * runs.
+ */
 const maxBytes = 64 * 1024 * 1024
 
 const readAll = async (input: Readable): Promise<Buffer> => {

@@ -76,7 +76,7 @@ class Input {
   }
 }
 
-/** Runs items until one fails or is cancelled. Later input is then dropped, because it may depend on that item. */
+/** Runs items in order. If an item fails or is cancelled, drops the remaining input, which may depend on that item. */
 const runItems = Effect.fnUntraced(function*(runner: Runner, input: Input, items: ReadonlyArray<SqlOperator.Item>) {
   const isInTransaction = () => runner.session.uncommitted !== undefined
   let wasInTransaction = false

@@ -7,7 +7,9 @@ import type { Readable, Writable } from "node:stream"
 export interface Streams {
   readonly input: Readable & { readonly isTTY?: boolean }
   readonly output: Writable & { readonly isTTY?: boolean }
-  /** Receives the shell's prompts, so that the output can be redirected. */
+  /**
+   * The stream for the shell's prompts. It is separate from `output`, so that redirected results contain no prompts.
+   */
   readonly prompts: Writable & { readonly isTTY?: boolean }
 }
 
@@ -16,7 +18,7 @@ export const Streams = Context.Reference<Streams>("@effect-raft/cli/Streams", {
   defaultValue: () => ({ input: process.stdin, output: process.stdout, prompts: process.stderr })
 })
 
-/** The output is closed or full. `main.ts` reports the cause, unless the reader has exited. */
+/** The output is closed or full. `main.ts` prints the cause, except for EPIPE. */
 export class OutputFailed extends Data.TaggedError("OutputFailed") {}
 
 /** Completes once the text is written, so that a slow reader slows the query down. */

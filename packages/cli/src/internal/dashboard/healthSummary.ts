@@ -2,7 +2,7 @@
 import type { MemberReport, StatusReport } from "../diagnostics/statusReport.ts"
 
 export interface HealthSummary {
-  /** `bad`: no majority serves writes. `poor`: an operator needs to investigate. */
+  /** `bad`: the cluster is unavailable. `poor`: it is available, but an operator needs to investigate. */
   readonly grade: "good" | "poor" | "bad"
   readonly message: string
 }

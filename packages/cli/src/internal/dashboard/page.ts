@@ -7,7 +7,7 @@ import * as HealthSummary from "./healthSummary.ts"
 import { css } from "./style.ts"
 import * as Timeline from "./timeline.ts"
 
-// Trusted markup. Only `html` produces it; every other interpolated value is escaped.
+// `Html` wraps trusted markup. The `html` tag inserts an `Html` unchanged, and escapes all other values.
 
 class Html {
   readonly markup: string

@@ -39,8 +39,8 @@ const clipTo = ({ from, to }: Range) => (span: Span): ReadonlyArray<Span> => {
 }
 
 /**
- * The periods in which a member was running or was the leader, derived from its events. `isReachable` takes precedence
- * for the last period, so that a lost event or clock skew does not show a live member as down.
+ * Builds a member's timeline from its events. A reachable member is always shown as running since its last state
+ * change. Otherwise a lost event or clock skew could make it appear to be down.
  */
 export const spansOf = (
   id: string,

@@ -25,7 +25,10 @@ const warningsOf = ({ responses, unreachable }: PollNodes.PollNodes): ReadonlyAr
   ...[...unreachable.values()].map(UnreachableHints.messageOf)
 ]
 
-/** Omits removed members, which the settings may still list. Only a leader's membership is known to be current. */
+/**
+ * The errors of unreachable members. The settings may still list a removed node, so nodes outside the leader's
+ * membership are skipped. Without a leader the membership may be stale, so no node is skipped.
+ */
 const unreachableMembers = ({ leader, members, unreachable }: PollNodes.PollNodes) =>
   [...unreachable].flatMap(([name, error]) =>
     leader === undefined || members.some(({ address, id }) => name === id || name === address) ? [error] : []
@@ -47,7 +50,7 @@ const targetsOf = (
   return status.alarms === undefined ? Effect.fail(nothingChanged(unsupported(id))) : Effect.succeed([status])
 }
 
-/** Clears alarms of one kind, or all alarms, on the nodes that have any. Individual requests may fail. */
+/** Clears alarms of one kind, or all alarms, on the nodes that have any. Fails only if every request fails. */
 export const clearOn = Effect.fnUntraced(function*(
   { operator }: Pick<Connect.Cluster, "operator">,
   targets: ReadonlyArray<RaftStatus>,

@@ -1,4 +1,7 @@
-/** Finds the members that have stopped applying entries. They still vote, so a cluster of them has a leader. */
+/**
+ * Finds the members that have stopped applying entries. These blocked members still vote, so a cluster can have a
+ * leader and yet serve no requests.
+ */
 import type { Explain } from "effect-raft/engine"
 import * as Effect from "effect/Effect"
 import type { Cluster } from "../connection/connect.ts"
@@ -7,14 +10,14 @@ import type { PollNodes } from "../connection/pollNodes.ts"
 /** The reason that each blocked member reports, by ID. */
 export type Blocked = ReadonlyMap<string, string>
 
-/** The wordings of older versions, which have no `blocked` field. */
+/** Older versions have no `blocked` field. This pattern matches the message that they put in `reasons` instead. */
 const legacyReason = /^the state machine cannot .*?, and (has stopped applying entries|applies nothing from there on): /
 
 /** Why a node has stopped applying entries; null if it has not. */
 export const reasonOf = ({ blocked, reasons }: Pick<Explain.Explanation, "blocked" | "reasons">): string | null =>
   blocked === undefined ? reasons.find((reason) => legacyReason.test(reason)) ?? null : blocked
 
-/** Queries the nodes that have an alarm or unapplied entries. */
+/** Finds the blocked members. It queries only the nodes that have an alarm or unapplied entries. */
 export const find = ({ operator }: Cluster, { responses }: PollNodes): Effect.Effect<Blocked> =>
   Effect.forEach(
     [...responses.values()].filter(({ alarms = [], applied, commit }) => alarms.length > 0 || applied < commit),
@@ -26,13 +29,17 @@ export const find = ({ operator }: Cluster, { responses }: PollNodes): Effect.Ef
     { concurrency: "unbounded" }
   ).pipe(Effect.map((all) => new Map(all.flat())))
 
-/** Describes the outage and its remedy, if blocked members leave no majority of the voters that hold state. */
+/**
+ * Describes an outage caused by blocked voters. Returns undefined if no voter is blocked, or if a majority of the
+ * voters can still serve requests. Witnesses do not count.
+ */
 export const outageOf = ({ leader, responses }: PollNodes, blocked: Blocked): string | undefined => {
   const voters = (leader?.members ?? []).filter(({ isWitness, role }) => role === "voter" && isWitness !== true)
   const ids = voters.map(({ id }) => id).filter((id) => blocked.has(id))
   const healthy = voters.filter(({ id }) => responses.has(id) && !blocked.has(id))
   if (ids.length === 0 || healthy.length > voters.length / 2) return undefined
-  // A file's alarm is about "ID: PATH". An alarm can outlast its cause, so the current reason must name the path too.
+  // For a damaged file, the alarm's `about` field is "ID: PATH". The alarm may be old, so also check that the member is
+  // currently blocked on that path.
   const damaged = ids.filter((id) =>
     responses.get(id)?.alarms?.some(({ about, kind }) =>
       kind === "disk" && about.startsWith(`${id}: `) && blocked.get(id)?.includes(about.slice(`${id}: `.length))

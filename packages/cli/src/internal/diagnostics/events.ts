@@ -3,7 +3,7 @@ import type { HistoryEvent } from "effect-raft/Raft"
 import * as FormatUnits from "../terminal/formatUnits.ts"
 import * as Table from "../terminal/table.ts"
 
-/** The window, in milliseconds, in which the same operator action on several nodes is treated as one event. */
+/** Several nodes may record one operator action. Equal records within this many milliseconds are merged. */
 const dedupWindow = 10_000
 
 /** Merges the nodes' histories, oldest first, and removes duplicates. */

@@ -13,10 +13,10 @@ import * as CatchUp from "../membership/catchUp.ts"
 import * as Output from "../terminal/output.ts"
 import * as BlockedMembers from "./blockedMembers.ts"
 
-/** A member that lags by at most this many entries, and responded within this many milliseconds, is keeping up. */
+/** The limits for `isKeepingUp`: the number of missing entries, and the time since the member's last response. */
 const normalLag = { entries: 1000, millis: 250 }
 
-/** Whether the member lacks only entries that are in flight, as every member of a busy cluster does. */
+/** Whether the member's lag is normal. In a busy cluster, every follower lacks a few entries that are in flight. */
 const isKeepingUp = ({ behind, heardAgo, mode }: Engine.Explain.MemberView): boolean =>
   mode === "replicate" && behind <= normalLag.entries && heardAgo <= normalLag.millis
 
@@ -39,7 +39,7 @@ export const print = (id: string, { log, members, reasons }: Engine.Explain.Expl
 const defaultTargets = (poll: PollNodes.PollNodes): ReadonlyArray<string> =>
   poll.leader === undefined ? [...poll.responses.keys()] : [poll.leader.id]
 
-/** The alarms, and the reasons of blocked members, that the explanations do not already mention. */
+/** Lists each node's alarms and, if the node is blocked, the reason. Skips the messages in `mentioned`. */
 const problemsOf = (
   poll: PollNodes.PollNodes,
   blocked: BlockedMembers.Blocked,

@@ -27,8 +27,8 @@ const noLeaderReasons = (cluster: Connect.Cluster, poll: PollNodes.PollNodes) =>
   )
 
 /**
- * Application versions from the peer attribute `version`. A node does not list itself as a peer, so two nodes are
- * queried.
+ * Reads each member's application version from the peer attribute `version`. The leader reports only its peers, so a
+ * second node supplies the leader's version.
  */
 const versionsOf = (cluster: Connect.Cluster, { responses, leader }: PollNodes.PollNodes) => {
   const other = [...responses.keys()].find((id) => id !== leader?.id)

@@ -50,11 +50,11 @@ export interface StatusReport {
   readonly backup: { readonly at: number; readonly by: string | null } | null
   /** The errors of unreachable nodes, by ID, or by address if the ID is unknown. */
   readonly unreachable: Readonly<Record<string, string>>
-  /** The leader that other nodes report, if it is unreachable. */
+  /** Set if the nodes name a leader that the CLI cannot reach. */
   readonly absentLeader: string | null
   /** Each node's reasons why there is no leader. Empty if there is one. */
   readonly reasons: Readonly<Record<string, ReadonlyArray<string>>>
-  /** Present if there is a leader, but no majority of the voters applies entries. */
+  /** Describes the outage if the cluster has a leader, but too many voters have stopped applying entries. */
   readonly outage?: string
 }
 
@@ -160,7 +160,7 @@ export const make = (
   reasons
 })
 
-/** Adds the members that have stopped applying entries. */
+/** Adds a note to each member that has stopped applying entries, and sets `outage` if too many have. */
 export const withBlocked = (
   report: StatusReport,
   poll: PollNodes.PollNodes,

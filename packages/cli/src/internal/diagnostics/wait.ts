@@ -21,8 +21,8 @@ export type Condition = "leader" | "all" | { readonly id: string }
 const pollInterval = 500
 
 /**
- * Why a member is not ready, or undefined if it is ready. The member must reach `commit`, which stays fixed during the
- * wait, because the leader's commit index keeps advancing with new writes.
+ * Why a member is not ready, or undefined if it is ready. A ready member has applied the index `commit`. This target is
+ * fixed, because a member of a busy cluster might never reach the leader's latest commit index.
  */
 const notReadyReason = (
   id: string,
@@ -42,7 +42,7 @@ const notReadyReason = (
   return `${id} is ${FormatUnits.of(commit - status.applied, "entry", "entries")} behind`
 }
 
-/** Polls until the condition holds, and passes the reason to `onPending` after each unsuccessful poll. */
+/** Polls until the condition holds. After each unsuccessful poll, calls `onPending` with the reason for waiting. */
 export const until = Effect.fnUntraced(function*(
   cluster: Connect.Cluster,
   condition: Condition,

@@ -76,7 +76,7 @@ export const command = Command.make(
   Command.withExamples([{ command: "effect-raft work", description: "Check for stuck or failed work" }])
 )
 
-/** Retries a failure. Returns the reason if nothing was retried. */
+/** Retries the failed work with this name and ID. Returns the reason if nothing was retried. */
 const retryNamed = (name: string, id: string, activities: ReadonlyArray<string>) => ({ failures, retry }: Stores) =>
   Effect.gen(function*() {
     const failed = (yield* failures).find((each) => each.name === name && each.id === id)

@@ -4,7 +4,6 @@ import * as Flag from "effect/cli/Flag"
 import * as Effect from "effect/Effect"
 import { Failure } from "../terminal/failure.ts"
 
-/** The default timeout. */
 const defaultTimeout = "60 s"
 
 export const flag = (description: string) =>

@@ -1,9 +1,10 @@
 /**
  * Applies a membership change and waits for it to complete.
  *
- * A change that is already in effect succeeds, so it is safe to retry after an election or an unknown outcome. Each
- * retry carries the membership index seen before the first attempt, so a change that another operator has since undone
- * is not reapplied. `Operator` does the same for applications, but against one node and for a limited time.
+ * Changes are idempotent, so the CLI retries after an election or an unknown outcome. However, another operator may
+ * undo the change between two attempts. Each retry after an unknown outcome therefore carries the original membership
+ * index, and the leader rejects a stale retry. `Operator` retries in the same way, but against one node and for a
+ * limited time.
  */
 import type { LogPosition, Membership } from "effect-raft/engine"
 import type { RaftStatus } from "effect-raft/Raft"
@@ -29,7 +30,10 @@ export type Choose = (current: Membership.Membership) => Membership.Change | Fai
 
 export interface Options {
   readonly ignoresHealth?: boolean
-  /** Whether the goal is met, for changes that can take effect before pending members have caught up. */
+  /**
+   * Ends the wait as soon as the committed membership passes this check. For example, `move` waits only for the new
+   * address, even if another member is still catching up.
+   */
   readonly isReached?: (members: ReadonlyArray<Membership.Member>) => boolean
 }
 
@@ -51,7 +55,7 @@ const isRetryable = (error: Failure | ChangeError, isPending: boolean): boolean 
 
 const submit = (cluster: Cluster, choose: Choose, ignoresHealth: boolean): Effect.Effect<LogPosition.Index, Failure> =>
   Effect.suspend(() => {
-    /** The membership index seen before the first attempt with an unknown outcome. */
+    /** Set when an attempt first fails with `Unknown`. Holds the membership index that this attempt expected. */
     let before: LogPosition.Index | undefined
     const attempt = Effect.gen(function*() {
       const { node, status } = yield* FindLeader.find(cluster)

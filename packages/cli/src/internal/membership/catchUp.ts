@@ -13,7 +13,10 @@ import * as Progress from "../terminal/progress.ts"
 /** The time without a response after which a member is reported as unresponsive, in milliseconds. */
 const unresponsiveAfter = 2000
 
-/** Whether the leader has the member's match index. Until then, older versions report the whole log as missing. */
+/**
+ * Whether the leader has learned the member's match index. If not, the reported lag is meaningless: older versions
+ * count the whole log as missing.
+ */
 export const isKnown = ({ match, mode }: Pick<Explain.MemberView, "match" | "mode">): boolean =>
   match > 0 || mode !== "probe"
 
@@ -57,9 +60,9 @@ export const progressOf = (cluster: Cluster, id: LogPosition.NodeId): Effect.Eff
   )
 
 /**
- * A string that changes whenever the member makes progress. Undefined if the member is not awaiting promotion, because
- * the change is then about to complete. Also undefined if the leader is unavailable, because the change then continues
- * under the next leader.
+ * Returns a string that changes whenever the member makes progress. Returns undefined if the leader is unavailable or
+ * the member is not awaiting promotion. Neither case is a stall: the next leader continues the change, or the change is
+ * about to complete.
  */
 const progressKey = (cluster: Cluster, id: LogPosition.NodeId): Effect.Effect<string | undefined> =>
   FindLeader.find(cluster).pipe(
@@ -97,7 +100,7 @@ export interface WaitOptions {
   readonly pendingMessage: string
 }
 
-/** Waits for a change for as long as the new member makes progress. A timeout does not cancel the change. */
+/** Waits for a membership change, and times out if the new member stalls. A timeout does not cancel the change. */
 export const during = Effect.fnUntraced(function*<A, E, R>(
   change: Effect.Effect<A, E, R>,
   { cluster, id, pendingMessage, timeout }: WaitOptions

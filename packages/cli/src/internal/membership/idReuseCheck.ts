@@ -1,10 +1,10 @@
 /**
  * Rejects reuse of a former member's ID with an empty disk.
  *
- * A member that was offline may have missed the removal, and may never have learned the former member's disk ID. It
- * would count the new node's vote as the former member's, although the new node has none of the former member's votes
- * or entries. Together, the outdated member and the new node could elect a leader that lacks acknowledged commands. An
- * ID therefore stays bound to its disk after removal.
+ * Suppose that n3 is removed while n2 is offline, and a new node with an empty disk then takes the ID n3. If n2 never
+ * learned the old n3's disk ID, it mistakes the new node for the old one. The new node has none of the old votes or
+ * entries, so it and n2 could elect a leader that lacks acknowledged commands. An ID therefore stays bound to its disk
+ * after removal.
  *
  * The check searches the members' event histories. The histories are bounded, so the check is best effort.
  */
@@ -49,7 +49,7 @@ const hasParticipated = (
 const explain = (error: Unreachable | TransportError): string =>
   error._tag === "Unreachable" ? UnreachableHints.atAddress(error) : error.message
 
-/** Fails if this ID belonged to a former member and the node at `address` does not have that member's disk. */
+/** Fails if this ID belonged to a former member, and the node at `address` is unreachable or has an empty log. */
 export const check = Effect.fnUntraced(function*(cluster: Connect.Cluster, id: LogPosition.NodeId, address: string) {
   const leader = yield* Effect.option(FindLeader.find(cluster))
   // Without a leader the change is rejected anyway, and a current member needs no check.

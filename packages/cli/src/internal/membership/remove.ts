@@ -10,7 +10,10 @@ import * as Progress from "../terminal/progress.ts"
 import * as ApplyChange from "./applyChange.ts"
 import * as TargetMembership from "./targetMembership.ts"
 
-/** Removes a member. Removing a pending replacement takes two steps: see `TargetMembership.remove`. */
+/**
+ * Removes a member. If it is still catching up to replace another member, this takes two changes: see
+ * `TargetMembership.remove`.
+ */
 const remove = (cluster: Connect.Cluster, id: LogPosition.NodeId, ignoresHealth: boolean) =>
   Effect.suspend(() => {
     let isFirstStep = false

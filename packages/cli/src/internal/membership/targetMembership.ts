@@ -1,5 +1,5 @@
 /**
- * The membership that results once all pending changes complete, and changes derived from it.
+ * Builds membership changes from the target membership: the members and voters after all pending changes complete.
  *
  * New members may still be catching up when an operator requests the next change. `Replace` lists all members and
  * voters, so it must include the pending ones.
@@ -57,8 +57,9 @@ export const replace = (
 }
 
 /**
- * Removes a member. If that member is still catching up to replace an old member, the replacement is cancelled first,
- * so that the old member stays. `Remove` alone would remove both members.
+ * Returns the next change needed to remove a member. Suppose that n4 is still catching up to replace n3. A `Remove` of
+ * n4 would then remove both nodes. In that case this function returns a `Replace` that cancels the replacement, and the
+ * caller removes n4 afterwards.
  */
 export const remove = (
   { members, promoting, replacement, voters }: Membership.Membership,

@@ -44,7 +44,7 @@ const olderSnapshot: Advice = {
   ]
 }
 
-/** The other voters as a phrase. Undefined if this node is the only voter in the readable part of the log. */
+/** Names the other voters, as in "n2 and n3". Undefined if the readable log lists this node as the only voter. */
 const othersOf = ({ membership: { voters }, owner }: Report): string | undefined => {
   const others = voters.filter((id) => id !== owner?.node)
   if (others.length > 0) return others.join(" and ").replace(/ and (?=.* and )/g, ", ")
@@ -89,7 +89,7 @@ type Unrepairable = Exclude<Damage, { _tag: "Lost" }>
 const replace = (name: string | undefined): string =>
   `\`${name === undefined ? "effect-raft replace OLD" : commandLine("effect-raft", "replace", name)} NEW HOST:PORT\``
 
-/** Advice for a file whose owner is unreadable. It could be either a SQL database or the file of a `SqliteStorage`. */
+/** Advice for a file without a readable node ID. The file could be a SQL database or a `SqliteStorage`. */
 const ifDatabase =
   "If this file is the database of @effect-raft/sql (the option `file`), the log can rebuild it: stop the "
   + "node, move the file and its -wal file away, start the node, and skip the other steps. "

@@ -18,7 +18,7 @@ import * as Progress from "../terminal/progress.ts"
 import * as PrintPlan from "./printPlan.ts"
 
 /**
- * Plans the recovery from all reachable nodes. Fails if one of them returns no log summary, because it may have the
+ * Plans the recovery from all reachable nodes. Fails if a node returns no log summary, because that node may have the
  * most up-to-date log.
  */
 export const planOf = Effect.fnUntraced(

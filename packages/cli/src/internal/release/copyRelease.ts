@@ -42,7 +42,7 @@ export interface Copied {
   /** The checkout directory for the project. */
   readonly folder: string
   readonly hash: string
-  /** Workspace packages linked to their current build, because git has only their sources. */
+  /** The workspace packages whose build output is not in git. The checkout uses the working tree's build instead. */
   readonly built: ReadonlyArray<string>
 }
 
@@ -85,7 +85,10 @@ export const make = Effect.fnUntraced(function*(name: string, directory: string)
   return { folder: yield* forProject(projectOf(directory, root), { root, folder, name }), hash, built }
 })
 
-/** If the project is in a subdirectory of the repository, creates a link to the same subdirectory of the checkout. */
+/**
+ * Returns the project's directory in the checkout. If the project is in a subdirectory such as `app`, creates and
+ * returns a link from `app/.releases/TAG` to `.releases/TAG/app`.
+ */
 const forProject = Effect.fnUntraced(function*(
   project: string,
   { folder, name, root }: { readonly root: string; readonly folder: string; readonly name: string }

@@ -1,8 +1,8 @@
 /**
  * Links the checkout of an older version to the installed packages.
  *
- * Each package in the checkout gets a `node_modules` that links to the dependencies installed for the same directory in
- * the working tree. Workspace packages resolve within the checkout.
+ * For example, the checkout's `app/node_modules/effect` links to the working tree's `app/node_modules/effect`. A
+ * dependency on a workspace package links to that package's older version in the checkout.
  */
 import { existsSync, globSync, mkdirSync, readdirSync, readFileSync, realpathSync, rmSync, symlinkSync } from "node:fs"
 import { dirname, isAbsolute, join, relative, sep } from "node:path"
@@ -41,7 +41,10 @@ export const link = (target: string, path: string): void => {
   symlinkSync(relative(dirname(path), target), path, "junction")
 }
 
-/** Links the packages, and returns the workspace packages that fall back to their current build. */
+/**
+ * Creates the links. If a workspace package needs a build, its link points to the working tree instead of the checkout.
+ * Returns the names of those packages.
+ */
 export const linkAll = (root: string, release: string): ReadonlyArray<string> => {
   const built = new Set<string>()
   for (const manifest of globSync("**/package.json", { cwd: release, exclude: (name) => name === "node_modules" })) {

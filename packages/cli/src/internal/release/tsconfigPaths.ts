@@ -1,8 +1,7 @@
 /**
- * Rewrites imports that use tsconfig `paths` aliases as relative imports.
+ * Replaces tsconfig `paths` aliases with relative imports in the checkout of an older version.
  *
- * Test runners resolve aliases with the project's configuration, which points to the working tree and not to the
- * checkout.
+ * Test runners resolve aliases with the working tree's configuration, so the old code would import current files.
  */
 import { createPathsMatcher, getTsconfig } from "get-tsconfig"
 import { existsSync, globSync, lstatSync, readFileSync, writeFileSync } from "node:fs"
@@ -31,7 +30,7 @@ const suffixes = [
 const isFile = (path: string): boolean =>
   suffixes.some((suffix) => existsSync(path + suffix)) || existsSync(path.replace(/\.([cm]?)js(x?)$/, ".$1ts$2"))
 
-/** Returns a cached lookup of the `paths` matcher for each directory. */
+/** Returns a memoized function that finds the `paths` matcher for a directory. */
 const matchers = (release: string) => {
   const known = new Map<string, Matcher | undefined>()
   const cache = new Map()

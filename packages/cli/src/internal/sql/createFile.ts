@@ -6,7 +6,10 @@ import * as FormatUnits from "../terminal/formatUnits.ts"
 import * as Output from "../terminal/output.ts"
 import * as Progress from "../terminal/progress.ts"
 
-/** Converts a `SqlFileError`, whose class the CLI cannot import statically. */
+/**
+ * Converts a `SqlFileError` to a `Failure`. It checks the tag instead of the class, because `@effect-raft/sql` may not
+ * be installed.
+ */
 export const toFailure = (error: SqlFileError | OfBackup): OfBackup =>
   error._tag === "SqlFileError"
     ? new Failure({ code: ["Corrupt", "Failed"].includes(error.reason) ? 1 : 2, sentence: error.message })

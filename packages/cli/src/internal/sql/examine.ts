@@ -8,13 +8,13 @@ import { load } from "./load.ts"
 export interface Examined {
   readonly path: string
   readonly state: "intact" | "corrupt" | "missing" | "unchecked"
-  /** The size and applied index of an intact database, or else what is wrong. */
+  /** If the database is intact, its size and applied index. Otherwise a description of the problem. */
   readonly detail: string
-  /** Whether the file is a member's database. */
+  /** Whether the file stores a disk ID, which identifies it as a member's database. */
   readonly isReplica: boolean
 }
 
-/** `disk` is the disk ID of the node's log, if it is known. */
+/** Checks a database file. `disk` is the disk ID of the node's log. A database with another ID counts as corrupt. */
 export const examine = (path: string, disk: number | undefined): Effect.Effect<Examined> => {
   const other = (state: Examined["state"], detail: string) => Effect.succeed({ path, state, detail, isReplica: false })
   if (!existsSync(path)) return other("missing", "there is no such file")
@@ -51,7 +51,7 @@ export const hasLostHeader = (path: string): boolean => {
 const unlessLog = "  These steps do not apply to the file of a SqliteStorage, which is the log itself. "
   + "In that case, replace the member or restore a backup."
 
-/** `mayBeLog` means that the file is so corrupt that it could also be a `SqliteStorage` file. */
+/** Formats the result. Set `mayBeLog` if the file is too corrupt to identify, and could be a `SqliteStorage` log. */
 export const print = ({ detail, path, state }: Examined, mayBeLog = false): ReadonlyArray<string> => {
   switch (state) {
     case "intact":

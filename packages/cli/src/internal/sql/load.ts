@@ -1,6 +1,6 @@
 /**
- * Loads a public module of `@effect-raft/sql` on demand. The package is an optional peer, and needs newer versions of
- * Node and Effect than the CLI, so static imports from it must be type-only.
+ * Loads a public module of `@effect-raft/sql` on demand. The package is an optional peer dependency, and needs newer
+ * versions of Node and Effect than the CLI does. The CLI may therefore import only its types statically.
  */
 import * as Effect from "effect/Effect"
 import { type Failure, nothingChanged } from "../terminal/failure.ts"

@@ -10,7 +10,7 @@ export const parse = (text: string): Option.Option<Point> => {
   if (/^\d{1,15}$/.test(text)) return Option.some({ index: Number(text) })
   const [, day = "", clock, zone] = timePattern.exec(text) ?? []
   const time = Date.parse(`${day}T${clock}${zone}`)
-  // `Date.parse` turns February 30 into a day of March.
+  // `Date.parse` accepts February 30 and rolls it over into March, so check that the date round-trips.
   return Number.isNaN(time) || !new Date(day).toISOString().startsWith(day) ? Option.none() : Option.some({ time })
 }
 

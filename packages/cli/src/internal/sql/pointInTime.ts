@@ -1,4 +1,7 @@
-/** `effect-raft sql log` and `effect-raft sql recover`: find a mistake, and get the database as it was before. */
+/**
+ * Point-in-time recovery. `effect-raft sql log` finds an unwanted write, and `effect-raft sql recover` exports the
+ * database as it was before that write.
+ */
 import type { Point, Write } from "@effect-raft/sql/PointInTime"
 import * as Backup from "@effect-raft/storage/Backup"
 import * as RetainedLog from "@effect-raft/storage/RetainedLog"
@@ -29,11 +32,11 @@ const directory = Paths.argument("directory").pipe(
 
 const reading = Effect.succeed("reading the log")
 
-/** Shows progress while a file is opened. The file outlives the scope of `Progress.during`. */
+/** Opens a file and shows progress. The file uses the caller's scope, so it stays open after `Progress.during` ends. */
 const opening = <A, E>(open: Effect.Effect<A, E, Scope.Scope>, message: Effect.Effect<string>) =>
   Effect.flatMap(Effect.scope, (scope) => Progress.during(Scope.provide(open, scope), message))
 
-/** Negative if the write precedes the point, and positive if it follows it. */
+/** Returns a negative number if the write is before `point`, and a positive number if it is after `point`. */
 const compare = ({ index, time }: Write, point: Point): number =>
   "index" in point ? index - point.index : time - point.time
 
@@ -82,7 +85,7 @@ export const logCommand = Command.make(
         !Option.exists(since, (point) => compare(write, point) < 0) &&
         !Option.exists(until, (point) => compare(write, point) > 0) && write.statements.some(matches)
     )
-    // Two passes, because the newest matches could be too large to buffer.
+    // Count the matches in one pass and print them in a second, because they may not fit in memory.
     const count = yield* Progress.during(Stream.runCount(found), reading)
     const omitted = limit === 0 ? 0 : Math.max(0, count - limit)
     if (!json) yield* Output.say(count === 0 ? "No write matches." : WriteText.heading)

@@ -4,8 +4,8 @@ import * as FormatUnits from "../terminal/formatUnits.ts"
 import * as Table from "../terminal/table.ts"
 
 /**
- * The part ID of `@effect-raft/sql`, which the CLI cannot import statically. This copy stays valid: the ID is stored on
- * disk, so it never changes.
+ * The ID of the SQL state machine in `RaftStatus.parts`. It is duplicated here, because `@effect-raft/sql` may not be
+ * installed. Nodes store the ID on disk, so it will never change.
  */
 export const sqlPart = "effect-raft/Sql"
 

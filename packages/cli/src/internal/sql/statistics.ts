@@ -12,7 +12,7 @@ const Latency = Schema.Struct({
   p99Millis: Schema.NullOr(Schema.Finite)
 })
 
-/** The details that the SQL part reports. Counts and latencies cover the last 5 minutes. */
+/** The details that a node's SQL state machine reports. Counts and latencies cover the last 5 minutes. */
 const Statistics = Schema.Struct({
   fileBytes: Schema.optionalKey(Schema.Natural),
   walBytes: Schema.optionalKey(Schema.Natural),

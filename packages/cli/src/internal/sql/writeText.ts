@@ -22,10 +22,13 @@ const printStatement = ({ params, sql }: Statement): string => {
   return escaped(shortened(oneLine(sql).trim(), limits.sql) + (params.length === 0 ? "" : `  -- ${values.join(", ")}`))
 }
 
-/** ORMs and Effect's `sql` quote every name, so a search ignores those quotes. */
+/** Normalizes text for searching. It strips identifier quotes, which ORMs and Effect's `sql` add to every name. */
 const normalized = (text: string): string => oneLine(text.replaceAll(/["`[\]]/g, "")).toLowerCase()
 
-/** Returns whether a statement or one of its parameters contains `search`, in any letter case and with any spacing. */
+/**
+ * Returns a predicate that looks for `search` in a statement and its parameters. It ignores case and collapses
+ * whitespace.
+ */
 export const matcher = (search: string): (statement: Statement) => boolean => {
   const wanted = normalized(search)
   const contains = (value: Value) =>

@@ -3,7 +3,7 @@
 /** Control characters, line separators, and the characters that reorder bidirectional text. */
 const unsafe = /[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu
 
-/** Replaces each unsafe character with `\uXXXX`, so JSON keeps its meaning. */
+/** Replaces each unsafe character with `\uXXXX`. This escape is also valid inside a JSON string. */
 export const escaped = (text: string): string =>
   text.replaceAll(unsafe, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`)
 
