@@ -1,5 +1,5 @@
 /**
- * SQL access for remote clients, which have no disk and use the same functions as the nodes.
+ * SQL access for remote clients. A client stores no data, but uses the same `SqlClient` interface as a node.
  *
  * Clients authenticate with a bearer token. A node serves the route only if `SQL_TOKEN` is set.
  */

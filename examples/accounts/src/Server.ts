@@ -10,7 +10,8 @@ export class Stopping extends Context.Service<Stopping, Latch.Latch>()("accounts
 export const layer = Layer.unwrap(Effect.gen(function*() {
   const server = createServer()
   const stopping = yield* Latch.make()
-  // Node.js closes idle connections only once, and would wait for connections that become idle later.
+  // `server.close()` closes only the connections that are idle at that moment. This loop closes the rest as they become
+  // idle.
   const closeIdle = Effect.repeat(Effect.sync(() => server.closeIdleConnections()), Schedule.spaced(50))
   yield* Effect.forkScoped(stopping.whenOpen(closeIdle))
   const http = NodeHttpServer.layerConfig(() => server, {
@@ -21,5 +22,5 @@ export const layer = Layer.unwrap(Effect.gen(function*() {
   return Layer.merge(http, Layer.succeed(Stopping, stopping))
 }))
 
-/** Opens `Stopping`. Provide the served routes to this layer, so that its finalizer runs before the routes close. */
+/** Opens `Stopping` at shutdown. Make this layer depend on `HttpRouter.serve`, so that the latch opens first. */
 export const signalsStop = Layer.effectDiscard(Stopping.use((stopping) => Effect.addFinalizer(() => stopping.open)))

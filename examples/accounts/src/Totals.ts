@@ -8,7 +8,7 @@ const lock = "totals"
 /** A later holder of the lock has already written. */
 export class Fenced extends Schema.TaggedError<Fenced>()("Fenced", {}) {}
 
-/** Records the total. The fencing token rejects the write of a node that has lost the lock without noticing. */
+/** Records the total. A node can lose the lock without noticing, so the transaction checks the fencing token first. */
 export const record = Effect.fnUntraced(function*(token: number) {
   const sql = yield* SqlClient.SqlClient
   yield* sql.withTransaction(Effect.gen(function*() {

@@ -1,8 +1,8 @@
 /**
  * The state machine of an audit log that may be larger than memory. Its state is one append-only file.
  *
- * The first line is the ID of the node's log. Each further line is a record with the position of its command, so the
- * state and its position always change together. The records are also the snapshot.
+ * The first line is the ID of the node's Raft log. Each further line holds one record and its Raft log position, so one
+ * write updates both the state and the applied index. A snapshot is the file without its first line.
  */
 import type { Part } from "effect-raft"
 import * as Effect from "effect/Effect"
@@ -88,7 +88,9 @@ class AuditFile {
     return count
   }
 
-  /** Later commands only append, and the open handle stays valid if the file is replaced. */
+  /**
+   * Streams from the live file. This is safe: commands only append, and the handle stays valid if the file is replaced.
+   */
   async snapshot(): Promise<Stream.Stream<Uint8Array>> {
     const { size } = this.summary
     // Without records, emit a newline, because a node logs a warning for an empty snapshot.
@@ -110,7 +112,7 @@ class AuditFile {
     })
   }
 
-  /** The next `bind` finds no valid log ID, and sets the file aside. */
+  /** Overwrites the log ID in the header. The next `bind` then renames the file and starts an empty one. */
   discard(): Promise<void> {
     return writeFile(this.#file, headerOf("discarded"), { flag: "r+", flush: true })
   }

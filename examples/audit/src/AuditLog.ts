@@ -1,4 +1,4 @@
-/** A replicated audit log, as a part that shares a node with other services. */
+/** A replicated audit log. It is a `Part`: a state machine that shares a node with other services. */
 import { Part, type Replicated } from "effect-raft"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"

@@ -45,7 +45,7 @@ const Queue = Schema.Struct({
   jobs: Schema.HashMap(Schema.String, Job),
   /** The waiting jobs, oldest first. */
   waiting: SortedMap.schema(Schema.Int, Schema.String),
-  /** The expiry times of job states, each with the job's ID. */
+  /** An index of the jobs by expiry time. Each key is `[job.until, id]`. */
   ends: SortedMap.schema(Schema.Tuple([Schema.Finite, Schema.String]), Schema.Boolean)
 })
 type Queue = typeof Queue.Type

@@ -19,8 +19,8 @@ export interface Task {
 }
 
 /**
- * Reports a job's outcome, retrying while there is no leader. Otherwise the queue would give a finished job to another
- * worker.
+ * Reports a job's outcome, retrying while there is no leader. If the report were lost, the queue would give a finished
+ * job to another worker.
  */
 const report = <A>(request: Effect.Effect<A, Lost | Replicated.RequestError>) =>
   Effect.retry(Effect.uninterruptible(request), {

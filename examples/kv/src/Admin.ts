@@ -103,7 +103,7 @@ export class Admin {
     })
   }
 
-  /** Applies a membership change. Responds with 404 if `existing` is given and is not a member. */
+  /** Applies a membership change. `existing` is the ID of the member to change; an unknown ID gets a 404. */
   #change(change: Membership.Change, conditions: Route.Conditions, existing?: string) {
     const { changeMembership, status } = this.#raft
     const isUnknown = Effect.map(

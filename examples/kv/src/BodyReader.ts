@@ -2,7 +2,7 @@
  * Reads request bodies, with a size limit per body and a total limit across concurrent requests.
  *
  * An oversized body is rejected up front if it has a `Content-Length`, and otherwise when it exceeds the limit. The
- * rest is drained, because a client that is still sending can miss the response if the connection closes.
+ * server then drains the rest of the body. If it closed the connection mid-upload, the client could miss the response.
  */
 import { Deferred, Effect } from "effect"
 import { Buffer, isUtf8 } from "node:buffer"

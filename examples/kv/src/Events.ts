@@ -27,7 +27,7 @@ export const watch = (
   peers: Peers,
   watchers: Watchers
 ): Effect.Effect<Reply.Reply, Reply.Rejection> => {
-  // A change only triggers a fresh read, because the status that it carries may already be stale.
+  // A status from `raft.changes` may already be stale, so read `raft.status` again.
   const statuses = Stream.merge(raft.changes, ticks).pipe(
     Stream.mapEffect(() => raft.status),
     Stream.map((status) => event("status", Status.print(status))),

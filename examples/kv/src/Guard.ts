@@ -2,7 +2,7 @@
  * Protection against cross-site requests and DNS rebinding.
  *
  * A foreign site can make a browser send simple requests to any reachable address, including localhost, and can point
- * its own domain at that address. Browsers send `Origin` with every write, and the resolved name in `Host`. Other
+ * its own domain at that address. Browsers send `Origin` with every write, and put the URL's host name in `Host`. Other
  * clients send no `Origin`.
  */
 import * as Address from "@effect-raft/transport/Address"
@@ -32,8 +32,8 @@ export const make = (http: string, allowed: ReadonlyArray<string>) => {
   /** Returns the response for a rejected request, or undefined to allow it. */
   return ({ headers: { host, origin }, method }: IncomingMessage): Reply.Reply | undefined => {
     const name = host === undefined ? own : nameIn(host)
-    // A foreign name on a loopback address indicates DNS rebinding. Public domains contain a dot; other names come from
-    // the hosts file or the local network.
+    // If a node on a loopback address receives `Host: evil.example`, that indicates DNS rebinding. A name without a dot
+    // is allowed, because it comes from the hosts file or the local network.
     if (isLoopback(own) && name.includes(".") && !isOwn(name)) return Reply.forbidden(forbiddenMessage(name))
     if (origin === undefined || method === "GET" || method === "HEAD") return undefined
     const page = origin.replace(/^https?:\/\//, "")

@@ -1,5 +1,5 @@
 /**
- * Writes a node's journal to a file, so that an operator can replay its decisions.
+ * Writes a node's journal, the record of its Raft engine's inputs, to a file. An operator can replay it for debugging.
  *
  * The file is rotated to `FILE.old` when it reaches the size limit. Write errors do not affect the node.
  */

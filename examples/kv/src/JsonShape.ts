@@ -3,7 +3,7 @@
  * seconds on a few megabytes of nested arrays or distinct keys. Long strings are cheap.
  */
 
-/** No valid request exceeds these limits on nesting, or on keys and values. */
+/** No valid request exceeds these limits. Object keys count as values. */
 const maxDepth = 16
 const maxValues = 10_000
 

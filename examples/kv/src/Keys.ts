@@ -72,8 +72,8 @@ export class Keys {
   }
 
   /**
-   * With `wait`, long-polls until the value differs from `If-None-Match`, or, without that header, until the key
-   * exists.
+   * Reads a key. With `wait`, the request long-polls until the value's ETag no longer matches `If-None-Match`. If that
+   * header is absent, the request waits until the key exists.
    */
   #get({ freshness, key, wait }: Route.Get, { noneMatch }: Conditions.Conditions, exchange: Exchange) {
     const { kv, watchers } = this.#components

@@ -1,8 +1,8 @@
 /**
  * Adapts Node's HTTP server to an Effect request handler.
  *
- * `listen` binds the address before the node starts, so a port conflict is detected before anything is written to disk,
- * and the node can advertise its port. Until `serve` is called, every request gets a 503.
+ * `listen` binds the address before the node starts. This detects a port conflict before any disk write, and lets the
+ * node advertise the bound port. Until `serve` is called, every request gets a 503.
  *
  * When the scope closes, the server stops accepting requests, gives those in flight one second to finish, and closes
  * all connections.
@@ -48,7 +48,10 @@ export interface Timeouts {
 
 const defaultTimeouts: Timeouts = { request: 60_000, head: 10_000, reader: 60_000 }
 
-/** The header size limit. An oversized key still fits, so that the request gets a specific error response. */
+/**
+ * The header size limit. It is far above the key size limit, so that a URL with an oversized key gets an error about
+ * the key.
+ */
 const maxHeaderSize = 64 * 1024
 
 /** How long in-flight requests have to finish at shutdown. */
@@ -144,7 +147,7 @@ const serve = Effect.fnUntraced(function*({ closer, server, timeouts }: ServerCo
       const before = closer.track(exchange)
       // Pipelined requests run in order, so that each observes the effects of the previous one.
       if (before !== undefined) before.response.once("close", dispatch)
-      // Deferred to a microtask, so that Node has read the part of the body that arrived with the headers.
+      // Body bytes may have arrived with the headers. Wait one microtask, so that Node buffers them first.
       else void Promise.resolve().then(dispatch)
     })
   }

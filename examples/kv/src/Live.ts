@@ -1,6 +1,6 @@
 /**
- * Streams this node's history to the dashboard as server-sent events: the last few minutes, then updates. `hello` comes
- * first, so that the dashboard can correct for clock skew.
+ * Streams this node's history to the dashboard as server-sent events: the last few minutes, then updates. The first
+ * event, `hello`, carries the node's time, so that the dashboard can correct for clock skew.
  */
 import { Clock, Effect, Stream } from "effect"
 import * as Events from "./Events.ts"

@@ -37,8 +37,8 @@ const ofOthers = (id: string, before: Sample, after: Sample): ReadonlyArray<Even
     : []
 
 /**
- * Reports nodes that stopped or resumed responding to the leader. A sample taken after the leader itself was paused is
- * ignored, because it received no messages during the pause.
+ * Reports nodes that stopped or resumed responding to the leader. A long gap between the samples means that the leader
+ * itself was paused. Every peer then looks silent, so this function reports nothing.
  */
 export const ofReachability = (id: string, before: Sample | undefined, after: Sample): ReadonlyArray<Event> =>
   before === undefined || after.at - before.at > lostMillis ? [] : after.others.flatMap((other) => {

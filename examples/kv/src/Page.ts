@@ -17,8 +17,8 @@ const types: Readonly<Record<string, string>> = {
 }
 
 /**
- * The dashboard may load only its own files, may connect to other nodes, and cannot be framed, which prevents
- * clickjacking.
+ * The Content Security Policy. The dashboard loads only its own files, but may connect to other nodes. Framing is
+ * forbidden, to prevent clickjacking.
  */
 const policy =
   "default-src 'none'; script-src 'self'; style-src 'self'; img-src data:; connect-src 'self' http: https:; "

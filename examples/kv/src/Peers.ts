@@ -1,4 +1,4 @@
-/** The HTTP addresses of all nodes. Each node advertises its address as peer metadata, so none is configured. */
+/** The HTTP addresses of all nodes. They need no configuration: each node advertises its own as peer metadata. */
 import { Effect } from "effect"
 import type * as Raft from "effect-raft/Raft"
 import type { NodeAddress } from "./Reply.ts"

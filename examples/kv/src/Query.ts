@@ -1,6 +1,6 @@
 /**
- * Parses query parameters. Unknown parameters are rejected: ignoring `expect=7`, a typo for `expected=7`, would remove
- * a member without the requested check.
+ * Parses query parameters. Unknown parameters are rejected. Otherwise a typo, such as `expect=7` for `expected=7`,
+ * would silently skip the precondition of a membership change.
  */
 import { Result } from "effect"
 import { Buffer } from "node:buffer"

@@ -1,6 +1,6 @@
 /**
- * Records this node's last few minutes in memory for the dashboard: a list of events, and a sample every second and on
- * each role, term, leader or membership change.
+ * Keeps the last few minutes of this node's events and status samples in memory, for the dashboard. It takes a sample
+ * every second, and whenever the role, term, leader or membership changes.
  */
 import { Clock, Effect, Schedule, Stream } from "effect"
 import type * as Raft from "effect-raft/Raft"

@@ -69,7 +69,7 @@ const launch = Effect.fnUntraced(function*(nodes: ReadonlyArray<Node>, directory
   return { network, processes }
 })
 
-/** The dashboard uses the port below the nodes' HTTP ports, or any free port if that is in use. */
+/** The dashboard listens on `httpPort - 1`. If that port is in use, it takes any free port. */
 const listen = ({ httpPort }: Flags.Start) =>
   Effect.catch(
     Listener.listen({ host, port: httpPort - 1 }),
@@ -98,7 +98,10 @@ const startupFailure = ({ id, lines, outcome }: Child.Ended): ExitError.ExitErro
   return outcome === 2 ? ExitError.usageError(line) : ExitError.failure(line)
 }
 
-/** Reports an exit. Keeps running if a node was killed from the dashboard, because it can be restarted there. */
+/**
+ * Reports a node's exit, and fails once all nodes have exited. A node killed from the dashboard does not count as
+ * exited, because the user can restart it.
+ */
 const report = (processes: ReadonlyArray<NodeProcess>) => ({ id, lines, outcome }: Child.Ended) =>
   Effect.andThen(
     Console.error(

@@ -1,8 +1,8 @@
 /**
  * Encodes a Raft message and its entries as a Maelstrom body: the message as JSON, the entries as base64.
  *
- * The message already contains the entries' first index, terms and memberships, so these are sent once. The decoder
- * checks that the message is consistent and that the entries match it.
+ * Nothing is sent twice: indexes and terms are only in the message, and membership changes only in the entries. The
+ * decoder checks that the message is consistent and that the entries match it.
  */
 import { Option, Schema } from "effect"
 import { Message } from "effect-raft/engine"

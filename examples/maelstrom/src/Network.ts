@@ -39,7 +39,7 @@ export interface Options {
   readonly warn: (message: string) => void
 }
 
-/** The types that have a listener once the node is running. Until then they get `temporarilyUnavailable`. */
+/** The request types that a running node handles. During startup, these requests get `temporarilyUnavailable`. */
 const expected: ReadonlyArray<string> = ["init", ...Request.types]
 
 export const make = ({ warn, write }: Options): Network["Service"] => {

@@ -2,12 +2,12 @@
  * The peer table. Maelstrom's network is connectionless, so nodes emulate connections with a periodic handshake
  * (hello).
  *
- * A hello carries the sender's cluster name, disk ID and session, and the receiver's last known session. A node's
- * session changes on every restart. Two nodes are connected while each has the other's current session and a recent
- * hello from it. Messages to or from an earlier session are therefore never accepted.
+ * A node picks a new session ID at every start. A hello carries the sender's cluster name, disk ID and session ID, and
+ * echoes the receiver's session ID. A peer counts as connected if it has sent a recent hello and echoed the current ID.
+ * Messages to or from an earlier session are therefore never accepted.
  *
  * A hello can request a reply. A node that sees a new session requests a reply immediately, to complete the handshake.
- * Only hellos keep a connection alive, so two nodes that no longer list each other time out.
+ * Only hellos keep a connection alive, so it times out once neither node has the other in its membership.
  */
 import { Option, Schema } from "effect"
 import type { Peer, Self } from "effect-raft/Transport"

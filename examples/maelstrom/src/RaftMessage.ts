@@ -1,6 +1,6 @@
 /**
- * JSON schemas for Raft messages. They validate each field; `EnvelopeCodec` uses the engine to check that an
- * `AppendEntries` is consistent, and reads its memberships from the accompanying entries.
+ * JSON schemas for Raft messages. They validate each field. For an `AppendEntries`, `EnvelopeCodec` also checks that
+ * the fields are consistent, and extracts any membership changes from the entries.
  */
 import { Schema } from "effect"
 

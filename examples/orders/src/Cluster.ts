@@ -7,7 +7,7 @@ import { Config, Effect, Layer, Option } from "effect"
 import * as Environment from "effect-raft/Environment"
 import { ClusterWorkflowEngine, RunnerAddress } from "effect/cluster"
 
-/** The base port. Each process uses one port above it for the stores, and one for its runner. */
+/** Process n uses `basePort + n` for Raft, and `basePort + 10 + n` for its runner. */
 const basePort = Effect.runSync(Config.withDefault(Environment.setting("ORDERS_PORT", Environment.port), 7700))
 const members = [1, 2, 3].map((number) => ({ id: `n${number}`, address: `127.0.0.1:${basePort + number}` }))
 

@@ -1,4 +1,4 @@
-/** The details panel: a node's state, its explanation, and the actions available on it. */
+/** The details panel: a node's state, the engine's explanation of that state, and buttons that act on the node. */
 import { Describe, Explain, Log, Membership, type State } from "effect-raft/engine"
 import { type Figure, roleOf } from "./Diagram.ts"
 import { button, html } from "./Html.ts"
@@ -95,7 +95,7 @@ const entries = (count: number): string => `${count} ${count === 1 ? "entry" : "
 /** Describes a node's state. */
 const describe = (figure: Figure, state: State.State, now: number): ReadonlyArray<HTMLElement> => {
   const { log, members, reasons } = Explain.explain({ ...state, now: Math.max(now, state.now) })
-  // While an entry is uncommitted, the reasons already list every member that lacks it.
+  // If an entry is uncommitted, `reasons` already names the lagging members, so do not repeat them.
   const lags = log.last > log.commit ?
     [] :
     members.filter(({ behind }) => behind > 0).map(({ behind, id }) => `${id} is ${entries(behind)} behind`)

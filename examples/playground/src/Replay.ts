@@ -2,7 +2,7 @@
 import { Describe, type Input, Journal, Log, Membership } from "effect-raft/engine"
 import type { Flight, Scene } from "./Diagram.ts"
 
-/** Each step retains its state, most of which is shared with the previous step. */
+/** The maximum number of steps to load. Each keeps its state in memory, mostly shared with the previous step. */
 const maxTurns = 200_000
 
 export interface Replay {

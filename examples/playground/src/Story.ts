@@ -77,7 +77,7 @@ export const outcome = ({ text }: Story): ReadonlyArray<string> => {
   return lines.slice(lines.findLastIndex(isCommand) + 1).filter((line) => line !== "" && !line.startsWith("#"))
 }
 
-/** Identifies a message in a command: its link, and its position among the messages on that link. */
+/** Names a message for a script command. For example, `n1→n2 2` is the second message in flight from n1 to n2. */
 export const deliveryOf = ({ flights }: Cluster, flight: Flight): string => {
   const { message: { from }, to } = flight
   const position = flights.filter((each) => each.message.from === from && each.to === to).indexOf(flight) + 1

@@ -118,7 +118,7 @@ class Playground {
     this.#show()
   }
 
-  /** Advances the journal or the lesson, or else delivers the oldest message or fires the earliest timer. */
+  /** Advances the open journal or lesson. If neither is open, delivers the oldest message or fires the next timer. */
   #step(): void {
     if (this.#replay !== undefined) {
       if (this.#replay.position === this.#replay.turns.length - 1) this.#stop()

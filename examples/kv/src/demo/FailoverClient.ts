@@ -82,8 +82,8 @@ export class FailoverClient {
   }
 
   /**
-   * Sends a request at most once, to the leader. Another node would hold it while waiting for a leader. Returns
-   * undefined if the outcome is unknown.
+   * Sends a request at most once, to the leader. Other nodes are skipped, because they block a request while they have
+   * no leader. Returns undefined if the outcome is unknown.
    */
   once(request: Request): Effect.Effect<Reply | undefined> {
     return Effect.gen({ self: this }, function*() {

@@ -44,7 +44,9 @@ export const setAddress = (nodes: Nodes, { http, id }: NodeAddress): Nodes => pu
 
 export const disconnect = (nodes: Nodes, id: string): Nodes => put(nodes, { ...nodeOf(nodes, id), isConnected: false })
 
-/** Merges history. A node resends its history after a reconnect, and starts a new one after a restart. */
+/**
+ * Appends `received` and replaces any overlap. A node resends its history after a reconnect, but loses it on restart.
+ */
 const merge = <A extends { readonly at: number }>(
   known: ReadonlyArray<A>,
   received: ReadonlyArray<A>
@@ -138,7 +140,7 @@ export interface Interval {
   readonly to: number
 }
 
-/** A node's status timeline. It is `gone` where samples are missing, and starts at the first sample. */
+/** A node's status timeline, starting at its first sample. Gaps between samples have the status `gone`. */
 export const intervalsOf = (node: Node, now: number): ReadonlyArray<Interval> => {
   const intervals: Array<Interval> = []
   const add = (next: Interval) => {

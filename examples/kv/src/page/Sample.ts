@@ -24,7 +24,7 @@ export interface Sample {
   readonly members: ReadonlyArray<{ readonly id: string; readonly role: "voter" | "learner" }>
   /** On a leader: each other member's lag in entries, and the time since its last response. */
   readonly others: ReadonlyArray<{ readonly id: string; readonly behind: number; readonly silence: number }>
-  /** The writes acknowledged since `since`. Null in samples triggered by a state change. */
+  /** The writes acknowledged since the previous periodic sample. Null in samples triggered by a state change. */
   readonly writes: Writes | null
 }
 

@@ -78,7 +78,9 @@ export const get = async (key: string): Promise<Outcome<Seen>> => {
   })
 }
 
-/** Writes only if the key is unchanged since it was read, or still absent. Null deletes it. */
+/**
+ * Writes only if the key's ETag is still `tag`. Without a tag, the key must be absent. A null value deletes the key.
+ */
 export const change = async (key: string, value: string | null, tag: string | undefined): Promise<Outcome<void>> => {
   const path = pathOf(key)
   if (path === undefined) return { problem: unaddressable }

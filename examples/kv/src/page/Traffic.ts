@@ -24,11 +24,11 @@ class Sum {
   perSecond = 0
   counts: Latency.Counts = []
   slowest = 0
-  /** The nodes that reported this second, and the leaders in their samples. */
+  /** The nodes that have a sample for this second, and the leaders that those samples name. */
   readonly counted = new Set<string>()
   readonly leaders = new Set<string>()
 
-  /** A restarted leader has lost its samples, so the write count is unknown. */
+  /** Whether the write count is known. It needs the leader's samples, which are lost if the leader restarts. */
   get isKnown(): boolean {
     return this.counted.size > 0 && [...this.leaders].every((leader) => this.counted.has(leader))
   }
@@ -43,8 +43,8 @@ class Sum {
 }
 
 /**
- * Each node reports its own intervals of about one second. The rate at any time is the sum of the rates of the
- * intervals that contain it.
+ * Each node counts its writes in intervals of about one second, which are not aligned between nodes. For each second,
+ * this function adds up the nodes' write rates at that instant.
  */
 export const seconds = (nodes: Nodes, now: number): ReadonlyArray<Second> => {
   const start = Math.ceil((now - windowMillis) / second) * second
@@ -60,8 +60,8 @@ export const seconds = (nodes: Nodes, now: number): ReadonlyArray<Second> => {
         sum.counted.add(id)
         if (leader !== null) sum.leaders.add(leader)
       }
-      // Latencies go to the interval's last second: on a paused node, the writes complete at the end of a long
-      // interval.
+      // A paused node reports one long interval, and its writes complete at the end. So assign the latencies to the
+      // interval's last second.
       const end = sums[last]
       if (end === undefined) continue
       end.counts = add(end.counts, writes.counts)

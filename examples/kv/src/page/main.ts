@@ -42,7 +42,10 @@ class LivePage {
     document.body.classList.remove("waiting")
   }
 
-  /** Connects to the page's own server. A node is then subscribed to like any other; the demo's stream stays open. */
+  /**
+   * Gets the node addresses from the server that served the page. If that server is a node, a normal subscription
+   * replaces this stream. If it is the demo server, this stream stays open.
+   */
   #connect(): void {
     let self: string | null = null
     let clockOffset = 0
