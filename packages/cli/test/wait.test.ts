@@ -3,6 +3,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
 import * as TestNodes from "../../raft/test/TestNodes.ts"
+import * as Wait from "../src/internal/diagnostics/wait.ts"
 import * as RunningCluster from "./RunningCluster.ts"
 
 describe("effect-raft wait", () => {
@@ -30,6 +31,25 @@ describe("effect-raft wait", () => {
       const start = yield* Effect.forkChild(Effect.delay(cluster.start(other), 5000))
       assert.include((yield* cluster.effectRaft("wait", other)).out, `${other} is ready, and ${id} is the leader.`)
       assert.isDefined(start.pollUnsafe())
+    })))
+
+  it.effect("does not trust the commit index of a leader that has just restarted", () =>
+    RunningCluster.seeded(Effect.gen(function*() {
+      const nodes = yield* RunningCluster.make()
+      yield* (yield* nodes.awaitLeader).raft.propose("one")
+      const reasons: Array<string> = []
+      yield* yield* TestNodes.result(nodes.within((cluster) => {
+        const node = (id: string) => ({
+          ...cluster.operator.node(id),
+          status: Effect.map(
+            cluster.operator.node(id).status,
+            (status) => reasons.length === 0 ? { ...status, commit: 0, applied: 0 } : status
+          )
+        })
+        const operator = { ...cluster.operator, node }
+        return Wait.until({ ...cluster, operator }, "all", (reason) => void reasons.push(reason))
+      }))
+      assert.match(reasons.join(), /entries behind/)
     })))
 
   it.effect("reports the unmet condition, and rejects invalid arguments", () =>

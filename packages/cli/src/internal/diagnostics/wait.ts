@@ -21,13 +21,13 @@ export type Condition = "leader" | "all" | { readonly id: string }
 const pollInterval = 500
 
 /**
- * Why a member is not ready, or undefined if it is ready. A ready member has applied the index `commit`. This target is
+ * Why a member is not ready, or undefined if it is ready. A ready member has applied the index `target`. That index is
  * fixed, because a member of a busy cluster might never reach the leader's latest commit index.
  */
 const notReadyReason = (
   id: string,
   { responses, members, unreachable }: PollNodes.PollNodes,
-  commit: LogPosition.Index
+  target: LogPosition.Index
 ) => {
   const member = members.find((each) => each.id === id)
   if (member === undefined) return `${id} is not a member`
@@ -38,8 +38,8 @@ const notReadyReason = (
   }
   if (status.stopped !== undefined) return `${id} stopped after a fatal error: ${status.stopped.message}`
   if (status.leader === undefined) return `${id} has no leader`
-  if (member.isWitness === true || status.applied >= commit) return undefined
-  return `${id} is ${FormatUnits.of(commit - status.applied, "entry", "entries")} behind`
+  if (member.isWitness === true || status.applied >= target) return undefined
+  return `${id} is ${FormatUnits.of(target - status.applied, "entry", "entries")} behind`
 }
 
 /** Polls until the condition holds. After each unsuccessful poll, calls `onPending` with the reason for waiting. */
@@ -48,15 +48,15 @@ export const until = Effect.fnUntraced(function*(
   condition: Condition,
   onPending: (reason: string) => void
 ) {
-  /** The commit index at the first poll that found a leader. */
-  let commit: LogPosition.Index | undefined
+  /** The leader's last entry at the first poll of its term. A new leader's commit index may still be too low. */
+  let target: LogPosition.LogPosition = { term: 0, index: 0 }
   while (true) {
     const poll = yield* PollNodes.make(cluster)
     const { responses, leader, members } = poll
-    commit ??= leader?.commit
+    if (leader !== undefined && leader.term > target.term) target = { term: leader.term, index: leader.last }
     if (leader !== undefined && condition === "leader") return leader.id
     const ids = condition === "all" ? members.map(({ id }) => id) : typeof condition === "object" ? [condition.id] : []
-    const reasons = ids.flatMap((id) => notReadyReason(id, poll, commit ?? 0) ?? [])
+    const reasons = ids.flatMap((id) => notReadyReason(id, poll, target.index) ?? [])
     if (leader !== undefined && reasons.length === 0) return leader.id
     const leaderless = responses.size === 0 ? "no node is reachable" : "the cluster has no leader"
     onPending([...leader === undefined ? [leaderless] : [], ...responses.size === 0 ? [] : reasons].join("; "))
