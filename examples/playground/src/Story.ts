@@ -57,7 +57,10 @@ export const act = (story: Story, command: string): Story =>
 /** Undoes the last command, except the first, which creates the nodes. */
 export const undo = (story: Story): Story => {
   const last = story.executed.findLastIndex(isCommand)
-  return last <= story.executed.findIndex(isCommand) ? story : play(story.executed.slice(0, last), story.remaining)
+  if (last <= story.executed.findIndex(isCommand)) return story
+  // The rest of an unfinished lesson depends on the undone command.
+  const remaining = story.remaining.length > 0 ? [...story.executed.slice(last), ...story.remaining] : []
+  return play(story.executed.slice(0, last), remaining)
 }
 
 /** The lesson's comments directly before the last command. */

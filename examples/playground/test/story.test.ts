@@ -28,6 +28,12 @@ describe("a story", () => {
     assert.strictEqual(Script.run(elected.text), elected.text)
   })
 
+  it("repeats an undone command of a lesson", () => {
+    const first = Story.startLesson("> node n1 n2\n# An election.\n> timeout n1\n> timeout n2")
+    const second = Story.advance(first)
+    assert.strictEqual(Story.advance(Story.undo(second)).text, second.text)
+  })
+
   it("undoes the last command, but never the first", () => {
     const elected = untilElected(Story.bootstrap(3))
     const crashed = Story.act(elected, "crash n1")
