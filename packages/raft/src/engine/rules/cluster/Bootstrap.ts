@@ -2,9 +2,9 @@
  * Cluster bootstrap: when nodes with empty logs may form a new cluster.
  *
  * The first leader writes the first entry. If a cluster already exists, nodes with empty logs could elect their own
- * leader and create a second cluster. An initial member therefore sends a pre-vote to all other members (`Election`),
- * and aborts on any rejection. A node rejects the pre-vote if it has seen an existing cluster or has different initial
- * members.
+ * leader and create a second cluster. An initial member therefore sends a pre-vote to all other members,
+ * and abandons the election if any of them rejects it. A node rejects the pre-vote if it has seen an existing cluster
+ * or has different initial members.
  *
  * New nodes that cannot reach any existing member can still bootstrap a second cluster; only a coordinator could
  * prevent that. The cluster IDs then keep the two clusters separate.
