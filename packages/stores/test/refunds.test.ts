@@ -3,6 +3,7 @@ import { RunningClock } from "@effect-raft/testing"
 import { assert, it } from "@effect/vitest"
 import { Context, Duration, Effect, Fiber } from "effect"
 import { RaftError, Replicated } from "effect-raft"
+import * as InternalCommands from "effect-raft/shared/InternalCommands"
 import * as QueueHandlers from "../src/internal/queue/queueHandlers.ts"
 import { Queues } from "../src/internal/queue/queuesService.ts"
 import { find, initial } from "../src/internal/queue/queuesState.ts"
@@ -109,3 +110,30 @@ it.effect("a slow worker keeps its longer lease, so only its first element loses
     const taken = yield* Effect.replicateEffect(Effect.scoped(take({ ...queues, Next }, 1)), 4)
     assert.deepStrictEqual(taken.map(({ id }) => id), ["a", "b", "c", "only"])
   }).pipe(Effect.scoped, Effect.provide(RunningClock.layer)))
+
+it.effect.each(["before", "after"])(
+  "a refund %s the last attempt fails respects the retry delay",
+  (order) =>
+    Effect.gen(function*() {
+      const queues = yield* withElement
+      yield* InternalCommands.send(queues, "EnableRefunds")
+      yield* queues.Take({ queue: "q", ticket: "unused", lease: 1, maxAttempts: 2 })
+      const refund = queues.Leave({ queue: "q", ticket: "unused" })
+      const retryDelay = (attempts: number) => Effect.succeed(Duration.seconds(10 * attempts))
+      const next = new Workers(queues, 1000).take({ name: "q", maxAttempts: 2, retryDelay })
+      yield* Effect.flip(Effect.scoped(Effect.all([next, order === "before" ? refund : Effect.void, Effect.fail("x")])))
+      yield* refund
+      const [waited] = yield* Effect.timed(Effect.scoped(next))
+      assert.closeTo(Duration.toSeconds(waited), 10, 2)
+    }).pipe(Effect.scoped, Effect.provide(RunningClock.layer))
+)
+
+it.each(["before", "after"])("a refund %s an element fails to decode does not requeue the element", (order) => {
+  let [state] = QueueHandlers.add(QueueHandlers.enableRefunds(initial), element, 0)
+  const request = { queue: "q", ticket: "unused", lease: 1, maxAttempts: 2 }
+  state = QueueHandlers.onDue(QueueHandlers.take(state, request, 0)[0], 5)
+  state = QueueHandlers.take(state, { ...request, ticket: "t" }, 5)[0]
+  if (order === "before") state = QueueHandlers.leave(state, request, 5)
+  state = QueueHandlers.settle(state, { ticket: "t", result: "failed", delay: 0 }, 5)
+  assert.strictEqual(find(QueueHandlers.leave(state, request, 5), "q", "only")?.status, "failed")
+})

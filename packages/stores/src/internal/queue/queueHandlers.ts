@@ -88,13 +88,15 @@ const refund = (state: QueuesState, ticket: string, now: number): QueuesState =>
   const element = byExpiredTicket(state, ticket)
   if (element?.expired === undefined) return state
   const expired = element.expired.filter((each) => each !== ticket)
-  const refunded = { ...element, attempts: element.attempts - 1, expired, isRefunded: true }
-  return element.status === "failed" ? enqueue(state, refunded, now) : put(state, refunded)
+  const refunded = { ...element, attempts: element.attempts - 1, expired }
+  return element.status === "failed"
+    ? after(state, refunded, (element.retryAt ?? now) - now, now)
+    : put(state, refunded)
 }
 
 const takeFirst = (
   state: QueuesState,
-  { isRefunded: _isRefunded, ...first }: Element,
+  { retryAt: _retryAt, ...first }: Element,
   request: Payload<"Take">,
   now: number
 ): readonly [QueuesState, Element] => {
@@ -178,9 +180,13 @@ export const settle = (state: QueuesState, request: Payload<"Settle">, now: numb
   if (result === "done") return put(state, finished(taken, now))
   const element = failure === undefined ? taken : { ...taken, failure }
   if (result === "returned") return enqueue(state, { ...element, attempts: element.attempts - 1 }, now)
+  if (result === "retry") return after(state, element, delay, now)
+  const { expired, ...rest } = element
+  const failed: Element = { ...rest, status: "failed", time: now }
+  if (expired === undefined || delay <= 0) return put(state, failed)
   // The worker cannot see a refund that follows its grant, so it may report `failed` although an attempt is left.
-  const isRetried = result === "retry" || element.isRefunded === true && element.attempts < element.maxAttempts
-  return isRetried ? after(state, element, delay, now) : put(state, { ...element, status: "failed", time: now })
+  if (element.attempts < element.maxAttempts) return after(state, element, delay, now)
+  return put(state, { ...failed, expired, retryAt: now + delay })
 }
 
 export const retry = (

@@ -52,7 +52,8 @@ export const commands = {
   Renew: Replicated.command({ payload: { ticket: Text, lease: Finite }, success: Void }),
   /**
    * Records the result of an attempt. `retry` delays the element by `delay`; `returned` does not count as an attempt.
-   * `failure` is the failure reason.
+   * `failed` is final if `delay` is 0. Otherwise a refund requeues the element after `delay`. `failure` is the failure
+   * reason.
    */
   Settle: Replicated.command({
     payload: {

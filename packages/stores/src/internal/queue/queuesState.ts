@@ -42,8 +42,8 @@ const Element = Schema.Struct({
   failure: optionalKey(Text),
   /** The tickets whose leases on this element expired, and whose attempts can still be refunded. */
   expired: optionalKey(Schema.Array(Text)),
-  /** Whether an attempt was refunded since the element was last taken. */
-  isRefunded: optionalKey(Flag)
+  /** The earliest time for the next attempt, if a refund requeues this failed element. */
+  retryAt: optionalKey(Finite)
 })
 export type Element = typeof Element.Type
 

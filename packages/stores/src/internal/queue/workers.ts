@@ -34,8 +34,10 @@ const resultOf = Effect.fnUntraced(function*(
   const failure = Cause.pretty(exit.cause).slice(0, maxFailureLength)
   if (PersistedQueue.isDeadLetterCause(exit.cause)) return { result: "failed", delay: 0, failure }
   if (Cause.hasInterruptsOnly(exit.cause)) return { result: "returned", delay: 0 }
-  if (attempts >= maxAttempts) return { result: "failed", delay: 0, failure }
-  return { result: "retry", delay: millisOf(yield* retryDelay(attempts)), failure }
+  if (attempts < maxAttempts) return { result: "retry", delay: millisOf(yield* retryDelay(attempts)), failure }
+  // An earlier attempt may still be refunded. A positive delay permits that retry; see `Settle`.
+  const delay = attempts > 1 ? Math.max(1, millisOf(yield* retryDelay(attempts - 1))) : 0
+  return { result: "failed", delay, failure }
 })
 
 /** How long an interrupted worker waits for a response, in milliseconds. Its process may be shutting down. */
