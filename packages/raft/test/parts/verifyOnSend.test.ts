@@ -140,9 +140,9 @@ it.effect.each([0, 2000])(
   60_000
 )
 
-it.effect.each(["the alarm is cleared", "the quorum needs that voter"] as const)(
-  "a leader that copied a wrong state and missed the tie does not overwrite the correct voter until %s",
-  (event) =>
+it.effect.each(["on all members", "on the leader", "while the source is down"] as const)(
+  "a leader that copied a wrong state and missed the tie withholds its snapshot until the alarm is cleared %s",
+  (where) =>
     seeded(Effect.gen(function*() {
       const { all, behind, get, leader, other, start, stop } = yield* withLaggingVoter("leader")
       for (const { disk } of [leader, behind, other]) disk.verifyDelay = 500
@@ -153,14 +153,18 @@ it.effect.each(["the alarm is cleared", "the quorum needs that voter"] as const)
       yield* Effect.andThen(run(leader.raft.transfer(behind.id)), TestClock.adjust(2500))
       for (const { raft } of all()) yield* run(raft.snapshot)
       assert.isNotEmpty((yield* leader.raft.status).alarms)
-      assert.isEmpty((yield* get(behind.id).raft.status).alarms ?? [])
-      yield* Effect.andThen(start(other.id), TestClock.adjust(15_000))
+      yield* Effect.all([start(other.id), TestClock.adjust(5000), stop(leader.id), TestClock.adjust(3000)])
+      yield* Effect.all([stop(behind.id), start(behind.id), TestClock.adjust(10_000)])
       assert.strictEqual(other.disk.content.items[0], "a")
+      const { raft, words } = get(behind.id)
+      assert.include((yield* raft.status).alarms?.[0]?.message, "no majority agrees")
+      assert.include(JSON.stringify(yield* raft.explain()), "withheld from voters and backups")
 
-      if (event === "the alarm is cleared") yield* Effect.forEach(all(), ({ raft }) => clearAlarms(raft))
-      else yield* stop(leader.id)
-      yield* Effect.andThen(TestClock.adjust(5000), run(get(behind.id).words.propose("o")))
+      if (where !== "while the source is down") yield* Effect.andThen(start(leader.id), TestClock.adjust(2000))
+      for (const each of where === "on the leader" ? [{ raft }] : all()) yield* clearAlarms(each.raft)
+      yield* Effect.andThen(TestClock.adjust(5000), run(words.propose("o")))
       assert.strictEqual(other.disk.restores, 1)
+      assert.isEmpty((yield* raft.status).alarms ?? [])
     })),
   60_000
 )

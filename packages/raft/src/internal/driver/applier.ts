@@ -290,11 +290,6 @@ export class Applier {
     return this.divergenceCheck.awaitsComparison(index, peers)
   }
 
-  /** See `DivergenceCheck.inheritsDispute`. */
-  inheritsDispute(member: NodeId, peers: ReadonlyArray<NodeId>): boolean {
-    return this.divergenceCheck.inheritsDispute(member, peers)
-  }
-
   /** See `verifyOnSend.ts`. */
   onSnapshotReleased(snapshot: Snapshot): void {
     this.rebuild?.verifyOnSend.request(snapshot)

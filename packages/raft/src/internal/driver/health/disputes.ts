@@ -1,12 +1,15 @@
 /**
  * Tracks whether this node's state is disputed. A dispute starts when a hash mismatch raises a `state` alarm about this
  * node. It ends when the node's state matches a majority, or when the alarm is cleared. A dispute survives restarts.
+ *
+ * Members announce an unresolved tie (a mismatch without a majority). A node whose state is an unconfirmed copy joins
+ * that tie, because it may have copied a disputed state and missed the comparison.
  */
 import type { Index, NodeId } from "../../../engine/data/LogPosition.ts"
 import type { Membership } from "../../../engine/data/membership/Membership.ts"
 import type { Alarms } from "./alarms.ts"
 import type { OperatorStore } from "./operatorStore.ts"
-import { type Divergence, membersOf } from "./stateHashes.ts"
+import { describeTie, type Divergence, membersOf } from "./stateHashes.ts"
 
 export interface Options {
   readonly id: NodeId
@@ -16,19 +19,22 @@ export interface Options {
   readonly lastAtStart: Index
 }
 
+export type Tie = Pick<Divergence, "after" | "members">
+
 export class Disputes {
   private readonly options: Options
   /** Whether this node's state has differed from another member's, and has not matched a majority since. */
   isUnconfirmed: boolean
-  /** The index of the latest tie (a mismatch without a majority) that this node has reported; 0 if there is none. */
+  /** The index of the latest tie that this node has reported or joined; 0 if there is none. */
   private tiedAt: Index
-  /** The parties to each peer's dispute, according to the peer's latest message. */
-  private readonly ofPeers = new Map<NodeId, ReadonlyArray<NodeId>>()
+  /** Whether this node's latest divergence was a tie. */
+  private isTied: boolean
 
   constructor(options: Options) {
     this.options = options
     const { lastAtStart, record } = options
     this.isUnconfirmed = record?.read("isUnconfirmed") === true
+    this.isTied = record?.read("isTied") === true
     const tiedAt = record?.read("tiedAt")
     // A recovery may have shortened the log.
     this.tiedAt = typeof tiedAt === "number" ? Math.min(tiedAt, lastAtStart) : 0
@@ -52,10 +58,20 @@ export class Disputes {
     return membersOf(membership()).filter((member) => member === id || named.includes(member))
   }
 
+  /** The tie to announce, if any. */
+  get tie(): Tie | undefined {
+    const members = this.isTied && this.isDisputed ? this.parties : []
+    return members.length > 1 ? { after: this.tiedAt, members } : undefined
+  }
+
   /** Records a divergence that involves this node. */
   open({ after, majority }: Divergence): void {
-    const tiedAt = majority === undefined ? Math.max(this.tiedAt, after) : this.tiedAt
-    if (!this.isUnconfirmed || tiedAt > this.tiedAt) this.options.record?.write({ isUnconfirmed: true, tiedAt })
+    const isTied = majority === undefined
+    const tiedAt = isTied ? Math.max(this.tiedAt, after) : this.tiedAt
+    if (!this.isUnconfirmed || isTied !== this.isTied || tiedAt > this.tiedAt) {
+      this.options.record?.write({ isUnconfirmed: true, isTied, tiedAt })
+    }
+    this.isTied = isTied
     this.isUnconfirmed = true
     this.tiedAt = tiedAt
   }
@@ -71,13 +87,15 @@ export class Disputes {
     return majority === undefined && after <= this.tiedAt && this.named.length === 0
   }
 
-  onPeerMessage(peer: NodeId, parties: ReadonlyArray<NodeId> | undefined): void {
-    if (parties === undefined) this.ofPeers.delete(peer)
-    else this.ofPeers.set(peer, parties)
-  }
-
-  /** Whether any of `peers` reports a dispute with `member`. */
-  isReported(member: NodeId, peers: ReadonlyArray<NodeId>): boolean {
-    return peers.some((peer) => this.ofPeers.get(peer)?.includes(member) === true)
+  /**
+   * Returns the divergence with which this node joins an announced tie. A node joins each tie only once, so a cleared
+   * alarm stays cleared. Removed members are ignored, because a lagging sender may still list them.
+   */
+  toJoin({ after, members }: Tie): Divergence | undefined {
+    const { id, membership } = this.options
+    const tied = membersOf(membership()).filter((member) => members.includes(member)).sort()
+    if (after <= this.tiedAt || tied.length < 2) return undefined
+    const message = `${describeTie(tied, after)} (${id} copied another member's state, which may be wrong)`
+    return { after, members: [...new Set([...tied, id])].sort(), majority: undefined, message }
   }
 }

@@ -25,7 +25,7 @@ import type { EngineClock } from "../engineClock.ts"
 import type { ComparedMachines } from "../partSet.ts"
 import type { Alarms } from "./alarms.ts"
 import { CopyMarks, type Options as MarkOptions } from "./copyMarks.ts"
-import { Disputes } from "./disputes.ts"
+import { Disputes, type Tie } from "./disputes.ts"
 import { advice, repairAdvice, tieAdvice } from "./divergenceAdvice.ts"
 import { type Message, messages } from "./hashMessages.ts"
 import { hashState, maxStepMillis, sleepFactor } from "./hashState.ts"
@@ -163,6 +163,8 @@ export class DivergenceCheck {
   /** The last index at which this node was outvoted or tied; 0 if there is none. */
   private ownDivergedAt: Index = 0
   private readonly disputes: Disputes
+  /** The log messages of `joinTie`, which `run` writes. */
+  private readonly pendingLogs: Array<Effect.Effect<void>> = []
   private readonly marks: CopyMarks
   /** The last index at which this node has started to hash its state. */
   private lastHashed: Index = 0
@@ -200,14 +202,6 @@ export class DivergenceCheck {
     if (!this.isDisputed) return false
     const parties = this.disputes.parties.filter((each) => each !== member)
     return parties.length > 1 && !this.hashes.areEqual(this.inUse, this.ownDivergedAt, parties)
-  }
-
-  /**
-   * Whether this node's state is an unconfirmed copy, and one of `peers` reports a dispute with `member`. This node may
-   * have copied the disputed state and missed the comparison, in which case it has no alarm of its own.
-   */
-  inheritsDispute(member: NodeId, peers: ReadonlyArray<NodeId>): boolean {
-    return this.marks.copies.length > 0 && this.disputes.isReported(member, peers)
   }
 
   /** Whether this node has copied another member's state, and must run `Repair.verify` to confirm the copy. */
@@ -334,6 +328,7 @@ export class DivergenceCheck {
     this.isIdle = asLeader === never || this.options.leaderLastIndex() === this.lastRequest.after
     const delay = Math.min(forWaiters, asLeader, this.requestWhileIdle())
     return this.renewAlarm().pipe(
+      Effect.andThen(() => Effect.all(this.pendingLogs.splice(0))),
       Effect.andThen(() => this.reportDivergences()),
       Effect.map(() => this.settleDispute()),
       Effect.andThen(() => this.resolveAlarms()),
@@ -487,9 +482,8 @@ export class DivergenceCheck {
   }
 
   private send(message: Message, to = this.members): void {
-    const { disputes, options: { id, notes } } = this
-    const full = disputes.isDisputed ? { ...message, dispute: disputes.parties } : message
-    for (const member of to) if (member !== id) notes.send(member, messages.write(full))
+    const { disputes: { tie }, options: { id, notes } } = this
+    for (const member of to) if (member !== id) notes.send(member, messages.write({ ...message, ...(tie && { tie }) }))
   }
 
   private get inUse(): ReadonlyArray<string> {
@@ -504,15 +498,22 @@ export class DivergenceCheck {
     const read = isClient ? Option.none() : messages.read(bytes)
     // Ignore non-members, which could use an unbounded number of IDs.
     if (Option.isNone(read) || !this.members.includes(from)) return
-    const { after, copies = [], dispute, isCopy = false, isUrgent = false, parts, state, took = 0 } = read.value
+    const { after, copies = [], isCopy = false, isUrgent = false, parts, state, tie, took = 0 } = read.value
     const original = state === undefined ? [] : [[this.machines?.original() ?? sole, state] as const]
     this.lastHeard = Math.max(this.lastHeard, after)
-    this.disputes.onPeerMessage(from, dispute)
     if (isUrgent) this.isUrgent = this.options.leaderLastIndex() !== undefined
     else if (state === undefined && parts === undefined) this.handlePeerRequest(after, from)
     else if (this.options.machines && parts) this.recordHash(from, { after, hashes: parts, took }, copies)
     else this.recordHash(from, { after, hashes: original, took }, isCopy ? original.map(([machine]) => machine) : [])
+    if (tie !== undefined) this.joinTie(tie)
     this.wakeup.openUnsafe()
+  }
+
+  /** See `disputes.ts`. Raises the alarm synchronously, because the same message may release a waiting snapshot. */
+  private joinTie(tie: Tie): void {
+    const [[machine], joined] = [this.marks.copies, this.disputes.toJoin(tie)]
+    if (machine === undefined || joined === undefined || this.isSettled(joined.after, joined.members)) return
+    this.pendingLogs.push(this.report({ ...joined, machine }))
   }
 
   private reportDivergences(): Effect.Effect<void> {
@@ -526,13 +527,15 @@ export class DivergenceCheck {
    * later comparisons may lack a majority.
    */
   private settleDispute(): void {
-    const { disputes, options: { id, membership } } = this
-    const since = Math.max(1, this.ownDivergedAt)
-    if (!disputes.isUnconfirmed || this.lastAgreement([id]) < since) return
-    // The matching majority may rely on copied states. In that case, all members in the dispute must match too.
-    if (this.hashes.isDecided(this.inUse, since, membership(), id) || this.lastAgreement(disputes.parties) >= since) {
-      disputes.settle()
-    }
+    const { disputes, ownDivergedAt } = this
+    if (disputes.isUnconfirmed && this.isSettled(Math.max(1, ownDivergedAt), disputes.parties)) disputes.settle()
+  }
+
+  /** Whether this node's state has matched a majority. If that majority relies on copies, `parties` must match too. */
+  private isSettled(since: Index, parties: ReadonlyArray<NodeId>): boolean {
+    const { id, membership } = this.options
+    if (this.lastAgreement([id]) < since) return false
+    return this.hashes.isDecided(this.inUse, since, membership(), id) || this.lastAgreement(parties) >= since
   }
 
   /**

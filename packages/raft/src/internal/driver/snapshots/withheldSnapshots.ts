@@ -32,7 +32,7 @@ const peersOf = (state: State, to: NodeId): ReadonlyArray<NodeId> => {
  * chunk to a voter triggers `Repair.verify`; see `verifyOnSend.ts`.
  */
 export const isWithheld = (
-  applier: Pick<Applier, "awaitsComparison" | "inheritsDispute" | "onSnapshotReleased" | "snapshotTrust">,
+  applier: Pick<Applier, "awaitsComparison" | "onSnapshotReleased" | "snapshotTrust">,
   state: State,
   to: NodeId,
   { length, offset, snapshot }: InstallSnapshot
@@ -41,7 +41,6 @@ export const isWithheld = (
   if (isWitness(membership, to)) return false
   if (trust !== "Trusted") return trust === "Diverged" || isVoter(membership, to)
   const [peers, isLast] = [peersOf(state, to), offset + length >= snapshot.size]
-  if (isVoter(membership, to) && applier.inheritsDispute(to, peers)) return true
   if (applier.awaitsComparison(snapshot.index, peers)) return isLast
   if (isLast && peers.length > 0 && isVoter(membership, to)) applier.onSnapshotReleased(snapshot)
   return false
