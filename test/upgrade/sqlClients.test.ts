@@ -61,32 +61,6 @@ describe("an older HTTP client", () => {
       assert.deepStrictEqual([reason._tag, yield* rows], ["ConnectionError", [[1]]])
     }).pipe(Effect.scoped))
 
-  it.live.each([["x-forwarded-for", "127.0.0.1"], ["connection", "close"]] as const)(
-    "reports a commit as in doubt if a proxy that sets %s repeats it and then loses the route",
-    ([name, value]) =>
-      Effect.gen(function*() {
-        const { healthy, lagging, rows } = yield* healthyAndLagging
-        let requests = 0
-        const url = yield* proxy(async (body) =>
-          ++requests > 1 ? 403 : forward(healthy, body).then(() => forward(lagging, body, { [name]: value }))
-        )
-        const sql = yield* released.clientOf({ urls: [url], requestTimeout })
-        const { reason } = yield* Effect.flip(sql`INSERT INTO t VALUES (1)`)
-        assert.deepStrictEqual([reason._tag, yield* rows], ["ConnectionError", [[1]]])
-      }).pipe(Effect.scoped)
-  )
-
-  it.live("fails over a transaction and retries conflicts behind a proxy", () =>
-    Effect.gen(function*() {
-      const { healthy, lagging, rows } = yield* healthyAndLagging
-      const via = (url: string) => proxy((body) => forward(url, body, { via: "1.1 test" }))
-      const sql = yield* released.clientOf({ urls: [yield* via(lagging), yield* via(healthy)], requestTimeout })
-      yield* sql.withTransaction(sql`INSERT INTO t VALUES (1)`)
-      assert.deepStrictEqual(yield* rows, [[1]])
-      yield* sql`DROP TABLE t`
-      yield* exercise(sql, 6)
-    }).pipe(Effect.scoped))
-
   it.live("fails over from a member that rejects its commit", () =>
     Effect.gen(function*() {
       const { healthy, lagging, rows } = yield* healthyAndLagging

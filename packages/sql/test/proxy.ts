@@ -5,13 +5,8 @@ import { requestCodec, type RequestHead } from "../src/internal/remote/messages.
 import { urlOf } from "./route.ts"
 
 /** Sends a request body to a route, and returns the response body. */
-export const forward = async (
-  url: string,
-  body: Uint8Array<ArrayBuffer>,
-  added: Readonly<Record<string, string>> = {}
-): Promise<Uint8Array> => {
-  const headers = { ...added, "content-type": "application/octet-stream" }
-  const response = await fetch(url, { method: "POST", headers, body })
+export const forward = async (url: string, body: Uint8Array<ArrayBuffer>): Promise<Uint8Array> => {
+  const response = await fetch(url, { method: "POST", headers: { "content-type": "application/octet-stream" }, body })
   return new Uint8Array(await response.arrayBuffer())
 }
 

@@ -17,7 +17,6 @@ import {
   responseCodec,
   timeoutHeader
 } from "./messages.ts"
-import { IsProxied, showsProxy } from "./olderCommits.ts"
 import * as Server from "./server.ts"
 
 export interface Options {
@@ -75,9 +74,7 @@ const handleRequest = Effect.fnUntraced(function*(member: Member, { handle }: Se
     return HttpServerResponse.uint8Array(responseCodec.encode({ _tag: "Done", refusal: rejection }, []))
   }
   const timeout = Number(request.headers[timeoutHeader])
-  const handled = handle(message.head, message.items, mayReserve(allowed)).pipe(
-    Effect.provideService(IsProxied, message.head._tag === "Commit" && showsProxy(request.headers))
-  )
+  const handled = handle(message.head, message.items, mayReserve(allowed))
   const limited = timeout > 0 ? Effect.provideService(handled, StatementTimeout, timeout) : handled
   const response = Effect.map(limited, (reply) => encodeReply(message.head, reply))
   return yield* withKeepalives(response, Number(request.headers[keepaliveHeader]), member.hasLeader)

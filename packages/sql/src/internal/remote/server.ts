@@ -76,9 +76,7 @@ const transactionHandler = (member: Member, cache: TransactionCache, name: strin
   const end = (head: Exclude<TransactionRequest, { readonly _tag: "Next" }>, transaction: Transaction): Replying => {
     if (head._tag === "Check") return Effect.as(backend.check(transaction, head.options), done)
     return Effect.map(
-      "sequence" in head
-        ? commitOnce(member, transaction, head.sequence)
-        : commitForOlderClient(transaction, head.known !== undefined),
+      "sequence" in head ? commitOnce(member, transaction, head.sequence) : commitForOlderClient(transaction),
       (reply): Reply => {
         if ("conflict" in reply) return failed(new Conflict(reply.conflict))
         return "rejection" in reply ? rejected(reply.rejection) : { head: { _tag: "Done" }, items: reply.resultSets }
