@@ -14,21 +14,18 @@ export const pendingViolation = "FOREIGN KEY constraint failed: a deferred viola
   "string, at PRAGMA defer_foreign_keys = OFF, or before a write under PRAGMA foreign_keys = OFF. " +
   "Resolve the violation first, or use Sql.withoutForeignKeys"
 
-const [saved, probe, deleted] = ["[key check: changes]", "[key check: probe]", "[key check: deleted]"]
-
-const saveChanges = `INSERT INTO ${saved} VALUES (changes())`
+const [saved, probe] = ["[key check: changes]", "[key check: probe]"]
 
 /** The tables have no row IDs, so `last_insert_rowid()` keeps its value. */
 const statements = [
   "SAVEPOINT key_check",
   `CREATE TABLE ${saved} (n PRIMARY KEY) WITHOUT ROWID`,
-  saveChanges,
-  `CREATE VIEW ${deleted} AS SELECT changes() AS n`,
+  `INSERT INTO ${saved} VALUES (changes())`,
   `CREATE TABLE ${probe} (id PRIMARY KEY, n REFERENCES ${saved} DEFERRABLE INITIALLY DEFERRED) WITHOUT ROWID`,
   `INSERT INTO ${probe} VALUES (0, NULL)`,
   `DROP TABLE ${probe}`,
   // `RAISE` works only in triggers, so the message is passed as an invalid JSON path. `errors.ts` converts the error.
-  `SELECT json_extract(fkid, '${pendingViolation}') FROM pragma_foreign_key_check LIMIT (SELECT n FROM ${deleted})`,
+  `SELECT json_extract(fkid, '${pendingViolation}') FROM pragma_foreign_key_check LIMIT changes()`,
   // A rollback does not restore `changes()`, so this statement changes the saved number of rows.
   `WITH RECURSIVE copies (n) AS (SELECT n FROM ${saved} UNION ALL SELECT n - 1 FROM copies WHERE n > 1)
     REPLACE INTO ${saved} SELECT 0 FROM copies WHERE n > 0`,

@@ -65,9 +65,7 @@ export const commitOnce: (
   const last = transaction.steps.at(-1)
   if (format.version === 1 && sequence !== undefined) return yield* notUpgraded
   if (format.version === 1 || last === undefined) return yield* backend.commit(transaction)
-  // Hash only what the client has sent. A cached step may have a member's flags, which a resent step lacks.
-  const { at, bigints, form, params, seed, sql } = last
-  const id = commitIdOf({ at, bigints, form, params, seed, sql }, sequence)
+  const id = commitIdOf(last, sequence)
   transaction.id = id
   // Only the commit table can determine the reply.
   transaction.isFinal = false
