@@ -23,6 +23,7 @@ describe("a write while foreign keys are off", () => {
     `INSERT INTO lazy VALUES (9); ${unenforced}`,
     `PRAGMA defer_foreign_keys = ON; INSERT INTO eager VALUES (9); ${unenforced}`,
     "PRAGMA defer_foreign_keys = ON; INSERT INTO eager VALUES (9); PRAGMA defer_foreign_keys = 256",
+    "PRAGMA defer_foreign_keys = ON; INSERT INTO eager VALUES (9); PRAGMA defer_foreign_keys = '+1'",
     `INSERT INTO lazy VALUES (1); DROP TABLE parent; ${off}; CREATE TABLE more (n)`,
     `INSERT INTO lazy VALUES (9); ALTER TABLE lazy RENAME TO renamed; ${unenforced}`,
     `CREATE TRIGGER t AFTER INSERT ON other BEGIN INSERT INTO lazy VALUES (9); END;

@@ -30,7 +30,7 @@ const usesReservedName = ({ sql }: Step): boolean =>
   })
 
 /** Whether members would read `foreign_keys` as OFF although SQLite reads it as ON, as in `== ON` or `= 0x1`. */
-const isMisread = (step: Step): boolean =>
+export const isMisread = (step: Step): boolean =>
   kindOf(step.sql) === "schema" && isKeysOff(step) && !isDigestOfError(step.resultDigest) &&
   /^=?\+?(?:(?:on|yes|true)$|0*[1-9]|0x0*[1-9a-f])/.test(pragmaOf(tokensOf(step.sql))?.argument ?? "")
 
@@ -116,10 +116,11 @@ const unrecognizedNames = (insertTarget: string | undefined): string =>
     ? `${nameTag} ${cascades} AND child.name GLOB '*[${allCapitals()}]*' LIMIT 1`
     : `${nameTag} ${cascades} AND child.name GLOB '*[${capitalRanges}]*' LIMIT ${hasSideEffects(insertTarget)}`
 
-/** SQLite truncates a number to one byte, so it may read a value above 255 as OFF. */
+/** Whether the SQL may turn `defer_foreign_keys` off. SQLite also reads `'+1'` and multiples of 256 as OFF. */
 const endsDeferral = (sql: string): boolean => {
   const isDeferred = assignedTo("defer_foreign_keys", sql)
-  return isDeferred === false || isDeferred === true && Number(pragmaOf(tokensOf(sql))?.argument) > 255
+  if (isDeferred === undefined) return false
+  return !isDeferred || /['"`[]\+\d/.test(sql) || Number(pragmaOf(tokensOf(sql))?.argument) > 255
 }
 
 const turnsPragmaOff = (step: Step): boolean =>

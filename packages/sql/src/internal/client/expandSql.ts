@@ -9,7 +9,6 @@ import { textOf } from "../parsing/scanner.ts"
 import { statementsOf, transactionControlOf } from "../parsing/script.ts"
 import { memoize } from "../parsing/statementKind.ts"
 import { noOp, replacementOf } from "./harmlessPragmas.ts"
-import { assignedTo } from "./keyPragmas.ts"
 import { type Enclosing, type Parsed, plain, withoutTransactions } from "./scriptTransactions.ts"
 
 export interface Statement {
@@ -60,6 +59,3 @@ export const expand = (
   }))
   return statements.length === 0 ? [{ sql: noOp, params: [] }] : statements
 }
-
-/** The value that a statement assigns to `PRAGMA foreign_keys`, if any. */
-export const keysSetBy = ({ sql }: Pick<Statement, "sql">): boolean | undefined => assignedTo("foreign_keys", sql)

@@ -4,12 +4,14 @@ import * as Effect from "effect/Effect"
 import { SqlClient, type SqlError } from "effect/sql"
 import { type Backend, Transaction, type View } from "../client/backend.ts"
 import { ClientTransaction } from "../client/clientTransaction.ts"
+import { isMisread } from "../client/commandChecks.ts"
+import { requestsOfBatch, write } from "../client/connection.ts"
 import type { MakeRequests } from "../client/encodeRequest.ts"
 import * as Errors from "../client/errors.ts"
-import { keysSetBy } from "../client/expandSql.ts"
 import { noOp } from "../client/harmlessPragmas.ts"
+import { assignedTo } from "../client/keyPragmas.ts"
+import { isAdded } from "../client/scriptTransactions.ts"
 import { isArray } from "../database/connection/preparedStatement.ts"
-import { Conflict } from "../database/openTransaction.ts"
 import { scan, tokensOf } from "../parsing/scanner.ts"
 import { kindOf } from "../parsing/statementKind.ts"
 import type { Rejection, Request, ResultSet, Row, Value } from "../protocol/statement.ts"
@@ -46,11 +48,26 @@ const isRead = ({ sql }: Request): boolean => kindOf(sql) === "read"
  */
 const withDistinctNames = (request: Request): Request => {
   const isQuery = isRead(request) && /^(?:select|with)$/.test(scan(request.sql).next().value?.word ?? "")
-  return isQuery && request.sql !== noOp ? { ...request, sql: `SELECT * FROM (${request.sql}\n)` } : request
+  return isQuery && request.sql !== noOp && !isAdded(request)
+    ? { ...request, sql: `SELECT * FROM (${request.sql}\n)` }
+    : request
 }
 
-const changesOf = ({ sql }: Request, { rows, written }: ResultSet): number =>
-  kindOf(sql) === "change" ? Number(written?.changes ?? rows.length) : 0
+type Results = ReadonlyArray<readonly [Request, ResultSet]>
+
+/** Pairs each of the operator's statements with its result, and omits the statements that the client has added. */
+const resultsOf = (requests: ReadonlyArray<Request>, resultSets: ReadonlyArray<ResultSet>): Results =>
+  requests.flatMap((request, at) => {
+    const resultSet = resultSets[at]
+    return resultSet === undefined || isAdded(request) ? [] : [[request, resultSet] as const]
+  })
+
+const changesOf = (results: Results): number =>
+  results.reduce(
+    (sum, [{ sql }, { rows, written }]) =>
+      sum + (kindOf(sql) === "change" ? Number(written?.changes ?? rows.length) : 0),
+    0
+  )
 
 /** `SQLITE_CONSTRAINT`. */
 const constraint = 19
@@ -112,7 +129,10 @@ export class Session {
     return this.#mayHaveKeptRows
   }
 
-  /** Runs one statement, in the open transaction if there is one. */
+  /**
+   * Runs a SQL string atomically, in the open transaction if there is one. Outside a transaction, a string that
+   * consists of only `PRAGMA foreign_keys` changes the setting for the session.
+   */
   run<E>(sql: string, onRows: OnRows<E>): Running<void, E> {
     return Effect.gen({ self: this }, function*() {
       const requests = yield* this.#requestsOf([sql])
@@ -120,16 +140,13 @@ export class Session {
       if (open === undefined) {
         // Outside a transaction, a savepoint would not cover later statements.
         if (kindOf(sql) === "savepoint") return yield* Errors.invalid("no transaction is open: run BEGIN first")
-        const hasKeys = keysSetBy({ sql })
-        if (hasKeys === undefined) return yield* this.#runAll(requests, onRows)
-        this.#ignoresForeignKeys = !hasKeys
-        return
+        return yield* this.#autocommit(requests, onRows)
       }
-      for (const request of requests.map(withDistinctNames)) {
-        const resultSet = yield* open.transaction.execute(request)
-        open.changes += changesOf(request, resultSet)
-        yield* emit(request, resultSet, onRows)
-      }
+      const [{ transaction }, steps] = [open, requests.map(withDistinctNames)]
+      const executed = steps.length > 1 ? transaction.executeAtomically(steps) : transaction.executeAll(steps)
+      const results = resultsOf(steps, yield* executed)
+      open.changes += changesOf(results)
+      for (const each of results) yield* emit(...each, onRows)
     })
   }
 
@@ -179,11 +196,26 @@ export class Session {
   }
 
   #requestsOf(statements: ReadonlyArray<string>): Running<ReadonlyArray<Request>> {
-    return Effect.sync(() => this.#isCommitting = false).pipe(
-      Effect.andThen(Effect.forEach(statements, (sql) => this.#makeRequests(sql, [], "raw"))),
+    return Effect.suspend(() => {
+      this.#isCommitting = false
+      const enclosing = this.#open?.transaction.enclosing ??
+        { earlier: () => [], ignoresForeignKeys: this.#ignoresForeignKeys }
+      return requestsOfBatch(this.#makeRequests, statements.map((sql) => [sql, []] as const), "raw", enclosing)
+    }).pipe(
       Effect.map((requests) => requests.flat()),
       Effect.provideService(SqlClient.SafeIntegers, true)
     )
+  }
+
+  #autocommit<E>(requests: ReadonlyArray<Request>, onRows: OnRows<E>): Running<void, E> {
+    const settings = requests.map(({ sql }) => assignedTo("foreign_keys", sql))
+    if (settings.length === 1 && settings[0] !== undefined && !requests.some(isMisread)) {
+      this.#ignoresForeignKeys = !settings[0]
+      return Effect.void
+    }
+    return this.#ignoresForeignKeys && settings.includes(true)
+      ? Errors.invalid("foreign keys are off for this session: run PRAGMA foreign_keys = ON separately")
+      : this.#runAll(requests, onRows)
   }
 
   #runAll<E>(requests: ReadonlyArray<Request>, onRows: OnRows<E>): Running<void, E> {
@@ -197,16 +229,9 @@ export class Session {
 
   #write<E>(steps: ReadonlyArray<Request>, onRows: OnRows<E>): Running<void, E> {
     this.#mayHaveKeptRows = false
-    const sent = this.#backend.commit({ steps, base: 0, ignoresForeignKeys: this.#ignoresForeignKeys })
-    const results = Effect.flatMap(Effect.catch(sent, Errors.uncommitted), (reply) => {
-      if ("conflict" in reply) return Errors.conflict(new Conflict(reply.conflict))
-      if ("rejection" in reply) return this.#rejected(steps, reply.rejection)
-      return Effect.succeed(
-        steps.slice(0, reply.resultSets.length).map((step, at) => [step, reply.resultSets[at] ?? { rows: [] }] as const)
-      )
-    })
+    const sent = write(this.#backend, steps, this.#ignoresForeignKeys, (rejection) => this.#rejected(steps, rejection))
     return Effect.flatMap(
-      this.#committing(results, (all) => all.reduce((sum, each) => sum + changesOf(...each), 0)),
+      this.#committing(Effect.map(sent, (resultSets) => resultsOf(steps, resultSets)), changesOf),
       (all) => Effect.forEach(all, (each) => emit(...each, onRows), { discard: true })
     )
   }
