@@ -1,10 +1,10 @@
 /**
- * Deduplication IDs for recent commands whose effect is no longer visible in the state. A command is retried if its
- * response is lost, and by then its request may have been deleted or its value overwritten. The IDs keep the retry from
- * being applied again.
+ * The IDs of recent commands, kept for deduplication. A client retries a command if the response is lost. By then the
+ * command's effect may be gone: for example, another client has overwritten the value. The stored ID shows that the
+ * command was already applied.
  *
- * The state gains the field for these IDs (`spent`) with the first command that uses it. Older versions do not support
- * such commands.
+ * The IDs are in the state's `spent` field, which is absent until a command requests deduplication. Older versions do
+ * not support such commands.
  */
 import * as HashSet from "effect/HashSet"
 import * as Schema from "effect/Schema"
@@ -32,7 +32,7 @@ export type Once = typeof Once.Type
 export const has = ({ spent }: Holder, name: string): boolean =>
   spent !== undefined && (HashSet.has(spent.newer, name) || HashSet.has(spent.older, name))
 
-/** Drops expired IDs. A state that lacks `spent` gains it only if `millis` is given. */
+/** Drops expired IDs. If `millis` is given, also creates a missing `spent` field. */
 export const refresh = <S extends Holder>(state: S, now: number, millis = state.spent?.millis): S => {
   if (millis === undefined) return state
   const { newer, older, since } = state.spent ?? { newer: HashSet.empty<string>(), older: HashSet.empty(), since: now }
@@ -44,7 +44,7 @@ export const refresh = <S extends Holder>(state: S, now: number, millis = state.
   }
 }
 
-/** Records an ID, if the state has the field. */
+/** Records an ID, if the state has the `spent` field. */
 export const add = <S extends Holder>(state: S, name: string): S =>
   state.spent === undefined
     ? state

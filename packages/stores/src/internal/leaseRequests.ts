@@ -1,10 +1,9 @@
 /**
- * Requests that acquire or renew a lease. Two rules prevent a caller from relying on an expired lease, or from
- * holding one without knowing it:
+ * Requests that acquire or renew a lease. They guard against two risks:
  *
- * - A grant that arrives late may have expired, so each response includes its age, for the caller to check.
- * - A node that does not apply its log may still forward commands. Retries would then renew a lease that the caller
- *   never learns of. After a request without a response, the next request therefore waits until a query succeeds.
+ * - The lease may expire before the response arrives. The caller must therefore check the response's `age`.
+ * - A stalled node may forward commands but return no responses. Retries would then keep renewing a lease that
+ *   the caller never uses. So if a request gets no response, the next request waits until a query succeeds.
  */
 import { Unknown } from "effect-raft/RaftError"
 import * as Cause from "effect/Cause"

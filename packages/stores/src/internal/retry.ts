@@ -24,7 +24,7 @@ const delayAfter = (error: unknown, failures: number): number | undefined => {
 
 /**
  * Retries the request until the cluster responds, for at most `millis` milliseconds. If `millis` is a function, it is
- * evaluated after each failure. If the retries end and any attempt may have happened, the error is `Unknown`.
+ * evaluated after each failure. On timeout, the error is `Unknown` if any attempt had an unknown outcome.
  */
 export const withRetries = <A, E, R>(
   request: Effect.Effect<A, E, R>,

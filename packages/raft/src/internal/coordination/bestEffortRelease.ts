@@ -3,7 +3,7 @@ import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 
 /**
- * Retries an idempotent release for up to one second. If it does not succeed, other callers wait until the resource
+ * Retries an idempotent release for up to one second. If every attempt fails, other callers wait until the resource
  * expires.
  */
 export const releaseBestEffort = <A, E, R>(release: Effect.Effect<A, E, R>): Effect.Effect<void, never, R> =>

@@ -63,7 +63,7 @@ const put = (state: State, name: string, lock: Lock): State => {
 /** Acquires a free lock. */
 export const take = (state: State, request: Request, now: number): readonly [State, token: number] => {
   const { at, millis, name, ticket } = request
-  // A restore from backup loses the latest tokens, so the caller's timestamp keeps tokens increasing.
+  // A restore from backup rewinds `state.token`. The caller's timestamp, `at`, keeps tokens increasing even then.
   const token = Math.max(state.token + 1, at)
   return [put(state, name, { token, until: now + millis, ...(ticket !== undefined && { ticket }) }), token]
 }
@@ -90,7 +90,7 @@ export const takeOrEnqueue = (
   return take(updated === turns ? state : { ...state, turns: updated }, request, now)
 }
 
-/** Releases a lock. With a ticket, also leaves the queue and releases a lock acquired with that ticket. */
+/** Releases a lock. The token or the ticket must match the holder's. Also removes the ticket from the wait queue. */
 export const release = (
   state: State,
   { name, ticket, token }: { readonly name: string; readonly token: number; readonly ticket?: string },
@@ -110,7 +110,7 @@ export const takeOrLeave: typeof takeOrEnqueue = (state, request, now) => {
   return [token === 0 ? release(state, { ...request, token }, now) : taken, token]
 }
 
-/** The value that a waiter watches: undefined when the waiter must retry. */
+/** Returns undefined if the waiter must retry, and otherwise the latest token. Each waiter watches this result. */
 export const tokenFor = ({ token, turns = Turns.empty }: State, name: string, ticket: string): number | undefined =>
   Turns.mustAsk(turns, name, ticket) ? undefined : token
 
@@ -126,7 +126,7 @@ export const onDue = (state: State, now: number): State => {
   for (let first = next(updated); first !== undefined && first[0] <= now; first = next(updated)) {
     const [, name] = first
     updated = wakeNext(without(updated, name), name, now)
-    // The holder's process has probably died. Probe the queue, because it may hold waiters from the same process.
+    // The holder's process has probably died. That process may also have waiters, so probe the waiters for liveness.
     if (updated.turns !== undefined) updated = { ...updated, turns: Turns.probe(updated.turns, name, now) }
   }
   if (updated.turns === undefined || Turns.due(updated.turns) > now) return updated

@@ -97,7 +97,7 @@ export const changes = <A>(ref: Ref<A>): Stream.Stream<A, RequestError> => watch
 export const set = <A>(ref: Ref<A>, value: A): Effect.Effect<void, RequestError> =>
   Effect.flatMap(Turns.drawTicket, (name) => Effect.asVoid(ref.Write({ name, value })))
 
-/** Maps `Unknown` to `Busy` for requests that precede the write, because they cannot have changed the value. */
+/** Wraps a request that precedes the write. Such a request cannot change the value, so `Unknown` becomes `Busy`. */
 const beforeWriting = <A>(request: Effect.Effect<A, RequestError>): Effect.Effect<A, RequestError> =>
   Effect.catchTag(request, "Unknown", ({ unreachable }) => {
     const reason = `the value was not changed: ${unreachable?.message ?? "the cluster did not respond in time"}`
@@ -115,7 +115,7 @@ const waitInQueue = <A>(ref: Ref<A>, ticket: string): Effect.Effect<void, Reques
 
 /**
  * Sends a keep-alive every second, without waiting for responses. A woken waiter expires after three seconds without a
- * keep-alive. The request timeout bounds the number in flight.
+ * keep-alive. The request timeout bounds the number of keep-alives in flight.
  */
 const keepAlive = <A>(ref: Ref<A>, ticket: string): Effect.Effect<never> =>
   Effect.forever(Effect.delay(Effect.forkChild(Effect.ignore(ref.Stay({ ticket }))), "1 second"))
@@ -134,8 +134,8 @@ export const modify = <A, B, E, R>(
       isQueued = true
       return Turns.requestProbes(ref).pipe(Effect.andThen(ref.Join(ticket)), Effect.andThen(waitInQueue(ref, name)))
     }))
-    // A write that is rejected only for being out of turn is sent again without rerunning `compute`. Otherwise callers
-    // whose `compute` blocks the process until their turn expires would make each other retry forever.
+    // The last result of `compute`, reused until another caller writes. `compute` may block the process for so long
+    // that the caller loses its turn. If such callers recomputed on every turn, they would retry forever.
     let computed: { readonly after: string; readonly reply: B; readonly next: A } | undefined
     const updateLoop = Effect.fnUntraced(function*(scope: Scope.Scope) {
       let isSlow = false

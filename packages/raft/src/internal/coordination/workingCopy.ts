@@ -1,7 +1,6 @@
 /**
- * The value that a ref's update function receives, and may mutate. The value is copied through its snapshot codec, so
- * the copy shares no object with the node's state. A mutation counts if it changes the encoded value or makes the value
- * invalid.
+ * Copies a ref's value, so that an update function can mutate its argument without changing the node's state. The
+ * snapshot codec makes the copy. `isMutated` returns true if the copy now encodes differently or has become invalid.
  */
 import * as Json from "../../shared/Json.ts"
 import { isObject } from "../service/codec/schema/shape.ts"
@@ -45,7 +44,7 @@ const tracked = <A>(value: A, serialize: (value: A) => string, before = serializ
   }
 })
 
-/** Uses the value itself if the ref is a mock, or if the value does not round-trip, as an initial value may not. */
+/** Makes no copy if the ref is a mock, or if the value does not round-trip. Some initial values do not round-trip. */
 export const workingCopyOf = <A>(ref: object, value: A): WorkingCopy<A> => {
   if (!isObject(value)) return { value, isMutated: () => false }
   const codec = codecOf(ref)
@@ -57,7 +56,7 @@ export const workingCopyOf = <A>(ref: object, value: A): WorkingCopy<A> => {
       const copy = codec.decode(Json.parse(text)) as A
       if (serialize(copy) !== text) return tracked(value, serialize, text)
       const { isMutated } = tracked(copy, serialize, text)
-      // A snapshot omits some invalid content, such as a record key that does not match its schema.
+      // The snapshot codec drops some invalid content, such as a bad record key. So compare the `Write` commands too.
       return { value: copy, isMutated: () => isMutated() || writeOf(ref, copy) !== writeOf(ref, value) }
     }
   } catch {

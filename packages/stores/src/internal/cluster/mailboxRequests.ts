@@ -28,8 +28,8 @@ export const staleRead = { consistency: "stale" } as const
 
 /**
  * Request timeouts during runner shutdown, in milliseconds: `first` applies until a request times out, then `next`.
- * If all members stop together, the last members have no quorum, and Docker kills a process after ten seconds.
- * Unreleased locks expire.
+ * If all members stop together, the last members have no quorum. They must give up quickly, because Docker kills a
+ * process after ten seconds. Their unreleased locks expire.
  */
 const shutdownTimeouts = { first: 2000, next: 200 }
 

@@ -28,6 +28,6 @@ export const setFor = (keys: Keys["Service"], key: string, value: Value, millis:
     ? keys.Set({ key, value })
     : orFallback(keys.Set({ key, value, millis }), keys.Set({ key, value }))
 
-/** Sets a value with the expiry that is embedded in it, if any. */
+/** Sets a value. If `Persistence` wrote an expiry time into the value, the key expires at that time. */
 export const set = (keys: Keys["Service"], key: string, value: Value) =>
   Effect.flatMap(Clock.currentTimeMillis, (now) => setFor(keys, key, value, millisOf(value, now)))

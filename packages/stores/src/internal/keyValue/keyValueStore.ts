@@ -42,7 +42,7 @@ const modifyWith = <A extends string | Uint8Array>(
   read: (value: Value) => A
 ) =>
   Effect.fnUntraced(function*(key: string, f: (value: A) => A) {
-    // A stale read is safe because the command compares the value read with the current value. A linearizable read is
+    // A stale read is safe because `Replace` detects an outdated value. A linearizable read is
     // needed only if the key is absent or `f` throws.
     const stale = yield* keys.Get({ key }, { consistency: "stale" })
     let before = stale ?? (yield* keys.Get({ key }))

@@ -16,7 +16,7 @@ const millis = optionalKey(Finite)
 /** The approximate size limit of a response, in characters. A single value may exceed it. */
 const maxCharacters = 500_000
 
-/** Returns the leading items that fit in one response: at least one, unless there are none. */
+/** Takes items until the response is full. Always takes the first item, however large it is. */
 const takeFitting = <A>(items: Iterable<A>, lengthOf: (item: A) => number): ReadonlyArray<A> => {
   const found: Array<A> = []
   let length = 0
@@ -51,7 +51,7 @@ export class Keys extends Replicated.Service<Keys>()("effect-raft/stores/Keys", 
   },
   queries: {
     Get: Replicated.query({ payload: { key: Text }, success: UndefinedOr(Value) }),
-    /** The values of the leading keys, as many as fit in the response. */
+    /** The values of `keys`, in order. The list ends early if the response is full. */
     GetMany: Replicated.query({ payload: { keys: List(Text) }, success: List(UndefinedOr(Text)) }),
     Size: Replicated.query({ success: Int }),
     List: Replicated.query({ success: List(Text) }),

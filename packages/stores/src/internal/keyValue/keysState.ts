@@ -1,8 +1,8 @@
 /**
  * The state of the `Keys` service: values by key, and an expiry index.
  *
- * Each expiring value has an extra `[time, key]` entry in the same map, which sorts after all string keys. Without
- * expiring values, the state therefore has the same format as in older versions.
+ * Both share one map. Each value with a TTL has an index entry, `[time, key]`, which sorts after all string keys. If no
+ * value has a TTL, the state has the same format as in older versions.
  */
 import * as SortedMap from "effect-raft/SortedMap"
 import * as Option from "effect/Option"

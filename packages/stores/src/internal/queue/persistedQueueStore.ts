@@ -11,7 +11,7 @@ import { call } from "./queueRequests.ts"
 import { Queues } from "./queuesService.ts"
 import { Workers } from "./workers.ts"
 
-// Package managers may install this package with `effect` 4.1, which the project's other packages support.
+// The other effect-raft packages support `effect` 4.1, so that version may be the one installed.
 if (!("isDeadLetterCause" in PersistedQueue)) throw new Error("@effect-raft/stores needs `effect` 4.2 or later")
 
 type Store = PersistedQueue.PersistedQueueStore["Service"]
@@ -25,8 +25,8 @@ const offerTo = (queues: Queues["Service"]): Store["offer"] =>
     const isRenewable = deduplicate === "untilExecuted"
     const offer = queues.Offer({ ...offered, isRenewable })
     if (isCustomId) {
-      // The ticket, a unique ID for this offer, deduplicates a retry that arrives after the element has been processed
-      // and deleted.
+      // A retry may arrive after the element has been processed and deleted. The cluster then recognizes the retry by
+      // its ticket, a unique ID for this offer.
       const ticket = yield* Turns.drawTicket
       return yield* call(orFallback(queues.Offer({ ...offered, isRenewable, ticket }), offer))
     }

@@ -42,12 +42,12 @@ export const offer = (state: QueuesState, request: Payload<"Offer">, now: number
 }
 
 /**
- * How long an offer is still recognized after its element is done, replaced or deleted, in milliseconds. No offer is
- * retried for longer: see `retry.ts`.
+ * After an element is done, replaced or deleted, the service ignores retries of its offer for this many milliseconds.
+ * Clients stop retrying within that time: see `retry.ts`.
  */
 const deduplicationWindow = 60_000
 
-/** Records the offer of an element that is being removed, so that a retry cannot add the element again. */
+/** Saves an element's offer ticket before the element is removed, so that a retried offer cannot add it again. */
 const recordOffer = (state: QueuesState, element: Element | undefined): QueuesState =>
   element?.offer === undefined ? state : Deduplication.add(state, element.offer)
 
@@ -81,8 +81,9 @@ export const enableRefunds = (state: QueuesState): QueuesState =>
 const maxExpired = 16
 
 /**
- * Refunds the attempt of a ticket whose lease has expired, and requeues the element if it has failed. A worker sends
- * `Take`, `Next` and `Leave` only before it starts the handler, so these commands prove that the attempt was unused.
+ * Refunds an unused attempt: a worker took the element, but its lease expired before the handler started. If the
+ * element has failed in the meantime, the refund requeues it. A worker sends `Take`, `Next` and `Leave` only before it
+ * starts the handler, so these commands prove that the attempt was unused.
  */
 const refund = (state: QueuesState, ticket: string, now: number): QueuesState => {
   const element = byExpiredTicket(state, ticket)
@@ -165,7 +166,7 @@ const finished = (taken: Element, now: number): Element => {
     : { ...element, status: "done", time: now, text: "" }
 }
 
-/** Records a result that arrives after the lease has expired. A success counts only if no redelivery is pending. */
+/** Records a result that arrives after the lease has expired. A late success only changes `failed` elements. */
 const settleExpired = (state: QueuesState, { result, ticket }: Payload<"Settle">, now: number): QueuesState => {
   if (result === "returned") return refund(state, ticket, now)
   const element = byExpiredTicket(state, ticket)
@@ -184,7 +185,7 @@ export const settle = (state: QueuesState, request: Payload<"Settle">, now: numb
   const { expired, ...rest } = element
   const failed: Element = { ...rest, status: "failed", time: now }
   if (expired === undefined || delay <= 0) return put(state, failed)
-  // The worker cannot see a refund that follows its grant, so it may report `failed` although an attempt is left.
+  // An earlier attempt may have been refunded while this worker ran. The worker then reports `failed` too early.
   if (element.attempts < element.maxAttempts) return after(state, element, delay, now)
   return put(state, { ...failed, expired, retryAt: now + delay })
 }

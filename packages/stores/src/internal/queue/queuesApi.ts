@@ -43,17 +43,19 @@ export const commands = {
   Next: Replicated.command({ payload: Work, success: Taken, error: TicketTaken }),
   /** Removes the worker from the wait queue, and requeues any element that it was assigned. */
   Leave: Replicated.command({ payload: { queue: Text, ticket: Text } }),
-  // Enables probes. A probe wakes waiting workers and removes those that do not retry, so that any number of dead
-  // workers expire in one round.
+  // Enables liveness probes. A probe wakes the waiting workers, and each live worker sends `Next` again. Dead workers
+  // then expire together instead of one by one.
   ...InternalCommands.hide({ EnableProbes: Replicated.command({}) }),
   // Enables refunds of unused attempts; see `refund` in `queueHandlers.ts`.
   ...InternalCommands.hide({ EnableRefunds: Replicated.command({}) }, "effect-raft/exact-fields"),
   /** Renews the worker's lease. */
   Renew: Replicated.command({ payload: { ticket: Text, lease: Finite }, success: Void }),
   /**
-   * Records the result of an attempt. `retry` delays the element by `delay`; `returned` does not count as an attempt.
-   * `failed` is final if `delay` is 0. Otherwise a refund requeues the element after `delay`. `failure` is the failure
-   * reason.
+   * Records the result of an attempt. `failure` is the reason why the attempt failed.
+   *
+   * - `retry`: requeues the element after `delay`.
+   * - `returned`: requeues the element, and does not count the attempt.
+   * - `failed`: final if `delay` is 0. With a delay, it becomes a `retry` if an earlier attempt is refunded.
    */
   Settle: Replicated.command({
     payload: {

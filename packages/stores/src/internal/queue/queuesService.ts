@@ -15,7 +15,7 @@ type Response<T extends keyof typeof queries> = (typeof queries)[T]["success"]["
 /** The maximum number of elements scanned per page. */
 const scanLimit = 1000
 
-/** The maximum number of failures per page, and of characters per element. */
+/** A page lists at most `failures` elements, and truncates each payload to `text` characters. */
 const pageLimits = { failures: 100, text: 1000 }
 
 const count = ({ elements }: QueuesState, { after }: Query<"Count">): Response<"Count"> => {

@@ -13,7 +13,7 @@ const { Boolean: Flag, Finite, Int, Literals, Null, optionalKey, String: Text, T
  *
  * - `ready`, `resting`, `taken`: available, delayed, or held by a worker.
  * - `done`: finished. Its ID is kept to deduplicate later offers.
- * - `over`: finished, with a generated ID. It is kept briefly in case the original offer is retried.
+ * - `over`: finished, and offered without a custom ID. It is kept briefly in case the client retries the offer.
  * - `failed`: failed permanently.
  */
 export const Status = Literals(["ready", "resting", "taken", "done", "over", "failed"])
@@ -34,13 +34,13 @@ const Element = Schema.Struct({
   time: Finite,
   /** The ticket of the worker that took the element. */
   ticket: Text,
-  /** Whether the element's ID was generated. */
+  /** True if the application passed no ID, so the client generated one. */
   isSingle: optionalKey(Flag),
   /** The ticket of the offer that added the element, if the element has a custom ID. */
   offer: optionalKey(Text),
   /** The reason for the element's last failure. */
   failure: optionalKey(Text),
-  /** The tickets whose leases on this element expired, and whose attempts can still be refunded. */
+  /** The tickets of workers whose lease expired. If such a worker never started, its attempt can be refunded. */
   expired: optionalKey(Schema.Array(Text)),
   /** The earliest time for the next attempt, if a refund requeues this failed element. */
   retryAt: optionalKey(Finite)
@@ -58,7 +58,7 @@ export const QueuesState = Schema.Struct({
   expired: optionalKey(Schema.HashMap(Text, Tuple([Text, Text]))),
   /** The position for the next element that becomes ready. */
   nextPlace: Int,
-  /** The wait queue of workers for each queue. Absent until a worker has waited. */
+  /** The workers that are waiting for an element, by queue name. Absent until a worker has waited. */
   turns: optionalKey(Turns.Turns),
   /** The offer tickets of deleted or replaced elements. */
   ...Deduplication.field

@@ -35,7 +35,7 @@ const resultOf = Effect.fnUntraced(function*(
   if (PersistedQueue.isDeadLetterCause(exit.cause)) return { result: "failed", delay: 0, failure }
   if (Cause.hasInterruptsOnly(exit.cause)) return { result: "returned", delay: 0 }
   if (attempts < maxAttempts) return { result: "retry", delay: millisOf(yield* retryDelay(attempts)), failure }
-  // An earlier attempt may still be refunded. A positive delay permits that retry; see `Settle`.
+  // The cluster may still refund an earlier attempt. It then retries the element only if `delay` is positive.
   const delay = attempts > 1 ? Math.max(1, millisOf(yield* retryDelay(attempts - 1))) : 0
   return { result: "failed", delay, failure }
 })
@@ -56,7 +56,7 @@ const enableInterval = 5000
 export class Workers {
   private readonly queues: Queues["Service"]
   private readonly lease: number
-  /** The lease that suited the latest round trip. The next worker starts with it. */
+  /** The lease duration that the next worker requests, computed from the latest round-trip time. */
   private latestLease: number
   /** Allows one worker per queue to request an element at a time. */
   private readonly semaphores = new Map<string, Semaphore.Semaphore>()
@@ -125,10 +125,11 @@ export class Workers {
         const isRefundable = yield* call(this.enableRefunds, Number.POSITIVE_INFINITY)
         const { age, value: { element, isWaiting } } = yield* call(send(attempt), Number.POSITIVE_INFINITY)
         this.latestLease = this.nextLease(lease, age)
-        // A grant must leave time for the first renewal, which starts after a third of the lease duration.
+        // The first renewal starts after a third of the lease, so accept the element only if half of the lease remains.
         if (element !== null && age < lease / 2) return { ...element, lease }
         lease = this.latestLease
-        // Without a refund, discarding the last attempt would fail the element. No other worker can receive it.
+        // If refunds are disabled, accept a last attempt however late it arrives. Otherwise the element would fail
+        // unprocessed. This is safe because the cluster does not redeliver after the last attempt.
         if (element !== null && !isRefundable && element.attempts >= limit) return { ...element, lease }
         // The next request renews the lease, or refunds the attempt if the lease has expired.
         if (element !== null) continue
@@ -147,7 +148,10 @@ export class Workers {
     }
   )
 
-  /** Returns whether refunds are enabled. They cannot be while a member runs an older version. */
+  /**
+   * Tries to enable refunds of unused attempts, and returns whether they are enabled. All members must support refunds
+   * first.
+   */
   private readonly enableRefunds = Effect.gen({ self: this }, function*() {
     if (this.hasRefunds || (yield* Monotonic.now) < this.nextEnableAt) return this.hasRefunds
     yield* orFallback(

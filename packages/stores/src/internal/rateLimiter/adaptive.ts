@@ -1,7 +1,9 @@
 /**
- * Adaptive rate limits, learned from a server's rejections. Callers first wait for the server's retry delay
- * (`cooldown`), then count the tokens allowed until the next rejection (`learning`), and then keep to that rate
- * (`learned`).
+ * Adaptive rate limits, learned from a server's rejections. A limit goes through three phases:
+ *
+ * - `cooldown`: callers wait for the server's retry delay.
+ * - `learning`: the limiter counts the tokens that the server accepts before its next rejection.
+ * - `learned`: the limiter delays callers to stay at that rate.
  */
 import type { Payload } from "./limitsApi.ts"
 import { type EntryOf, find, type LimitsState, put } from "./limitsState.ts"
@@ -23,7 +25,7 @@ const cooldown = (epoch: number, busyUntil: number): Adaptive => ({
   until: busyUntil + grace
 })
 
-/** Spreads tokens over the learned windows. Returns this caller's delay. */
+/** Takes tokens at the learned rate of `limit` per `window`. Returns how long the caller must wait. */
 const takeAsLearned = (before: Adaptive, tokens: number, now: number): readonly [Adaptive, number] => {
   const refill = before.window / before.limit
   const isIdle = before.busyUntil <= now

@@ -2,7 +2,7 @@
 import type { Payload } from "./limitsApi.ts"
 import { type EntryOf, find, type LimitsState, put } from "./limitsState.ts"
 
-/** Returns the count including these tokens, and the time remaining in the window. */
+/** Returns the window's token count plus the requested `tokens`, and the time remaining in the window. */
 export const takeFromWindow = (
   state: LimitsState,
   { key, limit, refill, tokens }: Payload<"TakeOfWindow">,
@@ -29,7 +29,7 @@ const refilled = (
   return full >= limit ? { tokens: full, refilledAt: now } : { tokens: full, refilledAt: refilledAt + added * refill }
 }
 
-/** Returns the remaining tokens, negative if there were too few, and the time since the last refill. */
+/** Returns the number of tokens left and the time since the last refill. A negative number means too few tokens. */
 export const takeFromBucket = (state: LimitsState, request: Payload<"TakeOfBucket">, now: number) => {
   const { allowOverflow, key, limit, refill, tokens } = request
   const before = refilled(find(state, "Bucket", key, now), request, now)

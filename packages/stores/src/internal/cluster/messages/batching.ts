@@ -32,8 +32,8 @@ interface Pending<A, B, E> {
 
 /**
  * Stores a batch. If the batch is rejected, stores each item separately so that a bad item fails only its own caller.
- * An outage fails all callers, because another attempt would double their wait and hide that the batch may have been
- * stored.
+ * An outage fails all callers without this second attempt. The attempt would double their wait, and its error could
+ * hide the batch's unknown outcome.
  */
 const storeAll = <A, B, E>(store: Options<A, B, E>["store"], batch: ReadonlyArray<Pending<A, B, E>>) => {
   const storeOne = ({ result, item }: Pending<A, B, E>) =>
@@ -74,8 +74,8 @@ export const make = Effect.fnUntraced(function*<A, B, E>({ sizeOf, store }: Opti
   }
 
   /**
-   * Yields until no more items arrive. On a busy machine many callers are runnable; with 64 callers this saves a tenth
-   * of the work per request.
+   * Yields until no more items arrive. This lets other runnable callers join the batch. With 64 callers, it saves a
+   * tenth of the work per request.
    */
   const fillBatch = Effect.gen(function*() {
     for (let [yields, count] = [0, 0]; yields < maxYields && count < waiting.length; yields++) {

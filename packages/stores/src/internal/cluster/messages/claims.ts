@@ -36,8 +36,8 @@ export class Claims {
   private readonly entities = new Map<string, Set<string>>()
   private readonly positions = new IndexSet()
   /**
-   * Whether the runner has handed messages back since its last read. A runner releases a message in this way when it
-   * has no entity to process the message.
+   * Whether the runner has called `releaseEntity` since its last read. It does so to hand back messages that no entity
+   * can process yet.
    */
   hasReturnedMessages = false
 

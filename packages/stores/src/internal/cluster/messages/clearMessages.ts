@@ -1,6 +1,6 @@
 /**
- * Idempotent deletion of messages and replies. A command is retried if its response is lost, so it deletes only what
- * existed when it was first issued.
+ * Idempotent deletion of messages and replies. A command is retried if its response is lost. The retry must not delete
+ * newer data, so each command names the last message or reply to delete.
  */
 import * as Effect from "effect/Effect"
 import { orFallback } from "../../retry.ts"

@@ -25,7 +25,7 @@ export const toSave = (
     readonly primaryKey: string | null
     readonly deliverAt: number | null
     readonly maxRequests: number
-    /** The sending process. Another process may send the same request with the same ID. */
+    /** The sending process. It distinguishes a retry from another process's identical request with the same ID. */
     readonly sender: string
   }
 ): Payload<"Save"> => ({

@@ -1,6 +1,6 @@
 /**
- * Lets the local runner read new requests without a round trip to the leader. Tracks the requests that local callers
- * are waiting for and that the runner has not read yet.
+ * Lets the local runner read new requests without a round trip to the leader. Tracks each request that a local caller
+ * waits for, until the runner reads it.
  *
  * A runner normally reads through the leader so that it misses no message. A request that this process stored is
  * already on the local node, so the runner reads it there first. The runner then reads through the leader as well,
@@ -44,7 +44,10 @@ export class LocalReads {
     this.counts[storedBy]++
   }
 
-  /** Tracks the request while `waiting` runs. An incoming request was stored by its sender before the notification. */
+  /**
+   * Tracks the request while `waiting` runs. An `IncomingRequest` comes from another process, which has already stored
+   * it.
+   */
   whileWaiting<A, E>({ _tag, envelope }: Request, waiting: Effect.Effect<A, E>): Effect.Effect<A, E> {
     const id = String(envelope.requestId)
     return Effect.flatMap(Effect.serviceOption(Sharding), (sharding) => {
@@ -75,7 +78,7 @@ export class LocalReads {
     return this.self.sharding !== undefined && this.counts["this process"] > 0
   }
 
-  /** Whether `messages` includes every tracked request that has been stored. */
+  /** Whether `messages` includes all tracked requests, ignoring requests that are not stored yet. */
   areAllIn(messages: Messages): boolean {
     const found = new Set(messages.map(({ envelope }) => envelope.requestId))
     const stored = Array.from(found).filter((id) => (this.requests.get(id) ?? "none") !== "none")

@@ -35,8 +35,8 @@ const deleteBatchSize = 100
 /**
  * Chooses the read consistency for a query about an entity's messages.
  *
- * A workflow may read its own messages, such as interrupts, from stale state: the runner later delivers any message
- * that the local node lacks. The `run` request is excluded because any process may query it.
+ * A stale read is enough for a workflow's own messages, such as interrupts. If the read misses a message, the runner
+ * delivers it later. The `run` request needs a lease read, because any process may query it.
  */
 const consistencyFor = (self: LocalRunner["Service"], { entityType, shardId }: EntityAddress, tag: string) =>
   isOfWorkflow({ type: entityType }) && tag !== "run"
@@ -129,8 +129,8 @@ const makeEncoded = Effect.fnUntraced(function*(options: Options, localReads: Lo
     clearReplies: Effect.fnUntraced(function*(id, { expectedReplyId } = {}) {
       const request = String(id)
       const last = expectedReplyId ?? (yield* pagination.replies([request], true, leaseRead)).at(-1)?.id
-      // The request may run again before this command is retried after a lost response. The retry must not clear the
-      // new reply.
+      // If the response is lost, `call` resends the command. By then the request may have a new reply. `expected` keeps
+      // the retry from clearing that reply.
       if (last !== undefined) yield* call(ClearMessages.runAgain(mailboxes, { request, expected: String(last) }))
       claims.release(request)
     }),

@@ -78,7 +78,7 @@ const storeBatched = Effect.fnUntraced(function*({ mailboxes, self: { requests: 
         : Effect.succeed(saved))
 })
 
-/** The result of a retry whose request was processed and deleted before the caller received a response. */
+/** A retried `Save` may find its request already processed and deleted. The caller then receives this defect. */
 const withoutReply = Effect.fnUntraced(function*(id: string) {
   const originalId = Snowflake.Snowflake(id)
   const defect = new Error("the request was stored, and has been deleted since")

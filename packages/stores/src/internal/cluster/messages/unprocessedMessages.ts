@@ -35,7 +35,7 @@ export const releaseOnInterrupt = <A, E>(claims: Claims, read: Effect.Effect<A, 
     return Effect.onInterrupt(Effect.provideService(read, Claimed, claimed), () => release)
   })
 
-/** Reads from the local node, if it has every request that the runner was woken for. */
+/** Tries to read from the local node. Returns undefined if the node lacks a request that a caller is waiting for. */
 const readLocal = ({ localReads, pagination, self }: Options) =>
   Effect.fnUntraced(function*(request: Payload<"Unread">) {
     if (!self.hasNode || !localReads.hasStoredHere) return undefined
@@ -63,9 +63,9 @@ const unprocessedMessages = (options: Options): Encoded["unprocessedMessages"] =
       claimed?.push([envelope.requestId, place])
     }
     localReads.markRead(found)
-    // If the entities are at capacity, Effect keeps the message IDs and reads more only at its next poll. Poll now so
-    // that other messages are not delayed, unless the runner has handed messages back: a poll would only read those
-    // again.
+    // After a full page, more messages may be waiting. If its entities are at capacity, Effect would read them only at
+    // its next poll, so poll now. Skip this poll if the runner has handed messages back, because the poll would return
+    // the same messages.
     const isFull = limit !== null && found.length >= limit && !claims.hasReturnedMessages
     claims.hasReturnedMessages = false
     if (hasMore || isFull) yield* localReads.readAgain

@@ -28,16 +28,15 @@ export const make = (mailboxes: Mailboxes["Service"], self: LocalRunner["Service
   return Effect.fnUntraced(function*(address: string): Effect.fn.Return<void, PersistenceError> {
     for (const { left, name, until } of yield* call(mailboxes.Processes({ address }, leaseRead))) {
       if (name === nameOf(address)) continue
-      // A live runner renews its locks after a third of the expiration time. A process that was ever seen to renew may
-      // be partitioned rather than dead, and may use its locks until they expire.
+      // A live runner renews its locks after a third of the expiration time. If this runner has seen the other process
+      // renew, that process may only be partitioned. It may then use its locks until they expire.
       const wasAlive = seen.get(name) === Number.POSITIVE_INFINITY
       const isOverdue = left < (wasAlive ? 0 : lockExpiration / 2)
       if (!isOverdue && (memberStart === undefined || !hasExited(name, memberStart))) {
         yield* warnIfAlive(address, name, until)
         continue
       }
-      // `Evict` is conditional because it is retried if its response is lost, and the other process may be back by
-      // then.
+      // The other process may renew its locks before a retried `Evict` arrives. `until` makes such a retry a no-op.
       const fallback = Effect.andThen(
         mailboxes.Release({ address: name, shard: null }),
         mailboxes.Unregister({ address: name })

@@ -16,8 +16,8 @@ import { holdsLocks, LocalRunner } from "./localRunner.ts"
 
 /**
  * How long to wait for the other runners of a new cluster, in milliseconds. They all register as soon as the first
- * leader is elected. If the first runner saw only itself, it would take every shard, and neither the other runners nor
- * callers would see a rebalance until Effect's `refreshAssignmentsInterval`.
+ * leader is elected. If the first runner saw only itself, it would take every shard. The shards would then stay
+ * unbalanced for Effect's `refreshAssignmentsInterval`.
  */
 const registrationDelay = 300
 
@@ -26,7 +26,7 @@ const slowResponse = 50
 
 type Lease = (address: string, shards: ReadonlyArray<string>) => Effect.Effect<Array<string>, PersistenceError>
 
-/** How often Effect renews all locks, which is also its timeout for a renewal, in milliseconds. */
+/** How often Effect renews all locks, in milliseconds. Effect uses the same duration as the timeout of a renewal. */
 const renewalInterval = (lockExpiration: number) =>
   Effect.map(Effect.serviceOption(ShardingConfig), (config) => {
     const maxInterval = lockExpiration / 3
@@ -61,7 +61,8 @@ const fromMemory = Effect.fnUntraced(
 /** Acquires, renews and releases shard locks. */
 const locking = (mailboxes: Mailboxes["Service"], self: LocalRunner["Service"]) => {
   const { requests: { call, bestEffortOnShutdown }, lockExpiration: millis, locks, nameOf } = self
-  // Effect trusts a grant until its next renewal has timed out, which takes up to two thirds of the expiration time.
+  // Effect uses a lock until the next renewal times out, which takes up to two thirds of the expiration time. The
+  // response that grants the lock must therefore arrive within the first third.
   const maxAge = millis / 3
   const send = LeaseRequests.make(mailboxes.Runners(undefined, leaseRead))
   const lease = (command: "Acquire" | "Refresh"): Lease =>

@@ -27,8 +27,8 @@ export class ShardLeases {
   }
 
   /**
-   * Whether the lock was granted to a request sent in the last `age` milliseconds. Overestimating the lock's age costs
-   * an extra request; underestimating the age allows two owners.
+   * Whether the runner acquired or renewed the lock in the last `age` milliseconds. The age counts from when the runner
+   * sent the request. Overestimating the lock's age costs an extra request; underestimating the age allows two owners.
    */
   has(runner: string, shard: string, now: ElapsedTime, age: number): boolean {
     const since = this.since.get(keyOf(runner, shard))

@@ -19,7 +19,7 @@ export interface Waiting {
 }
 
 interface DeliveryQueue {
-  /** Keyed by position. New messages and requests that run again are appended. */
+  /** Keyed by position. A new message goes to the end, and so does a request that runs again. */
   readonly ready: Map<number, Waiting>
   /** Messages with a scheduled delivery time. */
   delayed: SortedMap.SortedMap<readonly [deliverAt: number, place: number], Waiting>
@@ -62,7 +62,7 @@ export const deliveryQueueOf = ({ requests }: MailboxesState): DeliveryQueue => 
   return queue
 }
 
-/** Updates the cached queue for one changed request, and caches the queue under `next` instead of `last`. */
+/** Updates the cached queue after one request has changed. `last` and `next` are the old and new `requests` maps. */
 export const updateDeliveryQueue = (
   last: MailboxesState["requests"],
   next: MailboxesState["requests"],

@@ -1,8 +1,8 @@
 /**
  * A sparse bitset of message positions.
  *
- * A runner sends its claimed messages with every query, and after an outage there may be 100,000 of them. Their
- * positions are close together, so each group of 32 consecutive positions is packed into one number.
+ * In every query, a runner lists the messages that it has already read. After an outage there may be 100,000 of them.
+ * Their positions are close together, so each group of 32 consecutive positions is packed into one number.
  */
 import * as Schema from "effect/Schema"
 import * as SchemaTransformation from "effect/SchemaTransformation"
@@ -54,7 +54,7 @@ export class IndexSet {
 const groupOf = (position: number): number => Math.floor(position / width)
 const bitOf = (position: number): number => 1 << (position % width)
 
-/** The numbers are not validated individually. Invalid ones denote positions that have no message. */
+/** Decoding does not validate each number. An invalid number only adds meaningless positions to the set. */
 export const schema = Schema.Any.pipe(Schema.decodeTo(
   Schema.declare((value): value is IndexSet => value instanceof IndexSet),
   SchemaTransformation.transform({ decode: IndexSet.fromNumbers, encode: (positions) => positions.toNumbers() })

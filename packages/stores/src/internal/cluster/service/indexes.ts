@@ -48,8 +48,8 @@ const reindex = <K extends SortedMap.Key & ReadonlyArray<unknown>, V>(
 }
 
 /**
- * Maintains the `waiting` index, which only older versions read; this version uses `deliveryQueue.ts`. Older versions
- * cannot read a state that has deduplication IDs (`spent`), so such a state drops the index.
+ * Maintains the `waiting` index, which only older versions read; this version uses `deliveryQueue.ts`. Once the state
+ * has deduplication IDs (`spent`), older versions cannot read it anyway. From then on, the index stays empty.
  */
 const waitingWith = (
   { spent, waiting }: MailboxesState,

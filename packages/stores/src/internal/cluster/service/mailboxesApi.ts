@@ -45,11 +45,11 @@ const LegacyMessage = Struct({ text: Text, last: NullOr(Text) })
 /** A message with its last reply. Its position (`place`) is never reused. */
 const StoredMessage = Struct({ ...LegacyMessage.fields, place: Int })
 /**
- * Identifies a message: the request ID, then the ID of an interrupt or acknowledgement, or null for the request itself.
+ * Identifies a message. `[requestId, null]` is a request. `[requestId, id]` is an interrupt or acknowledgement of it.
  */
 const MessageRef = Tuple([Text, NullOr(Text)])
 const Address = Struct({ shard: Text, type: Text, entity: Text })
-/** How long a retry of a deleted request is still recognized, in milliseconds. */
+/** After a request is deleted, the service ignores retries of its `Save` for this many milliseconds. */
 const millis = optionalKey(Finite)
 const once = optionalKey(Deduplication.Once)
 const Shards = { address: Text, shards: List(Text), millis: Finite }
@@ -67,8 +67,9 @@ const NewRequest = {
 
 export const commands = {
   /**
-   * Stores a request. If its key exists, returns the request with that key and its last reply. A request with the same
-   * ID and `text` is a retry; if the original has since been deleted, returns the request's own ID.
+   * Stores a request. If another request has the same primary key, returns that request's ID and last reply instead. A
+   * retry has the same ID and `text`, and stores nothing. If the request has since been deleted, the retry returns its
+   * own ID as `original`.
    */
   Save: Replicated.command({
     payload: NewRequest,
@@ -118,7 +119,7 @@ export const commands = {
   // Makes later registrations assign machine IDs in rotation. Older versions assign the lowest unused ID.
   ...InternalCommands.hide({ RotateIds: Replicated.command({}) }),
   Unregister: Replicated.command({ payload: { address: Text }, success: Void }),
-  /** Releases a runner's locks and unregisters it, unless its expiry has changed since `until` was read. */
+  /** Releases a runner's locks and unregisters it, but only if its expiry time still equals `until`. */
   Evict: Replicated.command({ payload: { address: Text, until: Finite }, success: Void }),
   SetHealth: Replicated.command({ payload: { address: Text, isHealthy: Flag, once }, success: Void }),
   /** Acquires the locks that are free. Returns the requested locks that the runner now holds. */
@@ -141,14 +142,14 @@ export const queries = {
     payload: { ...Unread, claimed: IndexSet.schema },
     success: Struct({ letters: List(StoredMessage), rest: List(MessageRef) })
   }),
-  /** As many of these messages as fit, with null for each that is no longer deliverable. */
+  /** Fetches the messages in `names` until the response is full. A message is null if it is no longer deliverable. */
   Letters: Replicated.query({
     payload: { names: List(MessageRef), now: Finite },
     success: List(NullOr(StoredMessage))
   }),
   /**
-   * The replies to these requests, skipping the first `skip` replies of the first request. `isAll` includes
-   * acknowledged chunks. The response covers `done` requests completely, plus `skip` replies of the next.
+   * One page of the replies to the requests `ids`. `isAll` includes acknowledged chunks. The page starts at reply
+   * number `skip` of the first request. For the next page, drop the first `done` IDs and pass the returned `skip`.
    */
   Answers: Replicated.query({
     payload: { ids: List(Text), isAll: Flag, skip: Int },

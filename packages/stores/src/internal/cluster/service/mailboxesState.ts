@@ -44,8 +44,8 @@ const Request = Schema.Struct({
   replies: Schema.Array(Reply),
   notes: Schema.Array(Note),
   /**
-   * Deduplication IDs of the previous run's last reply and `notes`. The commands that stored them may be retried: see
-   * `retry.ts`.
+   * When a request runs again, its old replies and `notes` are cleared. This field keeps the deduplication IDs of the
+   * last reply and those notes, so that a late retry cannot store them again: see `retry.ts`.
    */
   earlier: Schema.optionalKey(Schema.Array(Schema.String)),
   /**
@@ -84,7 +84,7 @@ export const MailboxesState = Schema.Struct({
   locks: Hashed(Text, Lock),
   /** The last position assigned to a message. Tracked from the first `SaveAll` onward. */
   placed: Schema.optionalKey(Schema.Int),
-  /** Deduplication IDs of deleted requests and of commands that set a value. */
+  /** Deduplication IDs of deleted requests, and of `Register` and `SetHealth` commands. */
   ...Deduplication.field
 })
 export type MailboxesState = typeof MailboxesState.Type

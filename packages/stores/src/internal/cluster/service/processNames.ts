@@ -1,11 +1,13 @@
 /**
  * Process names for runners.
  *
- * Locks are owned by a process name rather than an address. If two machines were misconfigured with the same address,
- * both would otherwise run the same entities.
+ * Two machines may be misconfigured with the same address. If shard locks belonged to an address, both machines would
+ * run the same entities. Locks therefore belong to a unique process name.
  */
 
-/** Identifies a member's process across restarts. Only one process at a time can use the member's disk. */
+/**
+ * Distinguishes a member's current process from its earlier ones. Only one process at a time can use the member's disk.
+ */
 export interface MemberStart {
   readonly member: string
   readonly start: string

@@ -11,7 +11,7 @@ import type { MailboxesState, Request } from "./mailboxesState.ts"
  */
 const maxCharacters = 1024 * 1024
 
-/** Returns how many leading items fit in one response: at least one, unless there are none. */
+/** Counts items until the response is full. Always counts the first item, however large it is. */
 const countFitting = <A>(items: ReadonlyArray<A>, sizeOf: (item: A) => number): number => {
   let size = 0
   const end = items.findIndex((item, index) => {

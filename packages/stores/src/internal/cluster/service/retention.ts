@@ -1,9 +1,9 @@
 /**
  * Retention: deletes finished requests to bound memory use.
  *
- * Effect deletes entity requests itself through `MessageRetention`, but keeps workflow and cron job requests forever,
- * because a resumed workflow reads all of its requests. The cluster therefore deletes a workflow's requests together,
- * once none of them is needed for the workflow's result.
+ * Effect deletes entity requests itself through `MessageRetention`, but keeps workflow and cron job requests forever. A
+ * resumed workflow reads all of its requests. The cluster therefore waits until all of them have expired, and then
+ * deletes them together.
  */
 import * as SortedMap from "effect-raft/SortedMap"
 import * as Option from "effect/Option"

@@ -3,8 +3,8 @@
  *
  * A retried workflow replays the stored results of its activities, so the activity that made it fail must run again. If
  * the workflow caught an activity's failure, that activity must not run again: it could succeed in addition to its
- * fallback. Effect does not record which failures were caught, so this is inferred from the order of the requests and
- * from their errors, unless the operator names the activities.
+ * fallback. Effect does not record which failures were caught, so this module guesses from the order of the requests
+ * and from their errors. The operator can name the activities instead.
  */
 import * as Json from "effect-raft/shared/Json"
 import * as Option from "effect/Option"
@@ -38,7 +38,7 @@ const hasResult = (request: Request): boolean => {
   return exit !== undefined && isFinal(readReply(exit.text))
 }
 
-/** The activities in the order of their start, without the attempts that `Activity.retry` has superseded. */
+/** The last attempt of each activity, ordered by start. `Activity.retry` stores one request per attempt. */
 const lastAttempts = (requests: ReadonlyArray<Stored>): ReadonlyArray<Activity> => {
   const last = new Map<string, readonly [attempt: number, Stored]>()
   for (const request of requests.filter(isActivity)) {
@@ -52,9 +52,11 @@ const lastAttempts = (requests: ReadonlyArray<Stored>): ReadonlyArray<Activity> 
 const hasError = (request: Request): boolean => (errorsOf(request)?.length ?? 0) > 0
 
 /**
- * The activity that probably made the workflow fail: the latest failure that is part of the workflow's error. If there
- * is none and the workflow failed with a typed error, the latest failure is assumed to be the cause. If the workflow
- * failed with a defect instead, the bug is assumed to be in the workflow itself.
+ * Guesses which activity made the workflow fail. The first match wins:
+ *
+ * 1. The latest activity whose error appears in the workflow's error.
+ * 2. If the workflow failed with a typed error: the activity that failed last.
+ * 3. No activity. The workflow's own code probably failed.
  */
 const causeOf = (run: Stored, activities: ReadonlyArray<Stored>): Stored | undefined => {
   const failures = activities.filter(hasError).sort((one, other) => Number(exitIdOf(one) - exitIdOf(other)))
@@ -63,11 +65,14 @@ const causeOf = (run: Stored, activities: ReadonlyArray<Stored>): Stored | undef
     ?? (hasTypedError(run) ? failures.at(-1) : undefined)
 }
 
-/** The failed activities after which the workflow started no further activity, except to clean up after the cause. */
+/**
+ * The activities whose failure the workflow did not catch. A failure counts as caught if another activity started after
+ * it. Cleanups do not count: they are the finished activities that started after `cause` failed.
+ */
 const uncaught = (run: Stored, activities: ReadonlyArray<Stored>): ReadonlyArray<Stored> => {
   const cause = causeOf(run, activities)
-  // A later activity without a result is not a cleanup. It may be the real cause, if an interrupted retry cleared its
-  // result.
+  // An earlier retry may have cleared the result of the real cause, and then been interrupted. An activity without a
+  // result is therefore not a cleanup.
   const isCleanup = (each: Stored) =>
     cause !== undefined && each !== cause && startedAfter(each, cause) && hasResult(each)
   const steps = activities.filter((each) => !isCleanup(each))

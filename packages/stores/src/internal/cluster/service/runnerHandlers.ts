@@ -59,7 +59,7 @@ export const register = (state: MailboxesState, request: Payload<"Register">, no
   const machine = before?.machine ??
     (lastMachine === undefined ? freeMachine(known) : nextMachine(known, lastMachine, now))
   const rotated = lastMachine !== undefined && before === undefined && { lastMachine: machine }
-  // A retry must not overwrite a health status that was set since.
+  // A retry must not overwrite a health status that changed after the first attempt.
   const health = Deduplication.isDuplicate(state, once) ? before?.isHealthy ?? isHealthy : isHealthy
   const runners = HashMap.set(known, address, { text, isHealthy: health, machine, until: now + millis })
   return [Deduplication.record({ ...state, ...rotated, runners }, once, now), machine] as const
@@ -70,7 +70,7 @@ export const unregister = (state: MailboxesState, address: string): MailboxesSta
   runners: HashMap.remove(state.runners, address)
 })
 
-/** Evicts a runner that was unresponsive when `until` was read, unless it has renewed since. */
+/** Evicts an unresponsive runner. If its expiry time no longer equals `until`, the runner has renewed and is kept. */
 export const evict = (state: MailboxesState, { address, until }: Payload<"Evict">): MailboxesState =>
   Option.exists(HashMap.get(state.runners, address), (runner) => runner.until === until)
     ? unregister(release(state, { address, shard: null }), address)

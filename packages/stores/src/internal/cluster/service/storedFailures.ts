@@ -51,7 +51,7 @@ const reasonsOf = (request: Request) => {
   return found?._tag === "Failure" ? found.cause ?? [] : undefined
 }
 
-/** Returns a request's encoded errors and defects: none if it was interrupted, and undefined if it has not failed. */
+/** A request's encoded errors and defects. Returns `[]` if it was interrupted, and undefined if it has not failed. */
 export const errorsOf = (request: Request): ReadonlyArray<unknown> | undefined =>
   reasonsOf(request)?.filter(({ _tag }) => _tag !== "Interrupt").map(({ defect, error }) => error ?? defect)
 
@@ -66,7 +66,7 @@ const contains = (value: unknown, error: unknown): boolean => {
   return Object.values(value).some((each) => contains(each, error))
 }
 
-/** Creates a test of whether an encoded error occurs anywhere in a request's exit. */
+/** Returns a predicate that searches the request's exit for an encoded error, at any depth. */
 export const isInExitOf = (request: Request): (error: unknown) => boolean => {
   const exit = Option.getOrUndefined(readReply(exitOf(request)?.text ?? ""))?.exit
   return (error) => contains(exit, error)

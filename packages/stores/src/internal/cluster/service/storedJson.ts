@@ -1,4 +1,4 @@
-/** Parses the JSON strings stored in `Mailboxes`, which `JSON.stringify` produced from the same types. */
+/** Parses the JSON strings stored in `Mailboxes`. They need no validation, because this package wrote them. */
 import * as Json from "effect-raft/shared/Json"
 import type { EntityAddress } from "effect/cluster/EntityAddress"
 import type * as Envelope from "effect/cluster/Envelope"
@@ -10,7 +10,7 @@ import type { StoredMessage } from "./readHandlers.ts"
 export const readReply = (text: string): Reply.Encoded => Json.parse(text)
 
 export const readRequest = (text: string): Envelope.PartialRequestEncoded => {
-  // See `toSave`.
+  // `toSave` adds `sender`, which is not part of Effect's envelope.
   const { sender: _, ...envelope } = Json.parse(text)
   return envelope
 }

@@ -99,7 +99,7 @@ const withReply = (request: Request, { at, id, isFinal, sequence, text }: NewRep
   return { ...request, replies, notes, keepUntil: keepUntil(request, isFinal, expiresAt) }
 }
 
-/** Stores all replies or none. Replies to deleted requests are ignored. */
+/** Stores a batch of replies. If the command fails, it stores none. Replies to deleted requests are ignored. */
 export const reply = (state: MailboxesState, { replies, retention, runner }: Payload<"Reply">, now: number) => {
   let next = state
   let rejected: string | undefined
@@ -119,13 +119,13 @@ export const reply = (state: MailboxesState, { replies, retention, runner }: Pay
     }
     next = putRequest(next, each.request, withReply(request, each, now + retention))
   }
-  // Older versions skip a rejected reply and store the rest of the batch. To reach the same state, fail only if nothing
-  // was stored.
+  // If a reply's ID is taken, older versions skip that reply and store the rest of the batch. All versions must reach
+  // the same state, so the command fails only if it stored nothing.
   if (rejected !== undefined && next === state) return Result.fail(new AlreadyAnswered({ request: rejected }))
   return [next, undefined] as const
 }
 
-/** Interrupts that preceded the exit are consumed. Later ones apply to the next run. */
+/** An interrupt applies to the request's next run only if it arrived after the exit. */
 const isForNextRun = ({ isAnswered, isInterrupt }: Request["notes"][number]): boolean => isInterrupt && !isAnswered
 
 const restart = (state: MailboxesState, id: string, request: Request): MailboxesState =>
