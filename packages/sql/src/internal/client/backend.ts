@@ -39,12 +39,14 @@ export class Transaction implements TransactionState {
   replayed = 0
   /** Whether this attempt has had a reservation. */
   hasReserved = false
-  /** The statements that ran on this member. They need no trial: see `workers/writeTrial.ts`. */
+  /**
+   * The statements that ran on this member. The member can log them without a trial run: see `workers/writeTrial.ts`.
+   */
   readonly executed: Array<Step> = []
   contention: Contention | undefined
   /**
-   * On a member, the name that a remote client assigned to all attempts of the transaction. It is set even without
-   * `contention`.
+   * The name that a remote client gives to all attempts of the transaction. Only a member sets this field, and does so
+   * even if the client may not reserve.
    */
   name: string | undefined
   /** The ID of its commit. See `protocol/commitId.ts`. */

@@ -60,7 +60,8 @@ export class ClientTransaction {
     const kinds = new Set(requests.map(({ sql }) => kindOf(sql)))
     if (first === undefined || !kinds.has("change") && !kinds.has("schema")) return this.executeAll(requests)
     const all = Effect.forEach(requests, (request) => this.#execute(request))
-    // Unbalanced savepoints cannot be nested in another savepoint, so a failure aborts the transaction.
+    // The statements leave a savepoint open or refer to an outer savepoint. They cannot be wrapped in a savepoint of
+    // their own, so a failure aborts the whole transaction.
     if (!nestingOf(requests).isBalanced) return this.#permit.hold(Effect.onError(all, this.#abort))
     const control = (verb: string) =>
       this.#send({ ...first, sql: `${verb} sql_string`, params: [], form: "rows", seed: `${first.seed}.${verb}` })
@@ -147,7 +148,7 @@ export class ClientTransaction {
 
   #send(request: Request): Effect.Effect<ResultSet, SqlError.SqlError> {
     return this.#whileOpen(() => {
-      // The backend may have registered the transaction again after `close`.
+      // If `close` runs during this statement, the backend may register the transaction again. Close it again then.
       const executed = Effect.onExitPrimitive(
         this.#backend.execute(this.state, request),
         () => this.#isClosed ? this.close() : undefined

@@ -2,9 +2,9 @@
  * The checks that a member applies to a command before logging it. They leave the semantics of logged commands
  * unchanged, so they need no new format version.
  *
- * A check that depends on the data is an assertion: a statement that is added to the command with the digest of an
- * empty result. If it fails or returns a row, every member aborts the command with a conflict, which `explain` then
- * converts to the check's error. An assertion is atomic with its command, so a concurrent write cannot invalidate it.
+ * Some checks depend on the data. For those, the member adds an assertion to the command: a statement that must succeed
+ * and return no rows. Otherwise every member aborts the command with a conflict. `explain` converts that conflict to
+ * the check's error. An assertion is atomic with its command, so a concurrent write cannot invalidate it.
  */
 import { ownTable, reservedDenial } from "../determinism/authorizer.ts"
 import { addsInexactColumn, inexactDefaultDenial } from "../files/inexactDefault.ts"
@@ -99,8 +99,8 @@ const orphansOfDrop = (sql: string): string => {
 const hasCapital = (text: string): boolean => /(?![A-Z])\p{Changes_When_Lowercased}/u.test(text)
 
 /**
- * The letters that `hasCapital` detects. They take 4 KB, so assertions that are repeated for each table use
- * `capitalRanges`, a superset that is shorter to write.
+ * The letters that `hasCapital` detects. They take 4 KB, which is too much to repeat for each table. Per-table
+ * assertions use `capitalRanges`, a shorter pattern that also matches some other letters.
  */
 let capitals: string | undefined
 const allCapitals = (): string =>
@@ -108,8 +108,8 @@ const allCapitals = (): string =>
 const capitalRanges = "À-ÞĀ-ΫϏ-ЯѠ-ՖႠ-ჍᎠ-Ᏽ\u1c89-ⳲꙀ-\ua7f5Ａ-Ｚ\u{10400}-\u{1e921}"
 
 /**
- * `semantics/foreignKeys.ts` does not recognize the cascading actions on a table whose name contains one of these
- * letters. This builds the assertion that there is no such action.
+ * If a table's name has a non-ASCII capital letter, `semantics/foreignKeys.ts` cannot suppress cascades to that table.
+ * This builds the assertion that no such table has a cascading foreign key.
  */
 const unrecognizedNames = (insertTarget: string | undefined): string =>
   insertTarget === undefined
@@ -178,7 +178,7 @@ class Enforcement {
 
   #checkNames(sql: string): ReadonlyArray<Step> {
     const target = plainInsertTarget(sql)
-    // The cascades of `DROP TABLE` are also recognized by the name of the parent.
+    // For `DROP TABLE`, members find cascades by the dropped table's name, so only that name matters.
     const isSafe = isDropTable(sql) ? !hasCapital(sql) : target !== undefined && this.#checkedTargets.has(target)
     if (isSafe || this.#areNamesChecked) return []
     if (target === undefined) this.#areNamesChecked = true
@@ -187,7 +187,7 @@ class Enforcement {
   }
 }
 
-/** Adds assertions against the cases in which a foreign key pragma would hide a violation or delete rows. */
+/** Adds assertions that abort the command if a foreign key pragma would hide a violation or fail to stop a cascade. */
 export const withAssertions = (command: Command): Command => {
   const { id, ignoresForeignKeys, isChecked, steps } = command
   if (ignoresForeignKeys || !steps.some(turnsPragmaOff)) return command

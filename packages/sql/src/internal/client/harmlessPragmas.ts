@@ -1,6 +1,6 @@
 /**
  * Accepts the pragmas that applications send to tune or maintain a connection. Nodes manage their own files, and these
- * pragmas change no result, so each becomes a query that returns what SQLite would and has no effect.
+ * pragmas change no result. The client replaces each pragma with a query that only imitates SQLite's response.
  */
 import { isOn, type Pragma } from "../parsing/pragma.ts"
 

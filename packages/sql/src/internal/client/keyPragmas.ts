@@ -17,7 +17,10 @@ export const assignedTo = (name: "defer_foreign_keys" | "foreign_keys", sql: str
 
 export const isKeysOff = ({ sql }: Observed): boolean => assignedTo("foreign_keys", sql) === false
 
-/** SQLite rejects such a column only while foreign keys are on. */
+/**
+ * Whether the SQL adds a column with both `REFERENCES` and `DEFAULT`. SQLite rejects that only while foreign keys are
+ * on.
+ */
 const addsKeyWithDefault = (sql: string): boolean => {
   const words = kindOf(sql) === "schema" ? tokensOf(sql).map(({ word }) => word) : []
   return words[0] === "alter" && words.includes("references") && words.includes("default")
@@ -38,7 +41,7 @@ export class KeyPragmas {
   readonly #savepoints = new Savepoints<Setting>()
   /** The setting that the application expects. A rollback to a savepoint restores it. */
   intended: Setting = { isOff: false, wasOff: false }
-  /** The setting in `semantics/foreignKeys.ts`, which ignores rollbacks. */
+  /** The setting that members use. A rollback does not restore it. See `semantics/foreignKeys.ts`. */
   applied: Setting = this.intended
   isDeferred = false
   hasEnforcedWrite = false
@@ -47,7 +50,7 @@ export class KeyPragmas {
     for (const statement of statements) this.observe(statement)
   }
 
-  /** Whether the SQL, as the next statement, is a write to which foreign keys apply. */
+  /** Whether foreign keys would apply to this statement if it ran next. */
   enforces(sql: string): boolean {
     return !isOffFor(this.intended, sql) && (kindOf(sql) === "change" || isDropTable(sql) || addsKeyWithDefault(sql))
   }

@@ -1,9 +1,10 @@
 /**
  * The rules for retrying a transaction with SQLite's own foreign key enforcement off.
  *
- * `semantics/foreignKeys.ts` only emulates `PRAGMA foreign_keys = OFF`, and cannot run some statements, such as a write
- * to a table whose parent key gets its unique index later. SQLite's own setting cannot change within a transaction. So
- * wherever the application has foreign keys on, the retry accepts only writes that no foreign key can affect.
+ * `semantics/foreignKeys.ts` only emulates `PRAGMA foreign_keys = OFF`. The emulation rejects some statements, such as
+ * a write to a table whose parent key has no unique index yet. The retry can run them, but SQLite's own setting then
+ * stays off for the whole transaction. While the application has the pragma on, the retry therefore rejects every write
+ * that a foreign key could affect.
  */
 import { tokensOf, unquoted } from "../parsing/scanner.ts"
 import type { Rejection } from "../protocol/statement.ts"

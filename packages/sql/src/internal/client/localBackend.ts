@@ -61,7 +61,7 @@ export const make = (
   const tryUpgrade = Effect.ignore(format.ensure)
   const readState = (options: ReadOptions, retries: number): Effect.Effect<unknown, Failure> => {
     const read = raft.read(undefined, options)
-    // A stale read must not wait for a leader. It is not retried, because the state only gets older.
+    // A stale read must not wait for a leader. It is not retried, because waiting would only make the data staler.
     if (options.consistency === "stale") return read
     return Effect.catch(
       format.version === 2 ? read : Effect.andThen(read, tryUpgrade),

@@ -4,9 +4,10 @@
  * SQLite counts deferred violations, and fails a commit unless the count is zero. `defer_foreign_keys = OFF` resets
  * that count, and so does each write under the emulated `foreign_keys = OFF`. This check must precede every such reset.
  *
- * SQL cannot read the count directly. But `DROP TABLE` deletes the rows of a table with a deferred key only if the
- * count is nonzero (see `sqlite3FkDropTable`), which `changes()` reveals. Only then does the check scan the database.
- * The scan is needed because the count stays nonzero when a renamed table replaces a dropped parent.
+ * SQL cannot read the count directly. So the check drops a one-row probe table that has a deferred key. SQLite deletes
+ * the row first only if the count is nonzero (see `sqlite3FkDropTable`), and `changes()` shows that deletion. A nonzero
+ * count can be outdated, for example after a renamed table replaces a dropped parent. The check therefore confirms the
+ * violation by scanning the database.
  */
 import { keysPragma } from "./keyPragmas.ts"
 
@@ -26,7 +27,7 @@ const statements = [
   `DROP TABLE ${probe}`,
   // `RAISE` works only in triggers, so the message is passed as an invalid JSON path. `errors.ts` converts the error.
   `SELECT json_extract(fkid, '${pendingViolation}') FROM pragma_foreign_key_check LIMIT changes()`,
-  // A rollback does not restore `changes()`, so this statement changes the saved number of rows.
+  // A rollback does not restore `changes()`. To reset it to its saved value n, this statement writes n rows.
   `WITH RECURSIVE copies (n) AS (SELECT n FROM ${saved} UNION ALL SELECT n - 1 FROM copies WHERE n > 1)
     REPLACE INTO ${saved} SELECT 0 FROM copies WHERE n > 0`,
   "ROLLBACK TO key_check",

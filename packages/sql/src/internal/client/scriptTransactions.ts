@@ -62,7 +62,7 @@ export const withoutTransactions = (
   const restoreKeys = (beganOff: boolean) => {
     if (pragmas.intended.isOff && !beganOff) add("PRAGMA foreign_keys = ON")
   }
-  // Turning deferral off discards pending violations, so a commit checks them first, and a rollback restores them.
+  // Turning deferral off discards pending violations, so `commit` checks for them first.
   // The member's own check is not enough: it fails the enclosing transaction, and older members omit it.
   const commit = (beganOff: boolean) => {
     if (endsDeferral()) {
@@ -92,7 +92,8 @@ export const withoutTransactions = (
       else if (enclosing !== undefined || at < statements.length - 1) commit(open.beganOff)
       open = undefined
     } else {
-      // SQLite ignores `foreign_keys` in a transaction. It is kept only where it can protect rows from a cascade.
+      // SQLite ignores `foreign_keys` in a transaction. Drop the pragma if the string rolls it back, or if the
+      // transaction began with keys off. Otherwise keep it, because it may protect rows from a cascade.
       const isIgnored = rolledBack.has(at) || open?.beganOff === true
       emit(isIgnored && assignedTo("foreign_keys", statement.sql) !== undefined ? plain(noOp) : statement)
     }

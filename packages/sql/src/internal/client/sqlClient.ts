@@ -60,9 +60,9 @@ export const withPurpose = <A, E, R>(
 const isLinearizable = ({ consistency = "linearizable" }: ReadOptions): boolean => consistency === "linearizable"
 
 /**
- * A transaction's results, and errors derived from them, must not be older than its start. Validation at the end
- * guarantees that, so the start uses an optimistic read and saves a quorum round trip. An interactive transaction
- * cannot start optimistically, because its results are not validated if it rolls back.
+ * A transaction must not return results or errors based on stale data. Its results are validated when it ends, so it
+ * can start with an optimistic read. That saves a quorum round trip. An interactive transaction cannot start
+ * optimistically, because its results are not validated if it rolls back.
  */
 const begin = (backend: Backend): Effect.Effect<void, SqlError.SqlError> =>
   Effect.flatMap(Connections.readOptions, (options) =>
@@ -116,7 +116,7 @@ export const make = Effect.fnUntraced(function*(backend: Backend, options: Optio
     // `sql.reserve` acquires a connection without a transaction.
     if (attempt === undefined || attempt.hasStarted) return plain
     attempt.hasStarted = true
-    // An invalid timeout must be a defect now, and not while the commit is in flight.
+    // An invalid timeout is a defect. Raise it now, before a commit is in flight.
     yield* currentOverride
     const purpose = yield* CurrentPurpose
     if (purpose === "readOnly") {

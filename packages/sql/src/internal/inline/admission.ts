@@ -1,7 +1,7 @@
 /**
  * Decides whether a query may run on the node's event loop. `node:sqlite` cannot interrupt a statement, so the work
- * from one result row to the next must be bounded: by the query's bytecode, and by the size of the rows that it visits.
- * This runs in a reader process, because compiling a query and measuring a table can both be slow.
+ * between two result rows must be bounded. The check therefore inspects the query's bytecode and the row sizes of its
+ * tables. This runs in a reader process, because compiling a query and measuring a table can both be slow.
  */
 import type { DatabaseSync } from "node:sqlite"
 import { bytecodeOf, type Instruction } from "../database/connection/boundedPlan.ts"

@@ -1,6 +1,6 @@
 /**
- * A read-only connection in the node's own process, which runs admitted queries and falls back to a reader process
- * after any error.
+ * A read-only connection in the node's own process. It runs the queries that `admission.ts` accepts. After any error,
+ * the caller falls back to a reader process.
  */
 import { DatabaseSync, type StatementSync } from "node:sqlite"
 import { isArray } from "../database/connection/preparedStatement.ts"

@@ -1,9 +1,9 @@
 /**
  * Runs frequent, cheap queries on the node's event loop, which saves the round trip to a reader process.
  *
- * After a query has succeeded in a reader several times, `admission.ts` decides whether it may run inline. These
- * verdicts are invalidated when the writer reports a statement that may have changed a plan or written a large row. A
- * batch in flight may contain such a statement, so queries wait for the writer's response or go to a reader.
+ * After a query has succeeded in a reader several times, `admission.ts` decides whether it may run inline. A write can
+ * change a query plan or add a large row. The writer reports such writes, which invalidates all decisions. While the
+ * writer has a batch in flight, queries therefore wait for its response or go to a reader.
  */
 import * as Monotonic from "effect-raft/shared/Monotonic"
 import * as Clock from "effect/Clock"
@@ -21,7 +21,7 @@ import { TimeSlices } from "./timeSlices.ts"
 /** The limits of the tracked SQL strings: their number, and the length of each. */
 const [maxTracked, maxSqlLength] = [1000, 1000] as const
 
-/** The number of successful runs in a reader after which a query is judged. */
+/** A query gets its admission check after this many successful runs in a reader. */
 const runsBeforeVerdict = 8
 
 /** How long an inline query may take, in milliseconds. */
@@ -30,10 +30,13 @@ const queryBudget = 1
 /** The maximum number of times that a query waits for the writer's batches. It then goes to a reader. */
 const maxDrains = 2
 
-/** How many runs of a query go to a reader after an inline run of that query has failed or timed out. */
+/** After a query fails or times out inline, it runs this many times in a reader. */
 const runsAfterGivingUp = 32
 
-/** The delay before the next verdict, in milliseconds per page read. It limits table scans to about 5 % of the time. */
+/**
+ * An admission check scans tables. For each page that it reads, the next check waits this many milliseconds. Scans
+ * therefore take about 5 % of the time at most.
+ */
 const pausePerPage = 0.1
 
 /** Common table expressions are excluded, because nested ones can take exponential time to compile. */

@@ -36,7 +36,10 @@ export interface Monitor {
   readonly run: Effect.Effect<never>
 }
 
-/** The status covers the time since the oldest of `maxSamples` samples, taken every `sampleInterval` milliseconds. */
+/**
+ * The monitor takes a sample every `sampleInterval` milliseconds, and keeps `maxSamples` of them. The status covers the
+ * time since the oldest sample.
+ */
 const [maxSamples, sampleInterval] = [20, 15_000] as const
 
 /** How long file sizes are cached, in milliseconds. */

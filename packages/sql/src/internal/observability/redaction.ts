@@ -30,7 +30,7 @@ export const printable = (text: string, max: number = maxLength): string =>
 /** SQLite stops reading at a NUL. */
 const startOf = (sql: string): string => sql.slice(0, maxScanned).split("\0", 1)[0] ?? ""
 
-/** The statement types that SQLite accepts only if every name resolves, so no name can be a value. */
+/** In these statement types, every name must resolve. If SQLite accepts the statement, no name is a misquoted value. */
 const resolved = new Set(["select", "values", "with", "insert", "replace", "update", "delete"])
 
 const beforeName = new Set(["from", "into", "update", "table", "index", "view", "trigger", "pragma"])
@@ -62,7 +62,7 @@ export const outline = (sql: string): string => {
   return printable(words.join(" "))
 }
 
-/** Returns a statement that SQLite has accepted, without comments, and with `?` for each literal. */
+/** Removes comments, and replaces each literal with `?`. SQLite must have accepted the statement. */
 export const redact = (sql: string): string => {
   const text = startOf(sql)
   if (!resolved.has(scan(text).next().value?.word ?? "")) return outline(sql)

@@ -29,7 +29,7 @@ export type SlowStatement = {
 /** At most `maxLines` statements are logged per `period` milliseconds. */
 export const [maxLines, period] = [20, 60_000] as const
 
-/** The number of statements in the status, whose size is limited. */
+/** The number of slow statements that the node's status lists. It is small because the status has a size limit. */
 const maxRecent = 5
 
 const log = (message: string, { kind, millis, outcome, source, sql }: SlowStatement) =>

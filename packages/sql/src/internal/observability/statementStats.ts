@@ -13,7 +13,7 @@ import { interrupted } from "../workers/statementTimeout.ts"
 import { outline, printable, redact } from "./redaction.ts"
 import { type Kind, SlowLog, type SlowStatement } from "./slowLog.ts"
 
-/** The maximum number of conflicted transactions whose retry is awaited. */
+/** How many conflicted transactions the member remembers in order to count their retries. */
 const maxConflicted = 10_000
 
 type Result = Outcome | Reply | Chunk

@@ -36,5 +36,5 @@ export const split = (input: string): ReadonlyArray<Item> => {
   return items
 }
 
-/** Whether the next line would start a new item, and not continue a statement, a string, a trigger or a comment. */
+/** Whether the input ends between two items, and not inside a statement, a string, a trigger or a comment. */
 export const isComplete = (input: string): boolean => split(`${input}\n\0`).at(-1)?.text === "\0"

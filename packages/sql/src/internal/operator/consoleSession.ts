@@ -30,7 +30,7 @@ export type OnRows<E> = (rows: Rows) => Effect.Effect<void, E>
 
 /** What a session has committed. */
 export interface Totals {
-  /** The number of committed transactions. A write outside a transaction is one. */
+  /** The number of committed transactions. Each write outside a transaction counts as one. */
   readonly commits: number
   /** The number of rows that those transactions changed or returned from `RETURNING`, excluding changes by triggers. */
   readonly changes: number

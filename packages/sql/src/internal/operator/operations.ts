@@ -33,7 +33,10 @@ const Key = Text.check(Schema.isMaxLength(100))
 /** Uploads one chunk of a message that is too large for one request. `message` carries the last chunk. */
 export const upload = operation("upload", Struct({ key: Key, text: Text }), Null)
 
-/** Handles a message, whose first `uploaded` characters were sent under `key`. Without `mayWrite` it may only read. */
+/**
+ * Runs a message. `upload` has already sent its first `uploaded` characters under `key`, and `text` is the rest. Writes
+ * are rejected unless `mayWrite` is set.
+ */
 export const message = operation("message", Struct({ key: Key, uploaded: Natural, text: Text, mayWrite: Flag }), Text)
 
 const Listed = Struct({

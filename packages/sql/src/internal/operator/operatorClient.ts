@@ -61,7 +61,7 @@ export const failOver = (nodes: readonly [string, ...Array<string>]) => {
   ): Effect.fn.Return<Sent<A>, Failure> {
     let end: number | undefined
     let isRepeat = false
-    /** The most informative error: that of a member that was reached. */
+    /** The error to report. An error from a reachable member is preferred, because it is more informative. */
     let error: Failure | undefined
     while (true) {
       let mayPass = false

@@ -19,13 +19,13 @@ interface CacheEntry {
   /** The ID of the command. Members do not deduplicate it. */
   readonly key: string | undefined
   readonly reply: unknown
-  /** Set once the database has been replaced, after which a failed reply can no longer succeed. */
+  /** Set once a snapshot has replaced the database. From then on, a failed reply is permanent. */
   readonly isFinal?: true
 }
 
 const unavailable = (reason: string) => new Busy({ kind: "Unavailable", retryAfter: 250, reason })
 
-/** The hash in a reply, or null if the member skipped or failed the command, or had applied it before a restart. */
+/** Returns the hash in a reply. Returns null if the command was skipped, failed, or was applied before a restart. */
 const hashOf = ({ isFinal, reply }: CacheEntry): Effect.Effect<string | null, Failure> =>
   Effect.map(
     reply instanceof Pending && isFinal !== true

@@ -129,7 +129,7 @@ export class RunningStatements {
     return "cancelled"
   }
 
-  /** Wraps the `propose` that appends writes to the log, which ends their cancellable phase. */
+  /** Wraps `propose` to mark the current write as proposed. A proposed write cannot be cancelled. */
   trackProposals(propose: Raft["Service"]["propose"]): Raft["Service"]["propose"] {
     return (command) =>
       Effect.withFiber((fiber) => {

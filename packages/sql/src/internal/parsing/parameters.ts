@@ -16,7 +16,9 @@ export class Numbering {
   readonly #named = new Map<string, number>()
   count = 0
 
-  /** Returns the statement's SQL, in which every parameter has its own number, and the parameters in that order. */
+  /**
+   * Renumbers a statement's parameters from 1. Returns the new SQL, and one slot for each occurrence of a parameter.
+   */
   next(sql: string, tokens: Tokens): { readonly sql: string; readonly slots: ReadonlyArray<Slot> } {
     const slots: Array<Slot> = []
     let [text, from] = ["", tokens[0]?.start ?? 0]

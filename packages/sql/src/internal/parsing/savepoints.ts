@@ -10,7 +10,10 @@ interface Statement {
   readonly resultDigest?: string | undefined
 }
 
-/** The open savepoints, each with a value from the time of its creation. A `BEGIN` is a savepoint without a name. */
+/**
+ * The stack of open savepoints. Each stores the caller's state at the time it was created. A `BEGIN` is a savepoint
+ * without a name.
+ */
 export class Savepoints<A> {
   readonly #open: Array<{ readonly name: string | undefined; readonly saved: A }> = []
   /** Whether a statement has referred to a savepoint that was not open. */

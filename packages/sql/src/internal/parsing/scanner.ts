@@ -57,7 +57,7 @@ export const finalNameOf = (sql: string): string => {
   return unquoted(last && { ...last, word: foldCase(textOf(sql, [last])) })
 }
 
-/** The comma-separated items within the parenthesis that opens at `open`, and the offset at which it closes. */
+/** Splits the parenthesized list that starts at token `open`. Returns its items and the offset of its `)`. */
 export const listAt = (
   tokens: ReadonlyArray<Token>,
   open: number

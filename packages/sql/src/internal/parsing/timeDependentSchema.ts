@@ -18,7 +18,7 @@ const opensExpression = (tokens: ReadonlyArray<string>, at: number): boolean =>
   (tokens[at - 1] === "as" || tokens[at - 1] === "check") && tokens[at + 1] !== "select"
 
 const tableDependsOnTime = (tokens: ReadonlyArray<string>): boolean => {
-  /** The parenthesis depth within such an expression. */
+  /** The parenthesis depth within the expression of a generated column or a `CHECK`. */
   let depth = 0
   return tokens.some((token, at) => {
     if (token === "(" && (depth > 0 || opensExpression(tokens, at))) depth++

@@ -21,7 +21,9 @@ const maxWait = 10_000
 /** The maximum total length of the table names that a member remembers. */
 const maxNamesLength = 256 * 1024
 
-/** The client's delay after a poll, in milliseconds. `success` batches the changes of a busy database. */
+/**
+ * The client's delay after a poll, in milliseconds. The delay after a success lets changes accumulate into one batch.
+ */
 const delays = { success: 20, failure: 1000 }
 
 /** A member's record of changed tables. */
@@ -30,7 +32,7 @@ export class ChangeFeed {
   readonly #id: string
   /** Completed by the next change. It exists only if a poll has waited since the last change. */
   #next: Deferred.Deferred<void> | undefined
-  /** The revision of each table's latest change, if it is after `#forgotten`. */
+  /** The revision of each table's latest change. Changes up to revision `#forgotten` have been evicted. */
   readonly #tables = new Map<string, number>()
   #namesLength = 0
   #revision = 0

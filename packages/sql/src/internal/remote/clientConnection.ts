@@ -1,8 +1,8 @@
 /**
  * The messages of `messages.ts` over the connection of `Replicated.client`, as requests to the SQL part.
  *
- * Commits are requests too, not commands of the client's session. The member therefore applies its trials, reservations
- * and version checks to them, and the commit table deduplicates them.
+ * A commit is also sent as a request, and bypasses the client's Raft session. This lets the member apply trial runs,
+ * reservations and version checks before it logs the commit. The commit table deduplicates retries.
  *
  *     request:  statement timeout in milliseconds, or nothing │ space │ Base64 message
  *     response: Base64 message
@@ -89,7 +89,7 @@ export const failoverOf = (remote: Part.Remote): Failover => ({
     const bytes = requestCodec.encode(head, steps)
     if (bytes.length > maxRequestBytes) return local({ _tag: "Done", refusal: requestTooLarge })
     const request = `${(yield* currentOverride) ?? ""} ${toBase64(bytes)}`
-    // Format version 1 has no commit table.
+    // The client sends `Commit` only at format version 1, which cannot deduplicate a retry.
     return yield* remote.request(request, { member, isRepeatable: head._tag !== "Commit" }).pipe(
       Effect.match({
         onSuccess: ({ body, isRepeat, member }): MemberResponse => ({

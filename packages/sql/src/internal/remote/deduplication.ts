@@ -39,8 +39,8 @@ const hasCode = (reply: Reply, code: number): boolean => "rejection" in reply &&
 
 /**
  * Determines the final outcome of a commit that failed on this member. An earlier copy of the request may have
- * succeeded elsewhere. If the commit was rejected before it reached the log, an empty command with the same ID makes
- * the rejection final.
+ * succeeded elsewhere. If no reply is recorded, the member logs an empty command with the same ID. That command either
+ * returns the earlier copy's reply, or prevents every later copy from committing.
  */
 const settle = Effect.fnUntraced(function*({ backend, firstReply }: Member, id: string, rejected: Reply) {
   const recorded = yield* Effect.orElseSucceed(firstReply(id), () => undefined)
@@ -67,7 +67,7 @@ export const commitOnce: (
   if (format.version === 1 || last === undefined) return yield* backend.commit(transaction)
   const id = commitIdOf(last, sequence)
   transaction.id = id
-  // Only the commit table can determine the reply.
+  // The commit may be a duplicate, so its reply must come from the commit table and cannot be predicted.
   transaction.isFinal = false
   const recordedOr = (error: Failure) =>
     Effect.flatMap(

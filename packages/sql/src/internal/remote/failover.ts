@@ -42,7 +42,7 @@ interface SendFailure extends HttpFailure.HttpFailure {
   readonly status?: number
 }
 
-/** The initial and maximum backoff, in milliseconds. No retry starts with less than the initial backoff remaining. */
+/** The initial and maximum backoff, in milliseconds. Retries stop once the deadline is less than `first` away. */
 const backoff: Backoff.Limits = { first: 20, longest: 500 }
 
 const defaultTimeout = 5000
@@ -71,7 +71,7 @@ const post = (
       try: async (signal): Promise<Uint8Array | SendFailure> => {
         const all = { ...headers, "content-type": "application/octet-stream" }
         const response = await fetch(url, { method: "POST", headers: all, body, signal })
-        // The member has received the request, whatever error ends the body.
+        // The member has received the request, so an error while reading the body leaves the outcome unknown.
         if (response.ok) {
           return bodyOf(response, onData).catch((error) => ({ ...HttpFailure.ofError(error), isCertain: false }))
         }
@@ -110,7 +110,7 @@ const retryDelay = ({ head }: MemberResponse, isCommand: boolean): number | unde
   return head.error._tag === "NotLeader" || !isCommand ? 0 : undefined
 }
 
-/** When an attempt is abandoned: after `silence` milliseconds without data, and at the monotonic time `end`. */
+/** The client abandons an attempt after `silence` milliseconds without data, or at the monotonic time `end`. */
 interface Limits {
   readonly silence: number
   readonly end: number

@@ -1,4 +1,4 @@
-/** Keepalives on a slow HTTP response, by which a client distinguishes a working member from a lost one. */
+/** Keepalives on a slow HTTP response. They let a client distinguish a busy member from an unreachable member. */
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import { HttpServerResponse } from "effect/http"

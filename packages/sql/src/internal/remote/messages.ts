@@ -145,7 +145,8 @@ export const encodeReply = (
   const isCommit = request._tag === "Commit" || request._tag === "CommitOnce"
   if (written.length <= maxResponseBytes || isCommit) return written
   const reason = `the result exceeds ${maxResponseBytes} bytes: use sql.stream or LIMIT`
-  // In a transaction, the client gets no cache token, so it resends the earlier statements without this one.
+  // This response has no cache token. In a transaction, the client then resends only its earlier statements, so the
+  // rejected statement is discarded.
   return responseCodec.encode({ _tag: "Done", refusal: tooLarge(reason).rejection }, [])
 }
 

@@ -22,8 +22,8 @@ interface Done {
 }
 
 /**
- * The protocol has no flag that requests a reservation. To request one, the client reports `conflictsToReserve`
- * conflicts, the count at which members of every version grant it.
+ * The protocol has no flag that requests a reservation. Members of every version grant a reservation after
+ * `conflictsToReserve` conflicts, so the client reports that many.
  */
 const encodeContention = ({ conflicts, name, startsReserved }: Contention): TransactionRef["contention"] => ({
   name,
@@ -159,7 +159,7 @@ export const make = Effect.fnUntraced(function*(members: Failover) {
     }),
     view: Effect.fnUntraced(function*(options) {
       const view = `${name}.${++lastViewId}`
-      // An interrupted caller waits for neither request. They finish in the background, so that no view stays open.
+      // An interrupted caller does not wait for `Keep` or `Release`. Both finish in the background, so no view leaks.
       const opening = yield* Effect.acquireRelease(
         Effect.forkIn(send({ _tag: "Keep", view, options }, []), scope),
         (fiber, exit) => {

@@ -28,7 +28,7 @@ export const CurrentAttempt = Context.Reference<Attempt | undefined>("@effect-ra
   defaultValue: () => undefined
 })
 
-/** Disables retries of a transaction that has not run a statement yet, and makes it start with a reservation. */
+/** Makes a transaction start with a reservation, and disables its retries. Call it before the first statement. */
 export const reserveInstead = (attempt: Attempt): void => {
   attempt.isLast = true
   attempt.contention.startsReserved = true
@@ -46,9 +46,9 @@ const backoff = (attempts: number) =>
     : Effect.flatMap(Random.next, (jitter) => Effect.sleep(jitter * Backoff.after(limits, attempts)))
 
 /**
- * Returns a function that retries a conflicted transaction up to `times` times. After a conflict, it retries regardless
- * of which error the effect failed with: the effect's reads were invalid, and it may have mapped the conflict to
- * another error. `client` is a unique client ID.
+ * Returns a function that retries a conflicted transaction up to `times` times. After a conflict, any error causes a
+ * retry. The error may come from stale reads, or the application may have wrapped the conflict in its own error.
+ * `client` is a unique client ID.
  */
 export const make = (times: number, client: string, release?: Backend["release"]) => {
   let count = 0

@@ -31,7 +31,7 @@ export class Permit {
       return undefined
     }
     this.#waiters.delete(next)
-    // `openUnsafe` would resume the waiter on this stack, which a long queue overflows.
+    // `openUnsafe` would resume the waiter synchronously, so a long queue would overflow the stack.
     return next.open
   }
 }

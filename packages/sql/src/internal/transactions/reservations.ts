@@ -2,7 +2,7 @@
  * Reservations guarantee progress: a transaction that keeps conflicting, or is expensive to replay, appends an expiring
  * reservation to the log. Each member then holds back its other writers until the reservation ends.
  *
- * Commits are validated as usual, so safety depends on no reservation and no clock. Reservation commands never reach
+ * Commits are validated as usual, so safety does not depend on reservations or clocks. Reservation commands never reach
  * the database, where they would force the open transaction to be replayed.
  */
 import type { Raft } from "effect-raft/Raft"
@@ -45,7 +45,7 @@ export const conflictsToReserve = 3
 const isStarving = ({ conflicts }: Contention): boolean =>
   conflicts >= conflictsToReserve && Number.isInteger(Math.log2(conflicts / conflictsToReserve))
 
-/** The use of a reservation through this member. */
+/** Tracks whether a reservation's transaction is active on this member. */
 interface Activity {
   inFlight: number
   /** Whether the reservation was used since the last renewal. */
@@ -73,7 +73,7 @@ class Reserver {
     return this.#send("reserve", contention.name)
   }
 
-  /** Runs part of a transaction after the reservations ahead of it, and keeps its own reservation from expiring. */
+  /** Waits for earlier reservations, then runs `work`. Meanwhile, renews the transaction's own reservation. */
   inTurn<A, E>(contention: Contention | undefined, work: Effect.Effect<A, E>): Effect.Effect<A, E> {
     return Effect.suspend(() => {
       if (this.#queue.isEmpty) return work
@@ -128,7 +128,7 @@ export class Reservations {
   readonly #queue: ReservationQueue
   readonly #lease: number
   /**
-   * The transaction whose changes the write connection still holds, unless other work has used the connection since.
+   * The last transaction that used the write connection. It can continue without a replay.
    */
   #loaded: Transaction | undefined
 

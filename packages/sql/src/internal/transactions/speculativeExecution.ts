@@ -2,9 +2,9 @@
  * Speculative execution: runs writes and optimistic transactions against SQLite while Raft replicates them, which cuts
  * write latency by about a sixth.
  *
- * Commands sent in the same scheduler tick form a group. Its speculative replies are used only if the group is
- * committed contiguously, directly after the last command that the database had applied. That is impossible while other
- * commands are in flight, so speculation is then skipped.
+ * Commands sent in the same scheduler tick form a group. The speculative replies are valid only if the group's commands
+ * directly follow the last applied command in the log, with no other command between them. Speculation is therefore
+ * skipped while other commands are in flight.
  *
  * `Pending` is a placeholder reply. The state machine usually returns from `apply` before the writer process has run
  * the command (see `ApplyPipeline`), so `propose` resolves to a `Pending`: the command's index, the index of the
@@ -30,7 +30,10 @@ class Group {
   readonly ready = Latch.makeUnsafe()
   /** Undefined if speculation was skipped. */
   speculating: Fiber.Fiber<Speculation | undefined> | undefined
-  /** The index of the command that precedes the group, and the indexes of the group's contiguous prefix. */
+  /**
+   * `#after` is the log index of the command before the group. `#indexes` lists the log indexes of the group's
+   * commands, until an unrelated command comes between them.
+   */
   #after: number | undefined
   readonly #indexes: Array<number> = []
 
