@@ -1,5 +1,5 @@
 /** Generates state schemas with values and updates, and describes all that a handler can observe of a value. */
-import { Duration, HashMap, HashSet, Option, Result, Schema, SchemaTransformation } from "effect"
+import { Duration, Equal, Hash, HashMap, HashSet, Option, Result, Schema, SchemaTransformation } from "effect"
 import * as SortedMap from "effect-raft/SortedMap"
 
 type Codec = Schema.Codec<unknown, unknown>
@@ -42,6 +42,77 @@ const Paid = Schema.Struct({ x: Schema.Int, cents: Schema.Int })
 const Decimal = Schema.String.pipe(
   Schema.decodeTo(Schema.Number, SchemaTransformation.transform({ decode: Number, encode: String }))
 )
+
+/** It restores 0.58 as 0.57, and 0.57 as 0.56. */
+const Price = Schema.Int.pipe(Schema.decodeTo(
+  Schema.Finite,
+  SchemaTransformation.transform({ decode: (cents) => cents / 100, encode: (price) => Math.floor(100 * price) })
+))
+
+let ticks = 0
+
+class Timed extends Schema.Class<Timed>("Timed")({ due: Schema.Int }) {
+  get remaining() {
+    return this.due - ticks++
+  }
+}
+
+class Entity extends Schema.Class<Entity>("Entity")({ price: Price }) {
+  [Equal.symbol]() {
+    return true
+  }
+  [Hash.symbol]() {
+    return 0
+  }
+}
+
+class Owned extends Entity.extend<Owned>("Owned")({ owner: Schema.optional(Schema.String) }) {}
+
+class Escaped extends Schema.Class<Escaped>("Escaped")({ text: Schema.String }) {
+  // @effect-diagnostics-next-line overriddenSchemaConstructor:off
+  constructor({ text }: { readonly text: string }) {
+    super({ text: text.replaceAll("&", "&amp;") })
+  }
+}
+
+/** `observe` fills a cyclic cache in these instances, as a query might on one node. */
+class Cached extends Schema.Class<Cached>("Cached")({ order: Schema.Union([Plain, Paid]) }) {}
+
+/** Its schema declares no fields. */
+class Money {
+  readonly currency = "EUR"
+  readonly #price: number
+  constructor(price: number) {
+    this.#price = price
+  }
+  get price() {
+    return this.#price
+  }
+  get age() {
+    return ticks++
+  }
+}
+
+const MoneyFromPrice = Price.pipe(Schema.decodeTo(
+  Schema.instanceOf(Money),
+  SchemaTransformation.transform({ decode: (price) => new Money(price), encode: ({ price }) => price })
+))
+
+/** Classes whose instances `Equal.equals` cannot compare with their round trip. */
+export const classes = [
+  leaf(Timed, () => [new Timed({ due: 1 }), new Timed({ due: 2 })]),
+  leaf(Entity, () => [new Entity({ price: 1 }), new Entity({ price: 2 }), new Entity({ price: 0.58 })]),
+  leaf(Entity, () => [new Owned({ price: 1, owner: undefined }), new Owned({ price: 1, owner: "a" })]),
+  leaf(Escaped, () => [new Escaped({ text: "a" }), new Escaped({ text: "&" })]),
+  leaf(
+    Cached,
+    () => [
+      new Cached({ order: { x: 1 } }),
+      Object.assign(new Cached({ order: { x: 2 } }), { order: { x: 2, cents: 2 } })
+    ]
+  ),
+  leaf(MoneyFromPrice, () => [new Money(1), new Money(0.58)])
+] as const
 
 const keys = [
   leaf(Schema.String, () => names),
@@ -169,8 +240,8 @@ const nullable = (part: Generated): Generated => ({
   next: (random, old) => random(5) === 0 ? null : part.next(random, old ?? undefined)
 })
 
-export const generate = (random: Random, depth: number): Generated => {
-  if (depth === 0) return pick(random, leaves)
+export const generate = (random: Random, depth: number, innermost?: Generated): Generated => {
+  if (depth === 0) return innermost ?? pick(random, leaves)
   const records = [record(Schema.String), record(Schema.String.check(Schema.isMaxLength(3)))] as const
   const wrap = pick(random, [
     struct,
@@ -184,7 +255,7 @@ export const generate = (random: Random, depth: number): Generated => {
     ...records,
     ...collections(pick(random, keys))
   ])
-  return wrap(generate(random, depth - 1))
+  return wrap(generate(random, depth - 1, innermost))
 }
 
 /** Describes types, key order, negative zero and shared objects, but not the order of hash collections. */
@@ -199,6 +270,8 @@ export const observe = (value: unknown, seen = new Set<unknown>()): string => {
   if (HashMap.isHashMap(value) || HashSet.isHashSet(value)) return `${mark}hashed(${all(value).toSorted().join()})`
   if (Duration.isDuration(value)) return JSON.stringify(value)
   const type = mark + (value.constructor?.name ?? "no prototype")
+  if (value instanceof Cached) return `${type}(${observe(Object.assign(value, { cache: [value] }).order, seen)})`
+  if (value instanceof Money) return `${type}(${value.price})`
   if (value instanceof Date) return `${type}(${value.getTime()})`
   const isIterable = Array.isArray(value) || value instanceof Map || value instanceof Set ||
     SortedMap.isSortedMap(value)

@@ -1,6 +1,6 @@
 /** Tests that states, snapshots and payloads keep every field and record key, or are rejected. */
 import { assert, it } from "@effect/vitest"
-import { Effect, Option, Schema, Stream } from "effect"
+import { Chunk, Effect, HashSet, Option, Schema, Stream } from "effect"
 import * as Replicated from "effect-raft/Replicated"
 import { CommandFailed, type StateMachine } from "effect-raft/StateMachine"
 import { SessionTable } from "../src/internal/commands/sessions/sessionTable.ts"
@@ -46,6 +46,14 @@ class Derived {
   }
 }
 const derived = new Derived()
+class Doubled extends Schema.Class<Doubled>("Doubled")({ a: Int }) {
+  // @effect-diagnostics-next-line overriddenSchemaConstructor:off
+  constructor({ a }: { readonly a: number }) {
+    super({ a: Math.min(2 * a, 4) })
+  }
+}
+const Keys = Schema.suspend(() => Schema.HashSet(Struct({ a: Int })))
+const Untagged = Schema.Chunk(Schema.Union([Struct({ a: Int }), Struct({ a: Int, b: Int })]))
 const Users = Schema.Record(Schema.TemplateLiteral(["u", Int]), Int)
 const Pair = Schema.Tuple([Int, Schema.OptionFromOptionalKey(Int)])
 const Lists = Schema.Tuple([Schema.Array(Int), Schema.OptionFromOptional(Int)])
@@ -57,6 +65,10 @@ it.effect.each<readonly [string, Codec, unknown, string, string]>([
   ["a property of every object", Struct({ toString: optionalKey(Int) }), {}, `{}`, `{}`],
   ["an invalid template key", Users, { u1: 1, "u1.5": 2 }, `{"u1":1}`, "rejected"],
   ["an invalid value under a template key", Users, { u1: 0.5 }, `{"u1":0.5}`, `{"u1":0.5}`],
+  ["a field that a constructor changes", Doubled, new Doubled({ a: 1 }), `{"a":4}`, "rejected"],
+  ["a field that a constructor keeps", Doubled, new Doubled({ a: 2 }), `{"a":4}`, `{"a":4}`],
+  ["colliding keys under suspend", Keys, HashSet.make({ a: 1, b: 1 }, { a: 1, b: 2 }), `[{"a":1}]`, "rejected"],
+  ["an undeclared field in a nested union", Untagged, Chunk.of({ a: 1, b: 2, c: 3 }), "rejected", `[{"a":1,"b":2}]`],
   ["an omitted tuple element", Pair, [1, Option.none()], "rejected", "[1]"],
   ["an omitted element after an array", Lists, [[1], Option.none()], "rejected", "[[1]]"],
   ["a present tuple element", Pair, [1, Option.some(2)], "[1,2]", "[1,2]"]
@@ -117,6 +129,11 @@ it.effect("escaped keys in a JSON string arrive as sent", () =>
     }
     assert.throws(() => LosslessCodec.make(schema).decode({ tags: "{" }), /valid JSON string/)
   }))
+
+it("a state schema that expands without end is rejected", () => {
+  const treeOf = (): Codec => Schema.Array(Schema.suspend(treeOf))
+  assert.throws(() => serviceOf(treeOf()), /expands without end/)
+})
 
 it("a JSON string keeps its reviver", () => {
   assert.strictEqual(LosslessCodec.make(Schema.fromJsonString(Int, { reviver: () => 2 })).decode("1"), 2)

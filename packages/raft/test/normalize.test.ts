@@ -120,13 +120,7 @@ it.effect("initial states are normalized, and an untouched service stays out of 
 it.effect.each<readonly [string, Codec, unknown, RegExp]>([
   ["two keys that are restored as one", Schema.HashSet(Seat), HashSet.make(booking, { row: 1 }), /value: has two keys/],
   ["an undefined element", Schema.Array(Seat), [undefined], /value: is not a struct/],
-  ["a Map as a record", Schema.Record(Schema.String, Schema.Int), new Map([["a", 1]]), /value: is not a record/],
-  [
-    "a field that an ambiguous union would drop",
-    Schema.Result(Schema.Union([Seat, Paid]), Schema.String),
-    Result.succeed({ ...booking, cents: 5 }),
-    /union without a discriminant/
-  ]
+  ["a Map as a record", Schema.Record(Schema.String, Schema.Int), new Map([["a", 1]]), /value: is not a record/]
 ])("a command fails if its state has %s", ([, schema, value, message]) =>
   Effect.gen(function*() {
     const machine = yield* layerOf(Schema.Struct({ value: Schema.optionalKey(schema) }), {}, { value }).machine

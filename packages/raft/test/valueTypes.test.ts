@@ -45,13 +45,13 @@ const machineOf = (schema: Codec, value?: unknown) =>
     { Store: () => [{ all: [value] }, undefined], Send: (state) => [state, undefined] }
   ).machine
 
-/** Whether a command can store the value, before and after the cluster enables `exact-types`. */
+/** Whether a command can store the value, before and after the cluster enables `exact-types` and `exact-fields`. */
 const isStored = (schema: Codec, value: unknown) =>
   Effect.forEach(
     [false, true],
     Effect.fnUntraced(function*(isEnabled) {
       const { abilities = [], agree, apply } = yield* machineOf(schema, value)
-      yield* agree?.(abilities.filter((name) => isEnabled || name !== "effect-raft/exact-types")) ?? Effect.void
+      yield* agree?.(abilities.filter((name) => isEnabled || !name.startsWith("effect-raft/exact-"))) ?? Effect.void
       const payload = serviceOf(schema).encodeCommand("Store", {})
       const [reply] = yield* apply([{ position: { term: 1, index: 1 }, payload }])
       return !(reply instanceof CommandFailed)
@@ -263,7 +263,7 @@ it.effect("enabling exact-types replaces an accepted state with what its snapsho
     const schema = Schema.Union([Schema.Void, Narrow])
     const [live, restarted] = [yield* machineOf(schema, { a: 1 }), yield* machineOf(schema)]
     const { abilities = [] } = live
-    yield* live.agree?.(abilities.filter((name) => name !== "effect-raft/exact-types")) ?? Effect.void
+    yield* live.agree?.(abilities.filter((name) => !name.startsWith("effect-raft/exact-"))) ?? Effect.void
     yield* live.apply([{ position: { term: 1, index: 1 }, payload: serviceOf(schema).encodeCommand("Store", {}) }])
     yield* live.agree?.(abilities) ?? Effect.void
     yield* restarted.restore(yield* live.snapshot)

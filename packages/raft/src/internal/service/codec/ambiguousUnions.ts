@@ -29,7 +29,7 @@ import { type Options, stackSafe } from "./stackSafe.ts"
 type AST = SchemaAST.AST
 
 /** Whether a type retains every field of an object. */
-const isOpen = (ast: AST): boolean =>
+export const isOpen = (ast: AST): boolean =>
   ["Any", "Unknown", "ObjectKeyword"].includes(ast._tag) || idOf(ast) === "effect/schema/Json"
   || (ast._tag === "Objects" && partsOf(ast).length === 0)
 
@@ -160,12 +160,12 @@ const parserOf = (ast: AST) =>
 
 const validators = new WeakMap<AST, (value: unknown, options: Options) => unknown>()
 
-type Memo = NonNullable<Options["memo"]>
+export type Memo = NonNullable<Options["memo"]>
 
 /**
  * Whether a value matches a type. Ignores checks: to TypeScript, a field is declared even if its value fails a check.
  */
-const matches = (ast: AST, value: unknown, memo: Memo): boolean => {
+export const matches = (ast: AST, value: unknown, memo: Memo): boolean => {
   const validate = validators.get(ast)
     ?? parserOf(SchemaAST.toType(ast))
   validators.set(ast, validate)

@@ -279,6 +279,6 @@ export const make = ({ commands, nameOf = (tag) => tag, state }: Definition): Co
       || some(state.ast, (each) => structOf(each) !== undefined),
     hashState: StateHash.make(state.ast),
     planFor: ChunkPlan.cached(state.ast),
-    stateFingerprint: fingerprint(state)
+    stateFingerprint: `${fingerprint(state)} ${StateHash.layoutOf(state.ast)}`
   }
 }

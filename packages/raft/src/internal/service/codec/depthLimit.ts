@@ -7,7 +7,7 @@
  */
 import type * as SchemaAST from "effect/SchemaAST"
 import { isCollection } from "./schema/isCollection.ts"
-import { idOf, isUnbounded, some } from "./schema/schemaAst.ts"
+import { classStructOf, idOf, isUnbounded, some } from "./schema/schemaAst.ts"
 import { wrappedIn } from "./schema/wrappedValues.ts"
 
 const maxLevels = 1000
@@ -27,18 +27,18 @@ export const isMisjudged = (ast: SchemaAST.AST): boolean =>
 /**
  * Returns whether a value exceeds the depth limit. Iterative, so it cannot overflow the stack. `isFrozen` selects the
  * older test, for entries logged before `typeCapability` was enabled. That test treats every `Chunk` as cyclic and
- * ignores the content of a `Redacted`.
+ * ignores the content of a `Redacted`. `skipsCaches` ignores the undeclared properties of `Schema.Class` instances.
  */
-export const isTooDeep = (value: unknown, isFrozen = false): boolean => {
+export const isTooDeep = (value: unknown, isFrozen = false, skipsCaches = false): boolean => {
   const path: Array<Iterator<unknown>> = []
-  let current = childrenOf(value, isFrozen)
+  let current = childrenOf(value, isFrozen, skipsCaches)
   while (current !== undefined) {
     const { done, value: child } = current.next()
     if (done === true) {
       current = path.pop()
       continue
     }
-    const grandchildren = childrenOf(child, isFrozen)
+    const grandchildren = childrenOf(child, isFrozen, skipsCaches)
     if (grandchildren === undefined) continue
     if (path.push(current) >= maxLevels) return true
     current = grandchildren
@@ -46,8 +46,10 @@ export const isTooDeep = (value: unknown, isFrozen = false): boolean => {
   return false
 }
 
-const childrenOf = (value: unknown, isFrozen: boolean): Iterator<unknown> | undefined => {
+const childrenOf = (value: unknown, isFrozen: boolean, skipsCaches: boolean): Iterator<unknown> | undefined => {
   if (typeof value !== "object" || value === null || ArrayBuffer.isView(value)) return undefined
+  const struct = skipsCaches ? classStructOf(value) : undefined
+  if (struct !== undefined) return struct.propertySignatures.map(({ name }) => Reflect.get(value, name)).values()
   const members: Iterable<unknown> = isCollection(value)
     ? value
     : (isFrozen ? undefined : wrappedIn(value)) ?? Object.values(value)

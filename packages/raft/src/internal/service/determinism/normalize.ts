@@ -54,7 +54,7 @@ const ofShape = (ast: SchemaAST.AST, shape: Shape): Accept => {
     case "Option":
       return ofOption(make(shape.value))
     case "Class":
-      return ofClass(ast, make(shape.struct))
+      return ofClass(ast, shape.struct)
     case "Union":
       return ofUnion(shape, ofOpaque(ast), hasVoidMember(ast))
     case "Opaque":
@@ -171,17 +171,31 @@ const ofOption = (accept: Accept): Accept => (before, after, findings) => {
 }
 
 /** An instance is rebuilt from its fields by the class's own decoder. */
-const ofClass = (ast: SchemaAST.AST, accept: Accept): Accept => {
-  const acceptWhole = ofOpaque(ast)
+const ofClass = (ast: SchemaAST.AST, struct: SchemaAST.Objects): Accept => {
+  const [accept, acceptWhole] = [make(struct), ofOpaque(ast)]
   const codec = classCodecOf(ast)
   if (codec === undefined) return acceptWhole
   const { decode, encode } = codec
   const isInstance = CompiledParsers.guard(Schema.make(ast))
   return (before, after, findings) => {
     if (!isInstance(after)) return acceptWhole(before, after, findings)
-    const kept = decode(accept(isInstance(before) ? encode(before) : undefined, encode(after), findings))
+    const fields = accept(isInstance(before) ? encode(before) : undefined, encode(after), findings)
+    // A constructor may assign to its argument.
+    const expected = findings.keepsFields === true ? { ...Object(fields) } : undefined
+    const kept = decode(fields)
+    if (expected !== undefined) checkConstructor(struct, expected, Object(kept))
     if (findings.checksTypes === true) checkSubclass(Object(after), Object(kept))
     return kept
+  }
+}
+
+/** Throws if a constructor changed a field. Every restore runs the constructor, and could change the field again. */
+const checkConstructor = (struct: SchemaAST.Objects, fields: object, instance: object): void => {
+  for (const { name, type } of struct.propertySignatures) {
+    const [passed, stored]: ReadonlyArray<unknown> = [Reflect.get(fields, name), Reflect.get(instance, name)]
+    if (Object.is(passed, stored) || !(Object.hasOwn(fields, name) || Object.hasOwn(instance, name))) continue
+    const change = RoundTripCheck.findDataChange(type, passed, stored, String(name))
+    if (change !== undefined) throw new Rejection(`${change}, because the class's constructor changes it`)
   }
 }
 
@@ -232,11 +246,11 @@ const byRoundTrip = (ast: SchemaAST.AST): Accept => {
   const schema = Schema.make<Schema.Codec<unknown, unknown>>(ast)
   if (!hasOverlap(schema)) return (_, after, findings) => restore(after, findings)
   // A value with an undeclared field matches no union member exactly. The first member that accepts the value may drop
-  // declared fields too, so choose the member that keeps the most data.
+  // declared fields too, so choose the member that keeps the most data. With `keepsFields`, `restore` handles this.
   const isExact = RoundTripCheck.matchesExactly(schema)
   const members = ast._tag === "Union" && ast.encoding === undefined ? ast.types.map(make) : []
   return (_, after, findings) => {
-    if (isExact(after, findings)) return restore(after, findings)
+    if (findings.keepsFields === true || isExact(after, findings)) return restore(after, findings)
     const [closest] = members.flatMap((accept) => attempt(accept, after, findings))
       .sort((one, other) => lengthOf(other, Infinity) - lengthOf(one, Infinity))
     if (closest === undefined) {
@@ -247,9 +261,9 @@ const byRoundTrip = (ast: SchemaAST.AST): Accept => {
 }
 
 /** Returns the normalized value, or nothing if it is rejected. */
-const attempt = (accept: Accept, value: unknown, { checksTypes, keepsFields }: Findings): ReadonlyArray<unknown> => {
+const attempt = (accept: Accept, value: unknown, { checksTypes }: Findings): ReadonlyArray<unknown> => {
   try {
-    return [accept(undefined, value, { invalid: undefined, checksTypes, keepsFields })]
+    return [accept(undefined, value, { invalid: undefined, checksTypes })]
   } catch (error) {
     if (error instanceof Rejection) return []
     throw error

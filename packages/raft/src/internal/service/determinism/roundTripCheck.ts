@@ -9,15 +9,27 @@ import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
 import * as Json from "../../../shared/Json.ts"
 import { lineOf } from "../../primitives/defects.ts"
-import { findLostKey } from "../codec/ambiguousUnions.ts"
+import { findAnyLoss, findLostKey, withoutUndeclared } from "../codec/ambiguousUnions.ts"
 import * as CompiledParsers from "../codec/compiledParsers.ts"
 import { isTooDeep, tooDeep } from "../codec/depthLimit.ts"
 import * as KnownFields from "../codec/knownFields.ts"
-import { hasCheckedKeyParts, hasCheckedKeys, isUnbounded, tagOf } from "../codec/schema/schemaAst.ts"
-import { isObject } from "../codec/schema/shape.ts"
+import {
+  hasCheckedKeyParts,
+  hasCheckedKeys,
+  hasOverlap,
+  isUnbounded,
+  isUserDeclared,
+  partsOf,
+  some,
+  someLinked,
+  structOf,
+  tagOf
+} from "../codec/schema/schemaAst.ts"
+import { isHashed, isObject } from "../codec/schema/shape.ts"
 import * as StrictJson from "../codec/strictJson.ts"
 import * as UncheckedCodec from "../codec/uncheckedCodec.ts"
 import { isExhaustion } from "../resourceErrors.ts"
+import { declaredData } from "./declaredData.ts"
 import { type Findings, Rejection } from "./stateRule.ts"
 
 /**
@@ -75,15 +87,17 @@ export const restorer = (ast: SchemaAST.AST): (value: unknown, findings: Finding
   const validate: CompiledParsers.Parse = (value) => typed(value, { onExcessProperty: "error" })
   const withoutExcess = UncheckedCodec.retainingKeys(schema, typed)
   const [needsDepthCheck, needsKeyCheck] = [isUnbounded(ast), hasCheckedKeys(ast)]
-  const mayDropKeys = hasCheckedKeyParts(ast)
-  const roundTrip = (value: unknown, findings: Findings): unknown => {
-    if (needsDepthCheck && isTooDeep(value, findings.checksTypes === false)) throw new Rejection(tooDeep)
+  const byEquality = (value: unknown): unknown => {
     const declared = withoutExcess(value)
     const restored = codec.decode(Json.parse(StrictJson.write(codec.encode(value))))
-    const change = findChange(declared, restored, "") ?? (mayDropKeys && findings.keepsFields === true
-      ? findLostKey(ast, typed(value, { disableChecks: true }), declared)
-      : undefined)
+    const change = findChange(declared, restored, "")
     if (change !== undefined) throw new Rejection(change)
+    return restored
+  }
+  const byData = needsDeclaredData(schema) ? byDeclaredData(schema, codec) : byEquality
+  const roundTrip = (value: unknown, findings: Findings): unknown => {
+    if (needsDepthCheck && exceedsDepth(value, findings)) throw new Rejection(tooDeep)
+    const restored = findings.keepsFields === true ? byData(value) : byEquality(value)
     if (!isValid(restored)) findings.invalid = whyInvalid(typed, restored)
     else if (needsKeyCheck && !succeeds(validate, restored)) findings.invalid = whyInvalid(validate, restored)
     return restored
@@ -95,6 +109,53 @@ export const restorer = (ast: SchemaAST.AST): (value: unknown, findings: Finding
     } catch (error) {
       throw isExhaustion(error) || error instanceof Rejection ? error : new Rejection(lineOf(error))
     }
+  }
+}
+
+const exceedsDepth = (value: unknown, { checksTypes, keepsFields }: Findings): boolean =>
+  isTooDeep(value, checksTypes === false, keepsFields)
+
+/** For other schemas, Effect's parser extracts the same data as `declaredData`, and is faster. */
+const needsDeclaredData = (schema: Schema.Codec<unknown, unknown>): boolean =>
+  some(schema.ast, (each) => isUserDeclared(each) || (each._tag === "Declaration" && partsOf(each).length > 0))
+  || hasCheckedKeyParts(schema.ast) || hasOverlap(schema)
+
+/** Describes the first difference between the declared data of two values. */
+export const findDataChange = (ast: SchemaAST.AST, value: unknown, restored: unknown, path = ""): string | undefined =>
+  findChange(declaredData(ast, value), declaredData(ast, restored), path)
+
+/** The result does not depend on the iteration order of the hash collections in the JSON. */
+const sortedTokens = (json: string): string => json.split(/([^\w.])/).sort().join(" ")
+
+/** Creates a function that returns the round trip of a value. It throws `Rejection` if the declared data changes. */
+const byDeclaredData = (schema: Schema.Codec<unknown, unknown>, codec: UncheckedCodec.Codec) => {
+  const { ast } = schema
+  const write = (value: unknown) => StrictJson.write(codec.encode(value))
+  const overlaps = hasOverlap(schema)
+  // Private fields or a custom equality can hide a change in a custom type. If the JSON is unchanged too, then at least
+  // every node restores the same value.
+  const comparesJson = some(ast, (each) => isUserDeclared(each) && structOf(each) === undefined)
+  const isUnordered = comparesJson && someLinked(Schema.toCodecJson(schema).ast, isHashed)
+  const findJsonChange = (json: string, restored: unknown): string | undefined => {
+    const next = write(restored)
+    if (next === json || (isUnordered && sortedTokens(next) === sortedTokens(json))) return undefined
+    // An encoder that adds a random nonce never repeats its output.
+    return next === write(restored) ? `${show(restored)} would be restored with other content` : undefined
+  }
+  const attempt = (value: unknown, json: string) => {
+    const restored = codec.decode(Json.parse(json))
+    const change = findDataChange(ast, value, restored) ?? (comparesJson ? findJsonChange(json, restored) : undefined)
+    return { change, restored }
+  }
+  return (value: unknown): unknown => {
+    const first = attempt(value, write(value))
+    // An undeclared field anywhere in the value makes every untagged union select its first matching member.
+    const { change, restored } = first.change !== undefined && overlaps
+      ? attempt(value, write(withoutUndeclared(ast, value)))
+      : first
+    if (change === undefined) return restored
+    // Prefer a message that names the cause.
+    throw new Rejection(findAnyLoss(ast, value, restored) ?? findLostKey(ast, value, restored) ?? change)
   }
 }
 
@@ -115,7 +176,7 @@ export const matchesExactly = (
   const typed = CompiledParsers.decoder(Schema.toType(schema))
   const needsDepthCheck = isUnbounded(schema.ast)
   return (value, findings) => {
-    if (needsDepthCheck && isTooDeep(value, findings.checksTypes === false)) throw new Rejection(tooDeep)
+    if (needsDepthCheck && exceedsDepth(value, findings)) throw new Rejection(tooDeep)
     return succeeds(typed, value, { onExcessProperty: "error", disableChecks: true })
   }
 }

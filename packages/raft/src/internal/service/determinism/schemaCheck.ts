@@ -7,17 +7,33 @@
  */
 import * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
-import { partsOf } from "../codec/schema/schemaAst.ts"
+import { partsOf, some } from "../codec/schema/schemaAst.ts"
+import { isExhaustion } from "../resourceErrors.ts"
 import * as RoundTripCheck from "./roundTripCheck.ts"
 
 /** Throws if a snapshot would change some value of a field. The error names the first such field. */
 export const check = (service: string, state: SchemaAST.AST): void => {
+  checkFinite(service, state)
   const found = find(Schema.toType(Schema.make(state)).ast, "", new Set())
   if (found === undefined) return
   throw new TypeError(
     `${service}: the state cannot be restored from a snapshot: in ${found.path || "the state"}, ${found.what}. ` +
       `Use a schema whose members differ in their JSON, for example optionalKey(NullOr(…)) or a tagged struct`
   )
+}
+
+/** Throws if a schema has no end, because `Schema.suspend` builds a new schema at every level. */
+const checkFinite = (service: string, state: SchemaAST.AST): void => {
+  try {
+    some(state, () => false)
+  } catch (cause) {
+    if (!isExhaustion(cause)) throw cause
+    throw new TypeError(
+      `${service}: the state schema expands without end. ` +
+        `Store the recursive schema in a constant, and return that constant from Schema.suspend`,
+      { cause }
+    )
+  }
 }
 
 interface Problem {

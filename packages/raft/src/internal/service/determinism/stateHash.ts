@@ -13,10 +13,11 @@ import * as Predicate from "effect/Predicate"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
+import { withoutUndeclared } from "../codec/ambiguousUnions.ts"
 import * as CompiledParsers from "../codec/compiledParsers.ts"
 import { isCollection } from "../codec/schema/isCollection.ts"
-import { isPlainData, partsOf, some, someLinked } from "../codec/schema/schemaAst.ts"
-import { isObject, kindOf, type Of, shapeOf } from "../codec/schema/shape.ts"
+import { hasOverlap, isPlainData, partsOf, some, someLinked, structOf } from "../codec/schema/schemaAst.ts"
+import { isHashed, isObject, type Of, shapeOf } from "../codec/schema/shape.ts"
 import { wrappedIn } from "../codec/schema/wrappedValues.ts"
 import * as UncheckedCodec from "../codec/uncheckedCodec.ts"
 import { isExhaustion } from "../resourceErrors.ts"
@@ -203,19 +204,18 @@ const ofCollection = (shape: Of<"Collection">): Visit => {
     isUnordered(collection) ? unordered(collection, visit, digest) : inOrder(collection, digest)
 }
 
-const isHashed = (ast: SchemaAST.AST): boolean => kindOf(ast) === "HashMap" || kindOf(ast) === "HashSet"
-
 /**
- * Returns an encoder to run before hashing. The hash must not depend on the iteration order of a `HashMap` or
- * `HashSet`. If a custom type wraps such a collection, the encoder therefore only unwraps it and does not produce JSON.
- * Returns undefined if encoding could expose the order.
+ * Selects what to hash for an opaque value: its JSON if possible. The hash must not depend on the iteration order of a
+ * `HashMap` or `HashSet`. If a custom type wraps such a collection, the encoder therefore only unwraps it. If encoding
+ * could expose the order, the live value is hashed.
  */
-const encoderOf = (ast: SchemaAST.AST): ((value: unknown) => unknown) | undefined => {
-  const schema = Schema.make<Schema.Codec<unknown, unknown>>(ast)
-  if (!someLinked(Schema.toCodecJson(schema).ast, isHashed)) return UncheckedCodec.lossless(schema).encode
+const inputOf = (ast: SchemaAST.AST): "json" | "unwrapped" | "live" => {
+  // A transformation may encode equal content differently, for example with other whitespace.
+  if (isPlainData(ast) && some(ast, ({ encoding }) => encoding !== undefined)) return "live"
+  if (!someLinked(Schema.toCodecJson(Schema.make<Schema.Codec<unknown, unknown>>(ast)).ast, isHashed)) return "json"
   return some(ast, isHashed) || someLinked(ast, (each) => each.encoding !== undefined && convertsHashed(each))
-    ? undefined
-    : UncheckedCodec.retainingKeys(schema, CompiledParsers.encoder(schema))
+    ? "live"
+    : "unwrapped"
 }
 
 /** Whether a transformation of this schema may receive a hash collection while encoding. */
@@ -226,18 +226,31 @@ const convertsHashed = (ast: SchemaAST.AST): boolean =>
 
 /** Hashes an opaque value, such as a `Duration`, by its encoding if possible. */
 const ofOpaque = (ast: SchemaAST.AST): Visit => {
-  // A transformation may encode equal content differently, for example with other whitespace.
-  if (isPlainData(ast) && some(ast, ({ encoding }) => encoding !== undefined)) return any
-  const encode = encoderOf(ast)
-  if (encode === undefined) return any
+  const [input, schema] = [inputOf(ast), Schema.make<Schema.Codec<unknown, unknown>>(ast)]
+  if (input === "live") return any
+  const encode = input === "json"
+    ? UncheckedCodec.lossless(schema).encode
+    : UncheckedCodec.retainingKeys(schema, CompiledParsers.encoder(schema))
+  // A cache in an instance is an undeclared field, which changes the member that an untagged union selects.
+  const stripsCaches = hasOverlap(schema) && some(ast, (each) => structOf(each) !== undefined)
   return (value, digest) => {
     try {
-      return ordered([encode(value)], anyAt, digest)
+      return ordered([encode(stripsCaches ? withoutUndeclared(ast, value) : value)], anyAt, digest)
     } catch (error) {
       if (isExhaustion(error)) throw error
       return any(value, digest)
     }
   }
+}
+
+/**
+ * Describes how each part of a schema is hashed, for its fingerprint. Schemas with the same JSON can hash a value
+ * differently, for example if only one of them uses `Schema.suspend`.
+ */
+export const layoutOf = (ast: SchemaAST.AST): string => {
+  const shape = shapeOf(ast)
+  if (shape._tag === "Class") return layoutOf(shape.struct)
+  return shape._tag === "Opaque" ? inputOf(ast) : `${shape._tag}(${partsOf(ast).map(layoutOf).join()})`
 }
 
 /** Creates the hash function for a schema. The function yields empty chunks, and finally the hash. */

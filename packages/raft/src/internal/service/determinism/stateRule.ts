@@ -46,6 +46,8 @@ export const typeCapability = "effect-raft/exact-types"
  * - Normalization keeps inherited fields, such as getters.
  * - A tuple may have an element that a transformation omits from the JSON.
  * - A command fails if a record would drop a template literal key that fails a check.
+ * - A value and its round trip are compared by their declared data; see `declaredData.ts`.
+ * - A command fails if a class's constructor changes a field when the instance is rebuilt.
  * - A node always rejects a snapshot with an unknown field.
  *
  * Every node requests the capability, because any struct may be affected.

@@ -6,11 +6,13 @@
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
+import { withoutUndeclared } from "../codec/ambiguousUnions.ts"
 import { classCodecOf } from "../codec/classCodec.ts"
-import { checked } from "../codec/losslessCodec.ts"
+import { checked, LostField } from "../codec/losslessCodec.ts"
 import { isCollection } from "../codec/schema/isCollection.ts"
 import { isObject, type Of, shapeOf } from "../codec/schema/shape.ts"
 import { type Codec, lossless } from "../codec/uncheckedCodec.ts"
+import { findDataChange } from "../determinism/roundTripCheck.ts"
 import { collect } from "./collectionBuilder.ts"
 
 type AST = SchemaAST.AST
@@ -42,8 +44,23 @@ export const make = (ast: AST, conversion: Conversion): Codec => {
     ? undefined
     : { encode: lazily("encode"), decode: lazily("decode") }
   const codec = lossless(schemaOf(ast), parts)
-  return conversion === "checked" ? checked(schemaOf(ast), codec, parts) : codec
+  return conversion === "checked" ? ignoringCaches(ast, checked(schemaOf(ast), codec, parts)) : codec
 }
+
+/** A cache in a class instance is an undeclared field. If a union loses a field, this codec retries without caches. */
+const ignoringCaches = (ast: AST, { decode, encode }: Codec): Codec => ({
+  decode,
+  encode: (value) => {
+    try {
+      return encode(value)
+    } catch (error) {
+      if (!(error instanceof LostField)) throw error
+      const stripped = withoutUndeclared(ast, value)
+      if (findDataChange(ast, value, stripped) !== undefined) throw error
+      return encode(stripped)
+    }
+  }
+})
 
 const whole = (ast: AST, direction: Direction): Convert => lossless(schemaOf(ast))[direction]
 

@@ -114,6 +114,12 @@ export const structOf = (ast: SchemaAST.AST): SchemaAST.Objects | undefined => {
   return struct?._tag === "Objects" && struct === ast.encoding[0].to ? struct : undefined
 }
 
+/** Returns the struct of a value's class, if that class is a `Schema.Class`. */
+export const classStructOf = (value: object): SchemaAST.Objects | undefined => {
+  const type: unknown = Object.getPrototypeOf(value)?.constructor
+  return Schema.isSchema(type) ? structOf(type.ast) : undefined
+}
+
 /**
  * Whether all fields of a value are visible in its JSON. A transformation may hide fields, for example inside a JSON
  * string. Classes and `Schema.encodeKeys` hide none.

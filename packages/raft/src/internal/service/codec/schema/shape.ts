@@ -57,6 +57,9 @@ export const kindOf = (ast: AST): Kind | undefined => {
   return ast.rest.length === 1 && ast.elements.every((element) => element === ast.rest[0]) ? "Array" : undefined
 }
 
+/** Whether the iteration order of a collection may differ between processes. */
+export const isHashed = (ast: AST): boolean => kindOf(ast) === "HashMap" || kindOf(ast) === "HashSet"
+
 /** Whether values of a type can have an unbounded number of elements. */
 export const canGrow = (ast: AST): boolean =>
   ast._tag !== "Suspend" && (

@@ -1,0 +1,156 @@
+/**
+ * Extracts the data that a schema declares from a value, so that the value can be compared with its round trip.
+ *
+ * `Equal.equals` cannot compare class instances for this purpose. It reads getters and caches, which may differ between
+ * nodes, and a custom equality may ignore a field. Log replay depends on these results once `fieldCapability` is
+ * enabled, so they must never change.
+ */
+import * as Chunk from "effect/Chunk"
+import * as Equal from "effect/Equal"
+import * as HashSet from "effect/HashSet"
+import * as Option from "effect/Option"
+import * as Result from "effect/Result"
+import * as Schema from "effect/Schema"
+import * as SchemaAST from "effect/SchemaAST"
+import { isOpen, matches, type Memo } from "../codec/ambiguousUnions.ts"
+import { isCollection } from "../codec/schema/isCollection.ts"
+import { classStructOf, isUserDeclared, membersOf, partsOf, structOf } from "../codec/schema/schemaAst.ts"
+import { hasField, isObject } from "../codec/schema/shape.ts"
+import { mapWrapped, wrappedIn } from "../codec/schema/wrappedValues.ts"
+import { setField } from "../codec/strictJson.ts"
+
+type AST = SchemaAST.AST
+
+/** The types that a value may have. */
+type Types = ReadonlyArray<AST>
+
+const anyType: Types = [Schema.Any.ast]
+
+/** The key under which the data of an instance names its class. */
+const classKey = Symbol()
+
+/** Returns a copy in which instances are plain objects, and all maps and sets are a `Map` or `Set`. */
+export const declaredData = (ast: AST, value: unknown): unknown => dataOf([ast], value, new Map())
+
+const dataOf = (types: Types, value: unknown, memo: Memo): unknown => {
+  if (!isObject(value)) return types.every(isVoid) ? undefined : value
+  const matching = matchingOf(types, value, memo)
+  if (matching.length === 0) return types.every(isVoid) ? undefined : value
+  const isStruct = matching.every((type) => (structOf(type) ?? type)._tag === "Objects" && !isOpen(type))
+  if (isStruct || isPlain(value) || classStructOf(value) !== undefined) return ofFields(matching, value, memo)
+  if (!Array.isArray(value)) return ofContainer(matching, value, memo)
+  const elements: Array<unknown> = []
+  for (let index = 0; index < value.length; index++) {
+    elements.push(dataOf(matching.flatMap((type) => elementAt(type, index, value.length)), value[index], memo))
+  }
+  return elements
+}
+
+const isVoid = (ast: AST): boolean => ast._tag === "Void" || (ast._tag === "Suspend" && isVoid(ast.thunk()))
+
+const isPlain = (value: object): boolean => (Object.getPrototypeOf(value) ?? Object.prototype) === Object.prototype
+
+/** Returns the union members that an object matches. `mayMatch` usually avoids parsing the object. */
+const matchingOf = (types: Types, value: object, memo: Memo): Types => {
+  const members = [...new Set(types.flatMap((type) => membersOf(type)))].filter((type) => mayMatch(type, value))
+  return members.length > 1 ? members.filter((type) => matches(type, value, memo)) : members
+}
+
+const mayMatch = (ast: AST, value: object): boolean => {
+  const struct = structOf(ast) ?? ast
+  if (struct._tag === "Arrays") return Array.isArray(value)
+  if (struct._tag !== "Objects") return struct._tag === "Declaration" || isOpen(struct)
+  return struct.propertySignatures.every(({ name, type }) =>
+    type._tag !== "Literal" || SchemaAST.isOptional(type) || Reflect.get(value, name) === type.literal
+  )
+}
+
+const elementAt = (ast: AST, index: number, length: number): Types | AST =>
+  ast._tag === "Arrays"
+    ? ast.elements[index] ?? ast.rest[Math.max(0, index - length + ast.rest.length)] ?? anyType
+    : anyType
+
+const ofContainer = (matching: Types, value: object, memo: Memo): unknown => {
+  const map = (part: unknown, index: number): unknown =>
+    dataOf(matching.flatMap((type) => isUserDeclared(type) ? anyType : partsOf(type)[index] ?? anyType), part, memo)
+  const first = (part: unknown) => map(part, 0)
+  if (Option.isOption(value)) return Option.isSome(value) ? Option.some(map(value.value, 0)) : value
+  if (Result.isResult(value)) return Result.mapBoth(value, { onSuccess: first, onFailure: (error) => map(error, 1) })
+  if (Chunk.isChunk(value)) return Chunk.fromIterable(Array.from(value, first))
+  if (value instanceof Set || HashSet.isHashSet(value)) return new Set(Array.from(value, first))
+  if (isCollection(value)) {
+    return new Map(Array.from(value, (entry) => [map(Object(entry)[0], 0), map(Object(entry)[1], 1)]))
+  }
+  const wrapped = wrappedIn(value)
+  if (wrapped === undefined) return hasOwnData(value) ? ofFields(anyType, value, memo) : value
+  const mapped = mapWrapped(value, map)
+  if (mapped !== value) return mapped
+  const parts = matching.flatMap((type) => partsOf(type).length > 0 ? partsOf(type) : anyType)
+  return Array.from(wrapped, (part) => dataOf(parts, part, memo))
+}
+
+/**
+ * Whether own properties are the content of an instance that has no declared fields. Otherwise only `Equal.equals` can
+ * compare it: a `Date` has no own properties, and a `BigDecimal` has a cache and several forms of one number.
+ */
+const hasOwnData = (value: object): boolean =>
+  !Equal.isEqual(value) && Object.prototype.toString.call(value) === "[object Object]" && !(value instanceof Error)
+  && Object.keys(value).length > 0
+
+const ofFields = (matching: Types, value: object, memo: Memo): object => {
+  const data: Record<PropertyKey, unknown> = { [classKey]: classOf(matching, value) }
+  for (const [name, types] of fieldsOf(matching, value, memo)) {
+    const field = dataOf(types, Reflect.get(value, name), memo)
+    if (typeof name === "string") setField(data, name, field)
+    else data[name] = field
+  }
+  return data
+}
+
+/** A subclass counts as the class that the schema declares. An instance under a struct schema counts as plain. */
+const classOf = (matching: Types, value: object): unknown => {
+  const declared = matching.find((type) => type._tag !== "Objects" || isOpen(type))
+  if (declared === undefined || isPlain(value)) return undefined
+  // Functions are compared by identity.
+  return structOf(declared) !== undefined && declared._tag === "Declaration" ? declared.run : value.constructor
+}
+
+/** Returns the types of each declared field that a value has. */
+const fieldsOf = (matching: Types, value: object, memo: Memo): ReadonlyMap<PropertyKey, Types> => {
+  const fields = new Map<PropertyKey, Types>()
+  const add = (name: PropertyKey, type: AST) => fields.set(name, [...fields.get(name) ?? [], type])
+  for (const member of matching) {
+    const own = member._tag === "Objects" && !isOpen(member) ? member : classStructOf(value)
+    const struct = structOf(member) ?? own
+    for (const [name, type] of struct === undefined ? ownFields(value) : declaredFields(struct, value, memo)) {
+      add(name, type)
+    }
+    // The fields that a subclass adds.
+    for (const { name, type } of own?.propertySignatures ?? []) {
+      if (!fields.has(name) && Object.hasOwn(value, name) && Reflect.get(value, name) !== undefined) add(name, type)
+    }
+  }
+  return fields
+}
+
+type Field = readonly [name: PropertyKey, type: AST]
+
+/** An encoder reads the getters of a plain object, so they count as data. */
+const ownFields = (value: object): ReadonlyArray<Field> =>
+  Reflect.ownKeys(value)
+    .filter((name) => isPlain(value) || Object.getOwnPropertyDescriptor(value, name)?.get === undefined)
+    .map((name) => [name, Schema.Any.ast])
+
+function* declaredFields(struct: SchemaAST.Objects, value: object, memo: Memo): Iterable<Field> {
+  for (const { name, type } of struct.propertySignatures) {
+    if (typeof name === "string" ? hasField(value, name) : name in value) yield [name, type]
+  }
+  for (const { parameter, type } of struct.indexSignatures) {
+    for (const name of Reflect.ownKeys({ ...value })) if (isKeyOf(parameter, name, memo)) yield [name, type]
+  }
+}
+
+const isKeyOf = (parameter: AST, name: string | symbol, memo: Memo): boolean =>
+  membersOf(parameter).some((key) =>
+    key._tag === "Number" ? typeof name === "string" && String(Number(name)) === name : matches(key, name, memo)
+  )

@@ -1,0 +1,64 @@
+/** Metamorphic test: wrapping a state schema changes neither which commands succeed nor what a handler observes. */
+import { assert, it } from "@effect/vitest"
+import { Chunk, Effect, identity, Logger, Option, Schema } from "effect"
+import * as Replicated from "effect-raft/Replicated"
+import type { StateMachine } from "effect-raft/StateMachine"
+import * as Seeds from "../../packages/raft/test/Seeds.ts"
+import { classes, generate, type Generated, observe, randomOf } from "./Generated.ts"
+
+type Codec = Schema.Codec<unknown, unknown>
+
+type Wrapper = readonly [
+  schemaOf: (schema: Codec) => Codec,
+  wrap: (value: unknown) => unknown,
+  unwrap: (wrapped: unknown) => unknown
+]
+
+const wrappers: Record<string, Wrapper> = {
+  suspend: [(schema) => Schema.suspend(() => schema), identity, identity],
+  Chunk: [Schema.Chunk, Chunk.of, (chunk) => Chunk.headUnsafe(Object(chunk))],
+  Option: [Schema.Option, Option.some, (option) => Option.getOrThrow(Object(option))],
+  Array: [Schema.Array, (value) => [value], (array) => Object(array)[0]]
+}
+
+const hashOf = ({ keep }: StateMachine["Service"]) => [...keep?.()?.bytes() ?? assert.fail()].join("")
+
+/** Applies generated commands. After each one, asserts that a restored machine equals the live machine. */
+const run = Effect.fnUntraced(function*({ next, schema }: Generated, [schemaOf, wrap, unwrap]: Wrapper, round: number) {
+  const Any = Replicated.Service()("test/Any", {
+    state: Schema.Array(schemaOf(schema)),
+    commands: { Next: Replicated.command({}) },
+    queries: { Observe: Replicated.query({ success: Schema.String }) }
+  })
+  const { machine } = Any.toLayer([], {
+    Next: (state, _, { index }) => [[wrap(next(randomOf(round * 101 + index), state.map(unwrap)[0]))], undefined],
+    Observe: (state) => observe(state.map(unwrap))
+  })
+  const [live, restored] = [yield* machine, yield* machine]
+  for (const { abilities = [], agree } of [live, restored]) yield* agree?.(abilities) ?? Effect.void
+  const [payload, query] = [Any.encodeCommand("Next", {}), { tag: "Observe", payload: {} }]
+  const steps: Array<string> = []
+  for (let index = 1; index <= 6; index++) {
+    const [reply] = yield* live.apply([{ position: { term: 1, index }, payload }])
+    const observed = yield* live.read(query, index)
+    yield* restored.restore(yield* live.snapshot)
+    assert.strictEqual(hashOf(restored), hashOf(live))
+    assert.strictEqual(yield* restored.read(query, index), observed)
+    steps.push(`${reply === undefined ? "kept" : "rejected"} ${String(observed)}`)
+  }
+  return { steps, form: live.keep?.()?.form, hash: hashOf(live) }
+}, Effect.provide(Logger.layer([])))
+
+it.effect.each(Array.from({ length: Seeds.amount(66, 900) }, (_, round) => round))(
+  "schema %i",
+  (round) =>
+    Effect.gen(function*() {
+      const generated = generate(randomOf(round), round % 3, classes[round % 11])
+      const bare = yield* run(generated, [identity, identity, identity], round)
+      for (const [name, wrapper] of Object.entries(wrappers)) {
+        const { form, hash, steps } = yield* run(generated, wrapper, round)
+        assert.deepStrictEqual(steps, bare.steps, name)
+        if (form === bare.form) assert.strictEqual(hash, bare.hash, `${name} changes the hash but not the fingerprint`)
+      }
+    })
+)
