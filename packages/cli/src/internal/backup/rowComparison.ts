@@ -23,7 +23,7 @@ export type Comparison =
   | { readonly _tag: "Failed"; readonly reason: string }
   /**
    * `confirmed` lists the members whose rows match. `differing` lists the members whose rows do not (see `judge`).
-   * `missing` lists the members that support the comparison but returned no hash.
+   * `missing` lists the members that are stuck, or that support the comparison but returned no hash.
    */
   | {
     readonly _tag: "Compared"
@@ -55,30 +55,32 @@ const isPermanent = (error: SqlOperator.Failure): boolean =>
 const ofError = (error: SqlOperator.Failure): Comparison =>
   (isPermanent(error) ? unsupported : failed)(DataMembers.describe(error))
 
-const compare = Effect.fnUntraced(function*({ operator }: Cluster, ids: readonly [string, ...Array<string>]) {
-  const { hashAt, hashRows } = yield* DataMembers.loadSqlOperator
-  const [elapsed, index] = yield* Effect.timed(Effect.timeout(hashRows(operator, ids), scanTimeout))
-  const duration = 2 * Duration.toMillis(elapsed) + catchUpMillis
-  const errors: Array<SqlOperator.Failure> = []
-  const unable = new Set<string>()
-  const hashOf = Effect.fnUntraced(function*(id: string): Effect.fn.Return<ReadonlyArray<MemberHash>> {
-    const result = yield* Effect.result(
-      Effect.timeoutOrElse(hashAt(operator, id, index), { duration, orElse: () => Effect.succeed(null) })
-    )
-    if (Result.isSuccess(result)) return result.success === null ? [] : [{ id, hash: result.success }]
-    errors.push(result.failure)
-    if (isPermanent(result.failure)) unable.add(id)
-    return []
-  })
-  const hashes = (yield* Effect.forEach(ids, hashOf, { concurrency: "unbounded" })).flat()
-  if (hashes.length < 2) {
-    return errors[0] === undefined ? failed("fewer than two members returned a hash") : ofError(errors[0])
+const compare = Effect.fnUntraced(
+  function*({ operator }: Cluster, ids: readonly [string, ...Array<string>], stuck: ReadonlyArray<string>) {
+    const { hashAt, hashRows } = yield* DataMembers.loadSqlOperator
+    const [elapsed, index] = yield* Effect.timed(Effect.timeout(hashRows(operator, ids), scanTimeout))
+    const duration = 2 * Duration.toMillis(elapsed) + catchUpMillis
+    const errors: Array<SqlOperator.Failure> = []
+    const unable = new Set<string>()
+    const hashOf = Effect.fnUntraced(function*(id: string): Effect.fn.Return<ReadonlyArray<MemberHash>> {
+      const result = yield* Effect.result(
+        Effect.timeoutOrElse(hashAt(operator, id, index), { duration, orElse: () => Effect.succeed(null) })
+      )
+      if (Result.isSuccess(result)) return result.success === null ? [] : [{ id, hash: result.success }]
+      errors.push(result.failure)
+      if (isPermanent(result.failure)) unable.add(id)
+      return []
+    })
+    const hashes = (yield* Effect.forEach(ids, hashOf, { concurrency: "unbounded" })).flat()
+    if (hashes.length < 2) {
+      return errors[0] === undefined ? failed("fewer than two members returned a hash") : ofError(errors[0])
+    }
+    const { differing } = judge(index, hashes)
+    const confirmed = hashes.map(({ id }) => id).filter((id) => !differing.includes(id))
+    const missing = [...ids, ...stuck].filter((id) => !unable.has(id) && !hashes.some((each) => each.id === id))
+    return { _tag: "Compared", confirmed, differing, missing } satisfies Comparison
   }
-  const { differing } = judge(index, hashes)
-  const confirmed = hashes.map(({ id }) => id).filter((id) => !differing.includes(id))
-  const missing = ids.filter((id) => !unable.has(id) && !hashes.some((each) => each.id === id))
-  return { _tag: "Compared", confirmed, differing, missing } satisfies Comparison
-})
+)
 
 /** Compares the reachable members. It never fails, because an unconfirmed backup is better than none. */
 export const run = Effect.fnUntraced(function*(cluster: Cluster): Effect.fn.Return<Comparison> {
@@ -86,15 +88,16 @@ export const run = Effect.fnUntraced(function*(cluster: Cluster): Effect.fn.Retu
   if (leader === undefined) return failed("the cluster had no leader")
   const holders = members.filter(({ isWitness }) => isWitness !== true)
   if (holders.length < 2) return unneeded
-  const available = holders.flatMap(({ id }) => responses.get(id) ?? [])
-    .filter(({ alarms = [] }) => !alarms.some(({ kind }) => kind === "stuck"))
+  const reachable = holders.flatMap(({ id }) => responses.get(id) ?? [])
+  const stuck = reachable.filter(({ alarms = [] }) => alarms.some(({ kind }) => kind === "stuck")).map(({ id }) => id)
+  const available = reachable.filter(({ id }) => !stuck.includes(id))
   if (available.length < 2) return failed("fewer than two members with a database are available")
   const [first, ...others] = available.filter(({ parts = [] }) => parts.some(({ id }) => id === sqlPart))
     .sort((one, other) => other.applied - one.applied)
     .map(({ id }) => id)
   // A cluster without SQL also returns here. Its backups have no database, so the result is ignored.
   if (first === undefined || others.length === 0) return unsupported("members run an older version")
-  return yield* Effect.catch(compare(cluster, [first, ...others]), (error) => {
+  return yield* Effect.catch(compare(cluster, [first, ...others], stuck), (error) => {
     if (error._tag === "TimeoutError") return Effect.succeed(failed(`the scan took over ${scanTimeout}`))
     return Effect.succeed(error._tag === "Failure" ? failed("@effect-raft/sql is not installed") : ofError(error))
   })
