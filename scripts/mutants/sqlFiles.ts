@@ -5,7 +5,7 @@ export const sqlFiles: ReadonlyArray<Row> = [
   {
     name: "import-ignores-the-wal",
     file: "sql/sourceFile.ts",
-    find: "if (!existsSync(`${file}-wal`)) return {",
+    find: "if (walBytes !== 0 && !hasFrames(file)) return {",
     replace: "if (isWal) return {",
     removes: "imports the transactions in a source's WAL",
     test: "packages/sql/test/transferTasks.test.ts"

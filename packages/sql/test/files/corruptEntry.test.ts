@@ -1,9 +1,9 @@
 /** The record of the entry for which a node has already rebuilt its database. */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { readFileSync, rmSync, writeFileSync } from "node:fs"
+import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { DatabaseSync } from "node:sqlite"
-import { mayFailEverywhere } from "../../src/internal/determinism/corruptEntry.ts"
+import { mayFailEverywhere, removeObsoleteRecord } from "../../src/internal/determinism/corruptEntry.ts"
 import { temporaryDirectory } from "../temporaryDirectory.ts"
 
 it.live("a rebuild under an earlier log does not prevent a rebuild under a new log", () =>
@@ -21,3 +21,13 @@ it.live("a rebuild under an earlier log does not prevent a rebuild under a new l
       rmSync(file)
     }
   }).pipe(Effect.scoped))
+
+it.effect("the record is removed only after a later entry was applied", () =>
+  Effect.map(temporaryDirectory, (directory) => {
+    const file = `${directory}/app.db`
+    writeFileSync(`${file}-raft-failed`, "5 1")
+    for (const applied of [4, 5, 6, 7]) {
+      removeObsoleteRecord(file, applied)
+      assert.strictEqual(existsSync(`${file}-raft-failed`), applied <= 5)
+    }
+  }))

@@ -9,6 +9,7 @@ import { FileStore } from "../../src/internal/database/fileStore.ts"
 import { FileReplaced } from "../../src/internal/files/fileGuard.ts"
 import { inspectFile, sizeOfFile } from "../../src/internal/files/inspectFile.ts"
 import * as Wal from "../../src/internal/files/wal.ts"
+import { withSource } from "../../src/internal/transfer/sourceFile.ts"
 import { OneDatabase } from "../OneDatabase.ts"
 import { temporaryDirectory } from "../temporaryDirectory.ts"
 
@@ -183,6 +184,7 @@ it.effect("a crash may leave only the header of the WAL", () =>
     const copy = scenario.crash()
     scenario.one.database.close()
     damages.truncate(`${copy}-wal`, 32)
+    assert.lengthOf(withSource(copy, (database) => database.prepare("SELECT id FROM t").all()), rows)
     assertConsistent(copy)
   }))
 
@@ -198,4 +200,25 @@ it.effect("writes alone keep the WAL small", () =>
     for (let left = 12; left > 0; left--) one.run("INSERT INTO t (body) VALUES (zeroblob(1000000))")
     assert.isBelow(sizeOfFile(`${file}-wal`), 6_000_000)
     one.database.close()
+  }))
+
+it.effect("a batch whose entries commit separately keeps the WAL small", () =>
+  forSeeds(1, ({ file, one }) => {
+    const inserts = Array.from({ length: 12 }, () => "INSERT INTO t (body) VALUES (zeroblob(1000000))")
+    one.run("CREATE VIRTUAL TABLE search USING fts5(x)", ...inserts)
+    one.run(...inserts)
+    assert.isBelow(sizeOfFile(`${file}-wal`), 6_000_000)
+    one.database.close()
+  }))
+
+it.effect("another process may block a checkpoint and then empty the WAL", () =>
+  forSeeds(1, (scenario) => {
+    assert.throws(() =>
+      scenario.checkpointWith(() => {
+        throw new Wal.CheckpointBusy()
+      }), Wal.CheckpointBusy)
+    using other = new DatabaseSync(scenario.file)
+    other.exec("PRAGMA wal_checkpoint(TRUNCATE)")
+    assertConsistent(scenario.crash())
+    scenario.one.database.close()
   }))

@@ -16,7 +16,7 @@ import { decode } from "../protocol/commandCodec.ts"
 import { pack, type PackedCommands, unpack } from "../protocol/packedCommands.ts"
 import type { Command, FormatVersion, LogCommand, Outcome, Reply, Request } from "../protocol/statement.ts"
 import { type Position, type Sampled, secondOf } from "./appliedIndex.ts"
-import { allNames } from "./catalog.ts"
+import { allNames, defersWork } from "./catalog.ts"
 import { type Denied, type EncodedCommand, type Entry, Executor } from "./executor.ts"
 import {
   Conflict,
@@ -97,6 +97,9 @@ export interface Supervision {
   readonly now?: () => number
 }
 
+/** A batch of up to this many entries is never split, which saves a scan of the schema. */
+const maxUnsplitEntries = 8
+
 export class Database {
   readonly #supervision: Supervision
   readonly #store: Store
@@ -139,8 +142,13 @@ export class Database {
    * Binds the database to the log with this disk ID. Returns false if the database is empty. See `files/ownership.ts`.
    */
   bindToDisk(log: number): boolean {
-    this.#executor.appliedIndex.log = log
+    this.#saveDiskId(log)
     return this.#executor.appliedIndex.index > 0
+  }
+
+  #saveDiskId(log: number): void {
+    this.#executor.appliedIndex.log = log
+    this.#store.checkpointer?.afterCommit()
   }
 
   /** The position of the last applied command. */
@@ -184,7 +192,7 @@ export class Database {
   markForDiscard(): void {
     const { appliedIndex } = this.#executor
     this.#executor.rollBack()
-    appliedIndex.log = -Math.abs(appliedIndex.log ?? 1)
+    this.#saveDiskId(-Math.abs(appliedIndex.log ?? 1))
   }
 
   get #isMarked(): boolean {
@@ -238,12 +246,14 @@ export class Database {
   /** Each `vacuum` command replaces the database, and with it the executor. */
   #applyEntries(entries: ReadonlyArray<Entry>, budget: ReplyBudget): ReturnType<Executor["apply"]> {
     const { onEntry } = this.#supervision
-    const apply = (some: ReadonlyArray<Entry>) => {
+    const applyTogether = (some: ReadonlyArray<Entry>) => {
       this.#executor.onEntry = onEntry
       const applied = this.#executor.apply(some, budget)
-      this.#store.checkpointer?.runIfDue()
+      this.#store.checkpointer?.afterCommit()
       return applied
     }
+    const apply = (some: ReadonlyArray<Entry>) =>
+      this.#needsSplitting(some) ? merge(some.map((each) => applyTogether([each]))) : applyTogether(some)
     const at = entries.findIndex(({ command }) => "kind" in command && command.kind === "vacuum")
     const entry = entries[at]
     if (entry === undefined) return apply(entries)
@@ -251,8 +261,12 @@ export class Database {
     onEntry?.(entry.index)
     // If the process crashes before the entry is recorded, the vacuum runs again, which is harmless.
     const command = { kind: "vacuum", failure: this.#vacuum() } as const
-    const parts = [before, apply([{ ...entry, command }]), this.#applyEntries(entries.slice(at + 1), budget)]
-    return { replies: parts.flatMap(({ replies }) => replies), tables: parts.flatMap(({ tables }) => tables) }
+    return merge([before, apply([{ ...entry, command }]), this.#applyEntries(entries.slice(at + 1), budget)])
+  }
+
+  /** Whether the executor would commit many entries one by one. The WAL then needs checkpoints between the entries. */
+  #needsSplitting(entries: ReadonlyArray<Entry>): boolean {
+    return entries.length > maxUnsplitEntries && (entries.some(commitsAlone) || defersWork(this.#database))
   }
 
   /**
@@ -416,7 +430,7 @@ export class Database {
     const category = found?.kind === "replica" && !found.isAdopted ? "replaced" : "orphaned"
     const paths = this.#store.setAside(category)
     if (database?.isOpen === true) database.close()
-    if (log > 0) this.#executor.appliedIndex.log = log
+    if (log > 0) this.#saveDiskId(log)
     return paths.map((path) => ({ path, category }))
   }
 
@@ -450,7 +464,7 @@ export class Database {
     }
     this.#replacement = undefined
     replacement?.finish(log)
-    if (log !== null) this.#executor.appliedIndex.log = log
+    if (log !== null) this.#saveDiskId(log)
     return allNames(this.#database)
   }
 
@@ -500,6 +514,15 @@ export class Database {
 
 const changesSchema = ({ command }: Entry): boolean =>
   "steps" in command && command.steps.some(({ sql }) => kindOf(sql) === "schema")
+
+const commitsAlone = (entry: Entry): boolean =>
+  "kind" in entry.command || entry.command.ignoresForeignKeys || entry.command.isChecked === true ||
+  changesSchema(entry)
+
+const merge = (parts: ReadonlyArray<ReturnType<Executor["apply"]>>): ReturnType<Executor["apply"]> => ({
+  replies: parts.flatMap(({ replies }) => replies),
+  tables: [...new Set(parts.flatMap(({ tables }) => tables))]
+})
 
 const isCommand = (decoded: LogCommand | Result): decoded is LogCommand => "steps" in decoded || "kind" in decoded
 

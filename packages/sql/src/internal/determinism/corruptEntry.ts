@@ -6,7 +6,7 @@
  * The writer therefore keeps its file and suspends such an entry: see `workers/stuckApply.ts`. The error never becomes
  * the entry's outcome, because other members may have applied the entry.
  */
-import { existsSync, readFileSync, writeFileSync } from "node:fs"
+import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { DatabaseSync } from "node:sqlite"
 import { errcodeOf } from "../database/errcode.ts"
 import { busyTimeout, targetOf } from "../database/fileStore.ts"
@@ -28,6 +28,21 @@ const inspect = <A>(file: string, read: (database: DatabaseSync) => A): A => {
 const diskIdOf = (database: DatabaseSync): string =>
   String(database.prepare(`SELECT log FROM ${ownTable} WHERE id = 0`).get()?.["log"])
 
+const recordOf = (file: string): string => `${targetOf(file)}-raft-failed`
+
+const fieldsOf = (record: string): ReadonlyArray<string> =>
+  existsSync(record) ? readFileSync(record, "utf8").split(" ") : []
+
+/** Removes the record of a failed entry if the database has applied a later entry. */
+export const removeObsoleteRecord = (file: string, applied: number): void => {
+  try {
+    const record = recordOf(file)
+    if (applied > Number(fieldsOf(record)[0])) rmSync(record)
+  } catch {
+    // An obsolete record is harmless.
+  }
+}
+
 /**
  * Returns true if the file passes the integrity check, or if the node has already rebuilt the file because of this
  * entry or a later entry of the same log. Otherwise records the entry's index and the log's disk ID,
@@ -37,9 +52,9 @@ export const mayFailEverywhere = (error: Error, file: string, index: number): bo
   if ((errcodeOf(error) & 0xff) !== corrupt) return false
   try {
     // Losing this record costs only one more rebuild, so it needs no fsync.
-    const record = `${targetOf(file)}-raft-failed`
+    const record = recordOf(file)
     const diskId = inspect(file, diskIdOf)
-    const [failedIndex, failedDiskId] = existsSync(record) ? readFileSync(record, "utf8").split(" ") : []
+    const [failedIndex, failedDiskId] = fieldsOf(record)
     const hasRebuilt = failedDiskId === diskId && index <= Number(failedIndex)
     if (hasRebuilt || inspect(file, findCorruption) === undefined) return true
     writeFileSync(record, `${index} ${diskId}`, { mode: 0o600 })

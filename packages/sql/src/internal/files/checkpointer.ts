@@ -13,7 +13,8 @@ import type { DatabaseSync } from "node:sqlite"
 import { ownTable } from "../determinism/authorizer.ts"
 import { CheckpointRecord, isMet, unsatisfiable } from "./checkpointRecord.ts"
 import { type FileGuard, FileReplaced } from "./fileGuard.ts"
-import { checkpoint, type Frames } from "./wal.ts"
+import { checkpoint, CheckpointBusy, type Frames } from "./wal.ts"
+import { isWalMismatched, writeMarker } from "./walBinding.ts"
 import type { WalIndex } from "./walFile.ts"
 
 /** A checkpoint is due at SQLite's default number of frames, and again every `retryFrames` until the WAL is reset. */
@@ -25,6 +26,8 @@ export class Checkpointer {
   readonly #guard: FileGuard
   readonly #record: CheckpointRecord
   #lastAttempt: WalIndex | undefined
+  /** The salt of the WAL when this connection last wrote a marker. */
+  #boundSalt: number | undefined
   #damage: FileReplaced | undefined
 
   constructor(file: string, database: DatabaseSync, guard: FileGuard) {
@@ -34,7 +37,9 @@ export class Checkpointer {
     this.#record = new CheckpointRecord(file)
     database.exec("PRAGMA wal_autocheckpoint = 0")
     const { current } = this.#record
-    if (current.index > 0 && !isMet(current, file, this.#readApplied())) this.#onDamagedWal()
+    if (isWalMismatched(file, guard.descriptor)) {
+      this.#onDamage(new FileReplaced(`${file} does not match its -wal file`))
+    } else if (current.index > 0 && !isMet(current, file, this.#readApplied())) this.#onDamagedWal()
     else if (current.needsWal) this.tryRun()
   }
 
@@ -70,8 +75,7 @@ export class Checkpointer {
     if (before.checkpointed === before.total && !wasInterrupted) return before
     const index = this.#readApplied()
     wal.sync()
-    this.#record.save({ index, needsWal: true })
-    const frames = checkpoint(this.#database)
+    const frames = this.#copyFrames(index)
     this.#verifyFrames(wasInterrupted ? 0 : before.checkpointed, { ...before, total: frames.checkpointed })
     // A partial checkpoint skips the page of the applied index, because every later commit has rewritten that page.
     // The recorded index alone then reveals the loss of the WAL.
@@ -99,8 +103,10 @@ export class Checkpointer {
     }
   }
 
-  runIfDue(): void {
+  /** Binds a new WAL to the main file, and runs a checkpoint if one is due. */
+  afterCommit(): void {
     const [{ salt, total }, last] = [this.#guard.wal.readIndex(), this.#lastAttempt]
+    if (total > 0 && salt !== this.#boundSalt) this.#bindWal(salt)
     if (total < dueFrames || salt === last?.salt && total < last.total + retryFrames) return
     this.tryRun()
     if (this.#damage !== undefined) throw this.#damage
@@ -108,6 +114,32 @@ export class Checkpointer {
 
   close(): void {
     this.#record.close()
+  }
+
+  /** See `walBinding.ts`. */
+  #bindWal(salt: number): void {
+    // The marker must not describe a main file that another process has overwritten.
+    this.check()
+    const header = this.#guard.wal.readHeader()
+    if (header === undefined) return
+    try {
+      writeMarker(this.#database, this.#guard.descriptor, header)
+      this.#boundSalt = salt
+    } catch {
+      // A full disk or another process's lock postpones the marker until the next commit.
+    }
+  }
+
+  #copyFrames(index: number): Frames {
+    const { needsWal } = this.#record.current
+    this.#record.save({ index, needsWal: true })
+    try {
+      return checkpoint(this.#database)
+    } catch (error) {
+      // The other process may empty the WAL, which must not count as damage.
+      if (error instanceof CheckpointBusy) this.#record.save({ index, needsWal })
+      throw error
+    }
   }
 
   /** Reads the committed index, because the index in memory is ahead after a failed commit. */

@@ -86,7 +86,8 @@ const bindingIn = (page: Buffer): Binding | undefined => {
 export class FileGuard {
   readonly #file: string
   readonly #database: DatabaseSync
-  readonly #descriptor: number
+  /** A read-only descriptor of the main file. */
+  readonly descriptor: number
   readonly wal: WalFile
   #rootPage: number | undefined
   #binding: Binding | undefined
@@ -103,7 +104,7 @@ export class FileGuard {
     this.#database = database
     // The first query creates the WAL and its index.
     this.#findRootPage()
-    this.#descriptor = openSync(file, "r")
+    this.descriptor = openSync(file, "r")
     this.wal = new WalFile(file, Number(database.prepare("PRAGMA main.page_size").get()?.["page_size"]))
     this.stamp = stampOf(file)
     this.#binding = this.#readBinding(this.#read(0, headerBytes))
@@ -131,12 +132,12 @@ export class FileGuard {
 
   /** Whether the main file has shrunk since the last `check`, or the WAL has lost frames. Cheaper than `check`. */
   mayBeTruncated(): boolean {
-    return fstatSync(this.#descriptor).size < this.stamp.size || this.wal.isTruncated()
+    return fstatSync(this.descriptor).size < this.stamp.size || this.wal.isTruncated()
   }
 
   /** Call it only once the database is closed: closing a descriptor releases SQLite's locks. */
   close(): void {
-    closeSync(this.#descriptor)
+    closeSync(this.descriptor)
     this.wal.close()
   }
 
@@ -170,7 +171,7 @@ export class FileGuard {
 
   #read(position: number, length: number): Buffer {
     const bytes = Buffer.alloc(length)
-    readSync(this.#descriptor, bytes, 0, length, position)
+    readSync(this.descriptor, bytes, 0, length, position)
     return bytes
   }
 }

@@ -10,6 +10,7 @@ import { isMet, readRequirement } from "./checkpointRecord.ts"
 import { findCorruption, isCorruption } from "./integrity.ts"
 import { headerBytes } from "./scrub.ts"
 import { findTruncation } from "./truncation.ts"
+import { hasMismatchedWal } from "./walBinding.ts"
 import { hasFrames } from "./walFile.ts"
 
 /** A database that this package has written. */
@@ -137,6 +138,9 @@ export const inspectFile = (file: string): Found => {
       what: "a file that is not a SQLite database, or has a corrupt header",
       isUnreadable: true
     }
+  }
+  if (hasMismatchedWal(file)) {
+    return { kind: "foreign", what: "a SQLite database that does not match its -wal file", isUnreadable: true }
   }
   for (const isCorrupt of [false, true]) {
     try {

@@ -14,6 +14,20 @@ export interface WalIndex extends Frames {
   readonly salt: number
 }
 
+export interface WalHeader {
+  readonly isLittleEndian: boolean
+  readonly pageSize: number
+  readonly salts: bigint
+}
+
+interface Frame {
+  readonly page: number
+  /** The number of pages in the database if the frame is a commit, and otherwise 0. */
+  readonly pageCount: number
+  /** Valid only until the next frame is read. */
+  readonly content: Buffer
+}
+
 type Checksum = readonly [number, number]
 
 const chunkBytes = 256 * 1024
@@ -33,20 +47,24 @@ const isStoredAt = (view: DataView, at: number, [first, second]: Checksum): bool
   view.getInt32(at) === first && view.getInt32(at + 4) === second
 
 /** Reads the header into `view`. Returns undefined if the header is invalid, or if nothing follows it. */
-const readHeader = (descriptor: number, view = new DataView(new ArrayBuffer(walHeaderBytes + 1))) => {
+export const readHeader = (
+  descriptor: number,
+  view = new DataView(new ArrayBuffer(walHeaderBytes + 1))
+): WalHeader | undefined => {
   if (readSync(descriptor, view, 0, walHeaderBytes + 1, 0) <= walHeaderBytes) return undefined
   const isLittleEndian = view.getUint32(0) === littleEndianMagic
   if (!isLittleEndian && view.getUint32(0) !== bigEndianMagic) return undefined
   if (!isStoredAt(view, 24, extend([0, 0], view, 0, 24, isLittleEndian))) return undefined
-  return { isLittleEndian, frameBytes: frameHeaderBytes + view.getUint32(8), salts: view.getBigInt64(16) }
+  return { isLittleEndian, pageSize: view.getUint32(8), salts: view.getBigInt64(16) }
 }
 
-/** Yields whether each frame is a commit. Skips `skipped` frames, and ends at the first invalid or missing frame. */
-function* validFrames(descriptor: number, skipped: number): Generator<boolean, void> {
+/** Yields the frames after the first `skipped`, and ends at the first invalid or missing frame. */
+export function* validFrames(descriptor: number, skipped: number): Generator<Frame, void> {
   const view = new DataView(Buffer.allocUnsafeSlow(chunkBytes).buffer)
   const header = readHeader(descriptor, view)
   if (header === undefined) return
-  const { frameBytes, isLittleEndian, salts } = header
+  const { isLittleEndian, pageSize, salts } = header
+  const frameBytes = frameHeaderBytes + pageSize
   let position = walHeaderBytes + skipped * frameBytes
   // Each checksum continues from that of the previous frame, or of the header.
   if (skipped > 0) readSync(descriptor, view, 24, 8, position - frameBytes + 16)
@@ -58,13 +76,14 @@ function* validFrames(descriptor: number, skipped: number): Generator<boolean, v
       checksum = extend(checksum, view, at, at + 8, isLittleEndian)
       checksum = extend(checksum, view, at + frameHeaderBytes, at + frameBytes, isLittleEndian)
       if (view.getUint32(at) === 0 || view.getBigInt64(at + 8) !== salts || !isStoredAt(view, at + 16, checksum)) return
-      yield view.getUint32(at + 4) > 0
+      const content = Buffer.from(view.buffer, at + frameHeaderBytes, pageSize)
+      yield { page: view.getUint32(at), pageCount: view.getUint32(at + 4), content }
     }
   }
 }
 
 /** Returns false if the database has no WAL. */
-const testWal = (file: string, test: (descriptor: number) => boolean): boolean => {
+export const testWal = (file: string, test: (descriptor: number) => boolean): boolean => {
   let descriptor: number | undefined
   try {
     descriptor = openSync(`${file}-wal`, "r")
@@ -86,7 +105,7 @@ export const hasFrames = (file: string): boolean => testWal(file, (descriptor) =
 /** Whether crash recovery would find a transaction in the WAL of this database. */
 export const hasCommit = (file: string): boolean =>
   testWal(file, (descriptor) => {
-    for (const isCommit of validFrames(descriptor, 0)) if (isCommit) return true
+    for (const { pageCount } of validFrames(descriptor, 0)) if (pageCount > 0) return true
     return false
   })
 
@@ -113,6 +132,10 @@ export class WalFile {
     const { 4: total = 0, 5: pageCount = 0, 8: salt = 0, 24: checkpointed = 0 } = this.#words
     this.#total = total
     return { total, pageCount, salt, checkpointed }
+  }
+
+  readHeader(): WalHeader | undefined {
+    return readHeader(this.#wal)
   }
 
   isTruncated(): boolean {

@@ -15,7 +15,6 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Latch from "effect/Latch"
 import type { Scope } from "effect/Scope"
-import { statSync } from "node:fs"
 import type { View } from "../client/backend.ts"
 import { ExternalWrites } from "../divergence/externalWrites.ts"
 import { diskUsage, lackOfSpace } from "../files/diskUsage.ts"
@@ -64,8 +63,6 @@ export class FileHealth {
   #replacements = 0
   /** The file metadata at the writer's last successful check. */
   #confirmed: Stamp | undefined
-  /** The size and modification time of the WAL when a poll last verified it. */
-  #verifiedWal: string | undefined
   #repair: RepairControl | undefined
   /** The suspended entry that other members had already passed at the last poll. */
   #passed: number | undefined
@@ -229,14 +226,10 @@ export class FileHealth {
     return Effect.raceFirst(writer.call("checkFile"), Effect.forever(Effect.delay(dieIfStuck, pollInterval)))
   })
 
-  /** Verifies a WAL that has changed, because an idle node runs no checkpoint that would find the damage. */
-  readonly #pollWal: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
-    const { mtimeMs, size } = statSync(`${this.#options.file}-wal`)
-    const current = `${size} ${mtimeMs}`
-    if (this.#found !== undefined || current === this.#verifiedWal) return
-    yield* this.#options.writer.call("verifyWal", maxPolledBytes)
-    this.#verifiedWal = current
-  })
+  /** Verifies the WAL, because an idle node runs no checkpoint that would find damage. */
+  readonly #pollWal: Effect.Effect<void> = Effect.suspend(() =>
+    this.#found === undefined ? this.#options.writer.call("verifyWal", maxPolledBytes) : Effect.void
+  )
 
   readonly #setAside: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     const [found, { writer }] = [this.#found, this.#options]

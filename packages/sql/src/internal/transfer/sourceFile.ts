@@ -4,6 +4,8 @@ import { closeSync, existsSync, openSync, readSync, realpathSync, statSync } fro
 import { DatabaseSync } from "node:sqlite"
 import { pathToFileURL } from "node:url"
 import { errcodeOf } from "../database/errcode.ts"
+import { hasMismatchedWal } from "../files/walBinding.ts"
+import { hasFrames } from "../files/walFile.ts"
 import { messageOf, Rejection } from "./rejection.ts"
 
 /** The offset of the header byte that is 2 in WAL mode. */
@@ -32,6 +34,7 @@ const examine = (path: string): { readonly file: string; readonly isWal: boolean
     if (!SqliteHeader.hasMagic(header)) {
       throw new Error("it is not a SQLite database. Decrypt an encrypted one, or load a SQL dump with sqlite3, first")
     }
+    if (hasMismatchedWal(file)) throw new Error("its -wal file belongs to another copy of the database")
     return { file, isWal: header[journalModeOffset] === 2 || existsSync(`${file}-wal`) }
   } catch (error) {
     throw new Rejection("Source", `cannot read ${path}: ${existsSync(path) ? messageOf(error) : "it does not exist"}`)
@@ -49,7 +52,9 @@ const fingerprintOf = (file: string): string =>
  */
 const accessTo = (file: string, isWal: boolean): { readonly parameter: string; readonly isLocked: boolean } => {
   if (!isWal) return { parameter: "", isLocked: true }
-  if (!existsSync(`${file}-wal`)) return { parameter: "immutable=1", isLocked: false }
+  const walBytes = statSync(`${file}-wal`, { throwIfNoEntry: false })?.size
+  // An empty WAL still needs locks, because a running application may have truncated it.
+  if (walBytes !== 0 && !hasFrames(file)) return { parameter: "immutable=1", isLocked: false }
   if (existsSync(`${file}-shm`)) return { parameter: "readonly_shm=1", isLocked: true }
   return { parameter: process.platform === "win32" ? "vfs=win32-none" : "vfs=unix-none", isLocked: false }
 }

@@ -11,7 +11,7 @@ import { ReadConnections } from "../database/connection/readConnections.ts"
 import { Database } from "../database/database.ts"
 import { errcodeOf } from "../database/errcode.ts"
 import { busyTimeout, FileStore } from "../database/fileStore.ts"
-import { mayFailEverywhere } from "../determinism/corruptEntry.ts"
+import { mayFailEverywhere, removeObsoleteRecord } from "../determinism/corruptEntry.ts"
 import { messageOf } from "../determinism/errorClassification.ts"
 import { CorruptPosition, type Damage, FileReplaced, type Stamp } from "../files/fileGuard.ts"
 import { isCorruption } from "../files/integrity.ts"
@@ -212,6 +212,9 @@ class Server {
     if (name === "discardDamaged") this.#broken = this.#damaged = undefined
     if (this.#damaged !== undefined && name !== "close") return { id, ...this.#damaged }
     if (this.#broken !== undefined && name !== "close") return failureOf(id, this.#broken)
+    if (name === "close" && this.#target instanceof Database) {
+      removeObsoleteRecord(this.#role.file, this.#target.applied)
+    }
     try {
       const start = process.hrtime.bigint()
       // Only `apply` commits. Polling before it keeps an earlier checkpoint from being mistaken for a write.
