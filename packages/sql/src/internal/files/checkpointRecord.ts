@@ -1,9 +1,10 @@
 /**
- * A small file next to the database that states what crash recovery must find.
+ * The checkpoint record: a small file with the lowest applied index that the database may have after crash recovery.
  *
  * SQLite treats a damaged WAL like a torn write, and recovers its valid prefix. That is harmless if the lost frames
  * were never checkpointed, because the log is replayed. Otherwise the database mixes old and new pages, and its applied
- * index no longer describes its rows. The record covers only fsynced frames, so a power failure cannot violate it.
+ * index no longer describes its rows. The writer records an index only after it has fsynced the WAL, so a power failure
+ * never looks like damage.
  */
 import { Buffer } from "node:buffer"
 import { closeSync, constants, fdatasyncSync, openSync, readFileSync, writeSync } from "node:fs"

@@ -4,8 +4,8 @@
  *
  * 1. Fsync the WAL, and record the applied index. See `checkpointRecord.ts`.
  * 2. Let SQLite copy the frames.
- * 3. Verify the copied frames. Verifying them earlier would miss damage during the copy. After a crash before this
- *    step, recovery stops at the damaged frame, and therefore falls short of the recorded index.
+ * 3. Verify the copied frames. Verifying them earlier would miss damage during the copy. If the process crashes first,
+ *    recovery stops at the damaged frame. The applied index is then below the recorded index, which reveals the damage.
  *
  * Any damage is recorded too, so that the next start rebuilds the database if this process does not.
  */
@@ -78,7 +78,7 @@ export class Checkpointer {
     const frames = this.#copyFrames(index)
     this.#verifyFrames(wasInterrupted ? 0 : before.checkpointed, { ...before, total: frames.checkpointed })
     // A partial checkpoint skips the page of the applied index, because every later commit has rewritten that page.
-    // The recorded index alone then reveals the loss of the WAL.
+    // If the WAL is then lost, the main file's index is below the recorded index, so `needsWal` is unnecessary.
     if (!wasInterrupted || frames.checkpointed === frames.total) this.#record.save({ index, needsWal: false })
     this.check()
     return frames

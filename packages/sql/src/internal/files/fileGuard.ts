@@ -2,9 +2,8 @@
  * Detects that another process has deleted, replaced, overwritten or truncated an open database. SQLite does not
  * notice: the writer continues with the old file or its cache, while new connections read the new content.
  *
- * Overwriting the file keeps its inode, so the guard also compares the applied index in the main file, which a
- * checkpoint never decreases. That index is read without SQLite, because between checkpoints the main file alone may be
- * inconsistent.
+ * Overwriting the file keeps its inode, so the guard also checks that the applied index in the main file never
+ * decreases. That index is read without SQLite, because between checkpoints the main file alone may be inconsistent.
  */
 import { Buffer } from "node:buffer"
 import { closeSync, fstatSync, openSync, readSync, statSync } from "node:fs"
@@ -58,7 +57,7 @@ export const hasStamp = (file: string, stamp: Stamp, files: Files): boolean => {
 /** The header's write version in WAL mode, and the page type of a table's leaf. */
 const [walMode, tableLeaf] = [2, 0x0d] as const
 
-/** The sizes of a record's values by serial type, up to the constants 0 and 1. */
+/** The size in bytes of each of SQLite's serial types 0 to 9. Types 8 and 9 are the constants 0 and 1. */
 const valueBytes = [0, 1, 2, 3, 4, 6, 8, 8, 0, 0]
 
 /** With `auto_vacuum`, the file can shrink, and `DROP TABLE` can move the root page of another table. */

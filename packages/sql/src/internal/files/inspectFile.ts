@@ -19,7 +19,7 @@ export interface OwnDatabase {
   /** The disk ID of its log. Negative if the database was marked as diverged. */
   readonly log: number | null
   readonly position: Position
-  /** Whether it had tables before this package first opened it, which older versions allowed. */
+  /** Whether the file already had tables when a node first opened it. Only older versions accepted such a file. */
   readonly isAdopted: boolean
   readonly isCorrupt: boolean
 }

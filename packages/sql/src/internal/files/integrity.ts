@@ -17,7 +17,7 @@ const [corruptVirtualTable, shortRead] = [267, 522] as const
 /**
  * The maximum number of findings in each of the check's two passes. The second pass runs only if harmless findings
  * reach the first limit. SQLite joins all findings about pages into one string, which a high limit could make huge. The
- * second limit is safe because the first pass has shown that the pages are intact.
+ * second pass can use a high limit, because the first pass has found no invalid page.
  */
 const findingLimits = [10_000, 2 ** 31 - 1]
 
@@ -51,7 +51,7 @@ const indexFinding =
  */
 const keyOrderFinding = /^row not in PRIMARY KEY order for /
 
-/** SQLite reports a record with an invalid header as a finding and not as an error, and ends the check. */
+/** The finding for a record with an invalid header. SQLite then ends the check without an error. */
 const recordFinding = "database disk image is malformed"
 
 /** The start of the finding for a table whose check cannot be compiled. */

@@ -50,7 +50,7 @@ export const decide = (found: Found, own: OwnLog): Decision => {
     return { action: "reject", found: `something else (it is ${found.what})`, advice }
   }
   const { isAdopted, isCorrupt, log, position } = found
-  // Adopted rows predate the log, so they are part of the replicated state only once a snapshot contains them.
+  // An adopted file had rows before its log began. Other members can get those rows only from a snapshot.
   if (isAdopted && (position.index === 0 || (own.snapshot?.index ?? 0) === 0)) {
     return {
       action: "reject",

@@ -66,8 +66,8 @@ export class SnapshotReader {
   }
 
   /**
-   * Locates the pages that are in the WAL. Unless the file is frozen, the writer must report `frames` after `open` and
-   * before the writer's next commit.
+   * Locates the pages that are in the WAL. Unless the file is frozen, the caller must get the frame counts from the
+   * writer after `open`, with no commit in between.
    */
   locate({ checkpointed, total }: Frames): void {
     const { database, descriptors, pageCount, pageSize } = this.#state

@@ -86,7 +86,7 @@ export class FileHealth {
   }
 
   /**
-   * Returns the receiver of an integrity check's finding. It ignores the finding if the file was replaced meanwhile.
+   * Returns a callback that reports the current file as corrupt. The callback does nothing once the file is replaced.
    */
   corruptionReporter(): (finding: string) => void {
     const replacements = this.#replacements
@@ -95,7 +95,7 @@ export class FileHealth {
     }
   }
 
-  /** Starts an integrity check after any node-local failure of a read, because corruption has many messages. */
+  /** Starts an integrity check after any node-local failure of a read, because corruption can cause any error. */
   readonly onFailure = (cause: Cause.Cause<unknown>): void => {
     if (Cause.hasDies(cause) && !(Cause.squash(cause) instanceof StatementStopped)) this.#isSuspect.openUnsafe()
   }
@@ -242,8 +242,9 @@ export class FileHealth {
   })
 
   /**
-   * Treats a suspended entry's error as local once other members are past the entry. They may have skipped the entry,
-   * so the node gets one more poll interval to find the skip command.
+   * The writer suspends an entry that fails with `SQLITE_CORRUPT`. If other members get past that entry, this node's
+   * file must be at fault, unless an operator has skipped the entry. The node therefore waits one more poll interval
+   * for a skip command.
    */
   readonly #pollSuspended: Effect.Effect<void> = Effect.sync(() => {
     const [{ stuck }, before] = [this.#options, this.#passed]

@@ -23,8 +23,8 @@ const newest = 3
 export const attributes = { [attribute]: `${newest}` }
 
 /**
- * In milliseconds: the delay between checks of the members' support, and the delay before a retry if the stored data
- * prevented the upgrade.
+ * The node checks the members' versions every `pollInterval` milliseconds. If the stored data has prevented an upgrade,
+ * the node waits for `rejectedDelay` instead.
  */
 const [pollInterval, rejectedDelay] = [1000, 60_000] as const
 

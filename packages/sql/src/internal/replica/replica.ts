@@ -21,7 +21,7 @@ export interface Replica {
   readonly guard?: (backend: Backend) => Backend
   /** Captures the state for a snapshot. Absent if the database is in memory, as is `health`. */
   readonly image?: Effect.Effect<Image>
-  /** Waits until the last `image` no longer needs the file's path. */
+  /** Waits until the last `image` has opened the file. The file may then be replaced. */
   readonly untilImageOpen?: Effect.Effect<void>
   readonly health?: FileHealth
   /** The number of queries that reader processes are running. Absent if the database is in this thread. */

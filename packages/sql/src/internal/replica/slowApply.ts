@@ -44,8 +44,8 @@ interface Waiter extends Proposal {
 
 const complete = ({ after, bytes, reply }: Waiter, { commands, number, replies = [] }: Batch): void => {
   // A proposal is matched to its command by its bytes. Statements have unique seeds, but two control commands such as
-  // `VACUUM` can be identical. An identical command may supply the reply only if it runs after the proposal was made,
-  // because it then has the same effect.
+  // `VACUUM` can be identical. Another caller's `VACUUM` can stand in for this one, but only if it started after this
+  // proposal.
   if (number <= after) return
   const offset = commands.findIndex(({ payload }) =>
     payload.length === bytes.length && Buffer.compare(payload, bytes) === 0
@@ -82,8 +82,8 @@ export class SlowApply {
   }
 
   /**
-   * Wraps `propose`, so that it fails with `Unknown` only after a whole `timeout` without a slow batch, or once
-   * `isOverdue`.
+   * Wraps `propose`, so that the caller keeps waiting during slow batches. The call fails with `Unknown` once no slow
+   * batch has run for `timeout`, or once `isOverdue` returns true.
    */
   extend(
     propose: Raft["Service"]["propose"],

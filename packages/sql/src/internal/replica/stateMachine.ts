@@ -66,7 +66,9 @@ const receive = Effect.fnUntraced(function*<E>(call: Replica["call"], snapshot: 
 
 type Parts = Pick<Replica, "call" | "image" | "onReplaced" | "pipeline" | "stuck" | "untilImageOpen">
 
-/** Reads the stored sample of a database at `position`. Reapplying that index only reports the sample. */
+/**
+ * Reads the stored content sample by applying `position` again. The database skips the entry, but returns its sample.
+ */
 const storedSample = (call: Replica["call"], position: Position): Effect.Effect<Sampled | undefined> =>
   position.index === 0
     ? Effect.undefined
@@ -77,7 +79,7 @@ const storedSample = (call: Replica["call"], position: Position): Effect.Effect<
     )
 
 type Machine = StateMachine["Service"] & {
-  /** Lets `keep` report the stored sample until the next command, so that an idle database is compared too. */
+  /** Loads the content sample from the file, so that the divergence check also works before the first command. */
   readonly loadSample: (position: Position) => Effect.Effect<void>
 }
 

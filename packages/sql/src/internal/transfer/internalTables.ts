@@ -41,7 +41,7 @@ export const addInternalTables = (database: DatabaseSync, position: Position): v
 
 /**
  * Moves the internal table to the first row of `sqlite_schema`, as in a database that a member created. Otherwise
- * `files/inspectFile.ts` would assume that the imported rows are in no snapshot. The connection must not be in SQLite's
+ * `files/inspectFile.ts` would treat the imported tables as never replicated. The connection must not be in SQLite's
  * defensive mode.
  */
 export const markAsReplicated = (database: DatabaseSync): void =>

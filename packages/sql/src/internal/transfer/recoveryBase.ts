@@ -82,8 +82,8 @@ export const indexOf = Effect.fnUntraced(function*(
 })
 
 /**
- * Whether a database had tables before its log began, which older versions allowed. Also true if they were dropped
- * since.
+ * Whether the database already had tables when its log began, even if they were dropped later. Only older versions
+ * accepted such a file.
  */
 const predatesLog = (file: string): boolean => {
   const database = new DatabaseSync(urlOf(file), { readOnly: true })
@@ -145,8 +145,8 @@ export const restoreBase = Effect.fnUntraced(function*(
       if (failure._tag !== "StorageError" || failure.reason._tag !== "Corrupt") return yield* failure
       corruptions.push(failure)
     } else if ((extracted.success ?? 0) < index) {
-      // The index is checked because a snapshot's database can be ahead of the snapshot's index, if the snapshot was
-      // taken during log replay after a restart.
+      // A node can take a snapshot while it replays its log after a restart. The database is then ahead of the
+      // snapshot's index, so the condition above uses the database's own index.
       return { replay, base: base.index, warnings: [...skipped(), ...warningsAbout(base)] }
     }
     rmSync(file, { force: true })

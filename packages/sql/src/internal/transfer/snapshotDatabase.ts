@@ -8,7 +8,9 @@ import { headBytes, indexIn, isHead } from "../protocol/snapshotHeader.ts"
 import { failed, newerVersion } from "./sqlFileError.ts"
 import { type Workspace, writeFile } from "./workspace.ts"
 
-/** Writes the bytes after the header to `file`. Returns the header's index, or undefined if the state is not SQL's. */
+/**
+ * Writes the bytes after the header to `file`. Returns the header's index, or undefined for another service's state.
+ */
 const writeIfDatabase = Effect.fnUntraced(function*<E>(state: Stream.Stream<Uint8Array, E>, file: string) {
   let head = new Uint8Array()
   const withoutHead = (chunk: Uint8Array) => {

@@ -174,7 +174,7 @@ export class TransferTasks {
     return attempt(() =>
       using(file, (database) => {
         const warnings = checkSchema(database)
-        // The application's SQLite may have computed other index entries than this one does.
+        // The application's version of SQLite may have computed different index entries.
         const [broken] = reindex(database)
         if (broken !== undefined) throw cannotRebuild(broken)
         return [...warnings, ...assertImportable(database), ...foreignKeyWarnings(database)]

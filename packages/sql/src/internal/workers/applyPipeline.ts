@@ -108,7 +108,7 @@ export class ApplyPipeline {
     this.#last = this.failure = undefined
   }
 
-  /** Fails the waiting callers whose statement timeout matches. The commands stay in flight. */
+  /** Fails each waiting caller whose statement timeout satisfies `matches`. The commands stay in flight. */
   failWaiters(matches: (timeout: number) => boolean, reason: string): void {
     const failed = [...this.#inFlight].flatMap(({ waiters }) =>
       [...waiters].filter((waiter) => matches(waiter.timeout) && waiters.delete(waiter))

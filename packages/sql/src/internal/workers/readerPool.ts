@@ -31,10 +31,10 @@ const maxWaiting = 10_000
 /** The maximum number of queries sent to a reader in one batch. */
 const maxBatchSize = 64
 
-/** The limits of the SQL strings recorded as fast: their number, and the length of each. */
+/** The pool remembers at most `maxFast` SQL strings as fast, each of at most `maxFastLength` characters. */
 const [maxFast, maxFastLength] = [1000, 10_000] as const
 
-/** A reader is stopped after one to two idle periods of this many milliseconds. */
+/** At this interval, in milliseconds, the pool stops the readers that were unused since the previous check. */
 const idlePeriod = 15_000
 
 /** How long an abandoned statement may run if cancelling it would end other views, in milliseconds. */

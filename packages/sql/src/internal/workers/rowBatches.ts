@@ -5,7 +5,7 @@
 import { take } from "../database/connection/rowChunks.ts"
 import type { ResultSet, Row } from "../protocol/statement.ts"
 
-/** Rows of the result of call `rowsOf`. Its response directly follows the last batch. */
+/** Some rows of a result. `rowsOf` is the call's ID. The call's response directly follows the last batch. */
 export interface RowBatch {
   readonly rowsOf: number
   readonly rows: ReadonlyArray<Row>

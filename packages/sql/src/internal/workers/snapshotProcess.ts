@@ -54,7 +54,7 @@ const callOf = (worker: WorkerClient): Call<SnapshotReader> => (name, ...args) =
 
 export class SnapshotProcesses {
   readonly #options: Options
-  /** The processes, each with the ID under which the writer may have frozen the file for it. */
+  /** Maps each process to the ID for its `freeze` and `thaw` calls to the writer. */
   readonly #running = new Map<WorkerClient, number>()
   #lastId = 0
   #mayFreeze = true

@@ -25,7 +25,7 @@ export const ReplayAllowance = Context.Reference<number>("@effect-raft/sql/Repla
 /** A replay shorter than this many milliseconds ends before the watchdog can notice it. */
 const minReplayCost = 10
 
-/** Lets a call replay a transaction whose statements took `replayCost` milliseconds, even at a quarter of the speed. */
+/** Allows extra time for replaying a transaction: four times `replayCost`, the duration of its first run. */
 export const allowReplay = <A>(call: Effect.Effect<A>, replayCost: number): Effect.Effect<A> =>
   replayCost < minReplayCost ? call : Effect.provideService(call, ReplayAllowance, 4 * replayCost)
 

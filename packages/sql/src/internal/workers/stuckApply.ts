@@ -1,9 +1,9 @@
 /**
  * Detects a log entry that the writer cannot finish, and skips it once the log has an operator's `skip` command for it.
  *
- * That command follows the stuck entry in the log, so the node cannot apply it yet, and passes it to `lookAhead`. A
- * member that finishes the entry first ignores the command. If members then differ, the divergence check finds the
- * minority.
+ * The `skip` command comes after the stuck entry, so the node cannot apply it. The node passes it to `lookAhead`
+ * instead. A member that finishes the entry first ignores the command. If members then differ, the divergence check
+ * finds the minority.
  *
  * An entry that the writer has suspended (`determinism/corruptEntry.ts`) is stuck too. If other members apply that
  * entry, the corruption is local, and the node rebuilds its file without an operator.
@@ -17,7 +17,7 @@ import type { LogCommand } from "../protocol/statement.ts"
 /** An entry counts as stuck after `statementTimeout`, clamped to this range of milliseconds. */
 const [minStuckMillis, maxStuckMillis] = [1000, 15_000] as const
 
-/** An entry is stuck after its batch has crashed this many processes, not counting the first. */
+/** After a crash, a new process retries the batch. The entry is stuck once this many retries have crashed too. */
 const maxCrashes = 2
 
 /** The number of characters of SQL in a description. */

@@ -3,8 +3,8 @@
  *
  * SQLite resets its WAL only at a moment without readers, so overlapping reads make it grow without bound. Above
  * `maxWalBytes`, new views (read-only transactions and streams) wait until the open views have ended, and the writer
- * then truncates the WAL. Queries wait only if that truncation fails. A read that has already run for too long is not
- * waited for.
+ * then truncates the WAL. Queries wait only if that truncation fails. If an open read is already older than the maximum
+ * wait, new reads do not wait.
  */
 import * as Monotonic from "effect-raft/shared/Monotonic"
 import type * as Clock from "effect/Clock"

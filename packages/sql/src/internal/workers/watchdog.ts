@@ -15,7 +15,7 @@ export interface Progress {
   readonly entry: number
   /** How long the call has been running, or how long it has been applying `entry`. */
   readonly millis: number
-  /** How long the current replayed statement has been running, or else the time since the last replay ended. */
+  /** The running time of the current statement, without the earlier statements that the call has replayed. */
   readonly statement?: { readonly millis: number; readonly isReplay: boolean }
   /** Whether the watchdog is killing the process during this call. */
   readonly isKilled: boolean

@@ -217,7 +217,7 @@ class Server {
     }
     try {
       const start = process.hrtime.bigint()
-      // Only `apply` commits. Polling before it keeps an earlier checkpoint from being mistaken for a write.
+      // Poll before `apply` commits. After a commit, another process's checkpoint would look like an external write.
       if (name === "apply") this.#pollWrites(name)
       const value = callByName(this.#target, name, args)
       if (!(value instanceof Promise)) {

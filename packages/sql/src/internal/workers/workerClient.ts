@@ -107,7 +107,7 @@ export class WorkerClient {
     if (pending?.timeout !== undefined) pending.resume = undefined
   }
 
-  /** Abandons the statements whose timeout matches, and fails them with this message. */
+  /** Abandons the statements whose timeout satisfies `matches`, and fails them with this message. */
   failStatements(matches: (timeout: number) => boolean, thrown: string): void {
     for (const [id, { resume, timeout }] of Array.from(this.#pending)) {
       if (timeout === undefined || !matches(timeout)) continue

@@ -2,9 +2,9 @@
  * Runs a trial (a dry run) of each unproven write before it is logged. Every member must run a logged command to its
  * end, whereas a trial is local and can be cancelled.
  *
- * A SQL string is proven once a trial has shown that it is fast and that its plan and its values are bounded. It stays
- * proven until the schema changes. The statements of a transaction that ran on this member need no trial either. A
- * trial is no guarantee, because other commands may precede this one in the log: see `stuckApply.ts`.
+ * A trial proves a SQL string if the statement is fast, and its query plan and value sizes are bounded. A proven string
+ * needs no further trial until the schema changes. The statements of a transaction that ran on this member need no
+ * trial either. A trial is no guarantee, because other commands may precede this one in the log: see `stuckApply.ts`.
  */
 import { Busy } from "effect-raft/RaftError"
 import * as Effect from "effect/Effect"

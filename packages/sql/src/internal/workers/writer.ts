@@ -32,7 +32,7 @@ const restartDelay = 1000
 /** How long a call may delay the shutdown, in milliseconds. An interrupted command is replayed at the next start. */
 const shutdownGrace = 1000
 
-/** The limits of the proven SQL strings: their number, and the length of each. */
+/** `proven` holds at most `maxProven` SQL strings, each of at most `maxProvenLength` characters. */
 const [maxProven, maxProvenLength] = [1000, 10_000] as const
 
 const isBatch = (value: unknown): value is Batch => typeof value === "object" && value !== null && "indexes" in value
