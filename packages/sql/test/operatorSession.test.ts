@@ -108,3 +108,38 @@ it.live("a session hides the foreign key check, and never ignores foreign_keys =
     assert.include((yield* Effect.flip(run(`${on}; ${orphan}`))).message, "separately")
     yield* run(orphan)
   }).pipe(Effect.scoped))
+
+it.live.each([
+  on,
+  off,
+  "PRAGMA foreign_keys(0)",
+  "PRAGMA journal_mode = WAL",
+  "PRAGMA main.cache_size = -2000",
+  "PRAGMA wal_checkpoint(TRUNCATE)",
+  "PRAGMA optimize",
+  "BEGIN",
+  "COMMIT",
+  "VACUUM"
+])("a missing semicolon after %s is an error, and drops no statement", (first) =>
+  Effect.gen(function*() {
+    const { operator, sql } = yield* setup
+    const session = yield* SqlOperator.session(operator, { nodes: ["n1"], mayWrite: true })
+    const text = `${first}\nINSERT INTO t VALUES (1)`
+    yield* sql.unsafe(reset)
+    yield* Effect.flip(sql.unsafe(text))
+    yield* Effect.flip(sql.unsafe(`${off}; BEGIN; ${text}; COMMIT`))
+    yield* Effect.flip(session.run(text, () => Effect.void))
+    yield* Effect.flip(session.runAtomically([text], () => Effect.void))
+    yield* Effect.flip(session.run(orphan, noRows))
+  }).pipe(Effect.scoped))
+
+it.live("a session reports its own foreign_keys setting, which a string's transaction cannot change", () =>
+  Effect.gen(function*() {
+    const session = yield* SqlOperator.session((yield* setup).operator, { nodes: ["n1"], mayWrite: true })
+    const values: Array<unknown> = []
+    for (const text of [off, `BEGIN; ${on}; COMMIT`, on]) {
+      yield* Effect.ignore(session.run(text, noRows))
+      yield* session.run("PRAGMA foreign_keys", ({ rows }) => Effect.sync(() => void values.push(...rows.flat())))
+    }
+    assert.deepStrictEqual(values, [0n, 0n, 1n])
+  }).pipe(Effect.scoped))

@@ -4,7 +4,7 @@
  * This runs in the client, so it works with members of any version, and a route's policy sees each statement.
  */
 import { bind, Numbering } from "../parsing/parameters.ts"
-import { pragmaOf } from "../parsing/pragma.ts"
+import { wellFormedPragmaOf } from "../parsing/pragma.ts"
 import { textOf } from "../parsing/scanner.ts"
 import { statementsOf, transactionControlOf } from "../parsing/script.ts"
 import { memoize } from "../parsing/statementKind.ts"
@@ -21,7 +21,7 @@ const parse = (sql: string, hasParams: boolean): ReadonlyArray<Parsed> | "unchan
   const replacements = new Set<string>()
   // SQLite stops reading at a NUL.
   const all = Array.from(statementsOf(sql.split("\0", 1)[0] ?? ""), (tokens): Parsed => {
-    const pragma = pragmaOf(tokens)
+    const pragma = wellFormedPragmaOf(tokens)
     const replacement = pragma && replacementOf(pragma)
     if (replacement !== undefined) replacements.add(replacement)
     if (replacement !== undefined) return plain(replacement)

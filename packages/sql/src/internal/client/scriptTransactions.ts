@@ -4,7 +4,9 @@
  * statements that reset the foreign key pragmas. An unmatched `BEGIN` is left in place, and the member rejects it.
  */
 import type { Slot } from "../parsing/parameters.ts"
+import { wellFormedPragmaOf } from "../parsing/pragma.ts"
 import { nestingOf } from "../parsing/savepoints.ts"
+import { tokensOf } from "../parsing/scanner.ts"
 import type { TransactionControl } from "../parsing/script.ts"
 import { kindOf } from "../parsing/statementKind.ts"
 import { noOp } from "./harmlessPragmas.ts"
@@ -31,6 +33,9 @@ const mark = " /* end of the string's transaction */"
 
 /** Whether this module added the statement. Such a statement never supplies the string's result. */
 export const isAdded = ({ sql }: Observed): boolean => sql.endsWith(mark)
+
+const setsKeys = ({ sql }: Parsed): boolean =>
+  assignedTo("foreign_keys", sql) !== undefined && wellFormedPragmaOf(tokensOf(sql)) !== undefined
 
 /** Maps the offset of each matched `BEGIN` to the offset of its `COMMIT` or `ROLLBACK`. */
 const transactionsOf = (statements: ReadonlyArray<Parsed>): ReadonlyMap<number, number> => {
@@ -95,7 +100,7 @@ export const withoutTransactions = (
       // SQLite ignores `foreign_keys` in a transaction. Drop the pragma if the string rolls it back, or if the
       // transaction began with keys off. Otherwise keep it, because it may protect rows from a cascade.
       const isIgnored = rolledBack.has(at) || open?.beganOff === true
-      emit(isIgnored && assignedTo("foreign_keys", statement.sql) !== undefined ? plain(noOp) : statement)
+      emit(isIgnored && setsKeys(statement) ? plain(noOp) : statement)
     }
   }
   // A lone write would run as in autocommit mode, where the conflict clause `FAIL` keeps rows.

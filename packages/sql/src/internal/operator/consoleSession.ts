@@ -12,6 +12,7 @@ import { noOp } from "../client/harmlessPragmas.ts"
 import { assignedTo } from "../client/keyPragmas.ts"
 import { isAdded } from "../client/scriptTransactions.ts"
 import { isArray } from "../database/connection/preparedStatement.ts"
+import { wellFormedPragmaOf } from "../parsing/pragma.ts"
 import { scan, tokensOf } from "../parsing/scanner.ts"
 import { kindOf } from "../parsing/statementKind.ts"
 import type { Rejection, Request, ResultSet, Row, Value } from "../protocol/statement.ts"
@@ -140,7 +141,7 @@ export class Session {
       if (open === undefined) {
         // Outside a transaction, a savepoint would not cover later statements.
         if (kindOf(sql) === "savepoint") return yield* Errors.invalid("no transaction is open: run BEGIN first")
-        return yield* this.#autocommit(requests, onRows)
+        return yield* this.#autocommit(sql, requests, onRows)
       }
       const [{ transaction }, steps] = [open, requests.map(withDistinctNames)]
       const executed = steps.length > 1 ? transaction.executeAtomically(steps) : transaction.executeAll(steps)
@@ -207,10 +208,15 @@ export class Session {
     )
   }
 
-  #autocommit<E>(requests: ReadonlyArray<Request>, onRows: OnRows<E>): Running<void, E> {
+  #autocommit<E>(text: string, requests: ReadonlyArray<Request>, onRows: OnRows<E>): Running<void, E> {
     const settings = requests.map(({ sql }) => assignedTo("foreign_keys", sql))
-    if (settings.length === 1 && settings[0] !== undefined && !requests.some(isMisread)) {
-      this.#ignoresForeignKeys = !settings[0]
+    const pragma = /foreign_keys/i.test(text) ? wellFormedPragmaOf(tokensOf(text)) : undefined
+    if (pragma?.name === "foreign_keys" && !requests.some(isMisread)) {
+      if (pragma.argument === undefined) {
+        const rows = [[this.#ignoresForeignKeys ? 0n : 1n]]
+        return onRows({ columns: [pragma.name], rows, isFirst: true, isLast: true })
+      }
+      this.#ignoresForeignKeys = settings[0] === false
       return Effect.void
     }
     return this.#ignoresForeignKeys && settings.includes(true)

@@ -24,3 +24,19 @@ export const isAssignment = ({ argument, name }: Pragma): boolean => argument !=
 
 /** Whether SQLite reads a pragma's argument as true. */
 export const isOn = (argument: string): boolean => /^(?:on|yes|true|\+?0*[1-9]\d*)$/i.test(argument)
+
+/** SQLite's grammar for a pragma, with one character per token: `n` is a number, and `w` is a word or a string. */
+const value = String.raw`(?:w|[+-]?n?\.?n)`
+const grammar = new RegExp(String.raw`^ww(?:\.w)?(?:==?${value}|\(${value}\))?;*$`)
+
+const shapeOf = ({ word }: Token): string =>
+  /^\d/.test(word) ? "n" : /^(?:[a-z_]|(['"`])[^]*\1$|\[[^]*\]$)/.test(word) ? "w" : word
+
+/**
+ * Like `pragmaOf`, but returns undefined for a syntax error. Use it wherever SQLite may never see the statement.
+ * Otherwise a missing semicolon would silently drop the next statement.
+ */
+export const wellFormedPragmaOf = (tokens: ReadonlyArray<Token>): Pragma | undefined => {
+  const pragma = pragmaOf(tokens)
+  return pragma !== undefined && grammar.test(tokens.map(shapeOf).join("")) ? pragma : undefined
+}
