@@ -93,6 +93,8 @@ it("duplicate events from several nodes are merged", () => {
   const all = [[started, event(20_000, "n1", "ann"), event(20_100, "n2", "ann")], [started, event(40_000, "n1", "ann")]]
   assert.deepStrictEqual(Events.merge(all).map(({ at }) => at), [5, 20_000, 40_000])
   assert.strictEqual(Events.merge([[started], [event(5, "n2")]]).length, 2)
+  const repeated = [event(1, "n1", "ann"), event(2, "n2", "ann"), event(3, "n1", "ann"), event(4, "n2", "ann")]
+  assert.deepStrictEqual(Events.merge([repeated, repeated]).map(({ at }) => at), [1, 3])
 })
 
 describe("the timeline", () => {

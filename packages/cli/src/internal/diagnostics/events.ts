@@ -3,17 +3,28 @@ import type { HistoryEvent } from "effect-raft/Raft"
 import * as FormatUnits from "../terminal/formatUnits.ts"
 import * as Table from "../terminal/table.ts"
 
-/** Several nodes may record one operator action. Equal records within this many milliseconds are merged. */
+/**
+ * Several nodes may record one operator action. Equal records from different nodes within this many milliseconds are
+ * merged.
+ */
 const dedupWindow = 10_000
 
 /** Merges the nodes' histories, oldest first, and removes duplicates. */
 export const merge = (histories: Iterable<ReadonlyArray<HistoryEvent>>): ReadonlyArray<HistoryEvent> => {
-  const newest = new Map<string, number>()
+  const seen = new Set<string>()
+  const actions = new Map<string, { readonly at: number; readonly nodes: Set<string> }>()
   return [...histories].flat().sort((one, other) => one.at - other.at).filter(({ at, by, kind, message, node }) => {
-    const key = JSON.stringify(by === undefined ? [at, node, kind, message] : [by, kind, message])
-    const before = newest.get(key)
-    if (before !== undefined && at - before < dedupWindow) return false
-    newest.set(key, at)
+    const record = JSON.stringify([at, node, by, kind, message])
+    if (seen.has(record)) return false
+    seen.add(record)
+    if (by === undefined) return true
+    const key = JSON.stringify([by, kind, message])
+    const action = actions.get(key)
+    if (action !== undefined && at - action.at < dedupWindow && !action.nodes.has(node)) {
+      action.nodes.add(node)
+      return false
+    }
+    actions.set(key, { at, nodes: new Set([node]) })
     return true
   })
 }
