@@ -78,3 +78,18 @@ it.effect("a reply with the ID of a different reply is rejected rather than trea
     assert.include(String(error.cause), "already has a different reply")
     assert.lengthOf(yield* one.repliesForUnfiltered([requestId]), 1)
   }).pipe(Effect.scoped, inCluster))
+
+it.effect("a reply with a taken ID fails only its own caller, even if it is batched with other replies", () =>
+  Effect.gen(function*() {
+    const { fixtures, one } = yield* clients
+    const messages = [fixtures.many(ann), fixtures.many(ann), fixtures.many(ann)]
+    for (const message of messages) yield* one.saveRequest(message)
+    const [chunk = assert.fail(), ...others] = messages.map(({ envelope }) => fixtures.chunk(envelope.requestId, 0))
+    yield* one.saveReply(chunk)
+    const { id, requestId } = chunk.reply
+    const reply = new Reply.Chunk({ requestId, id, sequence: 1, values: [1] })
+    const batch = [...others, new Reply.ReplyWithContext({ ...chunk, reply })]
+    const saved = yield* Effect.forEach(batch, (each) => Effect.isSuccess(one.saveReply(each)), { concurrency: 3 })
+    assert.deepStrictEqual(saved, [true, true, false])
+    assert.lengthOf(yield* one.repliesForUnfiltered(messages.map(({ envelope }) => envelope.requestId)), 3)
+  }).pipe(Effect.scoped, inCluster))

@@ -1,7 +1,7 @@
 /** A grant that expires before its worker starts the handler does not count as an attempt. */
 import { RunningClock } from "@effect-raft/testing"
-import { assert, it } from "@effect/vitest"
-import { Context, Duration, Effect, Fiber } from "effect"
+import { assert, it, vi } from "@effect/vitest"
+import { Context, Duration, Effect, Fiber, Layer } from "effect"
 import { RaftError, Replicated } from "effect-raft"
 import * as InternalCommands from "effect-raft/shared/InternalCommands"
 import * as QueueHandlers from "../src/internal/queue/queueHandlers.ts"
@@ -58,6 +58,22 @@ it.effect.each(cases)(
       assert.deepStrictEqual([runs, ...failures.map(({ attempts }) => attempts)], [maxAttempts, maxAttempts])
     }).pipe(Effect.scoped, Effect.provide(RunningClock.layer))
 )
+
+it.effect("a worker takes an element over HTTP although `allows` forbids EnableRefunds", () =>
+  Effect.gen(function*() {
+    const node = yield* TestStores.singleNodeWithServices
+    yield* Context.get(node, Queues).Add(element)
+    const allows = ["Next", "Take", "Renew", "Settle", "Leave", "IsReady"].map((tag) => `${Queues.key}.${tag}`)
+    const run = Effect.runPromiseWith(Context.merge(yield* Effect.context(), node))
+    yield* Effect.addFinalizer(() => Effect.sync(() => vi.unstubAllGlobals()))
+    vi.stubGlobal(
+      "fetch",
+      async (_: unknown, { body }: { readonly body: string }) =>
+        new Response(await run(Replicated.answer(body, { allows })))
+    )
+    const client = yield* Layer.build(Replicated.clientHttp([Queues], { urls: ["http://n1.invalid/"] }))
+    assert.strictEqual((yield* take(Context.get(client, Queues), 1)).id, "only")
+  }).pipe(Effect.scoped, Effect.provide(RunningClock.layer)))
 
 it.effect("while refunds cannot be enabled, a worker uses a late grant of the last attempt", () =>
   Effect.gen(function*() {

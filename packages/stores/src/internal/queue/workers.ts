@@ -1,8 +1,6 @@
 /** Queue workers: take an element, renew its lease during processing, and report the result. */
 import * as Replicated from "effect-raft/Replicated"
-import * as InternalCommands from "effect-raft/shared/InternalCommands"
 import * as Json from "effect-raft/shared/Json"
-import * as Monotonic from "effect-raft/shared/Monotonic"
 import * as Turns from "effect-raft/shared/Turns"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
@@ -12,6 +10,7 @@ import * as PersistedQueue from "effect/persistence/PersistedQueue"
 import * as Semaphore from "effect/Semaphore"
 import * as Stream from "effect/Stream"
 import { millisOf } from "../durations.ts"
+import * as FeatureGate from "../featureGate.ts"
 import * as LeaseRequests from "../leaseRequests.ts"
 import { orFallback, withRetries } from "../retry.ts"
 import { call } from "./queueRequests.ts"
@@ -49,9 +48,6 @@ const shutdownTimeout = 1000
  */
 const maxExtension = 30_000
 
-/** The delay before a rejected `EnableRefunds` is sent again, in milliseconds. */
-const enableInterval = 5000
-
 /** The workers of this process. */
 export class Workers {
   private readonly queues: Queues["Service"]
@@ -60,14 +56,14 @@ export class Workers {
   private latestLease: number
   /** Allows one worker per queue to request an element at a time. */
   private readonly semaphores = new Map<string, Semaphore.Semaphore>()
-  /** Whether the cluster has acknowledged `EnableRefunds`. */
-  private hasRefunds = false
-  private nextEnableAt = Number.NEGATIVE_INFINITY
+  /** Tries to enable refunds of unused attempts, and returns whether they are enabled. */
+  private readonly enableRefunds: ReturnType<typeof FeatureGate.make>
 
   constructor(queues: Queues["Service"], lease: number) {
     this.queues = queues
     this.lease = lease
     this.latestLease = lease
+    this.enableRefunds = FeatureGate.make(queues, "EnableRefunds")
   }
 
   /** Waits for an element, which this worker holds until the scope closes. */
@@ -147,19 +143,6 @@ export class Workers {
       }
     }
   )
-
-  /**
-   * Tries to enable refunds of unused attempts, and returns whether they are enabled. All members must support refunds
-   * first.
-   */
-  private readonly enableRefunds = Effect.gen({ self: this }, function*() {
-    if (this.hasRefunds || (yield* Monotonic.now) < this.nextEnableAt) return this.hasRefunds
-    yield* orFallback(
-      Effect.map(InternalCommands.send(this.queues, "EnableRefunds"), () => this.hasRefunds = true),
-      Effect.map(Monotonic.now, (now) => this.nextEnableAt = now + enableInterval)
-    )
-    return this.hasRefunds
-  })
 
   private leave(queue: string, ticket: string) {
     const request = withRetries(this.queues.Leave({ queue, ticket }), shutdownTimeout)

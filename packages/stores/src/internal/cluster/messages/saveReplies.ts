@@ -4,6 +4,7 @@ import * as Reply from "effect/cluster/Reply"
 import * as Snowflake from "effect/cluster/Snowflake"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
+import * as FeatureGate from "../../featureGate.ts"
 import { staleRead, Unstorable } from "../mailboxRequests.ts"
 import type { Pagination } from "../pagination.ts"
 import type { LocalRunner } from "../runners/localRunner.ts"
@@ -46,6 +47,7 @@ const clearTimers = Effect.fnUntraced(function*({ pagination, mailboxes, self }:
 export const make = Effect.fnUntraced(function*(options: Options) {
   const { claims, mailboxes, retention, self } = options
   const scope = yield* Effect.scope
+  const enableAtomicReplies = FeatureGate.make(mailboxes, "EnableAtomicReplies")
 
   /** Cleans up after a request's exit has been stored. */
   const onExit = Effect.fnUntraced(function*({ isFinal, request }: NewReplies[number]) {
@@ -57,7 +59,8 @@ export const make = Effect.fnUntraced(function*(options: Options) {
 
   const send = Effect.fnUntraced(function*(replies: NewReplies) {
     const runner = self.runner === undefined ? null : self.nameOf(self.runner.address)
-    yield* self.requests.call(mailboxes.Reply({ replies, runner, retention }))
+    const command = mailboxes.Reply({ replies, runner, retention })
+    yield* self.requests.call(replies.length > 1 ? Effect.andThen(enableAtomicReplies, command) : command)
     yield* Effect.forEach(replies, (reply) => reply.sequence === null ? onExit(reply) : Effect.void, { discard: true })
   })
 

@@ -1,11 +1,11 @@
 /** Effect's `RunnerStorage`, backed by the `Mailboxes` service. */
-import * as InternalCommands from "effect-raft/shared/InternalCommands"
 import { PersistenceError } from "effect/cluster/ClusterError"
 import * as RunnerStorage from "effect/cluster/RunnerStorage"
 import { ShardingConfig } from "effect/cluster/ShardingConfig"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
+import * as FeatureGate from "../../featureGate.ts"
 import * as LeaseRequests from "../../leaseRequests.ts"
 import { orFallback } from "../../retry.ts"
 import { readClocks } from "../elapsedTime.ts"
@@ -134,7 +134,7 @@ export const make = Effect.gen(function*() {
       self.runner = { address, text }
       const runner = { address: nameOf(address), text, isHealthy, millis }
       const once = yield* name
-      yield* call(orFallback(InternalCommands.send(mailboxes, "RotateIds"), Effect.void))
+      yield* call(FeatureGate.tryEnable(mailboxes, "RotateIds"))
       const machine = yield* call(orFallback(mailboxes.Register({ ...runner, once }), mailboxes.Register(runner)))
       // Evict after registering, so that the machine ID differs from the previous process's. With the same machine ID,
       // message IDs could repeat if the clock was set back.

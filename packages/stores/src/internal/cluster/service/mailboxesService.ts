@@ -24,6 +24,9 @@ export class Mailboxes extends Replicated.Service<Mailboxes>()("effect-raft/stor
       SaveAll: (state, { requests }, { index }) => WriteHandlers.saveAll(state, requests, index),
       Note: (state, note, { index }) => WriteHandlers.note(state, note, index),
       Reply: (state, replies, _, now) => WriteHandlers.reply(state, replies, now),
+      ...InternalCommands.hide({
+        EnableAtomicReplies: (state: MailboxesState) => [{ ...state, hasAtomicReplies: true }, undefined]
+      }),
       RunAgain: (state, request) => [WriteHandlers.runAgain(state, request), undefined],
       ClearReplies: (state, request) => [WriteHandlers.clearReplies(state, request), undefined],
       ClearAddress: (state, address, _, now) => [WriteHandlers.clearAddress(state, address, now), undefined],

@@ -84,6 +84,8 @@ export const MailboxesState = Schema.Struct({
   locks: Hashed(Text, Lock),
   /** The last position assigned to a message. Tracked from the first `SaveAll` onward. */
   placed: Schema.optionalKey(Schema.Int),
+  /** Absent until `EnableAtomicReplies`. */
+  hasAtomicReplies: Schema.optionalKey(Schema.Boolean),
   /** Deduplication IDs of deleted requests, and of `Register` and `SetHealth` commands. */
   ...Deduplication.field
 })
