@@ -10,8 +10,8 @@ import * as MixedCluster from "./MixedCluster.ts"
 
 export const background = <A, E>(effect: Effect.Effect<A, E>) => Effect.asVoid(Effect.forkScoped(Effect.exit(effect)))
 
-export const make = Effect.fnUntraced(function*(seed: number, part: FakePart.Options) {
-  const ids = ["n1", "n2", "n3", "n4", "n5"].slice(0, seed % 7 === 0 ? 5 : 3)
+export const make = Effect.fnUntraced(function*(seed: number, part: FakePart.Options, idSuffix?: string) {
+  const ids = ["n1", "n2", "n3", "n4", "n5"].slice(0, seed % 7 === 0 ? 5 : 3).map((id) => id + (idSuffix ?? ""))
   const isLone = seed % 3 === 0
   const options = { ...part, isUnprefixed: seed % 5 < 2 }
   const node: MixedCluster.NodeOf = (disk, given) => {

@@ -11,9 +11,14 @@ import { clearAlarms, run } from "./MixedCluster.ts"
 
 type Cluster = Effect.Success<ReturnType<typeof FaultyCluster.make>>
 
-const simulate = <E, R>(seed: number, part: FakePart.Options, test: (cluster: Cluster) => Effect.Effect<void, E, R>) =>
+const simulate = <E, R>(
+  seed: number,
+  part: FakePart.Options,
+  test: (cluster: Cluster) => Effect.Effect<void, E, R>,
+  idSuffix = ""
+) =>
   Effect.gen(function*() {
-    const cluster = yield* FaultyCluster.make(seed, part)
+    const cluster = yield* FaultyCluster.make(seed, part, idSuffix)
     yield* Effect.catchCause(
       test(cluster),
       (cause) => Effect.die(new Error(`${Cause.pretty(cause)}\n${cluster.trace.join(" ")}`))
@@ -84,6 +89,43 @@ const oneWrongState = Effect.fnUntraced(function*(cluster: Cluster) {
   }
 })
 
+/**
+ * Starts with a tie between the leader and the voter `tied`, while the third voter is down. With `isMissed`, the leader
+ * crashes before it reports the tie. `tied` then falls behind, and must keep its state until an independent majority
+ * agrees or an operator clears the alarm.
+ */
+const oneTie = Effect.fnUntraced(function*(cluster: Cluster, wrong: "leader" | "tied", isMissed: boolean) {
+  const { all, crash, followers, get, heal, leader, start, write } = cluster
+  const [tied, third] = [followers[0]!, followers[1]!]
+  const writeMany = (pause: number) =>
+    Effect.replicateEffect(Effect.suspend(() => Effect.andThen(run(write(leader.id)), TestClock.adjust(pause))), 12)
+  const compact = Effect.suspend(() => run(Effect.forEach(all(), ({ raft }) => raft.snapshot)))
+  yield* Effect.all([TestClock.adjust(1000), crash(third.id), writeMany(0), TestClock.adjust(3000)])
+  const victim = wrong === "leader" ? leader : tied
+  victim.disk.content.items[0] = "wrong"
+  yield* run(write(leader.id))
+  // The third voter will copy a wrong leader's snapshot, or replay a correct leader's log.
+  if (wrong === "leader") yield* compact
+  yield* Effect.all([TestClock.adjust(isMissed ? 400 : 3000), crash(leader.id), TestClock.adjust(3000)])
+  assert.include((yield* cluster.alarms).join(), "no majority agrees")
+  yield* Effect.all([crash(tied.id), start(leader.id), start(third.id), TestClock.adjust(8000)])
+  if (wrong === "leader" && !isMissed) {
+    assert.strictEqual(third.disk.restores, 0, "a tied leader has sent its snapshot")
+    yield* Effect.andThen(clearAlarms(get(leader.id).raft), TestClock.adjust(3000))
+  }
+  yield* Effect.all([writeMany(1100), compact, start(tied.id)])
+  if (wrong === "leader") yield* Effect.replicateEffect(cluster.step([leader.id, third.id]), 2)
+  yield* Effect.andThen(heal, TestClock.adjust(15_000))
+  if (wrong === "leader") {
+    assert.isFalse(isWrong(tied.disk), "the correct state was overwritten")
+    assert.include((yield* get(tied.id).raft.explain()).reasons.join(), "installs no snapshot")
+    for (const { raft } of all()) yield* clearAlarms(raft)
+    cluster.acknowledged.delete("w0")
+    yield* TestClock.adjust(5000)
+  }
+  yield* cluster.assertModel
+})
+
 /** Appends commands and other entries on the leader, and takes snapshots on all running nodes. */
 const makeHistory = Effect.fnUntraced(function*(cluster: Cluster, id: string) {
   const { raft } = cluster.get(id)
@@ -152,6 +194,20 @@ const laggingSeeds = [1014, 1152]
 it.effect.each([...new Set([...seeds, ...laggingSeeds])])(
   "a wrong state is repaired, and survives in no snapshot (seed %i)",
   (seed) => simulate(seed, { isSampled: seed % 2 === 0 }, oneWrongState),
+  60_000
+)
+
+/** A multiple of 7 would select five members. */
+const ties = seeds.filter((seed) => seed % 7 !== 0).map((seed, i) => ({
+  seed,
+  isMissed: i % 2 === 0,
+  wrong: i % 5 < 4 ? "leader" as const : "tied" as const,
+  idSuffix: ["", "x".repeat(200), ", x"][Math.floor(i / 2) % 3]
+}))
+
+it.effect.each(ties)(
+  "a tied voter keeps its state until the tie ends (seed $seed, wrong: $wrong, missed: $isMissed)",
+  ({ idSuffix, isMissed, seed, wrong }) => simulate(seed, {}, (cluster) => oneTie(cluster, wrong, isMissed), idSuffix),
   60_000
 )
 

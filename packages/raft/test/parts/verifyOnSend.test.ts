@@ -2,6 +2,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import * as MemoryStorage from "effect-raft/MemoryStorage"
+import * as Replicated from "effect-raft/Replicated"
 import { TestClock } from "effect/testing"
 import { member, seeded } from "../TestNodes.ts"
 import * as FakePart from "./FakePart.ts"
@@ -140,8 +141,8 @@ it.effect.each([0, 2000])(
   60_000
 )
 
-it.effect.each(["on all members", "on the leader", "while the source is down"] as const)(
-  "a leader that copied a wrong state and missed the tie withholds its snapshot until the alarm is cleared %s",
+it.effect.each(["on all members", "on the voter", "while the source is down"] as const)(
+  "a leader that copied a wrong state and missed the tie overwrites no tied voter until the alarm is cleared %s",
   (where) =>
     seeded(Effect.gen(function*() {
       const { all, behind, get, leader, other, start, stop } = yield* withLaggingVoter("leader")
@@ -156,15 +157,54 @@ it.effect.each(["on all members", "on the leader", "while the source is down"] a
       yield* Effect.all([start(other.id), TestClock.adjust(5000), stop(leader.id), TestClock.adjust(3000)])
       yield* Effect.all([stop(behind.id), start(behind.id), TestClock.adjust(10_000)])
       assert.strictEqual(other.disk.content.items[0], "a")
-      const { raft, words } = get(behind.id)
+      const [{ raft }, { words }] = [get(other.id), get(behind.id)]
       assert.include((yield* raft.status).alarms?.[0]?.message, "no majority agrees")
-      assert.include(JSON.stringify(yield* raft.explain()), "withheld from voters and backups")
+      assert.include(JSON.stringify(yield* raft.explain()), "installs no snapshot")
 
       if (where !== "while the source is down") yield* Effect.andThen(start(leader.id), TestClock.adjust(2000))
-      for (const each of where === "on the leader" ? [{ raft }] : all()) yield* clearAlarms(each.raft)
+      for (const each of where === "on the voter" ? [{ raft }] : all()) yield* clearAlarms(each.raft)
       yield* Effect.andThen(TestClock.adjust(5000), run(words.propose("o")))
       assert.strictEqual(other.disk.restores, 1)
       assert.isEmpty((yield* raft.status).alarms ?? [])
     })),
   60_000
 )
+
+/** A tie between the counters of the wrong leader and `tied`. All members have a snapshot from before the tie. */
+const withTiedCounter = Effect.gen(function*() {
+  let wrong = ""
+  const cluster = yield* MixedCluster.make({
+    config: { electionTimeout: 1000, heartbeatInterval: 250 },
+    node: (disk, options) =>
+      Replicated.node(
+        [FakePart.make(FakePart.Words, disk), MixedCluster.counter(() => options.id === wrong ? 2 : 1)],
+        options
+      )
+  })
+  const { all, followers, leader, stop } = cluster
+  const add = Effect.andThen(run(leader.counter.Add({ amount: 1 })), TestClock.adjust(3000))
+  yield* Effect.andThen(run(leader.words.propose("a")), add)
+  for (const { raft } of all()) yield* run(raft.snapshot)
+  wrong = leader.id
+  yield* Effect.andThen(stop(followers[1]!.id), add)
+  return { ...cluster, tied: followers[0]!, behind: followers[1]! }
+})
+
+it.effect("after a restart, an agreement from before the tie does not end the tie", () =>
+  seeded(Effect.gen(function*() {
+    const { behind, get, leader, restart, start, stop, tied } = yield* withTiedCounter
+    yield* Effect.all([stop(leader.id), restart(tied.id), start(behind.id), TestClock.adjust(500)])
+    assert.include((yield* get(tied.id).raft.explain()).reasons.join(), "installs no snapshot")
+  })))
+
+it.effect("the rebuild of a damaged part waits while another state machine is tied", () =>
+  seeded(Effect.gen(function*() {
+    const { leader, tied } = yield* withTiedCounter
+    tied.disk.control!.rebuild("the file is corrupt")
+    yield* TestClock.adjust(10_000)
+    assert.strictEqual(tied.disk.restores, 0)
+    // A cleared alarm returns unless the log has grown since the tie.
+    yield* Effect.andThen(run(leader.words.propose("b")), TestClock.adjust(2000))
+    yield* Effect.andThen(clearAlarms(tied.raft), TestClock.adjust(40_000))
+    assert.strictEqual(tied.disk.restores, 1)
+  })))

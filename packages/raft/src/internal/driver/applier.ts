@@ -85,6 +85,10 @@ const damagedError = new Busy({
 const disputedWarning = "no majority has confirmed this node's state since it differed from another member's, so " +
   "its snapshot is withheld from voters and backups. To override this, stop the other member and clear the alarm"
 
+const tiedWarning =
+  "this node may hold the only correct state, so it installs no snapshot, and lags if it needs one. " +
+  "Resolve the tie, or clear this node's state alarm to let another member's snapshot overwrite its state"
+
 const noParts: ReadonlyArray<string> = []
 
 const toFatal = (cause: unknown) => new Fatal({ reason: "StateMachine", cause })
@@ -209,6 +213,7 @@ export class Applier {
       applier: {
         lastApplied: () => this.lastApplied,
         isDiverged: () => this.isDiverged,
+        isTied: () => this.isTied,
         isRestorePending: () => this.restoring !== undefined,
         exclusively: (effect) => Effect.ensuring(Effect.andThen(acquire, effect), release),
         onRestored: (position) => this.onRestored(position, Math.min(position.index, this.applyLimit))
@@ -285,6 +290,11 @@ export class Applier {
     return this.divergenceCheck.isDisputed ? "Disputed" : "Trusted"
   }
 
+  /** Whether this node must install no snapshot; see `disputes.ts`. A damaged or outvoted state is not protected. */
+  get isTied(): boolean {
+    return this.divergenceCheck.tiedMachines.some((id) => !this.divergences.has(id))
+  }
+
   /** See `DivergenceCheck.awaitsComparison`. */
   awaitsComparison(index: Index, peers: ReadonlyArray<NodeId>): boolean {
     return this.divergenceCheck.awaitsComparison(index, peers)
@@ -304,7 +314,7 @@ export class Applier {
       : []
     const disputed = this.snapshotTrust === "Disputed" ? [disputedWarning] : []
     const lagging = this.laggingParts.map((id) => `${id} has a backlog of commands to apply on this node`)
-    const warnings = [...starting, ...lagging, ...disputed, ...this.log.warnings]
+    const warnings = [...starting, ...lagging, ...disputed, ...this.isTied ? [tiedWarning] : [], ...this.log.warnings]
     return failure === undefined ? warnings : [...warnings, `snapshots are failing, so the log is growing: ${failure}`]
   }
 

@@ -4,7 +4,13 @@ import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 
 const decode = Schema.decodeUnknownOption(Schema.fromJsonString(Schema.Struct({
-  alarms: Schema.Array(Schema.Struct({ kind: Schema.String, about: Schema.String, message: Schema.String })),
+  alarms: Schema.Array(Schema.Struct({
+    kind: Schema.String,
+    about: Schema.String,
+    /** Older versions list the members only in `about`. */
+    members: Schema.optionalKey(Schema.Array(Schema.String)),
+    message: Schema.String
+  })),
   /** False once a majority has confirmed the node's state. Older versions do not store it. */
   isUnconfirmed: Schema.optionalKey(Schema.Boolean),
   /** Snapshots up to this index are suspect: they predate a rebuild, or may have come from a diverged peer. */
@@ -19,7 +25,9 @@ const alarmAbout = (node: string, stored: string | undefined, log: Log.Log): str
   const record = Option.getOrUndefined(decode(stored))
   const isAlone = Membership.reachable(Log.membership(log)).every(({ id, isWitness }) => id === node || isWitness)
   if (record === undefined || record.isUnconfirmed === false || isAlone) return undefined
-  return record.alarms.find(({ about, kind }) => kind === "state" && about.split(", ").includes(node))?.message
+  return record.alarms.find(({ about, kind, members }) =>
+    kind === "state" && (members ?? about.split(", ")).includes(node)
+  )?.message
 }
 
 /** Returns the index up to which the snapshots of `node` may contain a diverged state. */

@@ -8,7 +8,7 @@ import type * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
-import type { Index } from "../../../engine/data/LogPosition.ts"
+import type { Index, NodeId } from "../../../engine/data/LogPosition.ts"
 import type { OperatorStore } from "./operatorStore.ts"
 
 /** A problem on a node that an operator has not cleared yet. */
@@ -26,6 +26,8 @@ export interface Alarm {
   readonly kind: string
   /** The node, command or entry that the alarm concerns. */
   readonly about: string
+  /** The IDs of the members that a `state` alarm concerns. Unlike `about`, the list is never truncated. */
+  readonly members?: ReadonlyArray<NodeId>
   /** A human-readable description. */
   readonly message: string
   /** When the alarm was raised, in milliseconds since the Unix epoch. */
@@ -45,6 +47,7 @@ const maxLength = { about: 200, message: 500 }
 export const Json: Schema.Codec<Alarm, unknown> = Schema.Struct({
   kind: Schema.String,
   about: Schema.String,
+  members: Schema.optionalKey(Schema.Array(Schema.String)),
   message: Schema.String,
   since: Schema.Finite
 })
@@ -55,6 +58,23 @@ const Stored = Schema.Struct({
   cleared: Schema.Natural
 })
 const decode = Schema.decodeUnknownOption(Stored)
+
+/** Migrates a `state` alarm that an older version stored without `members`. */
+const withMembers = (alarm: Alarm): Alarm =>
+  alarm.kind === "state" ? { members: alarm.about.split(", "), ...alarm } : alarm
+
+/** What an alarm concerns. For a `state` alarm, the sorted IDs of the members. */
+type Subject = string | ReadonlyArray<NodeId>
+
+const fieldsOf = (subject: Subject): Pick<Alarm, "about" | "members"> =>
+  typeof subject === "string"
+    ? { about: subject.slice(0, maxLength.about) }
+    : { ...fieldsOf(subject.join(", ")), members: subject }
+
+const isAbout = ({ about, members }: Alarm, subject: Subject): boolean =>
+  typeof subject === "string"
+    ? about === fieldsOf(subject).about
+    : members?.length === subject.length && members.every((id, i) => id === subject[i])
 
 const corruptListMessage = "the alarm list on this disk was corrupt, and earlier alarms are lost. Check this disk"
 
@@ -77,8 +97,10 @@ export class Alarms {
     this.options = options
     const { id, record } = options
     const read = decode({ alarms: record.read("alarms"), cleared: record.read("cleared") })
-    if (!record.isDamaged && Option.isSome(read)) ({ alarms: this.alarms, cleared: this.cleared } = read.value)
-    else this.raise("disk", id, corruptListMessage)
+    if (!record.isDamaged && Option.isSome(read)) {
+      this.alarms = read.value.alarms.map(withMembers)
+      this.cleared = read.value.cleared
+    } else this.raise("disk", id, corruptListMessage)
   }
 
   /** The uncleared alarms, oldest first. */
@@ -86,16 +108,19 @@ export class Alarms {
     return this.alarms
   }
 
-  has(kind: Kind, about: string): boolean {
-    return this.alarms.some((alarm) => alarm.kind === kind && alarm.about === about.slice(0, maxLength.about))
+  has(kind: Kind, subject: Subject): boolean {
+    return this.alarms.some((alarm) => alarm.kind === kind && isAbout(alarm, subject))
   }
 
   /** Raises an alarm, unless one with the same kind and subject exists. It is persisted asynchronously. */
-  raise(kind: Kind, about: string, message: string): void {
-    const subject = about.slice(0, maxLength.about)
-    if (this.has(kind, subject) || this.alarms.filter((alarm) => alarm.kind === kind).length >= maxPerKind) return
-    const since = this.options.clock.currentTimeMillisUnsafe()
-    this.alarms = [...this.alarms, { kind, about: subject, message: message.slice(0, maxLength.message), since }]
+  raise(kind: Kind, subject: Subject, message: string): void {
+    const [fields, { clock, id }] = [fieldsOf(subject), this.options]
+    // `state` alarms that name this node protect its state, so they have a separate limit.
+    const isOwn = ({ members = [] }: Pick<Alarm, "members">) => members.includes(id)
+    const similar = this.alarms.filter((alarm) => alarm.kind === kind && isOwn(alarm) === isOwn(fields))
+    if (this.has(kind, subject) || similar.length >= maxPerKind) return
+    const since = clock.currentTimeMillisUnsafe()
+    this.alarms = [...this.alarms, { kind, ...fields, message: message.slice(0, maxLength.message), since }]
     this.write()
   }
 
@@ -109,8 +134,8 @@ export class Alarms {
   }
 
   /** Removes an alarm whose cause has been repaired. */
-  resolve(kind: Kind, about: string): void {
-    this.alarms = this.alarms.filter((alarm) => alarm.kind !== kind || alarm.about !== about)
+  resolve(kind: Kind, subject: Subject): void {
+    this.alarms = this.alarms.filter((alarm) => alarm.kind !== kind || !isAbout(alarm, subject))
     this.write()
   }
 

@@ -2,14 +2,18 @@
  * Tracks whether this node's state is disputed. A dispute starts when a hash mismatch raises a `state` alarm about this
  * node. It ends when the node's state matches a majority, or when the alarm is cleared. A dispute survives restarts.
  *
- * Members announce an unresolved tie (a mismatch without a majority). A node whose state is an unconfirmed copy joins
- * that tie, because it may have copied a disputed state and missed the comparison.
+ * A tie is a mismatch without a majority. A tied node may hold the only correct state, so it installs no snapshot. The
+ * receiver enforces this rule, because the sender may have missed the tie. A lagging node cannot compare its own state,
+ * so a tie also ends when the other members form an independent majority.
  */
+import * as Equal from "effect/Equal"
+import * as Schema from "effect/Schema"
 import type { Index, NodeId } from "../../../engine/data/LogPosition.ts"
 import type { Membership } from "../../../engine/data/membership/Membership.ts"
 import type { Alarms } from "./alarms.ts"
+import { type MachineDivergence, sole } from "./machineHashes.ts"
 import type { OperatorStore } from "./operatorStore.ts"
-import { describeTie, type Divergence, membersOf } from "./stateHashes.ts"
+import { type Divergence, membersOf } from "./stateHashes.ts"
 
 export interface Options {
   readonly id: NodeId
@@ -19,22 +23,24 @@ export interface Options {
   readonly lastAtStart: Index
 }
 
-export type Tie = Pick<Divergence, "after" | "members">
+const isMachineList = Schema.is(Schema.Array(Schema.String))
 
 export class Disputes {
   private readonly options: Options
   /** Whether this node's state has differed from another member's, and has not matched a majority since. */
   isUnconfirmed: boolean
-  /** The index of the latest tie that this node has reported or joined; 0 if there is none. */
-  private tiedAt: Index
-  /** Whether this node's latest divergence was a tie. */
-  private isTied: boolean
+  /** The index of the latest tie that this node has reported; 0 if there is none. */
+  tiedAt: Index
+  /** The state machines whose tie has not ended. Ignored once the alarm is cleared. */
+  private tied: ReadonlyArray<string>
 
   constructor(options: Options) {
     this.options = options
     const { lastAtStart, record } = options
     this.isUnconfirmed = record?.read("isUnconfirmed") === true
-    this.isTied = record?.read("isTied") === true
+    const tied = record?.read("tied")
+    // Older versions do not store `tied`. Any alarm that names this node and another member may be a tie.
+    this.tied = isMachineList(tied) ? tied : this.isUnconfirmed && this.named.length > 1 ? [sole] : []
     const tiedAt = record?.read("tiedAt")
     // A recovery may have shortened the log.
     this.tiedAt = typeof tiedAt === "number" ? Math.min(tiedAt, lastAtStart) : 0
@@ -43,8 +49,7 @@ export class Disputes {
   /** The IDs in all `state` alarms that name this node. */
   private get named(): ReadonlyArray<NodeId> {
     const { alarms, id } = this.options
-    const groups = alarms.all.flatMap(({ about, kind }) => kind === "state" ? [about.split(", ")] : [])
-    return groups.filter((ids) => ids.includes(id)).flat()
+    return alarms.all.flatMap(({ members = [] }) => members.includes(id) ? members : [])
   }
 
   get isDisputed(): boolean {
@@ -58,22 +63,29 @@ export class Disputes {
     return membersOf(membership()).filter((member) => member === id || named.includes(member))
   }
 
-  /** The tie to announce, if any. */
-  get tie(): Tie | undefined {
-    const members = this.isTied && this.isDisputed ? this.parties : []
-    return members.length > 1 ? { after: this.tiedAt, members } : undefined
+  /** The state machines that no snapshot may overwrite. */
+  get tiedMachines(): ReadonlyArray<string> {
+    return this.tied.length === 0 || this.isDisputed ? this.tied : []
   }
 
   /** Records a divergence that involves this node. */
-  open({ after, majority }: Divergence): void {
-    const isTied = majority === undefined
-    const tiedAt = isTied ? Math.max(this.tiedAt, after) : this.tiedAt
-    if (!this.isUnconfirmed || isTied !== this.isTied || tiedAt > this.tiedAt) {
-      this.options.record?.write({ isUnconfirmed: true, isTied, tiedAt })
+  open({ after, machine, majority }: MachineDivergence): void {
+    const others = this.tiedMachines.filter((each) => each !== machine)
+    const tied = majority === undefined ? [...others, machine].sort() : others
+    const tiedAt = majority === undefined ? Math.max(this.tiedAt, after) : this.tiedAt
+    if (!this.isUnconfirmed || !Equal.equals(tied, this.tied) || tiedAt > this.tiedAt) {
+      this.options.record?.write({ isUnconfirmed: true, tied, tiedAt })
     }
-    this.isTied = isTied
+    this.tied = tied
     this.isUnconfirmed = true
     this.tiedAt = tiedAt
+  }
+
+  /** Ends the tie of each state machine for which `hasEnded` returns true. */
+  endTies(hasEnded: (machine: string, tiedAt: Index) => boolean): void {
+    const tied = this.tied.filter((machine) => !hasEnded(machine, this.tiedAt))
+    if (tied.length < this.tied.length) this.options.record?.write({ tied })
+    this.tied = tied
   }
 
   /** Records that this node's state matches a majority. */
@@ -85,17 +97,5 @@ export class Disputes {
   /** Whether this node has already reported this tie or a later tie, and the alarm has been cleared since. */
   isClearedTie({ after, majority }: Divergence): boolean {
     return majority === undefined && after <= this.tiedAt && this.named.length === 0
-  }
-
-  /**
-   * Returns the divergence with which this node joins an announced tie. A node joins each tie only once, so a cleared
-   * alarm stays cleared. Removed members are ignored, because a lagging sender may still list them.
-   */
-  toJoin({ after, members }: Tie): Divergence | undefined {
-    const { id, membership } = this.options
-    const tied = membersOf(membership()).filter((member) => members.includes(member)).sort()
-    if (after <= this.tiedAt || tied.length < 2) return undefined
-    const message = `${describeTie(tied, after)} (${id} copied another member's state, which may be wrong)`
-    return { after, members: [...new Set([...tied, id])].sort(), majority: undefined, message }
   }
 }

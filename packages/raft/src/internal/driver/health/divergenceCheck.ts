@@ -25,7 +25,7 @@ import type { EngineClock } from "../engineClock.ts"
 import type { ComparedMachines } from "../partSet.ts"
 import type { Alarms } from "./alarms.ts"
 import { CopyMarks, type Options as MarkOptions } from "./copyMarks.ts"
-import { Disputes, type Tie } from "./disputes.ts"
+import { Disputes } from "./disputes.ts"
 import { advice, repairAdvice, tieAdvice } from "./divergenceAdvice.ts"
 import { type Message, messages } from "./hashMessages.ts"
 import { hashState, maxStepMillis, sleepFactor } from "./hashState.ts"
@@ -163,8 +163,6 @@ export class DivergenceCheck {
   /** The last index at which this node was outvoted or tied; 0 if there is none. */
   private ownDivergedAt: Index = 0
   private readonly disputes: Disputes
-  /** The log messages of `joinTie`, which `run` writes. */
-  private readonly pendingLogs: Array<Effect.Effect<void>> = []
   private readonly marks: CopyMarks
   /** The last index at which this node has started to hash its state. */
   private lastHashed: Index = 0
@@ -183,6 +181,8 @@ export class DivergenceCheck {
       () => [this.captureAt, this.captured?.after ?? 0, this.lastHashed]
     )
     this.disputes = new Disputes(options)
+    // A replay may compare states from before the tie. Their agreement must not end the dispute.
+    this.ownDivergedAt = this.divergedAt = this.disputes.tiedAt
     this.marks = new CopyMarks(this.machines?.ids ?? [], options)
     options.notes.listen(this.receive)
   }
@@ -195,6 +195,11 @@ export class DivergenceCheck {
   /** See `disputes.ts`. */
   get isDisputed(): boolean {
     return this.disputes.isDisputed
+  }
+
+  /** See `disputes.ts`. */
+  get tiedMachines(): ReadonlyArray<string> {
+    return this.disputes.tiedMachines
   }
 
   /** Like `isDisputed`, but ignores `member`, because that member has discarded its state. */
@@ -216,6 +221,7 @@ export class DivergenceCheck {
   markAsCopy(index: Index, needsVerify = false): void {
     if (this.machines === undefined) return
     this.dropHashes()
+    this.disputes.endTies(() => true)
     this.marks.mark(index, needsVerify)
     // Join a comparison that the other members have already made at this index.
     if (this.hashes.hasQuorum(index, this.options.membership())) this.captureAt = index
@@ -328,7 +334,6 @@ export class DivergenceCheck {
     this.isIdle = asLeader === never || this.options.leaderLastIndex() === this.lastRequest.after
     const delay = Math.min(forWaiters, asLeader, this.requestWhileIdle())
     return this.renewAlarm().pipe(
-      Effect.andThen(() => Effect.all(this.pendingLogs.splice(0))),
       Effect.andThen(() => this.reportDivergences()),
       Effect.map(() => this.settleDispute()),
       Effect.andThen(() => this.resolveAlarms()),
@@ -347,7 +352,7 @@ export class DivergenceCheck {
   /** If the alarm was cleared, an outvoted node raises it again. After a tie, the node requests a new comparison. */
   private renewAlarm(): Effect.Effect<void> {
     const { options: { alarms }, ownDivergence } = this
-    if (ownDivergence === undefined || alarms.has("state", ownDivergence.members.join(", "))) return Effect.void
+    if (ownDivergence === undefined || alarms.has("state", ownDivergence.members)) return Effect.void
     if (ownDivergence.majority !== undefined) return this.report(ownDivergence)
     this.ownDivergence = undefined
     return Effect.sync(() => this.send({ after: this.lastApplied }))
@@ -482,8 +487,8 @@ export class DivergenceCheck {
   }
 
   private send(message: Message, to = this.members): void {
-    const { disputes: { tie }, options: { id, notes } } = this
-    for (const member of to) if (member !== id) notes.send(member, messages.write({ ...message, ...(tie && { tie }) }))
+    const { id, notes } = this.options
+    for (const member of to) if (member !== id) notes.send(member, messages.write(message))
   }
 
   private get inUse(): ReadonlyArray<string> {
@@ -498,22 +503,14 @@ export class DivergenceCheck {
     const read = isClient ? Option.none() : messages.read(bytes)
     // Ignore non-members, which could use an unbounded number of IDs.
     if (Option.isNone(read) || !this.members.includes(from)) return
-    const { after, copies = [], isCopy = false, isUrgent = false, parts, state, tie, took = 0 } = read.value
+    const { after, copies = [], isCopy = false, isUrgent = false, parts, state, took = 0 } = read.value
     const original = state === undefined ? [] : [[this.machines?.original() ?? sole, state] as const]
     this.lastHeard = Math.max(this.lastHeard, after)
     if (isUrgent) this.isUrgent = this.options.leaderLastIndex() !== undefined
     else if (state === undefined && parts === undefined) this.handlePeerRequest(after, from)
     else if (this.options.machines && parts) this.recordHash(from, { after, hashes: parts, took }, copies)
     else this.recordHash(from, { after, hashes: original, took }, isCopy ? original.map(([machine]) => machine) : [])
-    if (tie !== undefined) this.joinTie(tie)
     this.wakeup.openUnsafe()
-  }
-
-  /** See `disputes.ts`. Raises the alarm synchronously, because the same message may release a waiting snapshot. */
-  private joinTie(tie: Tie): void {
-    const [[machine], joined] = [this.marks.copies, this.disputes.toJoin(tie)]
-    if (machine === undefined || joined === undefined || this.isSettled(joined.after, joined.members)) return
-    this.pendingLogs.push(this.report({ ...joined, machine }))
   }
 
   private reportDivergences(): Effect.Effect<void> {
@@ -523,11 +520,16 @@ export class DivergenceCheck {
   }
 
   /**
-   * Records that this node's state matches a majority. The result is stored, because old comparisons are discarded and
+   * Records the end of a tie or dispute. The result is stored, because old comparisons are discarded and
    * later comparisons may lack a majority.
    */
   private settleDispute(): void {
-    const { disputes, ownDivergedAt } = this
+    const { disputes, hashes, inUse, options: { membership }, ownDivergedAt } = this
+    disputes.endTies((machine, tiedAt) => {
+      // A stored ID may be unknown, for example after an upgrade from one state machine to several.
+      const machines = this.machines?.ids.includes(machine) === true ? [machine] : inUse
+      return machines.length > 0 && hashes.isDecided(machines, tiedAt, membership())
+    })
     if (disputes.isUnconfirmed && this.isSettled(Math.max(1, ownDivergedAt), disputes.parties)) disputes.settle()
   }
 
@@ -571,9 +573,8 @@ export class DivergenceCheck {
       this.disputes.open(divergence)
       if (this.ownDivergence?.majority === undefined) this.ownDivergence = divergence
     }
-    const about = members.join(", ")
-    if (alarms.has("state", about)) return Effect.void
-    alarms.raise("state", about, message)
+    if (alarms.has("state", members)) return Effect.void
+    alarms.raise("state", members, message)
     return Effect.logError(line)
   }
 
@@ -584,12 +585,11 @@ export class DivergenceCheck {
   private resolveAlarms(): Effect.Effect<void> {
     const { alarms, membership, repairs } = this.options
     const raised = repairs ? alarms.all.filter(({ kind }) => kind === "state") : []
-    return Effect.forEach(raised, ({ about }) => {
-      const members = about.split(", ")
+    return Effect.forEach(raised, ({ about, members = [] }) => {
       const after = this.lastAgreement(members)
       if (after <= this.divergedAt || Quorum.isMajority(membership(), members)) return Effect.void
       this.resolvedAt = after
-      alarms.resolve("state", about)
+      alarms.resolve("state", members)
       return Effect.logWarning(`the state of ${about} agrees with the majority again after entry ${after}`)
     }, { discard: true })
   }

@@ -71,9 +71,14 @@ const alarmOfCall = ({ part, work }: RunningCall): StuckAlarm => ({
 })
 
 /** Replaces the node's `stuck` alarms. An alarm lasts only as long as its cause, because slow work may still finish. */
-const setAlarms = (alarms: Options["alarms"], current: ReadonlyArray<StuckAlarm>): Effect.Effect<void> => {
-  for (const { about, kind, message } of alarms.all) {
-    const isCurrent = current.some((each) => each.about === about && message.endsWith(each.advice))
+const setAlarms = (
+  alarms: Options["alarms"],
+  previous: ReadonlyArray<StuckAlarm>,
+  current: ReadonlyArray<StuckAlarm>
+): Effect.Effect<void> => {
+  for (const { about, kind } of alarms.all) {
+    const advice = previous.find((each) => each.about === about)?.advice
+    const isCurrent = current.some((each) => each.about === about && each.advice === advice)
     if (kind === "stuck" && !isCurrent) alarms.resolve("stuck", about)
   }
   return Effect.forEach(current.filter(({ about }) => !alarms.has("stuck", about)), ({ about, advice, problem }) => {
@@ -90,6 +95,7 @@ export const run = Effect.fnUntraced(function*(options: Options) {
   let [slow, next] = [0, 0]
   /** How long each call to a part has been running, in milliseconds. */
   let ages = new Map<RunningCall, number>()
+  let raised: ReadonlyArray<StuckAlarm> = []
   while (true) {
     yield* Effect.sleep(pollInterval)
     const found = stuck?.current()
@@ -97,10 +103,12 @@ export const run = Effect.fnUntraced(function*(options: Options) {
     const entry = stuck?.current()
     const before = ages
     ages = new Map(parts?.running().map((call) => [call, (before.get(call) ?? -pollInterval) + pollInterval]))
-    yield* setAlarms(alarms, [
+    const current = [
       ...entry?.isStuck === true ? [alarmOfEntry(entry, snapshot())] : [],
       ...[...ages].flatMap(([call, age]) => age >= 1000 * stuckSeconds ? [alarmOfCall(call)] : [])
-    ])
+    ]
+    yield* setAlarms(alarms, raised, current)
+    raised = current
     if (stuck === undefined || entry === undefined) continue
     if (entry.position.index !== slow) [slow, next] = [entry.position.index, entry.position.index + 1]
     while (next <= commit() && stuck.current()?.position.index === slow) {
