@@ -18,6 +18,8 @@ export interface Contention {
   conflicts: number
   /** Whether the transaction requests a reservation before its first statement. */
   startsReserved?: boolean
+  /** The number of a remote client's statements without a result. Each may have reserved without reporting a lease. */
+  unanswered?: number
   /** The lease of its latest reservation, in milliseconds. Undefined if it never had one. */
   lease?: number | undefined
 }
@@ -80,6 +82,8 @@ export interface Backend {
   readonly forget: (transaction: Transaction) => Effect.Effect<void>
   /** Releases a transaction's reservation, if it has one, without waiting. */
   readonly release?: (contention: Contention) => Effect.Effect<void>
+  /** On a member, releases the reservation of a remote transaction that has ended, even if it is logged later. */
+  readonly unreserve?: (name: string) => Effect.Effect<void>
   /** Appends a command to the log and returns its outcome. */
   readonly commit: (command: Command) => Effect.Effect<Reply, Failure>
   /** Opens a view that lasts until the scope closes. */

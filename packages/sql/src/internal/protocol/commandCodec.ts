@@ -33,7 +33,7 @@ interface ControlCodec<Kind extends ControlKind> {
   readonly read: (reader: Reader) => ControlCommand<Kind>
 }
 
-const reservationActions = ["reserve", "renew", "release"] as const
+const reservationActions = ["reserve", "renew", "release", "drained", "alive"] as const
 
 const controls: { readonly [Kind in ControlKind]: ControlCodec<Kind> } = {
   skip: {

@@ -81,7 +81,7 @@ export interface ControlFields {
   readonly skip: { readonly term: number; readonly index: number }
   /** Changes the queue of reservations, and not the database. `lease` is in milliseconds. */
   readonly reservation: {
-    readonly action: "reserve" | "renew" | "release"
+    readonly action: "reserve" | "renew" | "release" | "drained" | "alive"
     readonly name: string
     readonly lease: number
   }

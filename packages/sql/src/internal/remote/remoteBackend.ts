@@ -9,6 +9,7 @@ import { type Backend, type Contention, type Failure, optimisticRead, Transactio
 import { describeFailure } from "../client/errors.ts"
 import { Conflict } from "../database/openTransaction.ts"
 import type { Command, Outcome, Reply, ResultSet, Step } from "../protocol/statement.ts"
+import * as PendingReleases from "../transactions/pendingReleases.ts"
 import { conflictsToReserve } from "../transactions/reservations.ts"
 import { forbidden } from "./authorization.ts"
 import type { Failover, MemberResponse } from "./failover.ts"
@@ -29,6 +30,8 @@ const encodeContention = ({ conflicts, name, startsReserved }: Contention): Tran
   name,
   conflicts: startsReserved === true ? conflictsToReserve : conflicts
 })
+
+const mayHaveReserved = ({ lease, unanswered = 0 }: Contention): boolean => lease !== undefined || unanswered > 0
 
 const outcomeOf = ({ head: { refusal: rejection }, items: [resultSet = { rows: [] }] }: Done): Outcome =>
   rejection === undefined ? resultSet : { rejection }
@@ -76,10 +79,15 @@ const makeSender = (members: Failover) => {
     const token = known.get(transaction)
     // If the response is lost, the state of the member's cache is unknown.
     known.delete(transaction)
+    const countUnanswered = (change: number) => {
+      if (contention !== undefined) contention.unanswered = (contention.unanswered ?? 0) + change
+    }
+    countUnanswered(more.length)
     const short = token === undefined ? undefined : yield* members.send(headOf({ ...ref, known: token }), more)
     const isAnswered = short !== undefined && short.head._tag !== "NeedsAll"
     const response = isAnswered ? short : yield* members.send(headOf(ref), [...steps, ...more])
     if (contention !== undefined && "lease" in response.head) contention.lease = response.head.lease ?? contention.lease
+    if (response.head._tag !== "Failed") countUnanswered(-more.length)
     return short?.isInDoubt === true ? { ...response, isInDoubt: true } : response
   })
 
@@ -119,6 +127,7 @@ export const make = Effect.fnUntraced(function*(members: Failover) {
   const recentSequence = makeSequence(members)
   const scope = yield* Effect.scope
   const name = yield* Turns.drawTicket
+  const fork = yield* PendingReleases.make
   let lastViewId = 0
   const backend: Backend = {
     catchUp: (options) => Effect.asVoid(send({ _tag: "CatchUp", options }, [])),
@@ -147,10 +156,8 @@ export const make = Effect.fnUntraced(function*(members: Failover) {
       ),
     // Members evict cached transactions themselves.
     forget: () => Effect.void,
-    release: ({ lease, name }) =>
-      lease === undefined
-        ? Effect.void
-        : Effect.asVoid(Effect.forkIn(members.send({ _tag: "Unreserve", name }, []), scope)),
+    release: (contention) =>
+      mayHaveReserved(contention) ? fork(members.send({ _tag: "Unreserve", name: contention.name }, [])) : Effect.void,
     commit: Effect.fnUntraced(function*(command) {
       const sequence = yield* recentSequence
       const headOf = (ref: TransactionRef): RequestHead =>

@@ -142,7 +142,7 @@ export const make = Effect.fnUntraced(function*(member: Member) {
           (sequence) => ({ head: { _tag: "Done", sequence }, items: [] })
         )
       case "Unreserve":
-        return Effect.as(backend.release?.({ name: head.name, conflicts: 0 }) ?? Effect.void, done)
+        return Effect.as(backend.unreserve?.(head.name) ?? Effect.void, done)
       case "Read":
         return onRequest(steps, (request) => Effect.map(backend.read(request, head.options), replyOf))
       case "Keep":

@@ -100,7 +100,7 @@ const open = Effect.fnUntraced(function*(options: Options) {
     const vacuuming = Vacuum.extend(replica.guard?.(local) ?? local, { ...raft, propose }, format)
     yield* Effect.forkScoped(vacuums.run(raft))
     yield* Effect.forkScoped(monitor.run)
-    const backend = statements.wrap(monitor.wrap(reservations.wrap(vacuuming, raft, format, yield* Effect.scope)))
+    const backend = statements.wrap(monitor.wrap(yield* reservations.wrap(vacuuming, raft, format)))
     const client = yield* Effect.provideService(Client.make(backend, options), Reactivity.Reactivity, reactivity)
     const member = MixedVersions.checkRepeats(Deduplication.memberOf(raft, call, backend, format), mixed)
     Route.members.set(client, member)

@@ -14,7 +14,13 @@ import type { ControlFields } from "../protocol/statement.ts"
 /** Reservations beyond this number are ignored. Their transactions continue optimistically. */
 const maxReservations = 1000
 
-interface Reservation {
+export interface Reservation {
+  readonly name: string
+  /** The number of reservations that this member queued before this one. */
+  readonly position: number
+  /** The members that have finished their earlier writes. See `writeBarrier.ts`. */
+  readonly drained: Set<string>
+  hasPassedBarrier: boolean
   readonly ended: Latch.Latch
   /** When it expires, in local monotonic time and in cluster time. */
   localEnd: number
@@ -24,6 +30,9 @@ interface Reservation {
 export class ReservationQueue {
   readonly #clock: Clock.Clock
   readonly #queue = new Map<string, Reservation>()
+  #count = 0
+  /** Opened and replaced at each change. */
+  #changed = Latch.makeUnsafe()
 
   constructor(clock: Clock.Clock) {
     this.#clock = clock
@@ -31,6 +40,20 @@ export class ReservationQueue {
 
   get isEmpty(): boolean {
     return this.#queue.size === 0
+  }
+
+  get head(): Reservation | undefined {
+    return this.#queue.values().next().value
+  }
+
+  /** The position of the next reservation. */
+  get end(): number {
+    return this.#count
+  }
+
+  /** The position of a writer: that of its own reservation, or otherwise the end of the queue. */
+  positionOf(own: string | undefined): number {
+    return (own === undefined ? undefined : this.#queue.get(own)?.position) ?? this.#count
   }
 
   has(name: string): boolean {
@@ -44,8 +67,20 @@ export class ReservationQueue {
     const known = this.#queue.get(name)
     if (known !== undefined) Object.assign(known, ends)
     else if (action === "reserve" && this.#queue.size < maxReservations) {
-      this.#queue.set(name, { ended: Latch.makeUnsafe(), ...ends })
+      const [position, ended] = [this.#count++, Latch.makeUnsafe()]
+      this.#queue.set(name, { name, position, drained: new Set(), hasPassedBarrier: false, ended, ...ends })
+      this.#notify()
     }
+  }
+
+  markDrained(name: string, member: string): void {
+    this.#queue.get(name)?.drained.add(member)
+    this.#notify()
+  }
+
+  /** Waits until a condition on the queue holds. */
+  until(condition: () => boolean): Effect.Effect<void> {
+    return Effect.suspend(() => condition() ? Effect.void : Effect.andThen(this.#changed.await, this.until(condition)))
   }
 
   /** Drops the reservations that have expired at cluster time `now`. */
@@ -56,12 +91,10 @@ export class ReservationQueue {
     }
   }
 
-  /** Waits for the reservations that are ahead of `own` now. Later reservations are ignored, so no writer starves. */
-  wait(own: string | undefined): Effect.Effect<void> {
+  /** Waits for the reservations before `position`. Later reservations are ignored, so no writer starves. */
+  wait(position: number): Effect.Effect<void> {
     return Effect.suspend(() => {
-      const all = [...this.#queue]
-      const position = all.findIndex(([name]) => name === own)
-      const ahead = position < 0 ? all : all.slice(0, position)
+      const ahead = [...this.#queue].filter(([, reservation]) => reservation.position < position)
       return Effect.forEach(ahead, ([name, reservation]) => this.#awaitEnd(name, reservation), { discard: true })
     })
   }
@@ -82,5 +115,12 @@ export class ReservationQueue {
     const reservation = this.#queue.get(name)
     this.#queue.delete(name)
     reservation?.ended.openUnsafe()
+    this.#notify()
+  }
+
+  #notify(): void {
+    const changed = this.#changed
+    this.#changed = Latch.makeUnsafe()
+    changed.openUnsafe()
   }
 }

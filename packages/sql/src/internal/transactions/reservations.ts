@@ -1,6 +1,7 @@
 /**
  * Reservations guarantee progress: a transaction that keeps conflicting, or is expensive to replay, appends an expiring
- * reservation to the log. Each member then holds back its other writers until the reservation ends.
+ * reservation to the log. Each member then holds back its other writers until the reservation ends. The transaction
+ * first waits for the writes that were already in flight: see `writeBarrier.ts`.
  *
  * Commits are validated as usual, so safety does not depend on reservations or clocks. Reservation commands never reach
  * the database, where they would force the open transaction to be replayed.
@@ -16,7 +17,9 @@ import { type Backend, type Contention, Transaction } from "../client/backend.ts
 import { decodeReservation, encodeV2 } from "../protocol/commandCodec.ts"
 import type { ControlFields } from "../protocol/statement.ts"
 import type { FormatUpgrade } from "../replica/formatUpgrade.ts"
+import * as PendingReleases from "./pendingReleases.ts"
 import { ReservationQueue } from "./reservationQueue.ts"
+import { isReport, WriteBarrier } from "./writeBarrier.ts"
 
 export interface Options {
   /**
@@ -45,6 +48,9 @@ export const conflictsToReserve = 3
 const isStarving = ({ conflicts }: Contention): boolean =>
   conflicts >= conflictsToReserve && Number.isInteger(Math.log2(conflicts / conflictsToReserve))
 
+/** The number of released names that a member remembers. */
+const maxReleased = 10_000
+
 /** Tracks whether a reservation's transaction is active on this member. */
 interface Activity {
   inFlight: number
@@ -59,8 +65,18 @@ class Reserver {
   readonly #propose: Raft["Service"]["propose"]
   readonly #scope: Scope
   readonly #active = new Map<string, Activity>()
+  readonly #fork: PendingReleases.Fork
+  /** The names of the latest remote transactions that have ended. */
+  readonly #released = new Set<string>()
 
-  constructor(queue: ReservationQueue, lease: number, propose: Raft["Service"]["propose"], scope: Scope) {
+  constructor(
+    queue: ReservationQueue,
+    lease: number,
+    propose: Raft["Service"]["propose"],
+    scope: Scope,
+    fork: PendingReleases.Fork
+  ) {
+    this.#fork = fork
     this.#queue = queue
     this.#lease = lease
     this.#propose = propose
@@ -70,14 +86,14 @@ class Reserver {
   /** Appends a reservation. If that fails, the transaction continues optimistically. */
   reserve(contention: Contention): Effect.Effect<void> {
     contention.lease = this.#lease
-    return this.#send("reserve", contention.name)
+    return this.send("reserve", contention.name)
   }
 
   /** Waits for earlier reservations, then runs `work`. Meanwhile, renews the transaction's own reservation. */
-  inTurn<A, E>(contention: Contention | undefined, work: Effect.Effect<A, E>): Effect.Effect<A, E> {
+  inTurn<A, E>(contention: Contention | undefined, work: Effect.Effect<A, E>, position?: number): Effect.Effect<A, E> {
     return Effect.suspend(() => {
       if (this.#queue.isEmpty) return work
-      const queued = Effect.andThen(this.#queue.wait(contention?.name), work)
+      const queued = Effect.andThen(this.#queue.wait(position ?? this.#queue.positionOf(contention?.name)), work)
       if (contention === undefined || !this.#queue.has(contention.name)) return queued
       contention.lease ??= this.#lease
       const known = this.#active.get(contention.name)
@@ -103,9 +119,29 @@ class Reserver {
     return Effect.suspend(() => {
       if (contention.lease === undefined && !this.#queue.has(contention.name)) return Effect.void
       contention.lease = undefined
-      return Effect.asVoid(Effect.forkIn(this.#send("release", contention.name), this.#scope))
+      return this.#fork(this.send("release", contention.name))
     })
   }
+
+  /**
+   * Releases the reservation of a remote transaction. The client's request can overtake the reservation, which another
+   * member may be proposing, so this member remembers the name for `releaseLate`.
+   */
+  unreserve(name: string): Effect.Effect<void> {
+    return Effect.suspend(() => {
+      this.#released.add(name)
+      const [oldest = name] = this.#released
+      if (this.#released.size > maxReleased) this.#released.delete(oldest)
+      return this.release({ name, conflicts: 0 })
+    })
+  }
+
+  /** Releases each reservation that reaches the head of the queue after its transaction has ended. */
+  readonly releaseLate: Effect.Effect<never> = Effect.forever(Effect.gen({ self: this }, function*() {
+    const { head } = this.#queue
+    if (head !== undefined && this.#released.has(head.name)) yield* this.release({ name: head.name, conflicts: 0 })
+    yield* this.#queue.until(() => this.#queue.head !== head)
+  }))
 
   #renew(name: string, activity: Activity): Effect.Effect<void> {
     return Effect.gen({ self: this }, function*() {
@@ -113,18 +149,19 @@ class Reserver {
         yield* Effect.sleep(this.#lease / renewalsPerLease)
         const isUsed = activity.inFlight > 0 || activity.wasUsed
         activity.wasUsed = false
-        if (isUsed && count < maxRenewals && this.#queue.has(name)) yield* this.#send("renew", name)
+        if (isUsed && count < maxRenewals && this.#queue.has(name)) yield* this.send("renew", name)
       }
       this.#active.delete(name)
     })
   }
 
-  #send(action: ControlFields["reservation"]["action"], name: string): Effect.Effect<void> {
+  send(action: ControlFields["reservation"]["action"], name: string): Effect.Effect<void> {
     return Effect.ignore(this.#propose(encodeV2({ kind: "reservation", action, name, lease: this.#lease })))
   }
 }
 
 export class Reservations {
+  readonly #barrier: WriteBarrier
   readonly #queue: ReservationQueue
   readonly #lease: number
   /**
@@ -134,23 +171,27 @@ export class Reservations {
 
   constructor(clock: Clock.Clock, lease: number) {
     this.#queue = new ReservationQueue(clock)
+    this.#barrier = new WriteBarrier(clock, this.#queue)
     this.#lease = lease
   }
 
   /** Wraps a state machine, and takes the reservation commands out of its log. */
   intercept(machine: StateMachine["Service"]): StateMachine["Service"] {
-    const isForDatabase = ({ now = 0, payload }: Entry): boolean => {
-      const reservation = decodeReservation(payload)
-      if (reservation !== undefined) this.#queue.apply(reservation, now)
-      return reservation === undefined
-    }
     const apply = (entries: ReadonlyArray<Entry>) =>
       Effect.suspend(() => {
-        const commands = entries.filter(isForDatabase)
+        const reports: Array<ControlFields["reservation"]> = []
+        const commands = entries.filter(({ now = 0, payload }) => {
+          const reservation = decodeReservation(payload)
+          if (reservation === undefined) return true
+          if (isReport(reservation)) reports.push(reservation)
+          else this.#queue.apply(reservation, now)
+          return false
+        })
         if (!this.#queue.isEmpty) this.#queue.expire(entries.at(-1)?.now ?? 0)
         if (commands.length > 0) this.#loaded = undefined
         if (commands.length === entries.length) return machine.apply(entries)
         return Effect.map(commands.length === 0 ? Effect.succeed([]) : machine.apply(commands), (replies) => {
+          for (const report of reports) this.#barrier.apply(report)
           // The replies end early after an unsupported command.
           const answered = replies.length < commands.length
             ? entries.slice(0, entries.findIndex((entry) => entry === commands[replies.length - 1]) + 1)
@@ -163,23 +204,50 @@ export class Reservations {
   }
 
   /** Wraps a member's backend, so that its writers take and respect reservations. */
-  wrap(backend: Backend, raft: Pick<Raft["Service"], "propose">, format: FormatUpgrade, scope: Scope): Backend {
-    const reserver = new Reserver(this.#queue, this.#lease, raft.propose, scope)
+  wrap(
+    backend: Backend,
+    raft: Pick<Raft["Service"], "propose" | "status">,
+    format: FormatUpgrade
+  ): Effect.Effect<Backend, never, Scope> {
+    return Effect.gen({ self: this }, function*() {
+      const fork = yield* PendingReleases.make
+      const reserver = new Reserver(this.#queue, this.#lease, raft.propose, yield* Effect.scope, fork)
+      const { id } = yield* raft.status
+      yield* Effect.forkScoped(this.#barrier.run(id, this.#lease, (action, name) => reserver.send(action, name)))
+      yield* Effect.forkScoped(reserver.releaseLate)
+      const writers = Effect.map(
+        raft.status,
+        ({ members }) => members.filter(({ isWitness }) => isWitness !== true).map((member) => member.id)
+      )
+      return this.#backendOf(backend, reserver, format, writers)
+    })
+  }
+
+  #backendOf(
+    backend: Backend,
+    reserver: Reserver,
+    format: FormatUpgrade,
+    writers: Effect.Effect<ReadonlyArray<string>>
+  ): Backend {
     const release = (contention: Contention | undefined) =>
       contention === undefined ? Effect.void : reserver.release(contention)
     return {
       ...backend,
       release,
+      unreserve: (name) => reserver.unreserve(name),
       execute: (transaction, request) =>
         Effect.suspend(() => {
           const { contention } = transaction
-          const execute = reserver.inTurn(
-            contention,
-            Effect.suspend(() => {
-              this.#loaded = transaction
-              return backend.execute(transaction, request)
-            })
+          const statement = Effect.suspend(() => {
+            this.#loaded = transaction
+            return backend.execute(transaction, request)
+          })
+          const afterBarrier = Effect.suspend(() =>
+            contention?.lease === undefined
+              ? statement
+              : Effect.andThen(this.#barrier.wait(contention.name, writers), statement)
           )
+          const execute = reserver.inTurn(contention, afterBarrier)
           const reserves = contention !== undefined && format.version === 2 && this.#reserves(transaction, contention)
           return reserves ? Effect.andThen(reserver.reserve(contention), execute) : execute
         }),
@@ -187,7 +255,10 @@ export class Reservations {
       check: (transaction, options) => Effect.tap(backend.check(transaction, options), release(transaction.contention)),
       commit: (command) => {
         const contention = command instanceof Transaction ? command.contention : undefined
-        const commit = reserver.inTurn(contention, Effect.suspend(() => backend.commit(command)))
+        const commit = this.#barrier.track(
+          contention?.name,
+          (position) => reserver.inTurn(contention, Effect.suspend(() => backend.commit(command)), position)
+        )
         return Effect.tap(commit, (reply) => "conflict" in reply ? Effect.void : release(contention))
       }
     }
