@@ -4,8 +4,10 @@ import type * as SchemaAST from "effect/SchemaAST"
 import { replaceLeaves } from "./jsonVariants.ts"
 
 /** The numbers and lengths to try. */
-interface Boundaries {
+export interface Boundaries {
   readonly numbers: Set<number>
+  /** In decimal notation, as in JSON. */
+  readonly bigints: Set<string>
   readonly lengths: Set<number>
 }
 
@@ -15,20 +17,39 @@ const [maxCharacters, maxElements] = [2 ** 20, 10_000]
 /** How many samples are varied at each position of a payload. */
 const samplesPerPath = 3
 
-/** Reads the limits of Effect's built-in checks, from all parts of a schema. */
-const boundariesOf = (root: SchemaAST.AST): Boundaries => {
-  const found: Boundaries = { numbers: new Set(), lengths: new Set() }
-  const read = (check: SchemaAST.Check<unknown>): void => {
-    if (check._tag === "FilterGroup") check.checks.forEach(read)
-    const { id, payload }: Readonly<Record<string, unknown>> = Object(check.annotations?.["representation"])
+/** The numbers and lengths to try against a custom check, whose limits cannot be read. */
+const powersOfTwo = Array.from({ length: 9 }, (_, exponent) => 16 << exponent)
+
+/** Describes the checks in all parts of a schema. A custom check has no `id`. */
+const checksIn = (root: SchemaAST.AST) => {
+  const read = (check: SchemaAST.Check<unknown>): ReadonlyArray<Readonly<Record<string, unknown>>> => {
+    const own = check.annotations?.["representation"]
+    if (check._tag !== "FilterGroup") return [Object(own)]
+    return [...check.checks.flatMap(read), ...own === undefined ? [] : [Object(own)]]
+  }
+  return [...schemasIn(root)].flatMap((ast) => ast.checks?.flatMap(read) ?? [])
+}
+
+/** Reads the limits of Effect's built-in checks, and adds `extra`. */
+const limitsOf = (root: SchemaAST.AST, extra: ReadonlyArray<number> = []): Boundaries => {
+  const found: Boundaries = { numbers: new Set(extra), bigints: new Set(), lengths: new Set(extra) }
+  for (const { id, payload } of checksIn(root)) {
     const target = /Length|Size|Properties|CodePoints/.test(String(id)) ? found.lengths : found.numbers
     for (const limit of Object.values(Object(payload))) {
       if (typeof limit === "number") target.add(limit - 1).add(limit).add(limit + 1)
+      else if (isInteger(limit)) { for (const offset of [-1n, 0n, 1n]) found.bigints.add(`${BigInt(limit) + offset}`) }
     }
   }
-  for (const ast of schemasIn(root)) ast.checks?.forEach(read)
   return found
 }
+
+const isInteger = (json: unknown): json is string => typeof json === "string" && /^-?\d+$/.test(json)
+
+/** Returns the boundaries at which the schema `reader` may reject what the schema `writer` allows. */
+export const boundariesOf = (writer: SchemaAST.AST, reader: SchemaAST.AST): ReadonlyArray<Boundaries> => [
+  limitsOf(reader),
+  ...checksIn(reader).some(({ id }) => id === undefined) ? [limitsOf(writer, powersOfTwo)] : []
+]
 
 /** Makes an element differ by index, as the elements of a set and the keys of a map must. */
 const numbered = (json: unknown, index: number): unknown =>
@@ -47,8 +68,10 @@ const resized = (json: unknown, length: number): ReadonlyArray<unknown> => {
 }
 
 /** Yields copies of the JSON samples, each with one value moved to a boundary. The copies may be invalid. */
-export function* boundaryValues(ast: SchemaAST.AST, samples: ReadonlyArray<unknown>): Iterable<unknown> {
-  const { lengths, numbers } = boundariesOf(ast)
+export function* boundaryValues(
+  { bigints, lengths, numbers }: Boundaries,
+  samples: ReadonlyArray<unknown>
+): Iterable<unknown> {
   const visits = new Map<string, number>()
   function* vary(json: unknown, path: string): Iterable<unknown> {
     const entries = typeof json === "object" ? Object.entries(json ?? {}) : undefined
@@ -57,6 +80,7 @@ export function* boundaryValues(ast: SchemaAST.AST, samples: ReadonlyArray<unkno
     const count = visits.get(key) ?? 0
     visits.set(key, count + 1)
     if (count < samplesPerPath) {
+      if (isInteger(json)) yield* bigints
       if (typeof json === "number") yield* numbers
       else for (const length of lengths) yield* resized(json, length)
     }

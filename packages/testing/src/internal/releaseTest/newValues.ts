@@ -1,20 +1,28 @@
 /**
- * Finds payloads that the new version allows but that would block a node on the old version.
+ * Finds payloads that one version allows but that would block a node on the other version.
  *
  * Members advertise their commands and most fields, but not the values that a field allows. If the new version adds a
- * value to an enum, for example, the admission check may let that value into the log.
+ * value to an enum, for example, the admission check may let that value into the log. If the new version tightens a
+ * check, the log may already contain a value that fails the check.
  */
-import type { Obstacle } from "effect-raft/StateMachine"
+import type { Description } from "effect-raft/Replicated"
+import { schemasIn } from "effect-raft/shared/JsonCodec"
+import { CommandUnsupported, type Obstacle } from "effect-raft/StateMachine"
 import * as Effect from "effect/Effect"
 import type * as SchemaAST from "effect/SchemaAST"
-import { boundaryValues } from "./boundaryValues.ts"
+import { type Boundaries, boundariesOf, boundaryValues } from "./boundaryValues.ts"
 import { type Payloads, type Step, Writer } from "./randomCommands.ts"
 import type { Versions } from "./upgrade.ts"
 
-/** The number of random payloads per command. */
-const count = 100
+/** The number of random payloads for a command: 20 for each member of a union or enum, from 100 to 10,000. */
+const countFor = (root: SchemaAST.AST): number => {
+  const sizeOf = (ast: SchemaAST.AST) =>
+    ast._tag === "Union" ? ast.types.length : ast._tag === "Enum" ? ast.enums.length : 0
+  const members = [...schemasIn(root)].reduce((sum, ast) => sum + sizeOf(ast), 0)
+  return Math.min(10_000, Math.max(100, 20 * members))
+}
 
-/** The limits on the boundary values per command: their number, and the total length of their JSON. */
+/** The limits on the variants per command and set of boundaries: their number, and the total length of their JSON. */
 const [maxVariants, maxCharacters] = [5000, 32 * 1024 * 1024]
 
 /** The maximum number of JSON characters in a message. */
@@ -25,37 +33,43 @@ interface Options {
   readonly seed?: number
 }
 
-/** Yields the samples. If the old schema `ast` is given, also yields variants with values near that schema's limits. */
-function* withBoundaries(samples: ReadonlyArray<Step>, ast: SchemaAST.AST | undefined): Iterable<Step> {
+/** Yields the samples, and their valid variants with a value at one of the boundaries. */
+function* withBoundaries(samples: ReadonlyArray<Step>, all: ReadonlyArray<Boundaries>): Iterable<Step> {
   yield* samples
   const [first] = samples
-  if (first === undefined || ast === undefined) return
-  let [variants, characters] = [0, 0]
-  for (const json of boundaryValues(ast, samples.map((sample) => sample.json))) {
-    const step = first.writer.rewrite(first, json)
-    if (step !== undefined) yield step
-    characters += JSON.stringify(json).length
-    if (++variants >= maxVariants || characters >= maxCharacters) return
+  if (first === undefined) return
+  for (const boundaries of all) {
+    let [variants, characters] = [0, 0]
+    for (const json of boundaryValues(boundaries, samples.map((sample) => sample.json))) {
+      const step = first.writer.rewrite(first, json)
+      if (step !== undefined) yield step
+      characters += JSON.stringify(json).length
+      if (++variants >= maxVariants || characters >= maxCharacters) break
+    }
   }
 }
 
 /**
- * Generates commands for the new version, and describes the first that the old version rejects. Skips rejections for
- * which `isRelevant` returns false.
+ * Generates commands for the version `source`, and describes the first that the version `reader` rejects. Skips
+ * rejections for which `isRelevant` returns false.
  */
 const findRejected = Effect.fnUntraced(function*(
-  { after, before }: Versions,
+  source: Description,
+  reader: Description,
   { payloads = {}, seed = 1 }: Options,
-  isRelevant: (bytes: Uint8Array, obstacle: Obstacle) => boolean
+  isRelevant: (bytes: Uint8Array, obstacle: Obstacle) => Effect.Effect<boolean>
 ) {
-  const older = (yield* before.machine).checkFor?.([])
-  const writer = new Writer(after)
-  for (const name of writer.names) {
-    const samples = yield* writer.generate(name, { count, payloads, seed })
-    const ast = Object.hasOwn(payloads, name) ? undefined : before.payloads[name]?.ast
-    for (const { bytes, json } of withBoundaries(samples, ast)) {
-      const obstacle = older?.obstacle(bytes)
-      if (obstacle === undefined || !isRelevant(bytes, obstacle)) continue
+  const admission = (yield* reader.machine).checkFor?.([])
+  const writer = new Writer(source)
+  for (const [name, { ast }] of Object.entries(source.payloads)) {
+    const other = reader.payloads[name]?.ast
+    // Faster: both versions import the same schemas for a library's services, such as the stores.
+    if (other === ast) continue
+    const samples = yield* writer.generate(name, { count: countFor(ast), payloads, seed })
+    const boundaries = Object.hasOwn(payloads, name) || other === undefined ? [] : boundariesOf(ast, other)
+    for (const { bytes, json } of withBoundaries(samples, boundaries)) {
+      const obstacle = admission?.obstacle(bytes)
+      if (obstacle === undefined || !(yield* isRelevant(bytes, obstacle))) continue
       const text = JSON.stringify(json)
       return {
         what: `\n\n  ${name} ${text.length > maxShown ? `${text.slice(0, maxShown)}...` : text}\n\n${obstacle.reason}`,
@@ -66,13 +80,34 @@ const findRejected = Effect.fnUntraced(function*(
   return undefined
 })
 
+/** Returns the reason if the new version cannot apply a command that the old version may have logged. */
+export const replayObstacle = Effect.fnUntraced(function*({ after, before }: Versions, options: Options) {
+  const machine = yield* after.machine
+  yield* machine.agree?.(machine.abilities?.filter((each) => !each.startsWith("-")) ?? []) ?? Effect.void
+  let index = 1
+  // The admission check also rejects commands that a node can still apply, such as those of a retired service.
+  const blocks = (payload: Uint8Array) =>
+    Effect.map(
+      machine.apply([{ payload, position: { term: 1, index: ++index }, now: 0 }]),
+      ([reply]) => reply instanceof CommandUnsupported
+    )
+  const found = yield* findRejected(before, after, options, blocks)
+  return found && `a node on the new version stops applying after${found.what}. Keep accepting this payload. ` +
+      `If no log contains it and no caller sends it, ${found.advice}`
+})
+
 /** Dies if an upgraded node would append a command that the old version cannot apply. */
 export const checkNewValues = Effect.fnUntraced(function*(versions: Versions, options: Options) {
   const newer = (yield* versions.after.machine).checkFor?.([{
     id: "older",
     attributes: versions.before.attributes ?? {}
   }])
-  const found = yield* findRejected(versions, options, (bytes) => newer?.obstacle(bytes) === undefined)
+  const found = yield* findRejected(
+    versions.after,
+    versions.before,
+    options,
+    (bytes) => Effect.succeed(newer?.obstacle(bytes) === undefined)
+  )
   if (found === undefined) return
   const message = `a node on the old version stops applying after${found.what}. Add a new command for this payload. ` +
     `If no caller sends it before all members are upgraded, ${found.advice}`
@@ -85,7 +120,7 @@ export const checkNewValues = Effect.fnUntraced(function*(versions: Versions, op
  */
 export const rollbackObstacle = (versions: Versions, options: Options): Effect.Effect<string | undefined> =>
   Effect.map(
-    findRejected(versions, options, (_, { isFinal }) => isFinal === true),
+    findRejected(versions.after, versions.before, options, (_, { isFinal }) => Effect.succeed(isFinal === true)),
     (found) =>
       found &&
       `a node that is rolled back stops applying entries after${found.what}. If no caller sends it, ${found.advice}`

@@ -132,7 +132,7 @@ export const compare = Effect.fnUntraced(
     })
 
     const initial = yield* reference.state
-    let state = initial
+    let hasChanged = false
     let now = 0
     let upgraded = yield* upgrade(older, initial, 0)
     for (const [before, step] of steps.entries()) {
@@ -144,12 +144,13 @@ export const compare = Effect.fnUntraced(
       now = later
       yield* reference.apply(step, position, context)
       yield* upgraded.apply(step, position, context)
-      state = yield* reference.state
+      const state = yield* reference.state
+      hasChanged ||= state !== initial
       yield* expectSame("Alike", state, yield* upgraded.state, position)
       if (step.isShared) yield* older.apply(step, position, context)
       upgraded = yield* upgrade(step.isShared ? older : upgraded, state, position)
     }
-    return state !== initial
+    return hasChanged
   }
 )
 
