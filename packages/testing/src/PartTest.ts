@@ -71,29 +71,49 @@ const stateMachineCases = (subject: Subject): ReadonlyArray<DiskCase> =>
     })
   ])
 
+/** Each case succeeds with the reason why it was skipped, or with undefined if it ran. */
+const skippableCases = (subject: Subject) => {
+  if (subject.commands.length < 4) throw new RangeError("PartTest needs at least four commands")
+  const fixture = new Fixture(subject)
+  return [...stateMachineCases(subject), ...diskCases, ...divergenceCases].map(([title, check, needs]) => {
+    const run = Effect.gen(function*() {
+      const lacked = needs &&
+        (yield* fixture.after(0, (machine) => Effect.succeed(needs.find((name) => machine[name] === undefined))))
+      return lacked === undefined
+        ? yield* Effect.as(check(fixture), undefined)
+        : `the state machine lacks \`${lacked}\``
+    })
+    return [title, run.pipe(Effect.scoped, Effect.provide(subject.fileSystem), Effect.orDie)] as const
+  })
+}
+
 /**
- * Returns the test cases, for runners other than Vitest. Each is a name and an effect that dies on failure.
+ * Returns the test cases, for runners other than Vitest. Each is a name and an effect that dies on failure. A case that
+ * `suite` would skip logs a warning and succeeds.
  *
  * @category testing
  * @since 0.1.0
  */
-export const cases = (subject: Subject): ReadonlyArray<readonly [title: string, check: Effect.Effect<void>]> => {
-  if (subject.commands.length < 4) throw new RangeError("PartTest needs at least four commands")
-  const fixture = new Fixture(subject)
-  return [...stateMachineCases(subject), ...diskCases, ...divergenceCases].map(([title, check]) => [
+export const cases = (subject: Subject): ReadonlyArray<readonly [title: string, check: Effect.Effect<void>]> =>
+  skippableCases(subject).map(([title, run]) => [
     title,
-    Effect.suspend(() => check(fixture)).pipe(Effect.scoped, Effect.provide(subject.fileSystem), Effect.orDie)
+    Effect.flatMap(
+      run,
+      (reason) => reason === undefined ? Effect.void : Effect.logWarning(`skipped "${title}": ${reason}`)
+    )
   ])
-}
 
 /**
- * Declares the tests in Vitest under `name`.
+ * Declares the tests in Vitest under `name`. Skips the cases for `disk`, `keep` or `repair` if the state machine lacks
+ * that member.
  *
  * @category testing
  * @since 0.1.0
  */
 export const suite = (name: string, subject: Subject): void => {
   describe(`${name} as Part`, () => {
-    for (const [title, check] of cases(subject)) it.live(title, () => check)
+    for (const [title, run] of skippableCases(subject)) {
+      it.live(title, ({ skip }) => Effect.map(run, (reason) => skip(reason !== undefined, reason)))
+    }
   })
 }

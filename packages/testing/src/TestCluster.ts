@@ -34,6 +34,7 @@ import * as Fiber from "effect/Fiber"
 import * as Random from "effect/Random"
 import * as References from "effect/References"
 import * as History from "./History.ts"
+import * as Divergence from "./internal/testCluster/divergence.ts"
 import type { Release } from "./internal/testCluster/nodeVersions.ts"
 import * as RecoveryCheck from "./internal/testCluster/recoveryCheck.ts"
 import * as RemoteClients from "./internal/testCluster/remoteClients.ts"
@@ -60,10 +61,10 @@ export {
  * @category models
  * @since 0.1.0
  */
-export interface Subject<Self, Service, State, Action, Result> {
+export interface Subject<Self, Service, State, Action, Result, Node = NodeLayer<Self>> {
   readonly service: Context.Key<Self, Service>
-  /** The node layer of the service, as in production. */
-  readonly layer: NodeLayer<Self>
+  /** The node layer as in production: `Counter.layer`, or `(options) => Replicated.node(services, options)`. */
+  readonly layer: Node
   /** Creates the remote clients (`outside`). Default: `Replicated.client` with `service`. */
   readonly client?: Release<Self>["client"]
   /**
@@ -119,8 +120,8 @@ export interface Options<Config extends RaftConfig.Input = Partial<RaftConfig.Op
  *
  * - `good`: no violation was found.
  * - `not linearizable`: no order of the operations produces the responses. `why` is a timeline of the operations.
- * - `unsafe`: two nodes contradict each other, or a node hit a fatal error.
- * - `stuck`: after the faults, the service did not respond in time, or a node did not catch up.
+ * - `unsafe`: two nodes contradict each other, a state has diverged, or a node hit a fatal error.
+ * - `stuck`: after the faults, the service did not respond in time, or a node or part did not catch up.
  * - `undecided`: the linearizability checker reached its limit. Use fewer operations per key.
  *
  * @category models
@@ -145,6 +146,7 @@ export interface Report<Action, Result> {
 interface Outcome<Action, Result> {
   readonly unsafe: string | undefined
   readonly stuck: string | undefined
+  readonly divergence: string | undefined
   readonly operations: ReadonlyArray<Operation<Action, Result>>
   readonly restorations: ReadonlyArray<RestoreCheck.Restoration>
   readonly faults: Readonly<Record<string, number>>
@@ -162,7 +164,7 @@ const noNode = Symbol("isGone")
  * request succeeded.
  */
 const clientOf = <Self, Service, State, Action, Result>(
-  subject: Subject<Self, Service, State, Action, Result>,
+  subject: Subject<Self, Service, State, Action, Result, Release<NoInfer<Self>>["layer"]>,
   cluster: SimulatedCluster<Self>,
   history: History.Recorder<Action, Result>
 ) => {
@@ -197,7 +199,7 @@ const initialIds = ({ members = {}, nodes = 3 }: Options<RaftConfig.Input>): Rea
 }
 
 const drive = <Self, Service, State, Action, Result>(
-  subject: Subject<Self, Service, State, Action, Result>,
+  subject: Subject<Self, Service, State, Action, Result, Release<NoInfer<Self>>["layer"]>,
   options: Options<RaftConfig.Input>,
   ids: ReadonlyArray<string>,
   { meanwhile = [], operators = 0, pages = 0 }: Omit<PageOptions, keyof Options> = {}
@@ -254,22 +256,18 @@ const drive = <Self, Service, State, Action, Result>(
       ? (yield* RecoveryCheck.recover(cluster, probe)) ?? (yield* RecoveryCheck.upgrade(cluster, probe))
         ?? (yield* remoteClients.finish)
       : undefined
+    if ((found.fault ?? stuck) === undefined) yield* Effect.sleep(Divergence.checkDelay)
     const unsafe = found.fault ?? (yield* cluster.inspect())
     yield* Fiber.interrupt(watching)
-    const outcome: Outcome<Action, Result> = {
-      unsafe,
-      stuck,
-      operations: yield* history.operations,
-      restorations: cluster.restorations,
-      faults: counts
-    }
-    return outcome
+    const { divergence, restorations } = cluster
+    const operations = yield* history.operations
+    return { unsafe, stuck, divergence, operations, restorations, faults: counts } satisfies Outcome<Action, Result>
   }).pipe(Effect.scoped, Effect.provideService(References.MinimumLogLevel, "Debug"))
 
 type Verdict = Pick<Report<unknown, unknown>, "verdict" | "why">
 
 const verdictOf = <State, Action, Result>(
-  { operations, restorations, stuck, unsafe }: Outcome<Action, Result>,
+  { divergence, operations, restorations, stuck, unsafe }: Outcome<Action, Result>,
   model: Model<State, Action, Result>
 ): Verdict => {
   if (unsafe !== undefined) return { verdict: "unsafe", why: unsafe }
@@ -278,6 +276,7 @@ const verdictOf = <State, Action, Result>(
     : RestoreCheck.check(operations, model, restorations)
   if (found._tag === "NotLinearizable") return { verdict: "not linearizable", why: found.picture }
   if (stuck !== undefined) return { verdict: "stuck", why: stuck }
+  if (divergence !== undefined) return { verdict: "unsafe", why: divergence }
   return found._tag === "Undecided"
     ? { verdict: "undecided", why: "the linearizability checker reached its state limit" }
     : { verdict: "good", why: "" }
@@ -308,7 +307,7 @@ const limitsOf = ({ seed }: Options<RaftConfig.Input>) => ({ seed, maxSteps: 20_
  * @since 0.1.0
  */
 export const run = <Self, Service, State, Action, Result>(
-  subject: Subject<Self, Service, State, Action, Result>,
+  subject: Subject<Self, Service, State, Action, Result, Release<NoInfer<Self>>["layer"]>,
   options: Options<RaftConfig.Input>
 ): Report<Action, Result> =>
   reportOf(Simulation.run(drive(subject, options, initialIds(options)), limitsOf(options)), subject.model, options)
@@ -335,7 +334,7 @@ export interface PageOptions<Config extends RaftConfig.Input = Partial<RaftConfi
  * @since 0.1.0
  */
 export const runPromise = async <Self, Service, State, Action, Result>(
-  subject: Subject<Self, Service, State, Action, Result>,
+  subject: Subject<Self, Service, State, Action, Result, Release<NoInfer<Self>>["layer"]>,
   { meanwhile = Nemesis.allOutside, operators = 1, pages = 2, ...options }: PageOptions<RaftConfig.Input>
 ): Promise<Report<Action, Result>> => {
   const ran = await SimulatedHttp.withFetch(() =>
@@ -355,7 +354,7 @@ export const runPromise = async <Self, Service, State, Action, Result>(
  * @since 0.1.0
  */
 export const search = <Self, Service, State, Action, Result>(
-  subject: Subject<Self, Service, State, Action, Result>,
+  subject: Subject<Self, Service, State, Action, Result, Release<NoInfer<Self>>["layer"]>,
   options: Options<RaftConfig.Input> & { readonly count: number }
 ): Report<Action, Result> => {
   let report = run(subject, options)
@@ -373,7 +372,7 @@ export const search = <Self, Service, State, Action, Result>(
  * @since 0.1.0
  */
 export const shrink = <Self, Service, State, Action, Result>(
-  subject: Subject<Self, Service, State, Action, Result>,
+  subject: Subject<Self, Service, State, Action, Result, Release<NoInfer<Self>>["layer"]>,
   options: Options
 ): { readonly options: Options; readonly report: Report<Action, Result> } => {
   let smallest = { options, report: run(subject, options) }

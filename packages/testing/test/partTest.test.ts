@@ -2,7 +2,7 @@
 import * as PartTest from "@effect-raft/testing/PartTest"
 import { NodeFileSystem } from "@effect/platform-node"
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Exit, Stream } from "effect"
+import { Effect, Exit, Logger, Stream } from "effect"
 import type { Part } from "effect-raft"
 import { readFileSync, writeFileSync } from "node:fs"
 
@@ -66,6 +66,16 @@ const runSuite = (bug: Bug) =>
 
 describe("PartTest", () => {
   it.live("accepts a correct state machine", () => runSuite(undefined))
+
+  it.live("reports the cases that it skips", () =>
+    Effect.gen(function*() {
+      const logged: Array<string> = []
+      yield* Effect.provide(
+        runSuite(undefined),
+        Logger.layer([Logger.make(({ message }) => logged.push(String(message)))])
+      )
+      assert.deepStrictEqual(logged.map((line) => line.endsWith("the state machine lacks `repair`")), [true, true])
+    }))
 
   for (const bug of bugs) {
     it.live(`rejects a state machine that ${bug}`, () =>

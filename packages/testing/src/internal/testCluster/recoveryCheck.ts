@@ -6,7 +6,8 @@ import type { SimulatedCluster } from "./simulatedCluster.ts"
 const recoveryTimeout = 10_000
 
 /**
- * Waits until every node has applied all committed entries and a request has succeeded. Returns the failure, if any.
+ * Waits until every node and part has applied all committed entries and a request has succeeded. Returns the failure,
+ * if any.
  */
 export const recover = Effect.fnUntraced(function*<Self>(
   cluster: SimulatedCluster<Self>,
@@ -20,6 +21,7 @@ export const recover = Effect.fnUntraced(function*<Self>(
     const commit = statuses.reduce((max, status) => Math.max(max, status.commit), 0)
     const isCaughtUp = statuses.length === cluster.ids.length
       && statuses.every((status) => status.applied >= commit && status.leader !== undefined)
+      && statuses.every(({ parts = [] }) => parts.every(({ applied }) => applied >= commit))
     if (hasSucceeded && isRepaired && isCaughtUp) return undefined
     yield* Effect.sleep(50)
   }

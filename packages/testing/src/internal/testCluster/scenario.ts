@@ -9,6 +9,7 @@ import * as Fiber from "effect/Fiber"
 import type * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
 import * as Simulation from "../../Simulation.ts"
+import * as Divergence from "./divergence.ts"
 import { SimulatedCluster, type Traits } from "./simulatedCluster.ts"
 
 /**
@@ -215,16 +216,12 @@ export const scenario = <Services, LayerError, A, E>(
     })
   })
 
-/** Long enough for a divergence check, which runs at least once a second if there are new entries. */
-const divergenceCheckDelay = 2000
-
 /** Dies if the members have detected a divergence. */
 const expectSameStates = Effect.fnUntraced(function*<Services>({ nodes }: SimulatedCluster<Services>) {
-  yield* Effect.sleep(divergenceCheckDelay)
+  yield* Effect.sleep(Divergence.checkDelay)
   for (const { id, raft } of nodes.values()) {
-    const { alarms = [] } = yield* raft.status
-    const alarm = alarms.find(({ kind }) => kind === "state")
-    if (alarm !== undefined) return yield* Effect.die(new Error(`${id} has an alarm: ${alarm.message}`))
+    const found = Divergence.find(id, (yield* raft.status).alarms)
+    if (found !== undefined) return yield* Effect.die(new Error(found))
   }
 })
 

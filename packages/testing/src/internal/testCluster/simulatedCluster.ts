@@ -23,6 +23,7 @@ import type * as Simulation from "../../Simulation.ts"
 import { SimulatedHost } from "../simulation/simulatedHost.ts"
 import * as Backup from "./backup.ts"
 import { Disks } from "./disks.ts"
+import * as Divergence from "./divergence.ts"
 import { NodeVersions, type Release } from "./nodeVersions.ts"
 import type { Restoration } from "./restoreCheck.ts"
 import { Web } from "./simulatedHttp.ts"
@@ -112,6 +113,8 @@ export class SimulatedCluster<Self> {
   private readonly committed = new Map<number, readonly [term: number, content: string]>()
   /** Records how far `compare` has checked each node's slabs. A slab is an immutable batch of stored entries. */
   private readonly compared = new Map<string, WeakMap<Entries.Entries, number>>()
+  /** The first divergence that `inspect` has found, even if the node was repaired later. */
+  divergence: string | undefined
 
   constructor(options: Options<Self>, seed: number) {
     this.options = options
@@ -306,7 +309,8 @@ export class SimulatedCluster<Self> {
   readonly inspect = Effect.fnUntraced({ self: this }, function*() {
     const running = [...this.nodes.values()]
     for (const { id, raft } of running) {
-      const { commit, members, membershipIndex, role, stopped, term } = yield* raft.status
+      const { alarms, commit, members, membershipIndex, role, stopped, term } = yield* raft.status
+      this.divergence ??= Divergence.find(id, alarms)
       // An uncommitted membership may still be rolled back.
       const marks = membershipIndex > commit ? [] : members.map(({ metadata }) => metadata?.["mark"] ?? "")
       const rejected = marks.find((mark) => this.rejected.has(mark))

@@ -11,7 +11,7 @@ import { type DiskCase, type Fixture, otherLog } from "./fixture.ts"
 const expectOneOf = (fixture: Fixture, counts: ReadonlyArray<number>) =>
   Effect.fnUntraced(function*(machine: Part.Machine) {
     const count = yield* fixture.expectConsistent(machine)
-    if (machine.disk !== undefined) assert.include(counts, count, "the number of commands up to its position")
+    assert.include(counts, count, "the number of commands up to its position")
   })
 
 const fullSnapshot = (fixture: Fixture, log?: number) => fixture.after(fixture.commands.length, fixture.snapshotOf, log)
@@ -23,18 +23,20 @@ export const diskCases: ReadonlyArray<DiskCase> = [
       fixture.after(
         0,
         Effect.fnUntraced(function*(machine) {
-          for (let count = 0; machine.disk !== undefined && count <= fixture.commands.length; count++) {
+          for (let count = 0; count <= fixture.commands.length; count++) {
             assert.strictEqual(yield* fixture.countOf(machine), count)
             yield* fixture.apply(machine, count, Math.min(count + 1, fixture.commands.length))
           }
         })
-      )
+      ),
+    ["disk"]
   ],
   [
     "keeps its state and its position when it is closed and opened again",
     Effect.fnUntraced(function*(fixture) {
       yield* fixture.run(yield* fixture.filled(fixture.half), expectOneOf(fixture, [fixture.half]))
-    })
+    }),
+    ["disk"]
   ],
   [
     "has exactly the commands up to its position when its process is killed after any command",
@@ -49,7 +51,8 @@ export const diskCases: ReadonlyArray<DiskCase> = [
               Effect.flatMap((copy) => fixture.run(copy, fixture.expectConsistent))
             ))
       )
-    })
+    }),
+    ["disk"]
   ],
   [
     "starts empty beside another log, or rejects that log and keeps its state",
@@ -60,7 +63,8 @@ export const diskCases: ReadonlyArray<DiskCase> = [
       // If the state machine accepted the other log, `expectOneOf` applied all commands. Otherwise nothing changed.
       const [count, log] = Exit.isSuccess(exit) ? [fixture.commands.length, otherLog] : [fixture.half, undefined]
       yield* fixture.run(directory, expectOneOf(fixture, [count]), log)
-    })
+    }),
+    ["disk"]
   ],
   [
     "is empty after `reset`, and stays bound to its log",
@@ -71,7 +75,8 @@ export const diskCases: ReadonlyArray<DiskCase> = [
         (machine) => Effect.andThen(machine.disk?.reset ?? Effect.void, expectOneOf(fixture, [0])(machine))
       )
       yield* fixture.run(directory, expectOneOf(fixture, [fixture.commands.length]))
-    })
+    }),
+    ["disk"]
   ],
   [
     "takes the position from the snapshot of another node, and stays bound to its own log",
@@ -84,11 +89,12 @@ export const diskCases: ReadonlyArray<DiskCase> = [
         (machine) =>
           Effect.andThen(
             fixture.restore(machine, snapshot),
-            machine.disk === undefined ? Effect.void : expectAll(machine)
+            expectAll(machine)
           )
       )
       yield* fixture.run(directory, expectAll)
-    })
+    }),
+    ["disk"]
   ],
   [
     "has a consistent state when a snapshot's stream fails, or its process is killed during a restore",
@@ -130,14 +136,16 @@ export const divergenceCases: ReadonlyArray<DiskCase> = [
         (machine) => Effect.andThen(fixture.restore(machine, snapshot), () => finish(fixture.half)(machine))
       )
       assert.deepStrictEqual(restored, expected, "after a restore")
-    })
+    }),
+    ["keep"]
   ],
   [
     "compares as equal on nodes with different logs",
     Effect.fnUntraced(function*(fixture) {
       const keptWith = (log?: number) => fixture.after(fixture.commands.length, fixture.keptOf, log)
       assert.deepStrictEqual(yield* keptWith(otherLog), yield* keptWith())
-    })
+    }),
+    ["keep"]
   ],
   [
     "compares the state at the time of `keep`, excluding later commands",
@@ -148,7 +156,8 @@ export const divergenceCases: ReadonlyArray<DiskCase> = [
         yield* fixture.after(fixture.half, serializedLater),
         yield* fixture.after(fixture.half, fixture.keptOf)
       )
-    })
+    }),
+    ["keep"]
   ],
   [
     "compares as different when its query results differ",
@@ -157,7 +166,8 @@ export const divergenceCases: ReadonlyArray<DiskCase> = [
         Effect.all({ kept: fixture.keptOf(machine), results: fixture.resultsOf(machine) })
       const [first, all] = [yield* fixture.after(1, observe), yield* fixture.after(fixture.commands.length, observe)]
       if (all.kept !== undefined && !Equal.equals(first.results, all.results)) assert.notDeepEqual(first.kept, all.kept)
-    })
+    }),
+    ["keep"]
   ],
   [
     "is replaced by the next snapshot after `repair.discard`, even by an older one",
@@ -167,14 +177,14 @@ export const divergenceCases: ReadonlyArray<DiskCase> = [
       yield* fixture.run(
         directory,
         Effect.fnUntraced(function*(machine) {
-          if (machine.repair === undefined || machine.disk === undefined) return
-          yield* machine.repair.discard
+          yield* machine.repair?.discard ?? Effect.void
           yield* fixture.restore(machine, snapshot)
           yield* expectOneOf(fixture, [fixture.half])(machine)
         })
       )
       yield* fixture.run(directory, expectOneOf(fixture, [fixture.commands.length]))
-    })
+    }),
+    ["disk", "repair"]
   ],
   [
     "is empty when its process is killed after `repair.discard`",
@@ -183,11 +193,11 @@ export const divergenceCases: ReadonlyArray<DiskCase> = [
       yield* fixture.run(
         directory,
         Effect.fnUntraced(function*({ repair }) {
-          if (repair === undefined) return
-          yield* repair.discard
+          yield* repair?.discard ?? Effect.void
           yield* fixture.run(yield* fixture.afterKill(directory), expectOneOf(fixture, [0]))
         })
       )
-    })
+    }),
+    ["disk", "repair"]
   ]
 ]

@@ -1,7 +1,7 @@
 /** Opens a part's state machine in temporary directories, as a node does, and observes its state. */
 import { assert } from "@effect/vitest"
 import * as MemoryStorage from "effect-raft/MemoryStorage"
-import * as Part from "effect-raft/Part"
+import type * as Part from "effect-raft/Part"
 import type { Command } from "effect-raft/StateMachine"
 import { Storage } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
@@ -9,6 +9,7 @@ import { FileSystem } from "effect/FileSystem"
 import * as Layer from "effect/Layer"
 import type { Scope } from "effect/Scope"
 import * as Stream from "effect/Stream"
+import { finalReplies } from "../finalReplies.ts"
 
 interface Subject {
   readonly machine: (directory: string) => Effect.Effect<Part.Machine, unknown, Scope>
@@ -18,7 +19,9 @@ interface Subject {
 
 export type DiskCase = readonly [
   title: string,
-  check: (fixture: Fixture) => Effect.Effect<unknown, unknown, FileSystem | Scope>
+  check: (fixture: Fixture) => Effect.Effect<unknown, unknown, FileSystem | Scope>,
+  /** The optional members of `Part.Machine` without which the case would test nothing. */
+  needs?: ReadonlyArray<"disk" | "keep" | "repair">
 ]
 
 export const [ownLog, otherLog] = [7, 8] as const
@@ -28,16 +31,6 @@ const logOf = (id: number) =>
     Effect.map((loaded): Part.Log => ({ id, node: "n1", loaded })),
     Effect.provide(Layer.fresh(MemoryStorage.layer))
   )
-
-/** Waits for the replies that the state machine computes in the background. */
-const withFinalReplies = (machine: Part.Machine): Part.Machine => ({
-  ...machine,
-  apply: (commands) =>
-    Effect.flatMap(
-      machine.apply(commands),
-      Effect.forEach((reply) => reply instanceof Part.PendingReply ? reply.reply : Effect.succeed(reply))
-    )
-})
 
 /** Enables all capabilities of the state machine, as a cluster does after a start and after a restore. */
 const agree = ({ abilities = [], agree }: Part.Machine) =>
@@ -71,7 +64,8 @@ export class Fixture {
   readonly open = Effect.fnUntraced({ self: this }, function*(directory: string, log: number = ownLog) {
     const machine = yield* this.#subject.machine(directory)
     if (machine.disk !== undefined) yield* machine.disk.bind(yield* logOf(log))
-    return withFinalReplies(machine)
+    const opened: Part.Machine = { ...machine, apply: (commands) => finalReplies(machine, commands) }
+    return opened
   })
 
   /** Opens the state machine, uses it and closes it. */
