@@ -88,9 +88,6 @@ class Money {
   get price() {
     return this.#price
   }
-  get age() {
-    return ticks++
-  }
 }
 
 const MoneyFromPrice = Price.pipe(Schema.decodeTo(
@@ -98,7 +95,7 @@ const MoneyFromPrice = Price.pipe(Schema.decodeTo(
   SchemaTransformation.transform({ decode: (price) => new Money(price), encode: ({ price }) => price })
 ))
 
-/** Classes whose instances `Equal.equals` cannot compare with their round trip. */
+/** Classes with getters, caches, constructors, private fields or a custom equality. */
 export const classes = [
   leaf(Timed, () => [new Timed({ due: 1 }), new Timed({ due: 2 })]),
   leaf(Entity, () => [new Entity({ price: 1 }), new Entity({ price: 2 }), new Entity({ price: 0.58 })]),

@@ -4,6 +4,7 @@ import { Chunk, Effect, identity, Logger, Option, Schema } from "effect"
 import * as Replicated from "effect-raft/Replicated"
 import type { StateMachine } from "effect-raft/StateMachine"
 import * as Seeds from "../../packages/raft/test/Seeds.ts"
+import { cases } from "./Classes.ts"
 import { classes, generate, type Generated, observe, randomOf } from "./Generated.ts"
 
 type Codec = Schema.Codec<unknown, unknown>
@@ -24,7 +25,12 @@ const wrappers: Record<string, Wrapper> = {
 const hashOf = ({ keep }: StateMachine["Service"]) => [...keep?.()?.bytes() ?? assert.fail()].join("")
 
 /** Applies generated commands. After each one, asserts that a restored machine equals the live machine. */
-const run = Effect.fnUntraced(function*({ next, schema }: Generated, [schemaOf, wrap, unwrap]: Wrapper, round: number) {
+const run = Effect.fnUntraced(function*(
+  { next, schema }: Generated,
+  [schemaOf, wrap, unwrap]: Wrapper,
+  round: number,
+  look: (values: ReadonlyArray<unknown>) => string = observe
+) {
   const Any = Replicated.Service()("test/Any", {
     state: Schema.Array(schemaOf(schema)),
     commands: { Next: Replicated.command({}) },
@@ -32,7 +38,7 @@ const run = Effect.fnUntraced(function*({ next, schema }: Generated, [schemaOf, 
   })
   const { machine } = Any.toLayer([], {
     Next: (state, _, { index }) => [[wrap(next(randomOf(round * 101 + index), state.map(unwrap)[0]))], undefined],
-    Observe: (state) => observe(state.map(unwrap))
+    Observe: (state) => look(state.map(unwrap))
   })
   const [live, restored] = [yield* machine, yield* machine]
   for (const { abilities = [], agree } of [live, restored]) yield* agree?.(abilities) ?? Effect.void
@@ -62,3 +68,33 @@ it.effect.each(Array.from({ length: Seeds.amount(66, 900) }, (_, round) => round
       }
     })
 )
+
+const [Narrow, Wide] = [{ a: Schema.Int }, { a: Schema.Int, b: Schema.Int }]
+const withFields = [(value: unknown) => ({ value, a: 1, b: 2 }), (struct: unknown) => Object(struct).value] as const
+
+/** An undeclared property, such as a cache, must not change the member that these unions select. */
+const unions: Record<string, Wrapper> = {
+  "inside a union": [
+    (value) => Schema.Union([Schema.Struct({ value, ...Narrow }), Schema.Struct({ value, ...Wide })]),
+    ...withFields
+  ],
+  "beside a union": [
+    (value) => Schema.suspend(() => Schema.Tuple([value, Schema.Union([Schema.Struct(Narrow), Schema.Struct(Wide)])])),
+    (value) => [value, { a: 1, b: 2 }],
+    (pair) => Object(pair)[0]
+  ]
+}
+
+for (const [title, schema, create, verdict] of cases) {
+  it.effect(`${title} is ${verdict}`, () =>
+    Effect.gen(function*() {
+      const bare: Wrapper = [identity, identity, identity]
+      // Later commands store the live value again, after a query has filled its cache.
+      const generated: Generated = { schema, next: (_, old) => old ?? create() }
+      for (const [name, wrapper] of Object.entries({ bare, ...wrappers, ...unions })) {
+        const { steps } = yield* run(generated, wrapper, 0, (values) => values.map((each) => Object(each).view).join())
+        const expected = `${verdict} ${verdict === "kept" ? create().view : ""}`
+        assert.deepStrictEqual([...new Set(steps)], [expected], name)
+      }
+    }))
+}

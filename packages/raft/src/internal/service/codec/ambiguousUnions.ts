@@ -12,6 +12,7 @@ import { isExhaustion } from "../resourceErrors.ts"
 import { collect } from "../snapshot/collectionBuilder.ts"
 import { isCollection } from "./schema/isCollection.ts"
 import {
+  classFieldsOf,
   hasCheckedKeyParts,
   hasOverlap,
   idOf,
@@ -179,10 +180,10 @@ export const matches = (ast: AST, value: unknown, memo: Memo): boolean => {
 }
 
 /** Returns the types that an object's schema declares for the field or element `name`. */
-const typesAt = (ast: AST, name: string): ReadonlyArray<AST> => {
+const typesAt = (ast: AST, name: string, fieldsOf = classFieldsOf): ReadonlyArray<AST> => {
   if (isOpen(ast)) return [Schema.Any.ast]
   if (ast._tag === "Arrays") return [ast.elements[Number(name)] ?? ast.rest].flat()
-  const struct = structOf(ast) ?? ast
+  const struct = fieldsOf(ast) ?? ast
   if (struct._tag !== "Objects") return partsOf(ast)
   const declared = struct.propertySignatures.filter((field) => field.name === name)
   return (declared.length > 0 ? declared : struct.indexSignatures).map(({ type }) => type)
@@ -238,6 +239,8 @@ interface Counting {
   readonly countsValues?: boolean
   /** Whether to visit inherited and non-enumerable fields too, as Effect's codecs do. */
   readonly readsInherited?: boolean
+  /** Rules older than `fieldCapability` pass `structOf`, which misses a class that has a further encoding. */
+  readonly fieldsOf?: typeof classFieldsOf
   readonly onInherited?: (path: string) => void
   /** The cause to report for a loss, if it is not a union. */
   readonly reason?: string
@@ -304,7 +307,7 @@ const countFields = (ast: AST, root: unknown, counting: Counting, ids: Array<AST
       for (const name of counting.readsInherited === true ? withDeclared(own, matching, whole) : own) {
         const field: unknown = Reflect.get(whole, name)
         if (!Object.hasOwn(whole, name)) counting.onInherited?.(`${path}.${name}`)
-        visit(matching.flatMap((type) => typesAt(type, name)), field, `${path}.${name}`, areCounted)
+        visit(matching.flatMap((type) => typesAt(type, name, counting.fieldsOf)), field, `${path}.${name}`, areCounted)
       }
     }
   }
@@ -317,8 +320,8 @@ type Finder = (ast: AST, value: unknown, result: unknown) => string | undefined
 const finderOf = (counting: Counting): Finder => (ast, value, result) => {
   const ids: Array<AST> = []
   const declared = countFields(ast, value, counting, ids)
-  const { countsTypes = false, countsValues = false, readsInherited = false } = counting
-  const all = { isAtRisk: () => true, countsTags: true, countsTypes, countsValues, readsInherited }
+  const { countsTypes = false, countsValues = false, fieldsOf = classFieldsOf, readsInherited = false } = counting
+  const all = { isAtRisk: () => true, countsTags: true, countsTypes, countsValues, fieldsOf, readsInherited }
   const retained = declared.size === 0 ? declared : countFields(ast, result, all, ids)
   const lost = [...declared].filter(([path, count]) => (retained.get(path) ?? 0) < count)
   const [path] = lost.find(([path]) => !path.includes(typeMark)) ?? lost[0] ?? []
@@ -372,7 +375,7 @@ export const findLostField = lossFinderOf(isAmbiguous)
  * Like `findLostField`, but also describes an instance that lost its type. Its results must never change, because log
  * replay uses them once `typeCapability` is enabled.
  */
-export const findLostContent = lossFinderOf(mayLoseContent, { countsTypes: true })
+export const findLostContent = lossFinderOf(mayLoseContent, { countsTypes: true, fieldsOf: structOf })
 
 /**
  * Like `findLostContent`, but includes inherited fields. Its results must never change, because log replay uses them
@@ -405,7 +408,10 @@ export const findChangedValue = lossFinderOf(mayChangeValue, {
  * Like `findLostField`, but only in values that match several members. Normalization finds other losses by comparison.
  * This function's results must never change, because logged entries depend on them.
  */
-export const findShadowedField = finderOf({ isAtRisk: matchesSeveral, countsTags: false })
+export const findShadowedField = finderOf({ isAtRisk: matchesSeveral, countsTags: false, fieldsOf: structOf })
+
+/** Replaces `findShadowedField` once `fieldCapability` is enabled. Ignores the caches of every `Schema.Class`. */
+export const findShadowedData = finderOf({ isAtRisk: matchesSeveral, countsTags: false })
 
 /** Describes an entry that a record drops, because a part of its template literal key fails a check. */
 export const findLostKey = finderOf({
@@ -455,6 +461,21 @@ const keeps = (types: ReadonlyArray<AST>, field: unknown, stripping: Stripping):
   return false
 }
 
+/**
+ * Whether a custom encoder receives the instance of a `Schema.Class`, and so may read more than its declared fields.
+ */
+const encodesInstance = (ast: AST): boolean =>
+  classFieldsOf(ast) !== undefined && ast.encoding !== undefined && ast.encoding[0].to !== classFieldsOf(ast)
+
+/** Creates the prototype for a copy whose getters and methods run on the original, which may have private fields. */
+const delegateTo = (original: object): object =>
+  new Proxy(Object.create(original), {
+    get: (_, name) => {
+      const member: unknown = Reflect.get(original, name)
+      return typeof member === "function" && name !== "constructor" ? member.bind(original) : member
+    }
+  })
+
 const stripParts = (types: ReadonlyArray<AST>, value: unknown, stripping: Stripping): unknown => {
   if (!isObject(value) || ArrayBuffer.isView(value)) return value
   const matching = matchingOf(objectMembersOf(types), value, stripping.memo)
@@ -470,7 +491,8 @@ const stripParts = (types: ReadonlyArray<AST>, value: unknown, stripping: Stripp
     collection.add(Array.from(value, stripElement))
     return collection.end()
   }
-  if ((structOf(first) ?? first)._tag !== "Objects" && !Option.isOption(value) && !Result.isResult(value)) {
+  if (encodesInstance(first) && stripping.omitted !== undefined) return value
+  if ((classFieldsOf(first) ?? first)._tag !== "Objects" && !Option.isOption(value) && !Result.isResult(value)) {
     return mapWrapped(
       value,
       (part, index) => strip(matching.flatMap((type) => partsOf(type)[index] ?? []), part, stripping)
@@ -484,7 +506,8 @@ const stripParts = (types: ReadonlyArray<AST>, value: unknown, stripping: Stripp
       value: strip(typesOf(name), Reflect.get(value, name), stripping),
       enumerable: Object.getOwnPropertyDescriptor(value, name)?.enumerable ?? isStruct
     }])
-  return Object.create(isStruct ? Object.prototype : Object.getPrototypeOf(value), Object.fromEntries(fields))
+  const prototype = encodesInstance(first) ? delegateTo(value) : Reflect.getPrototypeOf(value)
+  return Object.create(isStruct ? Object.prototype : prototype, Object.fromEntries(fields))
 }
 
 /** Copies a value, keeping only the fields that a matching union member declares. */

@@ -4,20 +4,23 @@
  * `Equal.equals` cannot compare class instances for this purpose. It reads getters and caches, which may differ between
  * nodes, and a custom equality may ignore a field. Log replay depends on these results once `fieldCapability` is
  * enabled, so they must never change.
+ *
+ * A value whose schema describes no fields is left to `Equal.equals`. Its properties may be private or cyclic.
  */
 import * as Chunk from "effect/Chunk"
-import * as Equal from "effect/Equal"
 import * as HashSet from "effect/HashSet"
 import * as Option from "effect/Option"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
 import { isOpen, matches, type Memo } from "../codec/ambiguousUnions.ts"
+import * as CompiledParsers from "../codec/compiledParsers.ts"
 import { isCollection } from "../codec/schema/isCollection.ts"
-import { classStructOf, isUserDeclared, membersOf, partsOf, structOf } from "../codec/schema/schemaAst.ts"
+import { classFieldsOf, classStructOf, isCustomType, membersOf, partsOf } from "../codec/schema/schemaAst.ts"
 import { hasField, isObject } from "../codec/schema/shape.ts"
 import { mapWrapped, wrappedIn } from "../codec/schema/wrappedValues.ts"
 import { setField } from "../codec/strictJson.ts"
+import { retainingKeys } from "../codec/uncheckedCodec.ts"
 
 type AST = SchemaAST.AST
 
@@ -29,14 +32,19 @@ const anyType: Types = [Schema.Any.ast]
 /** The key under which the data of an instance names its class. */
 const classKey = Symbol()
 
-/** Returns a copy in which instances are plain objects, and all maps and sets are a `Map` or `Set`. */
+/** Returns a copy in which `Schema.Class` instances are plain objects, and maps and sets are a `Map` or `Set`. */
 export const declaredData = (ast: AST, value: unknown): unknown => dataOf([ast], value, new Map())
 
 const dataOf = (types: Types, value: unknown, memo: Memo): unknown => {
   if (!isObject(value)) return types.every(isVoid) ? undefined : value
   const matching = matchingOf(types, value, memo)
   if (matching.length === 0) return types.every(isVoid) ? undefined : value
-  const isStruct = matching.every((type) => (structOf(type) ?? type)._tag === "Objects" && !isOpen(type))
+  if (matching.every(isOpen)) return value
+  const custom = matching.find((type) => type._tag === "Declaration" && !isOpen(type))
+  if (custom !== undefined && isCustomType(custom)) {
+    return partsOf(custom).length === 0 ? value : ofCustom(custom, value)
+  }
+  const isStruct = matching.every((type) => (classFieldsOf(type) ?? type)._tag === "Objects" && !isOpen(type))
   if (isStruct || isPlain(value) || classStructOf(value) !== undefined) return ofFields(matching, value, memo)
   if (!Array.isArray(value)) return ofContainer(matching, value, memo)
   const elements: Array<unknown> = []
@@ -44,6 +52,16 @@ const dataOf = (types: Types, value: unknown, memo: Memo): unknown => {
     elements.push(dataOf(matching.flatMap((type) => elementAt(type, index, value.length)), value[index], memo))
   }
   return elements
+}
+
+const parsers = new WeakMap<AST, (value: unknown) => unknown>()
+
+/** The parser of a custom container removes undeclared fields from its content. */
+const ofCustom = (ast: AST, value: object): unknown => {
+  const schema = Schema.make<Schema.Codec<unknown, unknown>>(ast)
+  const parse = parsers.get(ast) ?? retainingKeys(schema, CompiledParsers.decoder(Schema.toType(schema)))
+  parsers.set(ast, parse)
+  return parse(value)
 }
 
 const isVoid = (ast: AST): boolean => ast._tag === "Void" || (ast._tag === "Suspend" && isVoid(ast.thunk()))
@@ -57,7 +75,7 @@ const matchingOf = (types: Types, value: object, memo: Memo): Types => {
 }
 
 const mayMatch = (ast: AST, value: object): boolean => {
-  const struct = structOf(ast) ?? ast
+  const struct = classFieldsOf(ast) ?? ast
   if (struct._tag === "Arrays") return Array.isArray(value)
   if (struct._tag !== "Objects") return struct._tag === "Declaration" || isOpen(struct)
   return struct.propertySignatures.every(({ name, type }) =>
@@ -72,7 +90,7 @@ const elementAt = (ast: AST, index: number, length: number): Types | AST =>
 
 const ofContainer = (matching: Types, value: object, memo: Memo): unknown => {
   const map = (part: unknown, index: number): unknown =>
-    dataOf(matching.flatMap((type) => isUserDeclared(type) ? anyType : partsOf(type)[index] ?? anyType), part, memo)
+    dataOf(matching.flatMap((type) => partsOf(type)[index] ?? anyType), part, memo)
   const first = (part: unknown) => map(part, 0)
   if (Option.isOption(value)) return Option.isSome(value) ? Option.some(map(value.value, 0)) : value
   if (Result.isResult(value)) return Result.mapBoth(value, { onSuccess: first, onFailure: (error) => map(error, 1) })
@@ -82,20 +100,12 @@ const ofContainer = (matching: Types, value: object, memo: Memo): unknown => {
     return new Map(Array.from(value, (entry) => [map(Object(entry)[0], 0), map(Object(entry)[1], 1)]))
   }
   const wrapped = wrappedIn(value)
-  if (wrapped === undefined) return hasOwnData(value) ? ofFields(anyType, value, memo) : value
+  if (wrapped === undefined) return value
   const mapped = mapWrapped(value, map)
   if (mapped !== value) return mapped
   const parts = matching.flatMap((type) => partsOf(type).length > 0 ? partsOf(type) : anyType)
   return Array.from(wrapped, (part) => dataOf(parts, part, memo))
 }
-
-/**
- * Whether own properties are the content of an instance that has no declared fields. Otherwise only `Equal.equals` can
- * compare it: a `Date` has no own properties, and a `BigDecimal` has a cache and several forms of one number.
- */
-const hasOwnData = (value: object): boolean =>
-  !Equal.isEqual(value) && Object.prototype.toString.call(value) === "[object Object]" && !(value instanceof Error)
-  && Object.keys(value).length > 0
 
 const ofFields = (matching: Types, value: object, memo: Memo): object => {
   const data: Record<PropertyKey, unknown> = { [classKey]: classOf(matching, value) }
@@ -112,7 +122,7 @@ const classOf = (matching: Types, value: object): unknown => {
   const declared = matching.find((type) => type._tag !== "Objects" || isOpen(type))
   if (declared === undefined || isPlain(value)) return undefined
   // Functions are compared by identity.
-  return structOf(declared) !== undefined && declared._tag === "Declaration" ? declared.run : value.constructor
+  return classFieldsOf(declared) !== undefined && declared._tag === "Declaration" ? declared.run : value.constructor
 }
 
 /** Returns the types of each declared field that a value has. */
@@ -121,7 +131,7 @@ const fieldsOf = (matching: Types, value: object, memo: Memo): ReadonlyMap<Prope
   const add = (name: PropertyKey, type: AST) => fields.set(name, [...fields.get(name) ?? [], type])
   for (const member of matching) {
     const own = member._tag === "Objects" && !isOpen(member) ? member : classStructOf(value)
-    const struct = structOf(member) ?? own
+    const struct = classFieldsOf(member) ?? own
     for (const [name, type] of struct === undefined ? ownFields(value) : declaredFields(struct, value, memo)) {
       add(name, type)
     }
@@ -135,11 +145,7 @@ const fieldsOf = (matching: Types, value: object, memo: Memo): ReadonlyMap<Prope
 
 type Field = readonly [name: PropertyKey, type: AST]
 
-/** An encoder reads the getters of a plain object, so they count as data. */
-const ownFields = (value: object): ReadonlyArray<Field> =>
-  Reflect.ownKeys(value)
-    .filter((name) => isPlain(value) || Object.getOwnPropertyDescriptor(value, name)?.get === undefined)
-    .map((name) => [name, Schema.Any.ast])
+const ownFields = (value: object): ReadonlyArray<Field> => Reflect.ownKeys(value).map((name) => [name, Schema.Any.ast])
 
 function* declaredFields(struct: SchemaAST.Objects, value: object, memo: Memo): Iterable<Field> {
   for (const { name, type } of struct.propertySignatures) {

@@ -11,6 +11,7 @@ import * as SchemaAST from "effect/SchemaAST"
 import {
   findAnyLoss,
   findLostContent,
+  findShadowedData,
   findShadowedField,
   hasAmbiguousUnion,
   hasVoidMember,
@@ -24,6 +25,7 @@ import { hasField, isObject, type Of, type Shape, shapeOf } from "../codec/schem
 import { setField } from "../codec/strictJson.ts"
 import { lengthOf } from "../snapshot/streamingEncoder.ts"
 import { normalizeArray, normalizeCollection } from "./collections.ts"
+import * as ConstructorCheck from "./constructorCheck.ts"
 import * as RoundTripCheck from "./roundTripCheck.ts"
 import { type Accept, type Findings, Rejection } from "./stateRule.ts"
 
@@ -176,26 +178,15 @@ const ofClass = (ast: SchemaAST.AST, struct: SchemaAST.Objects): Accept => {
   const codec = classCodecOf(ast)
   if (codec === undefined) return acceptWhole
   const { decode, encode } = codec
+  const construct = ConstructorCheck.make(struct, decode)
   const isInstance = CompiledParsers.guard(Schema.make(ast))
   return (before, after, findings) => {
     if (!isInstance(after)) return acceptWhole(before, after, findings)
-    const fields = accept(isInstance(before) ? encode(before) : undefined, encode(after), findings)
-    // A constructor may assign to its argument.
-    const expected = findings.keepsFields === true ? { ...Object(fields) } : undefined
-    const kept = decode(fields)
-    if (expected !== undefined) checkConstructor(struct, expected, Object(kept))
+    const previous = isInstance(before) ? before : undefined
+    const fields = accept(previous && encode(previous), encode(after), findings)
+    const kept = findings.keepsFields === true ? construct(Object(fields), previous) : decode(fields)
     if (findings.checksTypes === true) checkSubclass(Object(after), Object(kept))
     return kept
-  }
-}
-
-/** Throws if a constructor changed a field. Every restore runs the constructor, and could change the field again. */
-const checkConstructor = (struct: SchemaAST.Objects, fields: object, instance: object): void => {
-  for (const { name, type } of struct.propertySignatures) {
-    const [passed, stored]: ReadonlyArray<unknown> = [Reflect.get(fields, name), Reflect.get(instance, name)]
-    if (Object.is(passed, stored) || !(Object.hasOwn(fields, name) || Object.hasOwn(instance, name))) continue
-    const change = RoundTripCheck.findDataChange(type, passed, stored, String(name))
-    if (change !== undefined) throw new Rejection(`${change}, because the class's constructor changes it`)
   }
 }
 
@@ -232,7 +223,8 @@ const ofOpaque = (ast: SchemaAST.AST): Accept => {
   const mayShadow = hasAmbiguousUnion(ast)
   return (before, after, findings) => {
     const kept = accept(before, after, findings)
-    const shadowed = mayShadow ? findShadowedField(ast, after, kept) : undefined
+    const findShadowed = findings.keepsFields === true ? findShadowedData : findShadowedField
+    const shadowed = mayShadow ? findShadowed(ast, after, kept) : undefined
     if (shadowed !== undefined) findings.lostField = shadowed
     const find = findings.keepsFields === true ? findAnyLoss : findLostContent
     const lost = findings.checksTypes === true ? find(ast, after, kept) : undefined

@@ -17,15 +17,13 @@ import {
   hasCheckedKeyParts,
   hasCheckedKeys,
   hasOverlap,
+  isCustomType,
   isUnbounded,
-  isUserDeclared,
   partsOf,
   some,
-  someLinked,
-  structOf,
   tagOf
 } from "../codec/schema/schemaAst.ts"
-import { isHashed, isObject } from "../codec/schema/shape.ts"
+import { isObject } from "../codec/schema/shape.ts"
 import * as StrictJson from "../codec/strictJson.ts"
 import * as UncheckedCodec from "../codec/uncheckedCodec.ts"
 import { isExhaustion } from "../resourceErrors.ts"
@@ -117,35 +115,21 @@ const exceedsDepth = (value: unknown, { checksTypes, keepsFields }: Findings): b
 
 /** For other schemas, Effect's parser extracts the same data as `declaredData`, and is faster. */
 const needsDeclaredData = (schema: Schema.Codec<unknown, unknown>): boolean =>
-  some(schema.ast, (each) => isUserDeclared(each) || (each._tag === "Declaration" && partsOf(each).length > 0))
+  some(schema.ast, (each) => each._tag === "Declaration" && partsOf(each).length > 0 && !isCustomType(each))
   || hasCheckedKeyParts(schema.ast) || hasOverlap(schema)
 
 /** Describes the first difference between the declared data of two values. */
 export const findDataChange = (ast: SchemaAST.AST, value: unknown, restored: unknown, path = ""): string | undefined =>
   findChange(declaredData(ast, value), declaredData(ast, restored), path)
 
-/** The result does not depend on the iteration order of the hash collections in the JSON. */
-const sortedTokens = (json: string): string => json.split(/([^\w.])/).sort().join(" ")
-
 /** Creates a function that returns the round trip of a value. It throws `Rejection` if the declared data changes. */
 const byDeclaredData = (schema: Schema.Codec<unknown, unknown>, codec: UncheckedCodec.Codec) => {
   const { ast } = schema
   const write = (value: unknown) => StrictJson.write(codec.encode(value))
   const overlaps = hasOverlap(schema)
-  // Private fields or a custom equality can hide a change in a custom type. If the JSON is unchanged too, then at least
-  // every node restores the same value.
-  const comparesJson = some(ast, (each) => isUserDeclared(each) && structOf(each) === undefined)
-  const isUnordered = comparesJson && someLinked(Schema.toCodecJson(schema).ast, isHashed)
-  const findJsonChange = (json: string, restored: unknown): string | undefined => {
-    const next = write(restored)
-    if (next === json || (isUnordered && sortedTokens(next) === sortedTokens(json))) return undefined
-    // An encoder that adds a random nonce never repeats its output.
-    return next === write(restored) ? `${show(restored)} would be restored with other content` : undefined
-  }
   const attempt = (value: unknown, json: string) => {
     const restored = codec.decode(Json.parse(json))
-    const change = findDataChange(ast, value, restored) ?? (comparesJson ? findJsonChange(json, restored) : undefined)
-    return { change, restored }
+    return { change: findDataChange(ast, value, restored), restored }
   }
   return (value: unknown): unknown => {
     const first = attempt(value, write(value))

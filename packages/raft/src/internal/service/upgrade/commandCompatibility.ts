@@ -294,7 +294,8 @@ export const make = (
       if (own !== undefined && isPostponed(own)) {
         // The capability may already be enabled: after a restart, this node may not have replayed that entry yet.
         return {
-          reason: `${options.nameOf(tag)} is postponed until this node applies the entry enabling ${own.requires}`
+          reason: `${options.nameOf(tag)} is postponed until this node applies the entry enabling ${own.requires}. ` +
+            `If a member still runs an older version, finish the upgrade`
         }
       }
       // An older member may forward extra fields in a payload that is declared empty. The legacy rule allows them.

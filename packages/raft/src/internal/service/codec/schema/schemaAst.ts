@@ -114,6 +114,16 @@ export const structOf = (ast: SchemaAST.AST): SchemaAST.Objects | undefined => {
   return struct?._tag === "Objects" && struct === ast.encoding[0].to ? struct : undefined
 }
 
+/** Returns the fields of a `Schema.Class`, whatever its encoding. Effect gives only classes this annotation. */
+export const classFieldsOf = (ast: SchemaAST.AST): SchemaAST.Objects | undefined => {
+  if (ast._tag !== "Declaration" || ast.annotations?.["~constructor"] === undefined) return structOf(ast)
+  const [struct] = ast.typeParameters
+  return struct?._tag === "Objects" ? struct : undefined
+}
+
+/** Whether a type comes from `Schema.instanceOf` or `Schema.declare`, which do not describe its fields. */
+export const isCustomType = (ast: SchemaAST.AST): boolean => isUserDeclared(ast) && classFieldsOf(ast) === undefined
+
 /** Returns the struct of a value's class, if that class is a `Schema.Class`. */
 export const classStructOf = (value: object): SchemaAST.Objects | undefined => {
   const type: unknown = Object.getPrototypeOf(value)?.constructor
