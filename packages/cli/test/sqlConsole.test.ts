@@ -172,7 +172,7 @@ it.live("compare names the member that has one different row, and one that is do
     yield* succeed("sql", "--write", `CREATE TABLE t AS ${rows}`)
     assert.match(yield* succeed("compare"), /n3 .*\nAll rows are equal at entry \d+/)
     yield* succeed("sql", "--write", "CREATE VIRTUAL TABLE places USING rtree(id, x0, x1)")
-    assert.match(yield* succeed("compare"), /not compared: places\.\nAll other rows are equal/)
+    assert.match(yield* succeed("compare"), /\nAll rows are equal/)
     // A row that only a hash of all rows finds, as after a bug in one member's SQLite.
     const file = new DatabaseSync(node(2).file, { timeout: 10_000 })
     file.exec("UPDATE t SET i = 0 WHERE rowid = 1")

@@ -5,7 +5,9 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { SqliteConnection } from "../src/internal/database/connection/sqliteConnection.ts"
+import { Executor } from "../src/internal/database/executor.ts"
 import { RowHash } from "../src/internal/divergence/rowHash.ts"
+import { command, OneDatabase, request } from "./OneDatabase.ts"
 
 const source = (path: string) => JSON.stringify(new URL(`../src/internal/${path}`, import.meta.url).href)
 
@@ -36,4 +38,39 @@ it("hashes the rows in the file, and not those in the page cache", ({ onTestFini
   assert.strictEqual(rows.ofDatabase(), before)
   writeFileSync(file, readFileSync(file, "latin1").replace("right", "wrong"), { encoding: "latin1", flag: "r+" })
   assert.notStrictEqual(rows.ofDatabase(), before)
+})
+
+it("hashes the rows of an R*Tree table since format version 3", () => {
+  const hashOf = (version: 2 | 3, b: number) => {
+    const one = new OneDatabase(undefined, version)
+    one.run("CREATE VIRTUAL TABLE r USING rtree (id, a, b)", `INSERT INTO r VALUES (1, 0, ${b})`)
+    return one.apply({ kind: "verify" })
+  }
+  assert.deepStrictEqual(hashOf(2, 1), hashOf(2, 2))
+  assert.notDeepEqual(hashOf(3, 1), hashOf(3, 2))
+})
+
+it("a checked command has the results of an unchecked one", () => {
+  const [checked, unchecked] = [true, false].map((isChecked) => {
+    const one = new OneDatabase(undefined, 3)
+    one.run("CREATE TABLE t (id INTEGER PRIMARY KEY, n)")
+    const counters = request("SELECT changes(), last_insert_rowid()")
+    return ["INSERT", "INSERT OR ROLLBACK", "INSERT OR FAIL", "REPLACE"].map((verb) =>
+      one.apply({ ...command(counters, request(`${verb} INTO t VALUES (7, 1), (9, 2)`), counters), isChecked })
+    )
+  })
+  assert.deepStrictEqual(checked, unchecked)
+})
+
+it("buffering the rows of a checked command does not change their hash", () => {
+  const hashes = ([2, 3] as const).map((version) => {
+    using database = new DatabaseSync(":memory:")
+    const { connection } = new Executor(database)
+    connection.upgrade(version)
+    database.exec(`BEGIN; CREATE TABLE t (a REAL, b, ${Array.from({ length: 70 }, (_, at) => `c${at}`).join()})`)
+    const insert = request("INSERT INTO t (a, b, c69) VALUES (1, 'x', x''), (0.1, 1 << 62, '1')")
+    return new RowHash(connection).ofCommand(command(insert), () => connection.run(insert, "log"))[1]
+  })
+  assert.notStrictEqual(hashes[0], "0")
+  assert.strictEqual(hashes[1], hashes[0])
 })

@@ -134,6 +134,14 @@ it("no random row ID remains if generated row IDs reach the largest one, which i
 
 it.each([
   ["INSERT INTO t VALUES (~(1 << 63) - 1, 1), (NULL, 2), (NULL, 3)"],
+  ["REPLACE INTO t VALUES (1, 1) UNION ALL VALUES (~(1 << 63), 1), (NULL, 1)"],
+  ["REPLACE INTO o VALUES (~(1 << 63), 1), (NULL, 1)", "CREATE TABLE o (g AS (1), id INTEGER PRIMARY KEY, n UNIQUE)"],
+  ["INSERT INTO t VALUES (nullif(random() & 1, 0), 1)", "UPDATE t SET id = ~(1 << 63)"],
+  [
+    "INSERT INTO t VALUES ((SELECT 1 FROM t WHERE n = 9), 1)",
+    "UPDATE t SET id = ~(1 << 63)",
+    "CREATE TRIGGER after INSERT ON t BEGIN UPDATE t SET n = 8; END"
+  ],
   ["INSERT OR ROLLBACK INTO t VALUES (~(1 << 63), 1), (NULL, 2), (3, 2)"],
   ["INSERT INTO t VALUES (~(1 << 63), 1), (NULL, 9) ON CONFLICT DO UPDATE SET n = excluded.id"],
   ["INSERT INTO o VALUES (~(1 << 63)), (NULL)", "CREATE TABLE o (id INTEGER PRIMARY KEY CHECK (id % 2))"],
@@ -234,7 +242,7 @@ it.each([
     "CREATE TABLE t (n)",
     `CREATE TRIGGER g AFTER INSERT ON t BEGIN ${update}; END`
   ]
-  for (const result of one.run(...setup, insert(1n, 1), update, insert(largestRowId, 2), insert(-1n, 3))) {
+  for (const result of one.run(...setup, insert(1n, 1), update, insert(largestRowId, 2), insert(-2n, 3))) {
     assert.property(result, "resultSets")
   }
   for (const result of one.run(update, "INSERT INTO t VALUES (1)")) assert.include(summarize(result), "maximum row id")
@@ -245,7 +253,7 @@ it("explicit row IDs are accepted beside the largest one", () => {
   const results = one.run(
     ...largeTable,
     "CREATE TRIGGER g BEFORE INSERT ON t WHEN new.n < 0 BEGIN SELECT RAISE(ABORT, 'negative'); END",
-    `REPLACE INTO t VALUES (NULL, 1), (${largestRowId}, 2), (-1, 3), (0, 4)`,
+    `REPLACE INTO t VALUES (NULL, 1), (${largestRowId}, 2), (-2, 3), (0, 4)`,
     "INSERT OR IGNORE INTO t VALUES (0, 5), ('6', 6), (7.0, 7)"
   )
   for (const result of results) assert.property(result, "resultSets")
@@ -254,6 +262,7 @@ it("explicit row IDs are accepted beside the largest one", () => {
 it.each([
   "UPDATE t SET n = 2",
   "REPLACE INTO t VALUES (1, 1)",
+  "REPLACE INTO t (n, id) VALUES (1 + 1, ?), (2, NULL), (3, -3) RETURNING n",
   "INSERT INTO t VALUES (1, 1), (2, 2)"
 ])("%s needs no temporary triggers, also with the usual trigger of a full-text index", (sql) => {
   const one = new OneDatabase(undefined, 3)
@@ -262,4 +271,40 @@ it.each([
     DELETE FROM v WHERE rowid = old.id; INSERT INTO v (rowid, n) VALUES (new.id, new.n); END`)
   assert.property(one.run(sql)[0], "resultSets")
   assert.strictEqual(one.value("PRAGMA temp.schema_version"), 0)
+})
+
+it.each([largestRowId, ` +0${largestRowId}`])("apply rejects a random row ID after the parameter %s", (id) => {
+  const one = new OneDatabase(undefined, 3)
+  one.run(...largeTable)
+  const [result] = one.apply(command(request("REPLACE INTO t VALUES (?, 1), (NULL, 1)", id)))
+  assert.include(summarize(result), "maximum row id")
+})
+
+it("a row of a VALUES list sees the row ID of the previous row", () => {
+  const one = new OneDatabase(undefined, 3)
+  const insert = request("REPLACE INTO t VALUES (?, 'a'), (NULL, last_insert_rowid())", 7)
+  one.apply(command(request("CREATE TABLE t (id INTEGER PRIMARY KEY, n UNIQUE)"), insert))
+  assert.strictEqual(one.value("SELECT n FROM t WHERE id = 8"), 7)
+})
+
+it.each([
+  ["INSERT INTO sqlite_sequence (rowid, name, seq) VALUES (~(1 << 63), 'x', 1)"],
+  ["UPDATE sqlite_sequence SET oid = ~(1 << 63)"],
+  ["DELETE FROM t", "CREATE TRIGGER g DELETE ON t BEGIN INSERT INTO SQLITE_STAT1 ('OID') VALUES (~(1 << 63)); END"]
+])("apply rejects a row ID for one of SQLite's own tables in %s", (sql, ...setup) => {
+  const one = new OneDatabase(undefined, 3)
+  one.run("CREATE TABLE t (id INTEGER PRIMARY KEY AUTOINCREMENT)", "ANALYZE", ...setup)
+  assert.include(summarize(one.run(sql)[0]), "cannot be set")
+  assert.property(one.run("INSERT INTO sqlite_sequence (name, seq) VALUES ('t', 5)")[0], "resultSets")
+})
+
+it("a write has the same outcome if a checked command has compiled it first", () => {
+  const [cached, fresh] = [true, false].map((isChecked) => {
+    const one = new OneDatabase(undefined, 3)
+    one.run(...largeTable)
+    const insert = (id: bigint) => command(request("INSERT OR IGNORE INTO t VALUES (NULL, 9), (?, NULL)", id))
+    one.apply({ ...insert(1n), isChecked })
+    return one.apply(insert(largestRowId))
+  })
+  assert.deepStrictEqual(cached, fresh)
 })

@@ -14,6 +14,8 @@ const make = () => {
     "CREATE INDEX by_owner ON t (owner)",
     "CREATE TABLE child (parent REFERENCES t)",
     "CREATE TABLE padded (n, text AS (format('%*d', n, 1)) STORED)",
+    "CREATE TABLE stamped (id INTEGER PRIMARY KEY AUTOINCREMENT, n, at DEFAULT (date()) CHECK (date(at) NOT NULL))",
+    "CREATE TABLE tokens (n, token DEFAULT (random()))",
     "CREATE TABLE triggering (n)",
     `CREATE TRIGGER deep AFTER INSERT ON triggering BEGIN SELECT * FROM (${endlessIf("new.n")}); END`,
     `CREATE VIEW hidden AS ${endlessIf("EXISTS (SELECT 1 FROM t WHERE id = 7)")}`
@@ -37,6 +39,12 @@ it.each<[string, boolean]>([
   ...["ZeroBlob(?)", "randomblob(1 + ?)", "printf('%.*c', ?, 'x')", "printf(?)", "replace(n, 'a', ?)"].map((
     value
   ): [string, boolean] => [`UPDATE t SET n = ${value}`, false]),
+  ["UPDATE t SET n = date(n) WHERE id = ?", true],
+  ["INSERT INTO stamped (n) VALUES (?), (2)", true],
+  ["UPDATE t SET n = date(n, ?)", false],
+  ["UPDATE t SET n = (SELECT sum(sin(parent)) FROM child) WHERE id = ?", false],
+  ["INSERT INTO tokens (n) SELECT ? FROM t", false],
+  ["UPDATE stamped SET n = ?", false],
   ["INSERT INTO padded VALUES (?)", false],
   ["INSERT INTO triggering VALUES (?)", false],
   ["UPDATE t SET n = (SELECT * FROM hidden) WHERE id = ?", false],

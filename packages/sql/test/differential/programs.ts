@@ -117,9 +117,9 @@ class Generator {
   readonly #counted = (): Program => {
     const [table, module] = this.#pick([["edge"], ...this.hasVirtualTables ? Object.entries(modules) : []])
     const key = table === "boxes" ? "id" : "rowid"
-    const id = () => this.#pick([-1n, 0n, 1n, 40n, 2n ** 63n - 2n, 2n ** 63n - 1n])
-    // Beside the largest row ID, a failed insert of -1 has another error than in SQLite, as the guide states.
-    const rows = this.#several(id, 3).map((each) => `(${each}, ${this.#below(each < 0 ? 7 : 8)}, length(zeroblob(?1)))`)
+    // Omits -1, which is rejected beside the largest row ID.
+    const id = () => this.#pick([-2n, 0n, 1n, 40n, 2n ** 63n - 2n, 2n ** 63n - 1n])
+    const rows = this.#several(id, 3).map((each) => `(${each}, ${this.#below(8)}, length(zeroblob(?1)))`)
     const plain = (text: string): Sql => ({ text, params: [] })
     const all = [
       ...module === undefined ? [] : [plain(`CREATE VIRTUAL TABLE IF NOT EXISTS ${table} USING ${module}`)],

@@ -53,9 +53,11 @@ const passed = "it has passed the entry by a snapshot or a restart. Run the comm
 const unfinished = "Not compared: the scan has not finished within --timeout. The members continue it. "
   + "Afterwards, run the command again with a longer --timeout"
 
-const rTreeQuery = "SELECT name FROM sqlite_schema WHERE sql LIKE 'CREATE VIRTUAL TABLE%USING%rtree%' ORDER BY name"
+/** The internal table has the column `version` since format version 3. */
+const rTreeQuery = `SELECT name FROM sqlite_schema WHERE sql LIKE 'CREATE VIRTUAL TABLE%USING%rtree%'
+  AND 'version' NOT IN (SELECT name FROM temp.pragma_table_info('effect_raft')) ORDER BY name`
 
-/** The R*Tree tables, which members do not hash. */
+/** The tables that members do not hash: the R*Tree tables, before format version 3. */
 const findUnhashed = Effect.fnUntraced(function*(cluster: Connect.Cluster, nodes: readonly [string, ...Array<string>]) {
   const { session } = yield* DataMembers.loadSqlOperator
   const names: Array<string> = []

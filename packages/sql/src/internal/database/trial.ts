@@ -40,8 +40,10 @@ export const runTrial = (
   }
   // With another schema or without foreign keys, the plans may differ from those of later commands.
   if (ignoresForeignKeys || steps.some(({ sql }) => kindOf(sql) === "schema")) return []
+  const { schema, touched } = executor.connection
+  const hasClockGuard = [...touched].some((name) => schema.table(name).dateExpressions.length > 0)
   return [...fast].filter((sql) =>
-    isExplainable(sql) && hasBoundedPlan(database, sql) && hasBoundedValues(database, sql) &&
+    isExplainable(sql) && hasBoundedPlan(database, sql, hasClockGuard) && hasBoundedValues(database, sql) &&
     !computesKeys(bytecodeOf(database, sql))
   )
 }

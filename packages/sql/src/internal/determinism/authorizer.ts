@@ -18,8 +18,11 @@ export const ownTable = "effect_raft"
 /** An internal SQL function that stops date functions from reading the clock. See `semantics/clockGuard.ts`. */
 export const clockSwitch = `${ownTable}_clock`
 
-/** An internal SQL function that observes inserts. See `semantics/rowIdGuard.ts`. */
+/** An internal SQL function that reports a violation of the row ID rule. See `semantics/rowIdGuard.ts`. */
 export const rowIdObserver = `${ownTable}_row_id`
+
+/** The name or prefix of the SQL function, temporary triggers and temporary tables of `divergence/rowHash.ts`. */
+export const rowHasher = `${ownTable}_hash`
 
 const words = (text: string): ReadonlySet<string> => new Set(text.split(/\s+/))
 
@@ -124,6 +127,10 @@ export interface Action {
   /** The innermost trigger or view that the action belongs to. */
   readonly trigger: string | null
 }
+
+/** Whether a trigger of `divergence/rowHash.ts` is copying a written row. */
+export const isRowCapture = ({ action, schema, trigger }: Action): boolean =>
+  action === constants.SQLITE_INSERT && schema === "temp" && trigger?.startsWith(rowHasher) === true
 
 /** Pragmas that last until the end of the transaction. See `semantics/foreignKeys.ts`. */
 const transactionPragmas = words("defer_foreign_keys foreign_keys")

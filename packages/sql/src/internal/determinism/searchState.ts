@@ -38,10 +38,38 @@ export const withoutCursorId = (rejection: Rejection): Rejection =>
 /** `OPFLAG_NOCHNG`: an `UPDATE` passes the column back to its table unchanged. */
 const unchanged = 1
 
+/** The operands that identify an FTS5 table, and the hidden column that is named after the table. */
+const operandsOf = (sample: Bytecode): readonly [table: unknown, column: unknown] => [
+  sample.find(({ opcode }) => opcode === "VOpen")?.["p4"],
+  sample.find(({ opcode }) => opcode === "VColumn")?.["p2"]
+]
+
+const argumentDenial = "the first argument of a function such as bm25 must be the name of its FTS5 table: " +
+  "with another column, the result is different on each node"
+
+/** Whether an auxiliary function may take an ordinary value as a cursor ID. `hidden` has the result of `operandsOf`. */
+const forgesCursorId = (program: Bytecode, hidden: ReadonlyMap<unknown, unknown>): boolean => {
+  if (!program.some(({ opcode, p4 }) => opcode === "VOpen" && hidden.has(p4))) return false
+  const tableOfCursor = new Map<unknown, unknown>()
+  const safeRegisters = new Set<unknown>()
+  return program.some(({ opcode, p1, p2, p3, p4 }) => {
+    if (opcode === "VOpen") tableOfCursor.set(p1, p4)
+    if (opcode === "Rowid") safeRegisters.delete(p2)
+    // For `WHERE rowid = 1`, SQLite may substitute the constant for the column, and then applies its affinity.
+    if (opcode === "Affinity") safeRegisters.delete(p1)
+    if (opcode === "VColumn") {
+      const table = tableOfCursor.get(p1)
+      // FTS3 and FTS4 have their own `snippet`, which checks its argument.
+      if (!hidden.has(table) || hidden.get(table) === p2) safeRegisters.add(p3)
+      else safeRegisters.delete(p3)
+    }
+    return opcode === "Function" && auxiliary.test(String(p4)) && !safeRegisters.delete(p2)
+  })
+}
+
 /** Whether the program uses the column that `sample` selects, other than as the argument of an auxiliary function. */
 const usesAsValue = (program: Bytecode, sample: Bytecode): boolean => {
-  const table = sample.find(({ opcode }) => opcode === "VOpen")?.["p4"]
-  const column = sample.find(({ opcode }) => opcode === "VColumn")?.["p2"]
+  const [table, column] = operandsOf(sample)
   const tableOfCursor = new Map<unknown, unknown>()
   /** The registers that hold the column and have not been passed to an auxiliary function yet. */
   const pending = new Set<unknown>()
@@ -144,6 +172,9 @@ export class SearchState {
       if (readsBlocks(program, root)) return { denial: `the blocks of ${name}_data are different on each node` }
     }
     const callsAuxiliary = program.some(({ opcode, p4 }) => opcode === "Function" && auxiliary.test(String(p4)))
+    if (callsAuxiliary && forgesCursorId(program, new Map([...tables.keys()].map(sampleOf).map(operandsOf)))) {
+      return { denial: argumentDenial }
+    }
     return callsAuxiliary && program.some(({ p4 }) => isDebugQuery(p4)) ? { denial: debugDenial } : { callsAuxiliary }
   }
 

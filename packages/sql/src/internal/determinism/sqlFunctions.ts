@@ -168,6 +168,14 @@ const installMath = (database: DatabaseSync, isVersion2: boolean): void => {
 export const changedFunctions: ReadonlyArray<string> = [...dateFunctions, ...Object.keys(binaryMath)]
 
 /**
+ * The functions that use more heap with each call, typically 25 to 250 bytes. Node retains the arguments and the result
+ * of a JavaScript function until the statement returns a row or ends.
+ */
+export const retainingFunctions: ReadonlySet<string> = new Set(
+  [...dateFunctions, ...Object.keys({ ...unaryMath, ...binaryMath }), "random", "randomblob"]
+)
+
+/**
  * Installs the replacements on a connection, or replaces those of another version. `current` returns the time and seed
  * of the running statement.
  */
@@ -179,9 +187,9 @@ export const install = (database: DatabaseSync, version: FormatVersion, current:
     if (length > maxRandomBytes) throw new Error(`randomblob: the maximum size is ${maxRandomBytes} bytes`)
     return Uint8Array.from(current().bytes(length))
   })
-  database.function("current_timestamp", () => current().now.slice(0, 19))
-  database.function("current_date", () => current().now.slice(0, 10))
-  database.function("current_time", () => current().now.slice(11, 19))
+  database.function("current_timestamp", () => current().format("timestamp"))
+  database.function("current_date", () => current().format("date"))
+  database.function("current_time", () => current().format("time"))
   const call = isVersion2 ? callDate : callDateInVersion1
   for (const name of dateFunctions) {
     const options = { varargs: true, deterministic: true, useBigIntArguments: isVersion2 }

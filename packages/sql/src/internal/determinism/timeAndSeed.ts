@@ -9,6 +9,7 @@ export class TimeAndSeed {
   readonly #seed: string
   #blocks = 0
   #rest = none
+  #current: Readonly<Record<"timestamp" | "date" | "time", string>> | undefined
   /** The date functions that must not read the clock. See `semantics/clockGuard.ts`. */
   barredFunctions: ReadonlyArray<string> = []
   /** Whether a date function has read the clock. */
@@ -22,6 +23,17 @@ export class TimeAndSeed {
   /** The time in SQLite's format: `2026-12-24 08:00:00.000`. */
   get now(): string {
     return new Date(this.#at).toISOString().replace("T", " ").slice(0, -1)
+  }
+
+  /**
+   * The values of `CURRENT_TIMESTAMP` and its variants. Cached, because Node would retain a new string for each row.
+   */
+  format(part: "timestamp" | "date" | "time"): string {
+    if (this.#current === undefined) {
+      const { now } = this
+      this.#current = { timestamp: now.slice(0, 19), date: now.slice(0, 10), time: now.slice(11, 19) }
+    }
+    return this.#current[part]
   }
 
   /** The next pseudorandom bytes. They are unpredictable without the seed. */

@@ -7,13 +7,14 @@
 import { hash } from "node:crypto"
 import { quote } from "../database/catalog.ts"
 import type { SqliteConnection } from "../database/connection/sqliteConnection.ts"
-import { ownTable } from "../determinism/authorizer.ts"
+import { rowHasher } from "../determinism/authorizer.ts"
+import { isDeterministic } from "../determinism/errorClassification.ts"
 import type { Command, Value } from "../protocol/statement.ts"
 import { written } from "../protocol/valueCodec.ts"
 import { storedColumns, tablesOf } from "./contentSample.ts"
 
 /** The SQL function that adds its arguments to the sum. It returns NULL, so it reveals nothing to applications. */
-const add = `${ownTable}_hash`
+const add = rowHasher
 
 /**
  * The maximum columns per call of `add`. Each takes two arguments, and some SQLite versions allow only 127 arguments.
@@ -26,6 +27,15 @@ const maxColumns = 60
  */
 const contentTables = `SELECT name, wr FROM temp.pragma_table_list
   WHERE schema = 'main' AND type = 'shadow' AND name GLOB '*_content'`
+
+/** Selects the R*Tree tables. Each has a shadow table whose name ends in `_rowid`. */
+const treeTables = `SELECT substr(name, 1, length(name) - 6) AS name, wr FROM temp.pragma_table_list
+  WHERE schema = 'main' AND type = 'shadow' AND name GLOB '*_rowid'`
+
+/** The temporary table that stores the arguments for later calls of `add`. Each number of arguments has one. */
+const bufferOf = (width: number): string => `${add}_rows_${width}`
+
+const bufferColumns = (width: number): string => Array.from({ length: width }, (_, at) => `c${at}`).join()
 
 const events = [["INSERT", "new."], ["UPDATE", "new."], ["DELETE", "old."]] as const
 
@@ -51,7 +61,16 @@ export class RowHash {
   ofDatabase(): string {
     // Empties the page cache, which would hide corruption that readers and snapshots see in the file.
     this.#connection.database.exec("PRAGMA shrink_memory")
-    return this.#ofTables([...this.#connection.rowsOf(tablesOf), ...this.#connection.rowsOf(contentTables)])
+    this.#ofTables([...this.#connection.rowsOf(tablesOf), ...this.#connection.rowsOf(contentTables)])
+    for (const table of this.#connection.version < 3 ? [] : this.#connection.rowsOf(treeTables)) {
+      try {
+        this.#addTable(table)
+      } catch (error) {
+        // An imported R*Tree can be malformed on every member, which must not stop them all.
+        if (!isDeterministic(error)) throw error
+      }
+    }
+    return this.#sum.toString(16)
   }
 
   /** Runs a command inside a SQLite transaction. Returns its result and the hash of the rows that it wrote. */
@@ -62,10 +81,18 @@ export class RowHash {
     if (command.steps.some(({ sql }) => this.#connection.kindOf(sql) === "schema")) {
       return [run(), this.#ofTables(this.#namedIn(command))]
     }
+    // Node retains the arguments of `add` until a write ends, so format version 3 buffers them in temporary tables.
+    const widths = new Set<number>()
+    const bodyOf = (calls: ReadonlyArray<ReadonlyArray<string>>): string => {
+      if (this.#connection.version < 3) return `SELECT ${calls.map((args) => `${add}(${args.join()})`).join()}`
+      for (const { length } of calls) widths.add(length)
+      return calls.map((args) => `INSERT INTO ${bufferOf(args.length)} VALUES (${args.join()})`).join(";")
+    }
     const triggers = this.#namedIn(command).flatMap((table) =>
       events.map(([event, row]) => `AFTER ${event} ON main.${quote(String(table["name"]))}
-        BEGIN SELECT ${this.#calls(table, event, row).join()}; END`)
+        BEGIN ${bodyOf(this.#calls(table, event, row))}; END`)
     )
+    for (const width of widths) database.exec(`CREATE TEMP TABLE ${bufferOf(width)} (${bufferColumns(width)})`)
     triggers.forEach((definition, at) => database.exec(`CREATE TEMP TRIGGER ${add}_${at} ${definition}`))
     this.#sum = 0n
     // The triggers change the bytecode, and a cached verdict must equal a new one.
@@ -73,6 +100,11 @@ export class RowHash {
     const result = run()
     this.#connection.searchState.clear()
     triggers.forEach((_, at) => database.exec(`DROP TRIGGER IF EXISTS temp.${add}_${at}`))
+    // If the command has rolled back the transaction, the buffers no longer exist.
+    for (const width of database.isTransaction ? widths : []) {
+      this.#scan(`SELECT ${add}(${bufferColumns(width)}) AS x FROM temp.${bufferOf(width)}`)
+      database.exec(`DROP TABLE temp.${bufferOf(width)}`)
+    }
     return [result, this.#sum.toString(16)]
   }
 
@@ -90,24 +122,30 @@ export class RowHash {
 
   #ofTables(tables: ReadonlyArray<Table>): string {
     this.#sum = 0n
-    for (const table of tables) {
-      const scan = `SELECT ${this.#calls(table, "", "").map((call) => `${call} AS x`).join()}
-        FROM main.${quote(String(table["name"]))} NOT INDEXED`
-      // One step per row: Node frees a function's arguments only when the step returns.
-      for (const _ of this.#connection.iterate(scan)) continue
-    }
+    for (const table of tables) this.#addTable(table)
     return this.#sum.toString(16)
   }
 
-  /** The calls that add one row. Strings are passed as bytes, because JavaScript replaces invalid UTF-8. */
-  #calls({ name, wr }: Table, event: string, row: string): ReadonlyArray<string> {
-    const values = storedColumns(this.#connection, String(name)).map((column) => row + column).map((value) =>
-      `typeof(${value}), CASE typeof(${value}) WHEN 'text' THEN CAST(${value} AS BLOB) ELSE ${value} END`
-    )
-    const label = `x'${Buffer.from(`${event} ${name}`).toString("hex")}', ${wr === 1 ? "NULL" : `${row}_rowid_`}`
+  #addTable(table: Table): void {
+    this.#scan(`SELECT ${this.#calls(table, "", "").map((args) => `${add}(${args.join()}) AS x`).join()}
+      FROM main.${quote(String(table["name"]))} NOT INDEXED`)
+  }
+
+  /** Takes one step per row, because Node frees a function's arguments only when the step returns. */
+  #scan(sql: string): void {
+    for (const _ of this.#connection.iterate(sql)) continue
+  }
+
+  /** The arguments of the calls that add one row. Strings are passed as bytes: JavaScript replaces invalid UTF-8. */
+  #calls({ name, wr }: Table, event: string, row: string): ReadonlyArray<ReadonlyArray<string>> {
+    const values = storedColumns(this.#connection, String(name)).map((column) => row + column).map((value) => [
+      `typeof(${value})`,
+      `CASE typeof(${value}) WHEN 'text' THEN CAST(${value} AS BLOB) ELSE ${value} END`
+    ])
+    const label = [`x'${Buffer.from(`${event} ${name}`).toString("hex")}'`, wr === 1 ? "NULL" : `${row}_rowid_`]
     return Array.from(
       { length: Math.ceil(values.length / maxColumns) },
-      (_, at) => `${add}(${label}, ${at}, ${values.slice(at * maxColumns, (at + 1) * maxColumns).join()})`
+      (_, at) => [...label, String(at), ...values.slice(at * maxColumns, (at + 1) * maxColumns).flat()]
     )
   }
 }

@@ -114,7 +114,7 @@ export class LoggedStatements {
     const risk = prepared.rowIdRisk ??= riskOf(connection, this.#schema, request.sql, access)
     return this.rowIds.run(
       risk,
-      access.triggers.size > 0,
+      request.params,
       () => withClockGuard(connection, tables, access.functions, restart(), write)
     )
   }

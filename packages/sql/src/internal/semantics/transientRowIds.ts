@@ -14,6 +14,13 @@ export interface RowIdRisk {
   readonly mayStore: boolean
   /** Whether it may also remove that row ID again, or roll back the transaction, which leaves no evidence. */
   readonly mayHide: boolean
+  /** Whether each row ID that it sets is NULL, a small literal or a parameter. */
+  readonly hasPlainKeys: boolean
+  /**
+   * Whether a row's key or its table can change after the guard has checked the row. SQLite then runs the application's
+   * BEFORE triggers, and evaluates the key again, which may call `random()`.
+   */
+  readonly isVolatile: boolean
 }
 
 type Tokens = ReadonlyArray<Token>
@@ -36,6 +43,41 @@ const hasSeveralRows = (tokens: Tokens): boolean =>
     word === "," && tokens[at - 1]?.word === ")" && tokens[at + 1]?.word === "("
   )
 
+/** Whether an insert is a `VALUES` list with only NULL, small literals and parameters in the columns `keys`. */
+const listsPlainKeys = (insert: Tokens, keys: ReadonlyArray<string>, insertable: ReadonlyArray<string>): boolean => {
+  const columns = columnsOf(insert)
+  const isKey = (columns ?? insertable).map((column) => keys.includes(column))
+  const isPlain = (value: Tokens) => /^(?:null|-?\d{1,18}|\?\d*)$/.test(value.map(({ word }) => word).join(""))
+  let at = columns === undefined ? 0 : listAt(insert, 0).close + 1
+  if (insert[at]?.word !== "values") return false
+  do {
+    const { close, items } = listAt(insert, at + 1)
+    if (items.some((value, column) => isKey[column] === true && !isPlain(value))) return false
+    at = close + 1
+  } while (insert[at]?.word === ",")
+  return [undefined, "on", "returning"].includes(insert[at]?.word)
+}
+
+/** Whether this is a BEFORE trigger that may write. The timing follows `CREATE TRIGGER name` and defaults to BEFORE. */
+const writesBefore = (trigger: Tokens): boolean =>
+  !["after", "instead"].includes(trigger[3]?.word ?? "") &&
+  trigger.some(({ word }, at) =>
+    (word === "begin" || word === ";") && !["select", "end"].includes(trigger[at + 1]?.word ?? "end")
+  )
+
+const rowIdNames = ["rowid", "_rowid_", "oid"]
+
+/** SQLite allows no triggers on its own tables, so the guard cannot check them. */
+const rejectSystemRowIds = (statements: ReadonlyArray<Tokens>, { systemTables, updated }: StatementAccess): void => {
+  for (const table of systemTables) {
+    const columns = statements.flatMap((tokens) => insertsInto(tokens, table)).flatMap((each) => columnsOf(each) ?? [])
+    if (updated.has(`${table}.rowid`) || columns.some((column) => rowIdNames.includes(column))) {
+      throw new Error(`the row ids of ${table} cannot be set`)
+    }
+  }
+}
+
+const insertableColumns = "SELECT name FROM temp.pragma_table_info(?)"
 const triggerSql = "SELECT sql, tbl_name FROM sqlite_schema WHERE type = 'trigger' AND name = ?"
 const uniqueIndexes = `SELECT origin FROM temp.pragma_index_list(?) WHERE "unique"`
 const allColumns = "SELECT name, pk FROM temp.pragma_table_xinfo(?)"
@@ -50,7 +92,7 @@ const keysOf = ({ rows }: Internal, { module, name, rowIds }: TableFacts) => {
   // A primary key without an index is an alias of the row ID.
   const isIndexed = rows(uniqueIndexes, name).some(({ origin }) => origin === "pk")
   const aliases = names.filter((_, at) => columns[at]?.["pk"] === 1 && !isIndexed)
-  const hidden = ["rowid", "_rowid_", "oid"].filter((each) => !names.includes(each))
+  const hidden = rowIdNames.filter((each) => !names.includes(each))
   if (module === "fts3" || module === "fts4") hidden.push("docid")
   return { keys: [...aliases, ...hidden], isPositional: aliases.length > 0 }
 }
@@ -70,22 +112,32 @@ const copiesRowId = (insert: Tokens, keys: ReadonlyArray<string>, sourceKeys: Re
     )
 }
 
+/** Throws if the write sets a row ID in one of SQLite's own tables. */
 export const riskOf = (internal: Internal, schema: SchemaCache, sql: string, access: StatementAccess): RowIdRisk => {
   const { deleted, filled, inserted, triggers, updated } = access
   // A virtual table can also generate a row ID when an update sets its key to NULL.
   const tables = [...filled].map((name) => schema.table(name))
     .filter(({ module, name, rowIds }) => rowIds.length > 0 && (inserted.has(name) || module !== undefined))
-  const own = tables.length === 0 ? [] : tokensOf(sql)
+  const own = tables.length + access.systemTables.size === 0 ? [] : tokensOf(sql)
   const fired = [...triggers].flatMap((name) => internal.rows(triggerSql, name))
     .map((row) => ({ tokens: tokensOf(String(row["sql"])), source: schema.table(String(row["tbl_name"])) }))
   const all = [own, ...fired.map(({ tokens }) => tokens)]
+  rejectSystemRowIds(all, access)
   const has = (keyword: string) =>
     all.some((tokens) => tokens.some(({ word }, at) => word === keyword && tokens[at + 1]?.word !== "("))
+  const updatesKey = (table: TableFacts) =>
+    ["rowid", ...keysOf(internal, table).keys].some((key) => updated.has(`${table.name}.${key}`))
+  const hasPlainKeys = (table: TableFacts) => {
+    if (table.module !== undefined || updatesKey(table)) return false
+    const columns = internal.rows(insertableColumns, table.name).map(({ name }) => String(name).toLowerCase())
+    return all.flatMap((tokens) => insertsInto(tokens, table.name))
+      .every((insert) => listsPlainKeys(insert, keysOf(internal, table).keys, columns))
+  }
   const risks = tables.map((table): "none" | "stores" | "hides" => {
     const { mayReplace, module, name } = table
     if (inserted.has(name) && !hasSeveralRows(own) && fired.length === 0) return "none"
     const { isPositional, keys } = keysOf(internal, table)
-    if (["rowid", ...keys].some((key) => updated.has(`${name}.${key}`))) return "hides"
+    if (updatesKey(table)) return "hides"
     const [direct, inserts] = [insertsInto(own, name), all.flatMap((tokens) => insertsInto(tokens, name))]
     if (inserts.length === direct.length && !hasSeveralRows(own)) return "none"
     const copiesAll = direct.length === 0 &&
@@ -107,6 +159,9 @@ export const riskOf = (internal: Internal, schema: SchemaCache, sql: string, acc
   return {
     rowIds: tables.flatMap(({ rowIds }) => rowIds),
     mayStore: risks.some((risk) => risk !== "none"),
-    mayHide: risks.includes("hides")
+    mayHide: risks.includes("hides"),
+    hasPlainKeys: tables.every((table, at) => risks[at] === "none" || hasPlainKeys(table)),
+    isVolatile: access.functions.has("random") || access.functions.has("randomblob") ||
+      fired.some(({ tokens }) => writesBefore(tokens))
   }
 }

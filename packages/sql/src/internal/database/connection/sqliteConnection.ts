@@ -5,6 +5,7 @@ import {
   denialInVersion1,
   denialOf,
   isModuleProbe,
+  isRowCapture,
   ownTable,
   readOnlyDenial,
   rowIdObserver,
@@ -112,7 +113,7 @@ export class SqliteConnection {
   #installFunctions(version: FormatVersion): void {
     install(this.database, version, () => this.#timeAndSeed)
     if (this.#version === 3) {
-      this.database.function(rowIdObserver, { useBigIntArguments: true }, this.#logged.rowIds.observe)
+      this.database.function(rowIdObserver, this.#logged.rowIds.observe)
     }
   }
 
@@ -122,6 +123,8 @@ export class SqliteConnection {
     // FTS5 may also store an option during an internal statement, such as a savepoint.
     this.#hasSetOption ||= this.#compiling === undefined && storesOption(compiled)
     if (source === "node" || this.#running !== undefined && isModuleProbe(action, first)) return constants.SQLITE_OK
+    // Kept out of `StatementAccess`, which stays cached after the checked command has ended.
+    if (isRowCapture(compiled)) return constants.SQLITE_OK
     // A virtual table may compile its internal writes during a read, but only once per connection. Denying them would
     // fail the read only on the nodes that have not compiled them yet.
     const isForModule = this.#version >= 2 && source === "transactionRead" && this.#running !== undefined &&

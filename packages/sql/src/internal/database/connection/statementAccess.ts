@@ -16,7 +16,9 @@ export class StatementAccess {
   readonly deleted = new Set<string>()
   /** The columns that it may update, as `table.column` with the column in lower case. */
   readonly updated = new Set<string>()
-  /** The triggers that it may fire, and the views that it uses. */
+  /** SQLite's own tables that it may change, such as `sqlite_sequence`. `tables` omits them. */
+  readonly systemTables = new Set<string>()
+  /** The triggers that it may fire, and the views that it uses. Temporary triggers in this set differ between nodes. */
   readonly triggers = new Set<string>()
   readonly created = new Set<string>()
   readonly altered = new Set<string>()
@@ -75,7 +77,7 @@ export class StatementAccess {
 
   #recordWrite(action: number, table: string): void {
     if (table.startsWith("sqlite_stat")) this.writesStatistics = true
-    if (table.startsWith("sqlite_")) return
+    if (table.startsWith("sqlite_")) return void this.systemTables.add(table)
     this.tables.add(table)
     if (action !== SQLITE_DELETE) this.filled.add(table)
     if (action === SQLITE_INSERT) this.inserted.add(table)
