@@ -74,7 +74,8 @@ const withRetries = <DB>(
  * `SqlError`.
  *
  * Like `withTransaction`, its `transaction().execute(callback)` runs the callback again after a conflict. Other
- * transactions, such as `startTransaction()` and those of instances derived by `withPlugin`, work as in `dialect`.
+ * transactions are not retried, as described at `dialect`. That applies to `startTransaction()`, and to any instance
+ * that `withPlugin` returns.
  *
  * @category constructors
  * @since 0.1.0

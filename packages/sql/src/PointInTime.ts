@@ -38,7 +38,7 @@ export const writes = (retained: RetainedLog): Stream.Stream<Write, SqlFileError
  * @since 0.1.0
  */
 export interface Options extends Target {
-  /** The first point that the database excludes. */
+  /** The entry or time at which the replay stops. The result has only earlier writes. */
   readonly before: RecoveryBase.Point
   /** A backup to start from instead of the node's snapshots. The log must reach back to the backup's last entry. */
   readonly backup?: Backup | undefined

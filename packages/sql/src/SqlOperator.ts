@@ -111,7 +111,7 @@ export const cancel = (operator: Operator.Connected, node: string, id: string): 
   call(operator, node, Operations.cancel, id)
 
 /**
- * Sends a command through one of `nodes` that makes every member hash all its rows. Returns the command's log index,
+ * Makes every member hash all its rows. One of `nodes` proposes the command. Returns the command's log index,
  * for `hashAt`. Writes wait for one scan of the database, and so does this call, so give it a timeout.
  *
  * @category comparison

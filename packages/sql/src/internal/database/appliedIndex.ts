@@ -26,8 +26,8 @@ const checksumOf = ({ index, term }: Position): number => 2 + term % checksumMod
 /**
  * Checks a stored position against the column `unverified`. A wrong position would repeat or skip commands. The column
  * normally holds a checksum of the position. It holds 1 if `isUnverified` is set, and 0 if an older version wrote the
- * row. A separate checksum column would change `sqlite_schema`, which applications can read and which must be equal on
- * members of all versions.
+ * row. A separate checksum column would change `sqlite_schema`, and applications must read the same schema on old and
+ * new members.
  *
  * The column `format`, if it exists, always holds 2. Another value means that a corrupt record header has shifted the
  * columns, which can make the checksum appear absent.

@@ -2,9 +2,9 @@
  * The replicated record of remote clients' commits, which makes them exactly-once: a repeated commit gets its first
  * reply. A record is written in the same SQLite transaction as the commit, so it survives restarts and snapshots.
  *
- * Evicting a record advances a watermark, the horizon. A commit that has no record and is not provably newer than the
- * horizon may have been applied, so it is rejected as unknown. Safety therefore depends on no clock. See
- * `protocol/commitId.ts`.
+ * Evicting a record advances a watermark, the horizon. A commit without a record is applied only if its ID proves that
+ * it is newer than the horizon. Otherwise it may have been applied before, so its outcome is reported as unknown.
+ * Safety therefore depends on no clock. See `protocol/commitId.ts`.
  */
 import type { DatabaseSync, StatementSync } from "node:sqlite"
 import { ownTable } from "../determinism/authorizer.ts"

@@ -510,8 +510,8 @@ export class Executor {
   }
 
   #record({ id }: Command, reply: Reply): void {
-    // The record takes its time from the latest content sample, which is the same on all members. That also holds for
-    // speculative work, which is discarded if its commands commit in a later second.
+    // The record takes its time from the latest content sample, which is the same on all members. Speculative work gets
+    // the same time, because it is discarded if a new sample is due before its commands.
     if (id !== undefined) this.#commits.record(id, reply, this.appliedIndex.sampled.second)
   }
 

@@ -5,9 +5,10 @@
  * database is at version 1 until it applies a version 2 command. From then on every statement has version 2 semantics,
  * including queries and commands that are encoded in version 1.
  *
- * Version 3 adds three rules: `semantics/rowIdGuard.ts`, `determinism/searchState.ts` at apply, and `flushing` in
- * `semantics/atomicWrite.ts`. Its content samples include virtual tables. Its row hashes include R*Tree tables, and
- * omit the rows that a command has rolled back.
+ * At apply, version 3 rejects random row IDs (`semantics/rowIdGuard.ts`) and node-specific FTS5 values
+ * (`determinism/searchState.ts`). It flushes full-text indexes after each write (`semantics/atomicWrite.ts`). Its
+ * content samples include virtual tables. Its row hashes include R*Tree tables, and omit the rows that a command has
+ * rolled back.
  *
  * Each version adds a column to the internal table. Older versions of this package then cannot write to that table, so
  * they fail at startup instead of applying commands with older semantics.

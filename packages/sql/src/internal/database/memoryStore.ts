@@ -3,7 +3,7 @@ import { DatabaseSync } from "node:sqlite"
 import type { Inspection, Replacement, Store } from "./store.ts"
 
 /**
- * Sets the format versions in the header to those of a rollback journal. The snapshot of a file is in WAL mode, which
+ * Switches the file header from WAL mode to rollback journal mode. The snapshot of a file is in WAL mode, which
  * SQLite cannot open in memory. See https://sqlite.org/c3ref/deserialize.html.
  */
 const withoutWal = (image: Buffer): Buffer => {

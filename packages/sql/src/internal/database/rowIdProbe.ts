@@ -7,7 +7,10 @@ import type { SqliteConnection } from "./connection/sqliteConnection.ts"
 
 const marker = `${ownTable}_row_id_limit`
 
-/** Runs the statements with triggers that abort at the first such key. The caller must roll back the transaction. */
+/**
+ * Runs the statements with triggers that abort at the first key near the limit. The caller must roll back the
+ * transaction.
+ */
 export const reachesRowIdLimit = (connection: SqliteConnection, steps: ReadonlyArray<Step>): boolean => {
   const { database } = connection
   let [created, dropped] = [0, 0]

@@ -29,7 +29,7 @@ export interface Store {
   readonly setAside: (category: Category) => ReadonlyArray<string>
   /** Throws `FileReplaced` if another process has changed the files of the open database. */
   readonly assertInPlace: () => void
-  /** A cheap test for whether `assertInPlace` may find a truncated file, or has already found damage. */
+  /** A cheap check. True if the file may be truncated, or if `assertInPlace` has already found damage. */
   readonly mayBeDamaged?: () => boolean
   /** The checkpointer of the last `open`. Absent if there are no files. */
   readonly checkpointer?: Checkpointer | undefined

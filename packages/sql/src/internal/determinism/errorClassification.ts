@@ -50,7 +50,7 @@ const isLocalToNode = (error: Error): boolean =>
   "code" in error && (error.code === "ERR_INVALID_STATE" || error.code === "ERR_MEMORY_ALLOCATION_FAILED") ||
   error.message === "Array buffer allocation failed"
 
-/** Whether an error may be node-local. `rejectionOf` decides that. */
+/** Whether an error may be node-local. `rejectionOf` makes the final decision from the statement's context. */
 export const mayBeLocal = (error: unknown): boolean =>
   !(error instanceof Error) || isLocalToNode(error) || localCodes.has(errcodeOf(error) & 0xff)
 

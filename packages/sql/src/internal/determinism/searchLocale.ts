@@ -42,7 +42,10 @@ const reachesFts5 = (program: Bytecode, result: number, isFts5: (table: unknown)
   })
 }
 
-/** Whether the program may use a result of `fts5_locale` in any other way. `isFts5` tests a virtual table operand. */
+/**
+ * Whether the program may use a result of `fts5_locale` outside an FTS5 column or `MATCH`. `isFts5` tests a virtual
+ * table operand.
+ */
 export const exposesLocale = (program: Bytecode, isFts5: (table: unknown) => boolean): boolean => {
   const checked = new Set<unknown>()
   return program.some(({ addr, opcode, p3, p4 }, at) => {

@@ -31,7 +31,7 @@ const isDebugQuery = (value: Value | undefined): boolean =>
   typeof value === "string" && /^\* *(?:id|reads)(?: |$)/i.test(value)
 const debugDenial = "the full-text queries '*id' and '*reads' are different on each node"
 
-/** Removes that counter from the error, because a computed query evades `isDebugQuery`. */
+/** Removes the cursor ID from an error. `isDebugQuery` misses a computed query such as `'*' || 'id'`. */
 export const withoutCursorId = (rejection: Rejection): Rejection =>
   rejection.message.startsWith("no such cursor: ") ? { ...rejection, message: "no such cursor" } : rejection
 
@@ -47,7 +47,10 @@ const operandsOf = (sample: Bytecode): readonly [table: unknown, column: unknown
 const argumentDenial = "the first argument of a function such as bm25 must be the name of its FTS5 table: " +
   "with another column, the result is different on each node"
 
-/** Whether an auxiliary function may take an ordinary value as a cursor ID. `hidden` has the result of `operandsOf`. */
+/**
+ * Whether an auxiliary function may take an ordinary value as a cursor ID. `hidden` maps each FTS5 table to its hidden
+ * column.
+ */
 const forgesCursorId = (program: Bytecode, hidden: ReadonlyMap<unknown, unknown>): boolean => {
   if (!program.some(({ opcode, p4 }) => opcode === "VOpen" && hidden.has(p4))) return false
   const tableOfCursor = new Map<unknown, unknown>()

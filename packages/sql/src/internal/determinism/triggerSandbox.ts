@@ -41,7 +41,8 @@ const triggerColumns =
   WHERE t.type = 'trigger'`
 
 /**
- * Calls `inspect` with a database that has the trigger that `sql` creates, and with writes that may fire the trigger.
+ * Runs the `CREATE TRIGGER` statement `sql` in a sandbox database. `inspect` gets that database, and writes that may
+ * fire the trigger.
  */
 export const withTrigger = <A>(
   database: DatabaseSync,

@@ -11,7 +11,7 @@ const readsNothing =
 /** The opcodes whose second operand is an input too. */
 const readsSecond = /^(?:Add|Subtract|Multiply|Divide|Remainder|Concat|And|Or|BitAnd|BitOr|Shift.+)$/
 
-/** SQLite copies an accumulator before it passes the value in a range of registers, as for a function call. */
+/** Whether any instruction may read the accumulator. A function call reads it through a `Copy` instruction. */
 const mayRead = (program: Bytecode, accumulator: number): boolean =>
   program.some(({ opcode, p1, p2, p3 }) =>
     opcode === "Copy"
@@ -27,7 +27,7 @@ const isAccumulator = (program: Bytecode, register: number): boolean =>
     program[at + 1]?.["opcode"] === "Integer" && program[at + 2]?.["opcode"] === "Return"
   )
 
-/** Whether the value that the instruction at `address` reads ends up only in accumulators that nothing reads. */
+/** The instruction at `address` reads a column. Returns whether that value only reaches unused accumulators. */
 export const isUnused = (program: Bytecode, address: number): boolean => {
   const end = program.findIndex(({ opcode }, at) =>
     at > address && !/^(?:V?Column|(?:Idx)?Rowid|RealAffinity)$/.test(String(opcode))

@@ -40,7 +40,7 @@ const shadowTables = `SELECT name, wr, type FROM temp.pragma_table_list
     AND substr(name, 1, length(name) - 7) || 'content' NOT IN (SELECT name FROM sqlite_schema))
   ORDER BY name`
 
-/** Since format version 2, a sample has only the size of a value that has more bytes than this. */
+/** Since format version 2, a value above this many bytes is sampled by its size alone. */
 const maxValueBytes = 16 * 1024
 
 /** The quoted names of a table's columns, except for virtual generated columns. */

@@ -27,7 +27,7 @@ export function* firstRows(
     (column) => ({ name: quote(String(column["name"])), desc: column["desc"] })
   )
   const columns = key.map((column) => column.name)
-  /** The first column from which all key columns have the same direction. */
+  /** From this offset on, all key columns are sorted in the same direction. */
   const uniformFrom = key.findLastIndex(({ desc }) => desc !== key.at(-1)?.desc) + 1
   let left = count
 

@@ -95,7 +95,7 @@ export class RowHash {
     for (const width of widths) database.exec(`CREATE TEMP TABLE ${bufferOf(width)} (${bufferColumns(width)})`)
     triggers.forEach((definition, at) => database.exec(`CREATE TEMP TRIGGER ${add}_${at} ${definition}`))
     this.#sum = 0n
-    // The triggers change the bytecode, and a cached verdict must equal a new one.
+    // The FTS5 check caches its analysis of the bytecode, and the triggers change that bytecode.
     this.#connection.searchState.clear()
     const result = run()
     this.#connection.searchState.clear()

@@ -1,8 +1,9 @@
 /**
- * The ID of a remote client's commit, by which a repeated commit gets its first reply. See `database/commitTable.ts`.
+ * The ID of a remote client's commit. Members use it to recognize a retry, and then return the first reply. See
+ * `database/commitTable.ts`.
  *
- * The ID hashes the last statement, whose seed is unique. It also bounds the commit's age, so that a repeat is detected
- * even after its record is evicted:
+ * The ID hashes the last statement, whose seed is unique. It also states the commit's age, so that members can reject
+ * an old retry whose record they have evicted:
  *
  *     s<sequence> <hash>         the database had recorded this many commits before this one was first sent
  *     t<time> <client> <hash>    the time of the last statement, for older clients, which send no sequence number
@@ -35,6 +36,6 @@ export const ageOf = (id: string): CommitAge => {
 export const commitCodes = {
   /** The commit may have been applied before, and is not applied now. */
   unknown: -1,
-  /** A command without statements has taken the ID, so the commit is never applied. */
+  /** A cancellation with this ID was logged first, so the commit is never applied. */
   cancelled: -2
 } as const

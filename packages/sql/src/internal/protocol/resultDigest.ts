@@ -9,8 +9,8 @@ const shortHash = (data: Uint8Array | string): string => hash("sha256", data, "b
 const withoutNumbers = (text: string): string => text.includes(":") ? text.replaceAll(/:\d+\b/g, ":") : text
 
 /**
- * Hashes a statement's outcome. Rows are hashed before the client transforms their names. Format version 1 hashes an
- * error only by its code, although an application also sees the message.
+ * Hashes a statement's outcome. Rows are hashed before the client transforms the column names. Format version 1 hashes
+ * an error only by its code, although an application also sees the message.
  */
 export const digest = (outcome: Outcome, version: FormatVersion = 1): string => {
   if ("rejection" in outcome) {

@@ -69,7 +69,7 @@ export interface Command {
 
 /** The fields of each kind of control command. A new kind also needs a row in `commandCodec.ts` and `executor.ts`. */
 export interface ControlFields {
-  /** Upgrades the database to the format version in its header, as every command does, and has no other effect. */
+  /** Only upgrades the database. Any command does that if its header has a newer format version. */
   readonly upgrade: unknown
   /** Hashes all rows, for the divergence check. The reply is one row with the column `hash`. */
   readonly verify: unknown

@@ -95,8 +95,8 @@ const isUndone = (run: Attempt<unknown>): boolean => "error" in run && !isResolv
 
 /**
  * Runs a write of format version 2 inside `atomically`. In the rare case that SQLite may have picked a row ID at
- * random, the write runs twice, and is rejected unless both runs agree. A write without random row IDs must get the
- * same outcome and counters in every release, however often it runs.
+ * random, the write runs twice, and is rejected unless both runs agree. For any other write, the second run must leave
+ * the same outcome and counters as older releases do.
  */
 export const guarded = <A>(connection: Connection, write: RowWrite<A>): A => {
   const { functions, rowIds } = write

@@ -3,7 +3,7 @@
  *
  * Generated migrations rebuild a table between `OFF` and `ON`, and a migrator wraps them in a transaction. If the
  * pragma were ignored, `DROP TABLE` would delete the rows of child tables. So while `foreign_keys` is off, violations
- * are deferred and then discarded, and the authorizer makes each cascading action read its key as NULL, which matches
+ * are deferred and then discarded. The authorizer also makes each cascading action read its key as NULL, which matches
  * no row. `client/commandChecks.ts` rejects the commands for which that would go wrong.
  */
 import { constants } from "node:sqlite"

@@ -1,7 +1,7 @@
 /**
- * Tracks the FTS5 indexes that the current SQLite transaction has created or reopened. If a query causes the first
- * flush of such an index, format version 2 denies the flush. That denial is deterministic, because the index has
- * compiled the same internal statements on every node. Logged commands must keep that outcome.
+ * Tracks the FTS5 indexes that the current SQLite transaction has created or reopened. A query can make such an index
+ * flush for the first time. At format version 2, the authorizer denies that write, so the query fails on every node.
+ * Old log entries must still fail in the same way when they are replayed.
  */
 import { tokensOf } from "../parsing/scanner.ts"
 

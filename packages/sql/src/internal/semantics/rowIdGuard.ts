@@ -5,7 +5,7 @@
  * Temporary triggers check each insert, so the rule also covers a row that exists only during the write. They call
  * JavaScript only to report a violation, because Node retains memory for each call until the write ends.
  *
- * A violation rolls back the transaction. The write may have run without the triggers first, with a random row ID.
+ * A violation rolls back the transaction. That also discards whatever a virtual table has buffered.
  */
 import { largestRowId, quote } from "../database/catalog.ts"
 import { rowIdObserver } from "../determinism/authorizer.ts"
@@ -17,7 +17,7 @@ import type { RowIdQueries } from "./schemaCache.ts"
 import { hasLargestRowId, randomRowIdDenial } from "./sqliteRandomness.ts"
 import type { RowIdRisk } from "./transientRowIds.ts"
 
-/** In a BEFORE trigger, a row ID that SQLite has yet to generate. An explicit -1 looks the same, so it fails too. */
+/** A BEFORE trigger sees this value if the insert has no row ID. The guard therefore also rejects an explicit -1. */
 const unassigned = -1
 
 const volatileAdvice = ", in a statement without random(), randomblob() or a BEFORE trigger that writes"

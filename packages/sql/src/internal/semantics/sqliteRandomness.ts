@@ -17,9 +17,9 @@ export const checksumOfRowIds = ({ rows }: Internal, tables: ReadonlyArray<RowId
 
 /**
  * Call this before a write. After the write, the returned function lists the tables that may have got a random row ID.
- * A write can insert the largest row ID and remove it again. A table is suspect if it gets its first large row ID. A
- * table that already had one is suspect if the table or the request contains a number near the limit.
- * That misses computed row IDs, so format version 3 uses `rowIdGuard.ts` instead.
+ * A write can insert the largest row ID and remove it again, so the check also looks for large row IDs (`largeRowId`).
+ * It lists a table that gets its first large row ID. If the table already had one, the table or the request must also
+ * contain a number near 2^63. This heuristic misses computed row IDs, so format version 3 uses `rowIdGuard.ts` instead.
  */
 export const watchRowIds = (
   internal: Internal,

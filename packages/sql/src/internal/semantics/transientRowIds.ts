@@ -1,7 +1,7 @@
 /**
  * Finds the writes that could store the largest row ID and then generate a row ID in the same table. The analysis is
- * conservative. It is part of format version 3, because it decides whether a write runs with the triggers of
- * `rowIdGuard.ts`, which can change its query plan.
+ * conservative. It decides whether a write runs with the triggers of `rowIdGuard.ts`. Those triggers can change the
+ * write's result, so changing this analysis needs a new format version.
  */
 import type { StatementAccess } from "../database/connection/statementAccess.ts"
 import { listAt, type Token, tokensOf, unquoted } from "../parsing/scanner.ts"
@@ -10,15 +10,15 @@ import type { Internal, RowIdQueries, SchemaCache, TableFacts } from "./schemaCa
 export interface RowIdRisk {
   /** The tables in which the write may generate row IDs. */
   readonly rowIds: ReadonlyArray<RowIdQueries>
-  /** Whether it may store the largest row ID first. */
+  /** Whether the write may store the largest row ID before it generates a row ID. */
   readonly mayStore: boolean
-  /** Whether it may also remove that row ID again, or roll back the transaction, which leaves no evidence. */
+  /** Whether the largest row ID may be gone after the write, through a delete, an update or a rollback. */
   readonly mayHide: boolean
-  /** Whether each row ID that it sets is NULL, a small literal or a parameter. */
+  /** Whether each row ID that the write sets is NULL, a small literal or a parameter. */
   readonly hasPlainKeys: boolean
   /**
-   * Whether a row's key or its table can change after the guard has checked the row. SQLite then runs the application's
-   * BEFORE triggers, and evaluates the key again, which may call `random()`.
+   * Whether a row's key or its table can change after the guard has checked the row. After that check, SQLite runs the
+   * application's BEFORE triggers. It also evaluates the key again, so `random()` returns another value.
    */
   readonly isVolatile: boolean
 }

@@ -5,7 +5,7 @@ import { listAt, type Token, tokensOf, unquoted } from "../../parsing/scanner.ts
 /** The functions that can return far more bytes than they get, and the offset of the argument that sets the size. */
 const sizeArguments = { zeroblob: 0, randomblob: 0, printf: 0, format: 0, replace: 2, json_pretty: 1 }
 
-/** A number below 10,000, or a short string without a larger or variable `printf` width. */
+/** A number below 10,000, or a short string without a `printf` width such as `%*d` or `%10000d`. */
 const isSmallLiteral = ([token, more]: ReadonlyArray<Token>): boolean =>
   token !== undefined && more === undefined && /^(?:\d{1,4}|'[^]{0,200}')$/.test(token.word) &&
   !/%[^a-z]*(?:\*|\d{5})/.test(token.word)

@@ -213,9 +213,8 @@ export class SqliteConnection {
   }
 
   /**
-   * Sets foreign key enforcement between SQLite transactions. Clears the statement cache, because SQLite would
-   * recompile the statements with other cascading actions, and their stale `StatementAccess` would differ between
-   * nodes.
+   * Sets foreign key enforcement between SQLite transactions. Also clears the statement cache, because the setting
+   * decides which tables a statement writes through cascades. A cached `StatementAccess` would be stale.
    */
   setForeignKeys(enforcement: "ON" | "OFF"): void {
     this.#prepared.log.clear()
