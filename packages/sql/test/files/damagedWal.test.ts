@@ -8,6 +8,7 @@ import { vi } from "vitest"
 import { FileStore } from "../../src/internal/database/fileStore.ts"
 import { FileReplaced } from "../../src/internal/files/fileGuard.ts"
 import { inspectFile, sizeOfFile } from "../../src/internal/files/inspectFile.ts"
+import { setAside } from "../../src/internal/files/setAside.ts"
 import * as Wal from "../../src/internal/files/wal.ts"
 import { withSource } from "../../src/internal/transfer/sourceFile.ts"
 import { OneDatabase } from "../OneDatabase.ts"
@@ -149,7 +150,8 @@ for (const [moment, run] of Object.entries(moments)) {
         assert.throws(() => scenario.one.database.verifyWal(), FileReplaced)
       }
       scenario.one.database.close()
-      if (kind === "none" || !isRejected(file)) assertConsistent(file)
+      if (kind === "none" || !isRejected(file)) return assertConsistent(file)
+      assert.throws(() => withSource(setAside(file, file, "orphaned"), () => {}), /damaged|another copy|malformed/)
     }), 60_000)
 }
 
@@ -211,14 +213,58 @@ it.effect("a batch whose entries commit separately keeps the WAL small", () =>
     one.database.close()
   }))
 
-it.effect("another process may block a checkpoint and then empty the WAL", () =>
-  forSeeds(1, (scenario) => {
-    assert.throws(() =>
-      scenario.checkpointWith(() => {
-        throw new Wal.CheckpointBusy()
-      }), Wal.CheckpointBusy)
-    using other = new DatabaseSync(scenario.file)
-    other.exec("PRAGMA wal_checkpoint(TRUNCATE)")
-    assertConsistent(scenario.crash())
-    scenario.one.database.close()
-  }))
+const afterFailure: Record<string, (scenario: Scenario) => void> = {
+  nothing: () => {},
+  "more entries": (scenario) => scenario.write(),
+  "a commit without an entry": ({ one }) => one.database.bindToDisk(8)
+}
+
+it.effect.each(Object.entries(afterFailure))(
+  "another process may complete a failed checkpoint that is followed by %s",
+  ([, proceed]) =>
+    forSeeds(1, (scenario) => {
+      assert.throws(() => scenario.checkpointWith(() => assert.fail("disk full")), "disk full")
+      proceed(scenario)
+      const copy = scenario.crash()
+      scenario.one.database.close()
+      const other = new DatabaseSync(copy)
+      other.exec("SELECT 1 FROM t")
+      other.close()
+      assert.isFalse(fs.existsSync(`${copy}-wal`))
+      withSource(copy, () => {})
+      assertConsistent(copy)
+    })
+)
+
+/** Each function damages the 32-bit words of a WAL index with `total` frames. */
+const indexDamages: Record<string, (words: Uint32Array, total: number, below: Below) => void> = {
+  "some frames count as copied": (words, total, below) => words.set([1 + below(total + 2)], 24),
+  "all frames count as copied": (words, total) => words.set([total], 24),
+  "a header field": (words, _, below) => words.set([below(12)], below(34)),
+  "a page number": (words, total, below) => words.set([1 + below(10)], 34 + below(total)),
+  "the hash table": (words) => words.fill(0, 4096)
+}
+
+const afterIndexDamage: ReadonlyArray<(scenario: Scenario) => void> = [
+  () => {},
+  (scenario) => scenario.write(),
+  ({ one }) => one.database.truncateWal(),
+  ({ one }) => one.begin().execute("INSERT INTO t VALUES (99, 0, zeroblob(3000000))")
+]
+
+it.effect.each(Object.entries(indexDamages))("damage to the WAL index: %s", ([, damage]) => {
+  let round = 0
+  return forSeeds(12, (scenario) => {
+    const { below, file, one } = scenario
+    const words = new Uint32Array(new Uint8Array(fs.readFileSync(`${file}-shm`)).buffer)
+    damage(words, words[4] ?? 0, below)
+    fs.writeFileSync(`${file}-shm`, words, { flag: "r+" })
+    try {
+      afterIndexDamage[round++ % afterIndexDamage.length]?.(scenario)
+    } catch {
+      assert.throws(() => one.database.verifyWal(), FileReplaced)
+    }
+    one.database.close()
+    if (!isRejected(file)) assertConsistent(file)
+  })
+}, 60_000)

@@ -148,7 +148,7 @@ export class Database {
 
   #saveDiskId(log: number): void {
     this.#executor.appliedIndex.log = log
-    this.#store.checkpointer?.afterCommit()
+    this.#store.checkpointer?.afterCommit(this.#executor.appliedIndex.index)
   }
 
   /** The position of the last applied command. */
@@ -249,7 +249,7 @@ export class Database {
     const applyTogether = (some: ReadonlyArray<Entry>) => {
       this.#executor.onEntry = onEntry
       const applied = this.#executor.apply(some, budget)
-      this.#store.checkpointer?.afterCommit()
+      this.#store.checkpointer?.afterCommit(this.#executor.appliedIndex.index)
       return applied
     }
     const apply = (some: ReadonlyArray<Entry>) =>

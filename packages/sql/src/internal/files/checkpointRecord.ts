@@ -8,24 +8,34 @@
  */
 import { Buffer } from "node:buffer"
 import { closeSync, constants, fdatasyncSync, openSync, readFileSync, writeSync } from "node:fs"
+import type { DatabaseSync } from "node:sqlite"
+import { isDeepStrictEqual } from "node:util"
 import { crc32 } from "node:zlib"
+import { ownTable } from "../determinism/authorizer.ts"
 import { hasCommit } from "./walFile.ts"
+import { hasPages, type PageSet } from "./walPages.ts"
 
 export interface Requirement {
   /** The lowest applied index that the database may have. */
   readonly index: number
-  /** Whether a checkpoint is unfinished. The main file may then have that applied index without all of its rows. */
-  readonly needsWal: boolean
+  /** The pages of an unfinished checkpoint. The main file may have that applied index without all of these pages. */
+  readonly pending?: PageSet
 }
 
-const none: Requirement = { index: 0, needsWal: false }
+const none: Requirement = { index: 0 }
 
 /** Marks a database that is known to be damaged. */
-export const unsatisfiable: Requirement = { index: Number.POSITIVE_INFINITY, needsWal: false }
+export const unsatisfiable: Requirement = { index: Number.POSITIVE_INFINITY }
 
 export const recordPath = (file: string): string => `${file}-raft-checkpoint`
 
-const [flagOffset, checksumOffset, recordBytes] = [8, 12, 16] as const
+/**
+ * The header fits in one sector. The page numbers follow it; if they are torn or missing, the digest does not match.
+ */
+const [pageSizeOffset, countOffset, digestOffset, checksumOffset, headerBytes] = [8, 12, 16, 20, 24] as const
+
+/** Enough for the page numbers of a 60 MiB WAL with the default page size. */
+const reservedBytes = 64 * 1024
 
 const checksumOf = (bytes: Buffer): number => crc32(bytes.subarray(0, checksumOffset))
 
@@ -34,15 +44,37 @@ export const readRequirement = (file: string): Requirement => {
   try {
     const bytes = readFileSync(recordPath(file))
     if (bytes.readUInt32BE(checksumOffset) !== checksumOf(bytes)) return none
-    return { index: bytes.readDoubleBE(), needsWal: bytes[flagOffset] === 1 }
+    const [index, pageSize] = [bytes.readDoubleBE(), bytes.readUInt32BE(pageSizeOffset)]
+    if (pageSize === 0) return { index }
+    const length = Math.min(bytes.readUInt32BE(countOffset), Math.floor((bytes.length - headerBytes) / 4))
+    const numbers = Uint32Array.from({ length }, (_, at) => bytes.readUInt32BE(headerBytes + 4 * at))
+    return { index, pending: { pageSize, numbers, digest: bytes.readUInt32BE(digestOffset) } }
   } catch {
     return none
   }
 }
 
-/** Whether a database with this applied index meets the requirement. */
-export const isMet = ({ index, needsWal }: Requirement, file: string, applied: number): boolean =>
-  applied >= index && (!needsWal || hasCommit(file))
+/** Reads the committed applied index. It is 0 without the internal table. */
+export const readApplied = (database: DatabaseSync): number => {
+  if (database.prepare(`PRAGMA main.table_info(${ownTable})`).get() === undefined) return 0
+  const row = database.prepare(`SELECT CAST(position AS REAL) AS position FROM ${ownTable} WHERE id = 0`).get()
+  return Number(row?.["position"] ?? 0)
+}
+
+/**
+ * Whether a database violates the requirement, which must have been read before `applied`. `main` is a descriptor of
+ * the main file.
+ *
+ * An unfinished checkpoint needs its WAL, unless another process has completed it. The main file then has either the
+ * pending pages, or a higher applied index from a later checkpoint.
+ */
+export const isViolated = (requirement: Requirement, file: string, main: number, applied: number): boolean => {
+  const { index, pending } = requirement
+  if (applied > index) return false
+  if (applied === index && (pending === undefined || hasCommit(file) || hasPages(main, pending))) return false
+  // A running node may have finished a checkpoint or replaced the database meanwhile.
+  return isDeepStrictEqual(requirement, readRequirement(file))
+}
 
 export class CheckpointRecord {
   readonly #descriptor: number
@@ -51,8 +83,8 @@ export class CheckpointRecord {
   constructor(file: string) {
     this.#current = readRequirement(file)
     this.#descriptor = openSync(recordPath(file), constants.O_RDWR | constants.O_CREAT, 0o600)
-    // Allocate the block now, so that checkpoints still work once the disk is full.
-    this.#write(this.#current)
+    // Allocate the blocks now, so that checkpoints still work once the disk is full.
+    this.#write(this.#current, reservedBytes)
   }
 
   get current(): Requirement {
@@ -69,11 +101,20 @@ export class CheckpointRecord {
     closeSync(this.#descriptor)
   }
 
-  #write({ index, needsWal }: Requirement): void {
-    const bytes = Buffer.alloc(recordBytes)
+  #write({ index, pending }: Requirement, minBytes = 0): void {
+    const count = pending?.numbers.length ?? 0
+    const bytes = Buffer.alloc(Math.max(minBytes, headerBytes + 4 * count))
     bytes.writeDoubleBE(index)
-    bytes[flagOffset] = Number(needsWal)
+    bytes.writeUInt32BE(pending?.pageSize ?? 0, pageSizeOffset)
+    bytes.writeUInt32BE(count, countOffset)
+    bytes.writeUInt32BE(pending?.digest ?? 0, digestOffset)
     bytes.writeUInt32BE(checksumOf(bytes), checksumOffset)
-    writeSync(this.#descriptor, bytes, 0, recordBytes, 0)
+    pending?.numbers.forEach((page, at) => bytes.writeUInt32BE(page, headerBytes + 4 * at))
+    try {
+      writeSync(this.#descriptor, bytes, 0, bytes.length, 0)
+    } catch {
+      // A full disk must not prevent the checkpoint. Without the page numbers, the worst case is a needless rebuild.
+      writeSync(this.#descriptor, bytes, 0, headerBytes, 0)
+    }
   }
 }

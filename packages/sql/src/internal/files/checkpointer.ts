@@ -1,24 +1,28 @@
 /**
- * Runs the writer's checkpoints in place of SQLite's automatic ones, so that a damaged WAL cannot change the main file
- * unnoticed. A checkpoint has three steps:
+ * Runs the writer's checkpoints in place of SQLite's automatic ones, so that a damaged WAL or WAL index cannot change
+ * the main file unnoticed. A checkpoint has three steps:
  *
- * 1. Fsync the WAL, and record the applied index. See `checkpointRecord.ts`.
+ * 1. Verify and fsync the WAL, and record its applied index and its pages. See `checkpointRecord.ts`.
  * 2. Let SQLite copy the frames.
- * 3. Verify the copied frames. Verifying them earlier would miss damage during the copy. If the process crashes first,
- *    recovery stops at the damaged frame. The applied index is then below the recorded index, which reveals the damage.
+ * 3. Verify that the main file has the latest frame of each copied page. This step also runs whenever the WAL index
+ *    reports a checkpoint that the writer did not run, because SQLite's count of copied frames has no checksum.
  *
  * Any damage is recorded too, so that the next start rebuilds the database if this process does not.
  */
 import type { DatabaseSync } from "node:sqlite"
-import { ownTable } from "../determinism/authorizer.ts"
-import { CheckpointRecord, isMet, unsatisfiable } from "./checkpointRecord.ts"
+import { isDeepStrictEqual } from "node:util"
+import { CheckpointRecord, isViolated, readApplied, unsatisfiable } from "./checkpointRecord.ts"
 import { type FileGuard, FileReplaced } from "./fileGuard.ts"
-import { checkpoint, CheckpointBusy, type Frames } from "./wal.ts"
-import { isWalMismatched, writeMarker } from "./walBinding.ts"
+import { checkpoint, type Frames } from "./wal.ts"
+import { isWalMismatched, rootPageOf, writeMarker } from "./walBinding.ts"
 import type { WalIndex } from "./walFile.ts"
+import { hasPages, WalPages } from "./walPages.ts"
 
-/** A checkpoint is due at SQLite's default number of frames, and again every `retryFrames` until the WAL is reset. */
-const [dueFrames, retryFrames] = [1000, 250] as const
+/** A checkpoint is due at SQLite's default number of frames. */
+const dueFrames = 1000
+
+/** The WAL length for the next attempt. The interval grows with the WAL, because each attempt records all its pages. */
+const retryAt = (frames: number): number => frames + Math.max(250, frames / 8)
 
 export class Checkpointer {
   readonly #file: string
@@ -29,18 +33,27 @@ export class Checkpointer {
   /** The salt of the WAL when this connection last wrote a marker. */
   #boundSalt: number | undefined
   #damage: FileReplaced | undefined
+  /** The salt of the WAL that `#pages` and `#copied` describe. */
+  #salt: number | undefined
+  #pages: WalPages
+  /** The number of frames whose checkpoint has been verified. */
+  #copied = 0
+  /** The applied index at the last commit. */
+  #committed = 0
 
   constructor(file: string, database: DatabaseSync, guard: FileGuard) {
     this.#file = file
     this.#database = database
     this.#guard = guard
+    this.#pages = new WalPages(guard.wal.pageSize)
     this.#record = new CheckpointRecord(file)
     database.exec("PRAGMA wal_autocheckpoint = 0")
     const { current } = this.#record
     if (isWalMismatched(file, guard.descriptor)) {
       this.#onDamage(new FileReplaced(`${file} does not match its -wal file`))
-    } else if (current.index > 0 && !isMet(current, file, this.#readApplied())) this.#onDamagedWal()
-    else if (current.needsWal) this.tryRun()
+    } else if (current.index > 0 && isViolated(current, file, guard.descriptor, readApplied(database))) {
+      this.#onDamagedWal()
+    } else if (current.pending !== undefined) this.tryRun()
   }
 
   get isDamaged(): boolean {
@@ -62,24 +75,33 @@ export class Checkpointer {
     const { wal } = this.#guard
     const index = wal.readIndex()
     this.check()
+    this.#verifyCopied(index)
     this.#verifyFrames(Math.max(0, index.total - Math.ceil(maxBytes / wal.frameBytes)), index)
   }
 
   /** Copies as much of the WAL as the readers allow. The connection must not be in a transaction. */
   run(): Frames {
     const { wal } = this.#guard
-    const before = this.#lastAttempt = wal.readIndex()
+    this.#lastAttempt = wal.readIndex()
     // A checkpoint would hide a truncation of the main file, because it extends the file with zeros.
     this.check()
-    const wasInterrupted = this.#record.current.needsWal
-    if (before.checkpointed === before.total && !wasInterrupted) return before
-    const index = this.#readApplied()
+    // The index in memory is ahead after a failed commit. The query also makes SQLite repair the WAL index's header.
+    const index = readApplied(this.#database)
+    const before = wal.readIndex()
+    this.#verifyCopied(before)
+    if (before.checkpointed === before.total && this.#record.current.pending === undefined) return before
+    const scannedEarlier = this.#pages.numbers.length
+    const copiedEarlier = this.#copied
+    this.#scan(before)
     wal.sync()
-    const frames = this.#copyFrames(index)
-    this.#verifyFrames(wasInterrupted ? 0 : before.checkpointed, { ...before, total: frames.checkpointed })
-    // A partial checkpoint skips the page of the applied index, because every later commit has rewritten that page.
-    // If the WAL is then lost, the main file's index is below the recorded index, so `needsWal` is unnecessary.
-    if (!wasInterrupted || frames.checkpointed === frames.total) this.#record.save({ index, needsWal: false })
+    // The internal table's page is left out, because a marker changes it without changing the applied index.
+    const rootPage = rootPageOf(this.#database)
+    this.#record.save({ index, pending: this.#pages.select((page) => page !== rootPage) })
+    const frames = checkpoint(this.#database)
+    // Statements may have read frames that were damaged after an earlier attempt had verified them.
+    this.#verifyFrames(copiedEarlier, { ...before, total: Math.min(scannedEarlier, frames.checkpointed) })
+    this.#verifyCopied(wal.readIndex())
+    if (frames.checkpointed === frames.total) this.#record.save({ index })
     this.check()
     return frames
   }
@@ -104,10 +126,13 @@ export class Checkpointer {
   }
 
   /** Binds a new WAL to the main file, and runs a checkpoint if one is due. */
-  afterCommit(): void {
-    const [{ salt, total }, last] = [this.#guard.wal.readIndex(), this.#lastAttempt]
+  afterCommit(applied: number): void {
+    const index = this.#guard.wal.readIndex()
+    this.#verifyCopied(index)
+    this.#committed = applied
+    const [{ salt, total }, last] = [index, this.#lastAttempt]
     if (total > 0 && salt !== this.#boundSalt) this.#bindWal(salt)
-    if (total < dueFrames || salt === last?.salt && total < last.total + retryFrames) return
+    if (total < dueFrames || salt === last?.salt && total < retryAt(last.total)) return
     this.tryRun()
     if (this.#damage !== undefined) throw this.#damage
   }
@@ -130,22 +155,33 @@ export class Checkpointer {
     }
   }
 
-  #copyFrames(index: number): Frames {
-    const { needsWal } = this.#record.current
-    this.#record.save({ index, needsWal: true })
-    try {
-      return checkpoint(this.#database)
-    } catch (error) {
-      // The other process may empty the WAL, which must not count as damage.
-      if (error instanceof CheckpointBusy) this.#record.save({ index, needsWal })
-      throw error
-    }
+  /** Verifies the frames that `#pages` lacks, and adds them. */
+  #scan(index: WalIndex): void {
+    if (!this.#guard.wal.isIntact(this.#pages.numbers.length, index, this.#pages.add)) throw this.#onDamagedWal()
   }
 
-  /** Reads the committed index, because the index in memory is ahead after a failed commit. */
-  #readApplied(): number {
-    const row = this.#database.prepare(`SELECT CAST(position AS REAL) AS position FROM ${ownTable} WHERE id = 0`).get()
-    return Number(row?.["position"] ?? 0)
+  /** Verifies that the main file has the frames that SQLite has counted as copied since the last call. */
+  #verifyCopied(index: WalIndex): void {
+    const { checkpointed, salt, total } = index
+    if (salt !== this.#salt) this.#onReset(salt)
+    if (checkpointed === this.#copied) return
+    const [{ descriptor, wal }, copied] = [this.#guard, this.#copied]
+    this.#scan(index)
+    // A wrong page number in the WAL index makes SQLite overwrite a page that the WAL may not contain.
+    const isCopied = checkpointed <= total && wal.isIndexed(copied, this.#pages.numbers.slice(copied, checkpointed)) &&
+      hasPages(descriptor, this.#pages.select((_, frame) => frame > copied && frame <= checkpointed))
+    if (isCopied) this.#copied = checkpointed
+    // Another process may have committed or reset the WAL meanwhile. During a reset, `total` becomes 0 first.
+    else if (total > 0 && isDeepStrictEqual(index, wal.readIndex())) throw this.#onDamagedWal()
+  }
+
+  /** SQLite resets the WAL once it counts all frames as copied. The main file must then have the last commit. */
+  #onReset(salt: number): void {
+    this.check()
+    if ((this.#guard.readMainIndex() ?? this.#committed) < this.#committed) throw this.#onDamagedWal()
+    this.#salt = salt
+    this.#pages = new WalPages(this.#guard.wal.pageSize)
+    this.#copied = 0
   }
 
   #verifyFrames(skipped: number, index: WalIndex): void {
@@ -154,7 +190,7 @@ export class Checkpointer {
 
   #onDamagedWal(): FileReplaced {
     return this.#onDamage(
-      new FileReplaced(`${this.#file} lost frames, because its -wal file was truncated or corrupted`)
+      new FileReplaced(`${this.#file} lost frames, because its -wal or -shm file was truncated or corrupted`)
     )
   }
 

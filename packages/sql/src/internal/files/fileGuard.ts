@@ -134,6 +134,14 @@ export class FileGuard {
     return fstatSync(this.descriptor).size < this.stamp.size || this.wal.isTruncated()
   }
 
+  /**
+   * The applied index in the main file alone. It is undefined without a disk ID, or if the internal table has moved.
+   */
+  readMainIndex(): number | undefined {
+    const isEmpty = fstatSync(this.descriptor).size <= this.wal.pageSize
+    return isEmpty ? 0 : this.#readBinding(this.#read(0, headerBytes))?.index
+  }
+
   /** Call it only once the database is closed: closing a descriptor releases SQLite's locks. */
   close(): void {
     closeSync(this.descriptor)

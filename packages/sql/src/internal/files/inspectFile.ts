@@ -3,10 +3,9 @@ import * as SqliteHeader from "effect-raft/shared/SqliteHeader"
 import { closeSync, existsSync, openSync, readSync, statSync } from "node:fs"
 import { DatabaseSync } from "node:sqlite"
 import { pathToFileURL } from "node:url"
-import { isDeepStrictEqual } from "node:util"
 import { isIntact, type Position } from "../database/appliedIndex.ts"
 import { ownTable } from "../determinism/authorizer.ts"
-import { isMet, readRequirement } from "./checkpointRecord.ts"
+import { isViolated, readRequirement } from "./checkpointRecord.ts"
 import { findCorruption, isCorruption } from "./integrity.ts"
 import { headerBytes } from "./scrub.ts"
 import { findTruncation } from "./truncation.ts"
@@ -119,11 +118,13 @@ const read = (file: string, isCorrupt: boolean): Found => {
 const readWithRecord = (file: string, isCorrupt: boolean): Found => {
   const requirement = readRequirement(file)
   const found = read(file, isCorrupt)
-  if (found.kind === "foreign" || isMet(requirement, file, found.kind === "replica" ? found.position.index : 0)) {
-    return found
+  if (found.kind === "foreign") return found
+  const main = openSync(file, "r")
+  try {
+    if (!isViolated(requirement, file, main, found.kind === "replica" ? found.position.index : 0)) return found
+  } finally {
+    closeSync(main)
   }
-  // A running node may have finished a checkpoint or replaced the database meanwhile.
-  if (!isDeepStrictEqual(requirement, readRequirement(file))) return found
   return found.kind === "replica" ? { ...found, isCorrupt: true } : unknownOwner
 }
 

@@ -1,6 +1,10 @@
-/** Moves a database that the node no longer uses to a numbered file in the same directory, together with its WAL. */
+/**
+ * Moves a database that the node no longer uses to a numbered file in the same directory, with its WAL and checkpoint
+ * record.
+ */
 import { existsSync, readdirSync, renameSync, rmSync } from "node:fs"
 import { basename, dirname } from "node:path"
+import { readRequirement, recordPath } from "./checkpointRecord.ts"
 
 /**
  * Why a database was set aside.
@@ -28,10 +32,14 @@ export const setAside = (source: string, file: string, category: Category): stri
   const target = `${prefix}${(numbers.at(-1) ?? 0) + 1}`
   // The database moves first, so that a crash never leaves it in place without its WAL.
   for (const part of ["", "-wal"]) if (existsSync(source + part)) renameSync(source + part, target + part)
+  // The record may be the only evidence of damage, because SQLite checkpoints and deletes even a damaged WAL at close.
+  if (readRequirement(source).index > 0) renameSync(recordPath(source), recordPath(target))
+  else rmSync(recordPath(target), { force: true })
   rmSync(`${source}-shm`, { force: true })
   const expired = category === "replaced" ? numbers.slice(0, Math.max(0, numbers.length + 1 - maxReplaced)) : []
   for (const number of expired) {
     for (const part of ["", "-wal", "-shm"]) rmSync(`${prefix}${number}${part}`, { force: true })
+    rmSync(recordPath(`${prefix}${number}`), { force: true })
   }
   return target
 }

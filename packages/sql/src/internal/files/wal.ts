@@ -10,13 +10,10 @@ export interface Frames {
 /** How long a truncation waits for readers, in milliseconds. Commands wait meanwhile. */
 const truncateTimeout = 100
 
-/** Another process holds the checkpoint lock, so nothing was copied. */
-export class CheckpointBusy extends Error {}
-
 /** Checkpoints without waiting for readers. */
 export const checkpoint = (database: DatabaseSync): Frames => {
   const row = database.prepare("PRAGMA main.wal_checkpoint(PASSIVE)").get()
-  if (row?.["busy"] !== 0) throw new CheckpointBusy("another process is checkpointing the database")
+  if (row?.["busy"] !== 0) throw new Error("another process is checkpointing the database")
   return { checkpointed: Number(row["checkpointed"]), total: Number(row["log"]) }
 }
 

@@ -39,10 +39,13 @@ const readChecksums = (main: number, rootPage: number, { pageSize }: WalHeader):
   return checksums
 }
 
+/** The page of the internal table. */
+export const rootPageOf = (database: DatabaseSync): number =>
+  Number(database.prepare("SELECT rootpage FROM sqlite_schema WHERE name = ?").get(ownTable)?.["rootpage"])
+
 /** Commits a marker. `main` is a descriptor of the main file. The connection must not be in a transaction. */
 export const writeMarker = (database: DatabaseSync, main: number, header: WalHeader): void => {
-  const root = database.prepare("SELECT rootpage FROM sqlite_schema WHERE name = ?").get(ownTable)
-  const marker = Buffer.concat([prefixOf(header), readChecksums(main, Number(root?.["rootpage"]), header)])
+  const marker = Buffer.concat([prefixOf(header), readChecksums(main, rootPageOf(database), header)])
   const values = database.prepare(`PRAGMA main.table_info(${ownTable})`).all()
     .map(({ name }) => name === "sample" ? `x'${marker.toString("hex")}'` : "1")
   // Some builds of SQLite zero deleted rows by default.

@@ -20,7 +20,7 @@ export interface WalHeader {
   readonly salts: bigint
 }
 
-interface Frame {
+export interface Frame {
   readonly page: number
   /** The number of pages in the database if the frame is a commit, and otherwise 0. */
   readonly pageCount: number
@@ -30,7 +30,13 @@ interface Frame {
 
 type Checksum = readonly [number, number]
 
-const chunkBytes = 256 * 1024
+export const chunkBytes = 256 * 1024
+
+/**
+ * Each block of the WAL index has 4,096 32-bit page numbers, and then a hash table of 16-bit frame numbers. In the
+ * first block, the header takes the place of 34 page numbers.
+ */
+const [blockBytes, blockEntries, headerEntries] = [32_768, 4096, 34] as const
 
 const [littleEndianMagic, bigEndianMagic] = [0x377f0682, 0x377f0683] as const
 
@@ -116,9 +122,11 @@ export class WalFile {
   readonly #words = new Uint32Array(25)
   /** The number of committed frames at the last `readIndex`. */
   #total = 0
+  readonly pageSize: number
   readonly frameBytes: number
 
   constructor(file: string, pageSize: number) {
+    this.pageSize = pageSize
     this.frameBytes = frameHeaderBytes + pageSize
     // Windows can fsync only a writable descriptor.
     this.#wal = openSync(`${file}-wal`, "r+")
@@ -145,13 +153,34 @@ export class WalFile {
     return lacks(this.#total) && lacks(this.readIndex().total)
   }
 
-  /** Verifies the frames after the first `skipped`, up to `total`. */
-  isIntact(skipped: number, { salt, total }: Pick<WalIndex, "salt" | "total">): boolean {
-    const frames = validFrames(this.#wal, skipped)
-    let valid = skipped
-    while (valid < total && frames.next().done !== true) valid++
+  /** Verifies the frames after the first `skipped`, up to `total`, and their entries in the WAL index. */
+  isIntact(skipped: number, { salt, total }: WalIndex, onFrame?: (frame: Frame) => void): boolean {
+    if (skipped >= total) return true
+    const pages: Array<number> = []
+    for (const frame of validFrames(this.#wal, skipped)) {
+      onFrame?.(frame)
+      if (skipped + pages.push(frame.page) === total) break
+    }
     // Another process's checkpoint may have reset the WAL meanwhile.
-    return valid >= total || this.readIndex().salt !== salt
+    return skipped + pages.length === total && this.isIndexed(skipped, pages) || this.readIndex().salt !== salt
+  }
+
+  /**
+   * Whether the WAL index has these page numbers for the frames after the first `skipped`, and a hash slot for each.
+   */
+  isIndexed(skipped: number, pages: ReadonlyArray<number>): boolean {
+    const block = new Uint32Array(blockBytes / 4)
+    const [slots, hasSlot] = [new Uint16Array(block.buffer, 4 * blockEntries), new Uint8Array(blockEntries + 1)]
+    return pages.every((page, at) => {
+      const position = headerEntries + skipped + at
+      const [blockNumber, entry] = [Math.floor(position / blockEntries), position % blockEntries]
+      if (at === 0 || entry === 0) {
+        if (readSync(this.#index, block, 0, blockBytes, blockNumber * blockBytes) < blockBytes) return false
+        hasSlot.fill(0)
+        for (const frame of slots) hasSlot[frame] = 1
+      }
+      return block[entry] === page && hasSlot[entry + 1 - (blockNumber === 0 ? headerEntries : 0)] === 1
+    })
   }
 
   sync(): void {

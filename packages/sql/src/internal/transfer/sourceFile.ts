@@ -4,6 +4,7 @@ import { closeSync, existsSync, openSync, readSync, realpathSync, statSync } fro
 import { DatabaseSync } from "node:sqlite"
 import { pathToFileURL } from "node:url"
 import { errcodeOf } from "../database/errcode.ts"
+import { isViolated, readApplied, readRequirement, recordPath } from "../files/checkpointRecord.ts"
 import { hasMismatchedWal } from "../files/walBinding.ts"
 import { hasFrames } from "../files/walFile.ts"
 import { messageOf, Rejection } from "./rejection.ts"
@@ -67,6 +68,7 @@ const explanations: ReadonlyMap<number, string> = new Map([
 /** Runs `read` on the database at `path`, including the transactions in its WAL. The application may be running. */
 export const withSource = <A>(path: string, read: (database: DatabaseSync) => A): A => {
   const { file, isWal } = examine(path)
+  const requirement = readRequirement(file)
   const before = fingerprintOf(file)
   const { isLocked, parameter } = accessTo(file, isWal)
   const assertUnchanged = () => {
@@ -76,9 +78,17 @@ export const withSource = <A>(path: string, read: (database: DatabaseSync) => A)
   const url = pathToFileURL(file)
   url.search = parameter
   const database = new DatabaseSync(url, { readOnly: true, timeout })
+  const main = openSync(file, "r")
   try {
     // In exclusive mode, SQLite keeps the WAL index in private memory.
     if (!isLocked) database.exec("PRAGMA locking_mode = EXCLUSIVE")
+    if (requirement.index > 0 && isViolated(requirement, file, main, readApplied(database))) {
+      throw new Rejection(
+        "Source",
+        `cannot read ${path}: the database or its WAL was damaged or replaced, so rows may be wrong or missing. ` +
+          `If you have no other copy, delete ${recordPath(file)}, try again, and check the rows`
+      )
+    }
     const result = read(database)
     assertUnchanged()
     return result
@@ -88,5 +98,7 @@ export const withSource = <A>(path: string, read: (database: DatabaseSync) => A)
     throw explanation === undefined ? error : new Rejection("Source", `cannot read ${path}: ${explanation}`)
   } finally {
     database.close()
+    // Closing the descriptor earlier would release SQLite's locks.
+    closeSync(main)
   }
 }
