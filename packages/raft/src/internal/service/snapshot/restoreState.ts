@@ -43,7 +43,7 @@ export const withoutParts = <E>(snapshot: Stream.Stream<Uint8Array, E>): Stream.
       return mayBeJson(opened.head) ? Effect.succeed(opened.bytes) : Effect.die(notHosted("another service"))
     }
     const parts = opened.sections.map(({ id }) => id).filter((id) => id !== SnapshotSections.typedId)
-    return Effect.die(notHosted(parts.join(", ")))
+    return Effect.die(notHosted(parts.join(", ") || "a part"))
   }))
 
 const unsupported = (id: string, defect: unknown): SnapshotUnsupported => {
