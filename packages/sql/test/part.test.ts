@@ -6,6 +6,7 @@ import { join } from "node:path"
 import { Database } from "../src/internal/database/database.ts"
 import { FileStore } from "../src/internal/database/fileStore.ts"
 import { SelfRepair } from "../src/internal/divergence/selfRepair.ts"
+import { scrubImage } from "../src/internal/files/scrub.ts"
 import { encode, encodeV2 } from "../src/internal/protocol/commandCodec.ts"
 import { LogBinding } from "../src/internal/replica/logBinding.ts"
 import * as Machine from "../src/internal/replica/stateMachine.ts"
@@ -29,11 +30,11 @@ PartTest.suite("a database", {
       (database) => Effect.sync(() => database.close())
     )
     const call = Calls.inThread(database)
-    // The default image is for `:memory:`, and cannot scrub a database in WAL mode.
+    // `scrubImage` cannot open a database in WAL mode, so header bytes 18 and 19 select the rollback journal.
     const image = Effect.zipWith(
       call("describe"),
       call("serialize"),
-      (described, bytes) => ({ ...described, bytes: Stream.succeed(bytes) })
+      (described, bytes) => ({ ...described, bytes: Stream.succeed(scrubImage(bytes.fill(1, 18, 20))) })
     )
     const replica = { call, image, onReplaced: () => {} }
     return {

@@ -23,8 +23,8 @@ import { readHeader, testWal, validFrames, type WalHeader } from "./walFile.ts"
 
 const sectorBytes = 512
 
-/** A marker consists of this prefix and two 32-bit checksums. */
-const prefixOf = ({ salts }: WalHeader): Buffer => Buffer.from(`wal ${salts.toString(16)} `)
+/** A marker consists of this prefix and two 32-bit checksums. Its fixed length keeps the page layout deterministic. */
+const prefixOf = ({ salts }: WalHeader): Buffer => Buffer.from(`wal ${salts.toString(16).padStart(17)} `)
 
 const checksumsBytes = 8
 
