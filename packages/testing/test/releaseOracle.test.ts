@@ -103,6 +103,7 @@ const [p, q, unprefixed] = [part("app/P"), part("app/Q"), part("app/P", true)]
 const retired = (id: string): Service => ({ layer: Replicated.retired(id) })
 const text = (max: number) => typed(Text.check(isMaxLength(max)), "x".repeat(max))
 const list = (max: number) => typed(Schema.Array(Int).check(isMaxLength(max)), Array(max).fill(1))
+const bytes = (max: number) => typed(Schema.Uint8Array.check(isMaxLength(max)), new Uint8Array(max))
 const upTo = (max: number) => typed(Int.check(Schema.isLessThanOrEqualTo(max)), max)
 const bigUpTo = (max: bigint) => typed(Schema.BigInt.check(Schema.isLessThanOrEqualToBigInt(max)), max)
 const custom = (max: number) => typed(Text.check(Schema.makeFilter(({ length }) => length <= max)), "x".repeat(max))
@@ -142,6 +143,13 @@ const reversible: ReadonlyArray<Change> = [
   ["allow any string", [text(200)], [typed(Text, "x".repeat(300))]],
   ["allow longer strings than a custom check did", [custom(200)], [text(500)]],
   ["loosen a custom check", [custom(200)], [custom(500)]],
+  ["remove a large custom limit", [custom(5000)], [typed(Text, "x".repeat(6000))]],
+  [
+    "remove a pattern's limit",
+    [typed(Text.check(Schema.isPattern(/^[\s\S]{0,255}$/)), "x")],
+    [typed(Text, "x".repeat(300))]
+  ],
+  ["raise a byte limit", [bytes(1024)], [bytes(1025)]],
   ["allow longer arrays", [list(50)], [list(51)]],
   ["allow larger numbers", [upTo(1e6)], [upTo(1e6 + 1)]],
   ["allow larger bigints", [bigUpTo(10n ** 30n)], [bigUpTo(10n ** 30n + 1n)]],

@@ -17,8 +17,9 @@ const [maxCharacters, maxElements] = [2 ** 20, 10_000]
 /** How many samples are varied at each position of a payload. */
 const samplesPerPath = 3
 
-/** The numbers and lengths to try against a custom check, whose limits cannot be read. */
+/** The numbers and lengths to try against a pattern or custom check, whose limits cannot be read. */
 const powersOfTwo = Array.from({ length: 9 }, (_, exponent) => 16 << exponent)
+const large = 2 ** 16
 
 /** Describes the checks in all parts of a schema. A custom check has no `id`. */
 const checksIn = (root: SchemaAST.AST) => {
@@ -48,17 +49,30 @@ const isInteger = (json: unknown): json is string => typeof json === "string" &&
 /** Returns the boundaries at which the schema `reader` may reject what the schema `writer` allows. */
 export const boundariesOf = (writer: SchemaAST.AST, reader: SchemaAST.AST): ReadonlyArray<Boundaries> => [
   limitsOf(reader),
-  ...checksIn(reader).some(({ id }) => id === undefined) ? [limitsOf(writer, powersOfTwo)] : []
+  ...checksIn(reader).some(({ id }) => id === undefined || id === "effect/schema/isPattern")
+    // Large values come separately, so that they cannot exhaust the budget of the small ones.
+    ? [limitsOf(writer, powersOfTwo), {
+      numbers: new Set([large]),
+      bigints: new Set<string>(),
+      lengths: new Set([large])
+    }]
+    : []
 ]
 
 /** Makes an element differ by index, as the elements of a set and the keys of a map must. */
 const numbered = (json: unknown, index: number): unknown =>
   replaceLeaves(json, (leaf) => typeof leaf === "string" ? `${leaf}${index}` : typeof leaf === "number" ? index : leaf)
 
-/** Returns strings or collections of the given length, built from the content of a value. */
+/** The base64 encoding of `length` zero bytes. A check on a byte array limits the bytes, not their JSON. */
+const base64Of = (length: number): string =>
+  "A".repeat(Math.ceil(length * 4 / 3)).padEnd(4 * Math.ceil(length / 3), "=")
+
+/** Returns strings, byte arrays or collections of the given length, built from the content of a value. */
 const resized = (json: unknown, length: number): ReadonlyArray<unknown> => {
   if (length < 0 || length > 1 + (typeof json === "string" ? maxCharacters : maxElements)) return []
-  if (typeof json === "string") return ["a".repeat(length), json.padStart(length, json.charAt(0)).slice(0, length)]
+  if (typeof json === "string") {
+    return ["a".repeat(length), json.padStart(length, json.charAt(0)).slice(0, length), base64Of(length)]
+  }
   const [first] = Object.entries(Object(json))
   if (first === undefined) return []
   const copies = Array.from({ length }, () => first[1])
