@@ -1,6 +1,6 @@
 /** Class instances, and whether a state can hold each one. A query reads `view`. */
 // @effect-diagnostics overriddenSchemaConstructor:off
-import { identity, Schema, SchemaTransformation } from "effect"
+import { HashSet, identity, Schema, SchemaTransformation } from "effect"
 
 const { Int } = Schema
 
@@ -53,6 +53,37 @@ class Appending extends Schema.Class<Appending>("Appending")(fields) {
   readonly view = this.list.push(0)
 }
 
+class Reversing extends Schema.Class<Reversing>("Reversing")(fields) {
+  override readonly list: Array<number> = Object(this).list.reverse()
+  get view() {
+    return this.list.join()
+  }
+}
+
+/** A class whose constructor replaces its only field. */
+const replacing = <A>(
+  schema: Schema.Codec<A, unknown>,
+  initial: A,
+  replace: (value: A) => A,
+  show: (value: A) => string
+) => {
+  class Box extends Schema.Class<Box>("Box")({ value: schema }) {
+    constructor({ value }: { readonly value: A }) {
+      super({ value: replace(value) })
+    }
+    get view() {
+      return show(this.value)
+    }
+  }
+  return [Box, () => new Box({ value: initial })] as const
+}
+
+const Scores = Schema.Record(Schema.String, Int)
+const ranked = (scores: typeof Scores.Type) =>
+  Object.fromEntries(Object.entries(scores).toSorted((a, b) => a[1] - b[1]).toReversed())
+const board = (scores: typeof Scores.Type) => replacing(Scores, scores, ranked, JSON.stringify)
+const reversed = <A>(values: Iterable<A>) => [...values].toReversed()
+
 class Order extends Schema.Class<Order>("Order")({ line: Cached }) {
   constructor(own: { readonly line: Cached }, options?: Schema.MakeOptions) {
     super(own, options)
@@ -83,6 +114,12 @@ class Euros extends Money {}
 const Rounded = via(Int, Schema.instanceOf(Money), (price) => new Money(price), ({ view }) => Math.round(view))
 const Converted = via(Schema.Struct({ n: Int }), Schema.toType(Cached), (own) => new Cached(own), identity)
 const Formatted = via(Schema.String, Schema.toType(Hidden), (n) => new Hidden({ n: Number(n) }), (own) => own.format())
+const Nested = via(
+  Schema.String,
+  Schema.Struct({ own: Schema.toType(Hidden), view: Int }),
+  (n) => ({ own: new Hidden({ n: Number(n) }), view: 1 }),
+  ({ own }) => own.format()
+)
 const cached = () => new Cached({ n: 1 })
 
 type Case = readonly [
@@ -99,12 +136,46 @@ export const cases: ReadonlyArray<Case> = [
   ["a class with a cache under toType", Schema.toType(Cached), cached, "kept"],
   ["a class with a cache and a custom encoder", Converted, cached, "kept"],
   ["a class whose encoder reads undeclared fields", Formatted, () => new Hidden({ n: 1 }), "kept"],
+  [
+    "a struct whose encoder reads a private field",
+    Schema.Union([Nested, Cached, Scores]),
+    () => ({ own: new Hidden({ n: 1 }), view: 1 }),
+    "kept"
+  ],
   ["a subclass in a JSON string", Schema.fromJsonString(Cached), () => new Same({ n: 1 }), "kept"],
   ["a wider subclass in a JSON string", Schema.fromJsonString(Cached), () => new Wider({ n: 1, m: 2 }), "rejected"],
   ["an array that a constructor reverses", ...constructing(({ list }) => list.reverse()), "rejected"],
   ["an array that a constructor sorts", ...constructing(({ list }) => list.sort((a, b) => a - b)), "kept"],
   ["a date that a constructor advances", ...constructing(({ at }) => at.setTime(at.getTime() + 1)), "rejected"],
   ["an array that a property initializer extends", Appending, () => new Appending(sample()), "rejected"],
+  ["a declared field that its initializer reverses", Reversing, () => new Reversing(sample()), "rejected"],
+  ["a record that a constructor sorts", ...board({ ann: 1, bob: 2 }), "kept"],
+  ["a record whose ties a constructor swaps", ...board({ ann: 1, bob: 1 }), "rejected"],
+  ["a record that a decoder sorts", via(Scores, Scores, ranked, identity), () => ({ view: 1, n: 2 }), "kept"],
+  ["a record whose ties a decoder swaps", via(Scores, Scores, ranked, identity), () => ({ view: 1, n: 1 }), "rejected"],
+  [
+    "a Set that a constructor reverses",
+    ...replacing(Schema.ReadonlySet(Int), new Set([1, 2]), (set) => new Set(reversed(set)), (set) => [...set].join()),
+    "rejected"
+  ],
+  [
+    "a HashSet that a constructor rebuilds",
+    ...replacing(
+      Schema.HashSet(Int),
+      HashSet.make(1, 2, 3),
+      (set) => HashSet.fromIterable(reversed(set)),
+      (set) => `${HashSet.size(set)}`
+    ),
+    "kept"
+  ],
+  ["a class with a cache before a record", Schema.Union([Cached, Scores]), cached, "kept"],
+  ["a class with a cache after a record", Schema.Union([Scores, Cached]), cached, "rejected"],
+  [
+    "a class whose cache a struct declares",
+    Schema.Union([Cached, Schema.Struct({ n: Int, cache: Int })]),
+    cached,
+    "kept"
+  ],
   ["a back-reference in a class", Order, () => new Order({ line: cached() }), "kept"],
   [
     "a back-reference under instanceOf",

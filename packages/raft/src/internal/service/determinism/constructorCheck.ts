@@ -4,32 +4,42 @@
  */
 import * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
-import * as Json from "../../../shared/Json.ts"
-import { withoutUndeclared } from "../codec/ambiguousUnions.ts"
 import { isPlainValue } from "../codec/plainData.ts"
-import { hasOverlap } from "../codec/schema/schemaAst.ts"
 import { isObject } from "../codec/schema/shape.ts"
-import * as StrictJson from "../codec/strictJson.ts"
-import { lossless } from "../codec/uncheckedCodec.ts"
 import { isExhaustion } from "../resourceErrors.ts"
+import * as FixedPoint from "./fixedPoint.ts"
 import { findDataChange } from "./roundTripCheck.ts"
 import { Rejection } from "./stateRule.ts"
 
 /** Adds the check to the decoder of a class. `previous` is the instance that the new instance replaces, if any. */
-export const make = (struct: SchemaAST.Objects, construct: (fields: object) => unknown) => {
-  const track = tracker(struct)
+export const make = (ast: SchemaAST.AST, struct: SchemaAST.Objects, construct: (fields: object) => unknown) => {
+  const track = tracker(ast, struct)
+  const runsCode = (instance: object) => !isPlainValue(instance) || hasInitializer(instance.constructor, struct)
   // Tracking encodes every field, so it stops once an instance shows that the class runs no code of its own.
   let hasCustomConstructor = true
   return (fields: object, previous: unknown): object => {
-    hasCustomConstructor &&= !(isObject(previous) && isPlainValue(previous))
-    const findMutation = hasCustomConstructor ? track(fields) : undefined
+    hasCustomConstructor &&= !isObject(previous) || runsCode(previous)
+    const findChange = hasCustomConstructor ? track(fields) : undefined
     // A constructor may assign to its argument.
     const instance: object = Object(construct({ ...fields }))
-    hasCustomConstructor &&= !isPlainValue(instance)
-    const change = findReplaced(struct, fields, instance) ?? (hasCustomConstructor ? findMutation?.() : undefined)
+    hasCustomConstructor &&= runsCode(instance)
+    const change = findReplaced(struct, fields, instance) ?? (hasCustomConstructor ? findChange?.(instance) : undefined)
     if (change !== undefined) throw new Rejection(`${change}, because the class's constructor changes it`)
     return instance
   }
+}
+
+/** Matches `name =` at the start of a class member or statement. */
+const assignment = /(?:[{};\n]|\*\/)[ \t]*\[?["']?(#?[\p{ID_Continue}$-]+)["']?\]?\s*=(?![=>])/gu
+
+/** Whether a class may initialize a declared or private field. Neither adds a property that `isPlainValue` can see. */
+const hasInitializer = (type: unknown, struct: SchemaAST.Objects): boolean => {
+  if (typeof type !== "function" || !Schema.isSchema(type)) return false
+  // The classes that Effect generates define `ast`.
+  const source = Object.hasOwn(type, "ast") ? "" : Function.prototype.toString.call(type)
+  return [...source.matchAll(assignment)].some(([, name = ""]) =>
+    name.startsWith("#") || struct.propertySignatures.some((field) => field.name === name)
+  ) || hasInitializer(Object.getPrototypeOf(type), struct)
 }
 
 const findReplaced = (struct: SchemaAST.Objects, fields: object, instance: object): string | undefined => {
@@ -42,19 +52,17 @@ const findReplaced = (struct: SchemaAST.Objects, fields: object, instance: objec
   return undefined
 }
 
-/** Creates a function that records the JSON of the fields. Its result describes any later in-place change. */
-const tracker = (struct: SchemaAST.Objects) => {
-  const schema = Schema.make<Schema.Codec<unknown, unknown>>(struct)
-  const [{ decode, encode }, overlaps] = [lossless(schema), hasOverlap(schema)]
-  // A cache is an undeclared field, which changes the member that an untagged union selects.
-  const write = (fields: object) => StrictJson.write(encode(overlaps ? withoutUndeclared(struct, fields) : fields))
-  const findChange = (before: string, after: string) =>
-    // Equal data may differ in its JSON, for example in the order of a `HashSet`.
-    before === after ? undefined : findDataChange(struct, decode(Json.parse(before)), decode(Json.parse(after)))
-  return (fields: object): (() => string | undefined) | undefined => {
+/** Creates a function that records the text of the fields. Its result checks the instance that is built from them. */
+const tracker = (ast: SchemaAST.AST, struct: SchemaAST.Objects) => {
+  const [{ read, write }, findUnstable] = [FixedPoint.textCodec(struct), FixedPoint.make(ast)]
+  const findChange = (before: string, fields: object, instance: object) => {
+    const after = write(Object.fromEntries(Reflect.ownKeys(fields).map((name) => [name, Reflect.get(instance, name)])))
+    return before === after ? undefined : findDataChange(struct, read(before), read(after)) ?? findUnstable(instance)
+  }
+  return (fields: object): ((instance: object) => string | undefined) | undefined => {
     const before = orElse(() => write(fields), undefined)
     if (before === undefined) return undefined
-    return () => orElse(() => findChange(before, write(fields)), "a field does not match its schema")
+    return (instance) => orElse(() => findChange(before, fields, instance), "a field does not match its schema")
   }
 }
 

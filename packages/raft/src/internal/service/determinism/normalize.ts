@@ -178,7 +178,7 @@ const ofClass = (ast: SchemaAST.AST, struct: SchemaAST.Objects): Accept => {
   const codec = classCodecOf(ast)
   if (codec === undefined) return acceptWhole
   const { decode, encode } = codec
-  const construct = ConstructorCheck.make(struct, decode)
+  const construct = ConstructorCheck.make(ast, struct, decode)
   const isInstance = CompiledParsers.guard(Schema.make(ast))
   return (before, after, findings) => {
     if (!isInstance(after)) return acceptWhole(before, after, findings)

@@ -19,6 +19,7 @@ import {
   hasOverlap,
   isCustomType,
   isUnbounded,
+  isUserDeclared,
   partsOf,
   some,
   tagOf
@@ -28,6 +29,7 @@ import * as StrictJson from "../codec/strictJson.ts"
 import * as UncheckedCodec from "../codec/uncheckedCodec.ts"
 import { isExhaustion } from "../resourceErrors.ts"
 import { declaredData } from "./declaredData.ts"
+import * as FixedPoint from "./fixedPoint.ts"
 import { type Findings, Rejection } from "./stateRule.ts"
 
 /**
@@ -85,17 +87,21 @@ export const restorer = (ast: SchemaAST.AST): (value: unknown, findings: Finding
   const validate: CompiledParsers.Parse = (value) => typed(value, { onExcessProperty: "error" })
   const withoutExcess = UncheckedCodec.retainingKeys(schema, typed)
   const [needsDepthCheck, needsKeyCheck] = [isUnbounded(ast), hasCheckedKeys(ast)]
-  const byEquality = (value: unknown): unknown => {
+  const byEquality = (value: unknown): RoundTrip => {
     const declared = withoutExcess(value)
-    const restored = codec.decode(Json.parse(StrictJson.write(codec.encode(value))))
+    const json = StrictJson.write(codec.encode(value))
+    const restored = codec.decode(Json.parse(json))
     const change = findChange(declared, restored, "")
     if (change !== undefined) throw new Rejection(change)
-    return restored
+    return { json, restored }
   }
   const byData = needsDeclaredData(schema) ? byDeclaredData(schema, codec) : byEquality
+  const findUnstable = mayRunUserCode(ast) ? FixedPoint.make(ast) : undefined
   const roundTrip = (value: unknown, findings: Findings): unknown => {
     if (needsDepthCheck && exceedsDepth(value, findings)) throw new Rejection(tooDeep)
-    const restored = findings.keepsFields === true ? byData(value) : byEquality(value)
+    const { json, restored } = findings.keepsFields === true ? byData(value) : byEquality(value)
+    const unstable = findings.keepsFields === true && isObject(restored) ? findUnstable?.(restored, json) : undefined
+    if (unstable !== undefined) throw new Rejection(`${unstable}, because a constructor or transformation changes it`)
     if (!isValid(restored)) findings.invalid = whyInvalid(typed, restored)
     else if (needsKeyCheck && !succeeds(validate, restored)) findings.invalid = whyInvalid(validate, restored)
     return restored
@@ -109,6 +115,14 @@ export const restorer = (ast: SchemaAST.AST): (value: unknown, findings: Finding
     }
   }
 }
+
+interface RoundTrip {
+  readonly json: string
+  readonly restored: unknown
+}
+
+const mayRunUserCode = (ast: SchemaAST.AST): boolean =>
+  some(ast, (each) => each.encoding !== undefined || isUserDeclared(each))
 
 const exceedsDepth = (value: unknown, { checksTypes, keepsFields }: Findings): boolean =>
   isTooDeep(value, checksTypes === false, keepsFields)
@@ -129,15 +143,15 @@ const byDeclaredData = (schema: Schema.Codec<unknown, unknown>, codec: Unchecked
   const overlaps = hasOverlap(schema)
   const attempt = (value: unknown, json: string) => {
     const restored = codec.decode(Json.parse(json))
-    return { change: findDataChange(ast, value, restored), restored }
+    return { change: findDataChange(ast, value, restored), json, restored }
   }
-  return (value: unknown): unknown => {
+  return (value: unknown): RoundTrip => {
     const first = attempt(value, write(value))
     // An undeclared field anywhere in the value makes every untagged union select its first matching member.
-    const { change, restored } = first.change !== undefined && overlaps
+    const { change, json, restored } = first.change !== undefined && overlaps
       ? attempt(value, write(withoutUndeclared(ast, value)))
       : first
-    if (change === undefined) return restored
+    if (change === undefined) return { json, restored }
     // Prefer a message that names the cause.
     throw new Rejection(findAnyLoss(ast, value, restored) ?? findLostKey(ast, value, restored) ?? change)
   }

@@ -16,7 +16,7 @@ import type * as SchemaAST from "effect/SchemaAST"
 import { withoutUndeclared } from "../codec/ambiguousUnions.ts"
 import * as CompiledParsers from "../codec/compiledParsers.ts"
 import { isCollection } from "../codec/schema/isCollection.ts"
-import { classFieldsOf, hasOverlap, isPlainData, partsOf, some, someLinked } from "../codec/schema/schemaAst.ts"
+import { isCacheSensitive, isPlainData, partsOf, some, someLinked } from "../codec/schema/schemaAst.ts"
 import { isHashed, isObject, type Of, shapeOf } from "../codec/schema/shape.ts"
 import { wrappedIn } from "../codec/schema/wrappedValues.ts"
 import * as UncheckedCodec from "../codec/uncheckedCodec.ts"
@@ -231,8 +231,7 @@ const ofOpaque = (ast: SchemaAST.AST): Visit => {
   const encode = input === "json"
     ? UncheckedCodec.lossless(schema).encode
     : UncheckedCodec.retainingKeys(schema, CompiledParsers.encoder(schema))
-  // A cache in an instance is an undeclared field, which changes the member that an untagged union selects.
-  const stripsCaches = hasOverlap(schema) && some(ast, (each) => classFieldsOf(each) !== undefined)
+  const stripsCaches = isCacheSensitive(ast)
   return (value, digest) => {
     try {
       return ordered([encode(stripsCaches ? withoutUndeclared(ast, value) : value)], anyAt, digest)

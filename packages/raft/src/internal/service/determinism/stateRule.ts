@@ -48,6 +48,7 @@ export const typeCapability = "effect-raft/exact-types"
  * - A command fails if a record would drop a template literal key that fails a check.
  * - A value and its round trip are compared by their declared data; see `declaredData.ts`.
  * - A command fails if a class's constructor changes a field when the instance is rebuilt.
+ * - A command fails if a restore would change the snapshot text of a new value; see `fixedPoint.ts`.
  * - A node always rejects a snapshot with an unknown field.
  *
  * Every node requests the capability, because any struct may be affected.

@@ -181,6 +181,10 @@ export const hasOverlap = (schema: Schema.Codec<unknown, unknown>): boolean =>
     return objects.length > 1 && tagOf(objects) === undefined
   })
 
+/** Whether a cache in a class instance, which is an undeclared field, may change the member that a union selects. */
+export const isCacheSensitive = (ast: SchemaAST.AST): boolean =>
+  some(ast, (each) => classFieldsOf(each) !== undefined) && hasOverlap(Schema.make<Schema.Codec<unknown, unknown>>(ast))
+
 /** Whether a schema has a record whose keys have a check. Effect's codecs drop the keys that fail the check. */
 export const hasCheckedKeys = (ast: SchemaAST.AST): boolean =>
   some(ast, (each) =>
