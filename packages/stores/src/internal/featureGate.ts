@@ -7,13 +7,22 @@ import { orFallback } from "./retry.ts"
 /** The delay before a rejected command is sent again, in milliseconds. */
 const retryInterval = 5000
 
+/** The last defect that was logged for each client and command. Retries do not log the same defect again. */
+const logged = new WeakMap<object, ReadonlyMap<string, string>>()
+
+const logDefect = (client: object, tag: string, defect: unknown): Effect.Effect<void> => {
+  if (logged.get(client)?.get(tag) === String(defect)) return Effect.void
+  logged.set(client, new Map(logged.get(client)).set(tag, String(defect)))
+  return Effect.logWarning(`the internal command ${tag} failed, so this client continues without that feature`, defect)
+}
+
 /**
- * Sends an internal command. Returns false if a member lacks support for the command, or if an HTTP route's `allows`
- * forbids it, which the client reports as a defect.
+ * Sends an internal command. Returns false if a member lacks support for the command. A defect is logged and also
+ * returns false, because the client reports a rejection by an HTTP route's `allows` as an ordinary defect.
  */
 export const tryEnable = (client: object, tag: string) =>
   orFallback(Effect.as(InternalCommands.send(client, tag), true), Effect.succeed(false)).pipe(
-    Effect.catchDefect(() => Effect.succeed(false))
+    Effect.catchDefect((defect) => Effect.as(logDefect(client, tag, defect), false))
   )
 
 /** Creates a cached `tryEnable`. A success is cached forever, and a rejection for `retryInterval`. */
