@@ -141,7 +141,7 @@ it.effect.each([0, 2000])(
   60_000
 )
 
-it.effect.each(["on all members", "on the voter", "while the source is down"] as const)(
+it.effect.each(["on all members", "on the leader and the voter", "while the source is down"] as const)(
   "a leader that copied a wrong state and missed the tie overwrites no tied voter until the alarm is cleared %s",
   (where) =>
     seeded(Effect.gen(function*() {
@@ -162,7 +162,9 @@ it.effect.each(["on all members", "on the voter", "while the source is down"] as
       assert.include(JSON.stringify(yield* raft.explain()), "installs no snapshot")
 
       if (where !== "while the source is down") yield* Effect.andThen(start(leader.id), TestClock.adjust(2000))
-      for (const each of where === "on the voter" ? [{ raft }] : all()) yield* clearAlarms(each.raft)
+      for (const each of where === "on the leader and the voter" ? [get(behind.id), { raft }] : all()) {
+        yield* clearAlarms(each.raft)
+      }
       yield* Effect.andThen(TestClock.adjust(5000), run(words.propose("o")))
       assert.strictEqual(other.disk.restores, 1)
       assert.isEmpty((yield* raft.status).alarms ?? [])

@@ -5,6 +5,9 @@
  * A tie is a mismatch without a majority. A tied node may hold the only correct state, so it installs no snapshot. The
  * receiver enforces this rule, because the sender may have missed the tie. A lagging node cannot compare its own state,
  * so a tie also ends when the other members form an independent majority.
+ *
+ * The receiver may have missed the tie too, so tied members announce it. A node whose state is an unconfirmed copy may
+ * have copied a disputed state. That node joins the announced tie, and then withholds its snapshot from voters.
  */
 import * as Equal from "effect/Equal"
 import * as Schema from "effect/Schema"
@@ -13,7 +16,7 @@ import type { Membership } from "../../../engine/data/membership/Membership.ts"
 import type { Alarms } from "./alarms.ts"
 import { type MachineDivergence, sole } from "./machineHashes.ts"
 import type { OperatorStore } from "./operatorStore.ts"
-import { type Divergence, membersOf } from "./stateHashes.ts"
+import { describeTie, type Divergence, membersOf } from "./stateHashes.ts"
 
 export interface Options {
   readonly id: NodeId
@@ -23,13 +26,15 @@ export interface Options {
   readonly lastAtStart: Index
 }
 
+export type Tie = Pick<Divergence, "after" | "members">
+
 const isMachineList = Schema.is(Schema.Array(Schema.String))
 
 export class Disputes {
   private readonly options: Options
   /** Whether this node's state has differed from another member's, and has not matched a majority since. */
   isUnconfirmed: boolean
-  /** The index of the latest tie that this node has reported; 0 if there is none. */
+  /** The index of the latest tie that this node has reported or joined; 0 if there is none. */
   tiedAt: Index
   /** The state machines whose tie has not ended. Ignored once the alarm is cleared. */
   private tied: ReadonlyArray<string>
@@ -37,10 +42,14 @@ export class Disputes {
   constructor(options: Options) {
     this.options = options
     const { lastAtStart, record } = options
+    // Older versions store only the alarm. Any alarm that names this node and another member may be a tie, at any
+    // index.
+    if (record?.read("tied") === undefined && record?.read("isUnconfirmed") !== false && this.named.length > 1) {
+      record?.write({ isUnconfirmed: true, tied: [sole], tiedAt: lastAtStart })
+    }
     this.isUnconfirmed = record?.read("isUnconfirmed") === true
     const tied = record?.read("tied")
-    // Older versions do not store `tied`. Any alarm that names this node and another member may be a tie.
-    this.tied = isMachineList(tied) ? tied : this.isUnconfirmed && this.named.length > 1 ? [sole] : []
+    this.tied = isMachineList(tied) ? tied : []
     const tiedAt = record?.read("tiedAt")
     // A recovery may have shortened the log.
     this.tiedAt = typeof tiedAt === "number" ? Math.min(tiedAt, lastAtStart) : 0
@@ -63,9 +72,15 @@ export class Disputes {
     return membersOf(membership()).filter((member) => member === id || named.includes(member))
   }
 
-  /** The state machines that no snapshot may overwrite. */
+  /** The state machines with an unresolved tie. */
   get tiedMachines(): ReadonlyArray<string> {
     return this.tied.length === 0 || this.isDisputed ? this.tied : []
+  }
+
+  /** The tie to announce, if any. */
+  get tie(): Tie | undefined {
+    const members = this.tiedMachines.length > 0 ? this.parties : []
+    return members.length > 1 ? { after: this.tiedAt, members } : undefined
   }
 
   /** Records a divergence that involves this node. */
@@ -97,5 +112,17 @@ export class Disputes {
   /** Whether this node has already reported this tie or a later tie, and the alarm has been cleared since. */
   isClearedTie({ after, majority }: Divergence): boolean {
     return majority === undefined && after <= this.tiedAt && this.named.length === 0
+  }
+
+  /**
+   * Returns the divergence with which this node joins an announced tie. A node joins each tie only once, so a cleared
+   * alarm stays cleared. Removed members are ignored, because a lagging sender may still list them.
+   */
+  toJoin({ after, members }: Tie): Divergence | undefined {
+    const { id, membership } = this.options
+    const tied = membersOf(membership()).filter((member) => members.includes(member)).sort()
+    if (after <= this.tiedAt || tied.length < 2) return undefined
+    const message = `${describeTie(tied, after)} (${id} copied another member's state, which may be wrong)`
+    return { after, members: [...new Set([...tied, id])].sort(), majority: undefined, message }
   }
 }

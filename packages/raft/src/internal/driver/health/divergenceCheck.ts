@@ -16,7 +16,7 @@ import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as Option from "effect/Option"
 import type { Index, NodeId } from "../../../engine/data/LogPosition.ts"
-import type { Membership } from "../../../engine/data/membership/Membership.ts"
+import { isVoter, type Membership } from "../../../engine/data/membership/Membership.ts"
 import * as Quorum from "../../../engine/data/Quorum.ts"
 import { Backoff } from "../../../shared/Backoff.ts"
 import type { KeptState } from "../../../StateMachine.ts"
@@ -25,11 +25,11 @@ import type { EngineClock } from "../engineClock.ts"
 import type { ComparedMachines } from "../partSet.ts"
 import type { Alarms } from "./alarms.ts"
 import { CopyMarks, type Options as MarkOptions } from "./copyMarks.ts"
-import { Disputes } from "./disputes.ts"
+import { Disputes, type Tie } from "./disputes.ts"
 import { advice, repairAdvice, tieAdvice } from "./divergenceAdvice.ts"
 import { type Message, messages } from "./hashMessages.ts"
 import { hashState, maxStepMillis, sleepFactor } from "./hashState.ts"
-import { type Hashes, type MachineDivergence as Divergence, MachineHashes, sole } from "./machineHashes.ts"
+import { type HashReport, type MachineDivergence, MachineHashes, sole, soleMachine } from "./machineHashes.ts"
 import type { OperatorStore } from "./operatorStore.ts"
 import { membersOf } from "./stateHashes.ts"
 
@@ -89,29 +89,11 @@ const snapshotTimeout = 3000
 
 const never = Number.POSITIVE_INFINITY
 
-interface HashReport {
-  readonly after: Index
-  readonly hashes: Hashes
-  readonly took?: number
-}
-
 interface Captured {
   readonly after: Index
   readonly states: ReturnType<ComparedMachines["keep"]>
   readonly worked: number
 }
-
-/** The only state machine of a node. */
-const soleMachine = (keep: NonNullable<Options["keep"]>, repairs: boolean): ComparedMachines => ({
-  ids: [sole],
-  inUse: () => [sole],
-  original: () => sole,
-  keep: () => {
-    const state = keep()
-    return state === undefined ? [] : [[sole, state]]
-  },
-  canRepair: () => repairs
-})
 
 /** A caller of `awaitAgreement`. It waits until this node's hash matches a quorum's, at or after `index`. */
 interface Waiter {
@@ -159,10 +141,12 @@ export class DivergenceCheck {
    * The latest divergence that involves this node. Kept for `renewAlarm`, in case an operator clears the alarm too
    * early.
    */
-  private ownDivergence: Divergence | undefined
+  private ownDivergence: MachineDivergence | undefined
   /** The last index at which this node was outvoted or tied; 0 if there is none. */
   private ownDivergedAt: Index = 0
   private readonly disputes: Disputes
+  /** The log messages of `joinTie`, which `run` writes. */
+  private readonly pendingLogs: Array<Effect.Effect<void>> = []
   private readonly marks: CopyMarks
   /** The last index at which this node has started to hash its state. */
   private lastHashed: Index = 0
@@ -197,9 +181,14 @@ export class DivergenceCheck {
     return this.disputes.isDisputed
   }
 
-  /** See `disputes.ts`. */
+  /**
+   * The state machines that no snapshot may overwrite; see `disputes.ts`. A learner's unconfirmed copy is not
+   * protected, because the learner must catch up to replace a tied member.
+   */
   get tiedMachines(): ReadonlyArray<string> {
-    return this.disputes.tiedMachines
+    const { disputes: { tiedMachines }, marks, options: { id, membership } } = this
+    if (tiedMachines.length === 0 || isVoter(membership(), id)) return tiedMachines
+    return tiedMachines.filter((machine) => !marks.copies.includes(machine))
   }
 
   /** Like `isDisputed`, but ignores `member`, because that member has discarded its state. */
@@ -334,6 +323,7 @@ export class DivergenceCheck {
     this.isIdle = asLeader === never || this.options.leaderLastIndex() === this.lastRequest.after
     const delay = Math.min(forWaiters, asLeader, this.requestWhileIdle())
     return this.renewAlarm().pipe(
+      Effect.andThen(() => Effect.all(this.pendingLogs.splice(0))),
       Effect.andThen(() => this.reportDivergences()),
       Effect.map(() => this.settleDispute()),
       Effect.andThen(() => this.resolveAlarms()),
@@ -363,7 +353,7 @@ export class DivergenceCheck {
    * grown since the tie. A lagging voter keeps reporting its old hash. Raising the alarm again would block the snapshot
    * that this voter needs to catch up.
    */
-  private isObsoleteTie(divergence: Divergence): boolean {
+  private isObsoleteTie(divergence: MachineDivergence): boolean {
     const latest = Math.max(this.lastApplied, this.lastHeard, this.lastRequest.after)
     return this.disputes.isClearedTie(divergence) && divergence.after < latest
   }
@@ -487,8 +477,8 @@ export class DivergenceCheck {
   }
 
   private send(message: Message, to = this.members): void {
-    const { id, notes } = this.options
-    for (const member of to) if (member !== id) notes.send(member, messages.write(message))
+    const { disputes: { tie }, options: { id, notes } } = this
+    for (const member of to) if (member !== id) notes.send(member, messages.write({ ...message, ...(tie && { tie }) }))
   }
 
   private get inUse(): ReadonlyArray<string> {
@@ -503,14 +493,23 @@ export class DivergenceCheck {
     const read = isClient ? Option.none() : messages.read(bytes)
     // Ignore non-members, which could use an unbounded number of IDs.
     if (Option.isNone(read) || !this.members.includes(from)) return
-    const { after, copies = [], isCopy = false, isUrgent = false, parts, state, took = 0 } = read.value
+    const { after, copies = [], isCopy = false, isUrgent = false, parts, state, tie, took = 0 } = read.value
     const original = state === undefined ? [] : [[this.machines?.original() ?? sole, state] as const]
     this.lastHeard = Math.max(this.lastHeard, after)
     if (isUrgent) this.isUrgent = this.options.leaderLastIndex() !== undefined
     else if (state === undefined && parts === undefined) this.handlePeerRequest(after, from)
     else if (this.options.machines && parts) this.recordHash(from, { after, hashes: parts, took }, copies)
     else this.recordHash(from, { after, hashes: original, took }, isCopy ? original.map(([machine]) => machine) : [])
+    if (tie !== undefined) this.joinTie(tie)
     this.wakeup.openUnsafe()
+  }
+
+  /** See `disputes.ts`. Raises the alarm synchronously, because the same message may release a waiting snapshot. */
+  private joinTie(tie: Tie): void {
+    const joined = this.disputes.toJoin(tie)
+    if (joined === undefined || this.isSettled(joined.after, joined.members)) return
+    const copies = this.marks.copies.filter((machine) => this.inUse.includes(machine))
+    for (const machine of copies) this.pendingLogs.push(this.report({ ...joined, machine }))
   }
 
   private reportDivergences(): Effect.Effect<void> {
@@ -559,7 +558,7 @@ export class DivergenceCheck {
     return this.hashes.lastAgreement(this.inUse, ids, this.options.membership())
   }
 
-  private report(divergence: Divergence): Effect.Effect<void> {
+  private report(divergence: MachineDivergence): Effect.Effect<void> {
     const { after, machine, majority, members, message } = divergence
     const { alarms, id, onDiverged } = this.options
     const repairs = this.machines?.canRepair(machine) === true

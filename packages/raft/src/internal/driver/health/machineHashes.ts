@@ -5,13 +5,33 @@
 import type { Index, NodeId } from "../../../engine/data/LogPosition.ts"
 import type { Membership } from "../../../engine/data/membership/Membership.ts"
 import { typedId } from "../../../shared/SnapshotSections.ts"
+import type { KeptState } from "../../../StateMachine.ts"
+import type { ComparedMachines } from "../partSet.ts"
 import { type Divergence, StateHashes } from "./stateHashes.ts"
 
 /** The ID of a node's only state machine. */
 export const sole = ""
 
+/** The only state machine of a node. */
+export const soleMachine = (keep: () => KeptState | undefined, repairs: boolean): ComparedMachines => ({
+  ids: [sole],
+  inUse: () => [sole],
+  original: () => sole,
+  keep: () => {
+    const state = keep()
+    return state === undefined ? [] : [[sole, state]]
+  },
+  canRepair: () => repairs
+})
+
 /** A member's hashes at one index, by state machine. The hash of a state machine may be missing. */
 export type Hashes = ReadonlyArray<readonly [machine: string, state: string]>
+
+export interface HashReport {
+  readonly after: Index
+  readonly hashes: Hashes
+  readonly took?: number
+}
 
 export interface MachineDivergence extends Divergence {
   readonly machine: string

@@ -169,6 +169,9 @@ export class StateHashes {
   }
 }
 
+export const describeTie = (members: ReadonlyArray<NodeId>, after: Index): string =>
+  `the states of ${members.join(", ")} have diverged after entry ${after}, and no majority agrees`
+
 const formOf = (state: string): string | undefined => state.split(" ")[0]
 
 /**
@@ -192,6 +195,6 @@ const divergenceOf = (
   const uncounted = copies === "" ? "" : ` (${copies} copied another member's state, which counts only once)`
   const message = majority !== undefined
     ? `the state of ${members.join(", ")} has diverged from ${majority.join(", ")} after entry ${after}`
-    : `the states of ${members.join(", ")} have diverged after entry ${after}, and no majority agrees${uncounted}`
+    : describeTie(members, after) + uncounted
   return { after, members, majority, message }
 }
