@@ -87,6 +87,16 @@ describe.each(seeds)("with seed %i", (seed) => {
       assert.isBelow(yield* millisOf(cluster.leader.run(increment)), 1000)
     })))
 
+  it.effect("a reserved transaction that can be retried waits for no follower", () =>
+    scenario(Effect.fnUntraced(function*(cluster) {
+      yield* cluster.network.change({ delay: [1, 1], reorder: 0 })
+      yield* cluster.node(yield* followerOf(cluster)).kill
+      const body = Effect.all([run("SELECT n FROM counter"), Effect.sleep(2), increment])
+      const transaction = SqlClient.SqlClient.use((sql) => sql.withTransaction(body))
+      const contended = Effect.replicateEffect(transaction, 16, { concurrency: 16 })
+      assert.isBelow(yield* millisOf(cluster.leader.run(contended)), 900)
+    })))
+
   it.effect("a member that is down delays one reservation, and is waited for again after its restart", () =>
     scenario(Effect.fnUntraced(function*(cluster) {
       const id = yield* cluster.node(yield* followerOf(cluster)).kill

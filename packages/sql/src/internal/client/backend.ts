@@ -17,7 +17,7 @@ export interface Contention {
   /** The number of attempts that ended in a conflict. */
   conflicts: number
   /** Whether the transaction requests a reservation before its first statement. */
-  startsReserved?: boolean
+  startsReserved?: boolean | undefined
   /** The number of a remote client's statements without a result. Each may have reserved without reporting a lease. */
   unanswered?: number
   /** The lease of its latest reservation, in milliseconds. Undefined if it never had one. */

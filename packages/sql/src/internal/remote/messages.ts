@@ -32,7 +32,7 @@ const TransactionFields = {
   known: optional(Text),
   base: Int,
   ignoresForeignKeys: Flag,
-  contention: optional(Struct({ name: ReservationName, conflicts: Int }))
+  contention: optional(Struct({ name: ReservationName, conflicts: Int, startsReserved: optional(Flag) }))
 }
 
 const RequestHead = Union([

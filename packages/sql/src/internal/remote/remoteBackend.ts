@@ -22,14 +22,9 @@ interface Done {
   readonly member: string
 }
 
-/**
- * The protocol has no flag that requests a reservation. Members of every version grant a reservation after
- * `conflictsToReserve` conflicts, so the client reports that many.
- */
-const encodeContention = ({ conflicts, name, startsReserved }: Contention): TransactionRef["contention"] => ({
-  name,
-  conflicts: startsReserved === true ? conflictsToReserve : conflicts
-})
+/** An older member ignores `startsReserved`, but reserves after `conflictsToReserve` conflicts. */
+const encodeContention = ({ conflicts, name, startsReserved }: Contention): TransactionRef["contention"] =>
+  startsReserved === true ? { name, conflicts: conflictsToReserve, startsReserved } : { name, conflicts }
 
 const mayHaveReserved = ({ lease, unanswered = 0 }: Contention): boolean => lease !== undefined || unanswered > 0
 

@@ -12,7 +12,7 @@ export interface TransactionRef {
   readonly known?: string | undefined
   readonly base: number
   readonly ignoresForeignKeys: boolean
-  readonly contention?: Pick<Contention, "name" | "conflicts"> | undefined
+  readonly contention?: Pick<Contention, "name" | "conflicts" | "startsReserved"> | undefined
 }
 
 export class TransactionCache {

@@ -1,7 +1,8 @@
 /**
  * Reservations guarantee progress: a transaction that keeps conflicting, or is expensive to replay, appends an expiring
- * reservation to the log. Each member then holds back its other writers until the reservation ends. The transaction
- * first waits for the writes that were already in flight: see `writeBarrier.ts`.
+ * reservation to the log. Each member then holds back its other writers until the reservation ends. A transaction
+ * that cannot be retried first waits for the writes that were already in flight: see `writeBarrier.ts`. Other
+ * transactions retry instead, because the wait takes a round trip to the slowest member.
  *
  * Commits are validated as usual, so safety does not depend on reservations or clocks. Reservation commands never reach
  * the database, where they would force the open transaction to be replayed.
@@ -243,7 +244,7 @@ export class Reservations {
             return backend.execute(transaction, request)
           })
           const afterBarrier = Effect.suspend(() =>
-            contention?.lease === undefined
+            contention?.lease === undefined || contention.startsReserved !== true
               ? statement
               : Effect.andThen(this.#barrier.wait(contention.name, writers), statement)
           )
