@@ -74,3 +74,17 @@ it("buffering the rows of a checked command does not change their hash", () => {
   assert.notStrictEqual(hashes[0], "0")
   assert.strictEqual(hashes[1], hashes[0])
 })
+
+it("hashes a WITHOUT ROWID table itself, and not a covering index", ({ onTestFinished }) => {
+  const folder = mkdtempSync(join(tmpdir(), "effect-raft-"))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  const file = join(folder, "app.db")
+  using database = new DatabaseSync(file)
+  database.exec(`CREATE TABLE t (a TEXT, b TEXT, PRIMARY KEY (a, b)) WITHOUT ROWID; CREATE INDEX i ON t (b);
+    CREATE TABLE u (id INTEGER PRIMARY KEY) WITHOUT ROWID; CREATE TABLE v (a UNIQUE, PRIMARY KEY (a)) WITHOUT ROWID;
+    INSERT INTO t VALUES ('ann', 'right')`)
+  const rows = new RowHash(new SqliteConnection(database))
+  const before = rows.ofDatabase()
+  writeFileSync(file, readFileSync(file, "latin1").replace("annright", "annwrong"), { encoding: "latin1", flag: "r+" })
+  assert.notStrictEqual(rows.ofDatabase(), before)
+})

@@ -127,8 +127,13 @@ export class RowHash {
   }
 
   #addTable(table: Table): void {
+    const name = quote(String(table["name"]))
+    // For a WITHOUT ROWID table, SQLite ignores `NOT INDEXED` and may read a covering index instead of the table.
+    const indexes = table["wr"] === 1 ? this.#connection.rowsOf(`PRAGMA main.index_list(${name})`) : []
+    const key = indexes.find(({ origin }) => origin === "pk")
+    const source = key === undefined ? "NOT INDEXED" : `INDEXED BY ${quote(String(key["name"]))}`
     this.#scan(`SELECT ${this.#calls(table, "", "").map((args) => `${add}(${args.join()}) AS x`).join()}
-      FROM main.${quote(String(table["name"]))} NOT INDEXED`)
+      FROM main.${name} ${source}`)
   }
 
   /** Takes one step per row, because Node frees a function's arguments only when the step returns. */
