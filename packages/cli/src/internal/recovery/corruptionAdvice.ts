@@ -92,7 +92,7 @@ const replace = (name: string | undefined): string =>
 /** Advice for a file without a readable node ID. The file could be a SQL database or a `SqliteStorage`. */
 const ifDatabase =
   "If this file is the database of @effect-raft/sql (the option `file`), the log can rebuild it: stop the "
-  + "node, move the file and its -wal file away, start the node, and skip the other steps. "
+  + "node, move away the file with its -wal and -raft-checkpoint files, start the node, and skip the other steps. "
   + "Do not do this for the file of a SqliteStorage, which is the log itself."
 
 const unrepairable = (damage: Unrepairable, { owner }: Report, others: string): Advice => {

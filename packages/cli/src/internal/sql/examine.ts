@@ -68,7 +68,7 @@ export const print = ({ detail, path, state }: Examined, mayBeLog = false): Read
         "Recovery steps for the database",
         ...mayBeLog ? [unlessLog] : [],
         "  1. Stop the node, and run `effect-raft doctor` on its data directory. Repair any corruption there first.",
-        "  2. Move the database and its -wal file to another directory.",
+        "  2. Move the database with its -wal and -raft-checkpoint files to another directory.",
         "  3. Start the node. It rebuilds the database from its snapshot and its log.",
         "  4. If the new file is corrupt too, so is the snapshot: replace this member, or restore a verified backup."
       ]
