@@ -70,11 +70,12 @@ it.live(
       const { raft, sql } = yield* start("n1")
       yield* sql`CREATE TABLE t (n)`
       // The plan is bounded, but the search takes quadratic time.
-      const search = (size: number) =>
-        sql.unsafe("INSERT INTO t VALUES (instr(printf('%.*c', ?1 * 2, 'a'), printf('%.*c', ?1, 'a') || 'b'))", [size])
+      const search = (size: number) => sql`INSERT INTO t SELECT instr(a || a, a || 'b') FROM texts WHERE size = ${size}`
+      yield* sql`CREATE TABLE texts (size INTEGER PRIMARY KEY, a)`
+      yield* sql`INSERT INTO texts VALUES (1, 'a'), (2e6, printf('%.*c', 2e6, 'a'))`
       const prove = Effect.replicateEffect(search(1), 3)
       yield* prove
-      const error = yield* Effect.flip(search(5e6))
+      const error = yield* Effect.flip(search(2e6))
       assert.strictEqual(error.reason._tag, "ConnectionError")
       assert.include(error.message, "still applying entry")
       const transport = yield* Layer.build(Layer.provide(MemoryNetwork.layerTransport, network))
@@ -85,7 +86,7 @@ it.live(
         schedule: Schedule.spaced(50)
       })
       yield* prove
-      assert.strictEqual(yield* reasonOf(search(5e6)), "StatementTimeoutError")
+      assert.strictEqual(yield* reasonOf(search(2e6)), "StatementTimeoutError")
       assert.lengthOf(yield* sql`SELECT n FROM t`, 6)
     }).pipe(Effect.scoped),
   60_000

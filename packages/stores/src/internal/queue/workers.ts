@@ -33,7 +33,9 @@ const resultOf = Effect.fnUntraced(function*(
   const failure = Cause.pretty(exit.cause).slice(0, maxFailureLength)
   if (PersistedQueue.isDeadLetterCause(exit.cause)) return { result: "failed", delay: 0, failure }
   if (Cause.hasInterruptsOnly(exit.cause)) return { result: "returned", delay: 0 }
-  if (attempts < maxAttempts || Number.isNaN(maxAttempts)) return { result: "retry", delay: millisOf(yield* retryDelay(attempts)), failure }
+  if (attempts < maxAttempts || Number.isNaN(maxAttempts)) {
+    return { result: "retry", delay: millisOf(yield* retryDelay(attempts)), failure }
+  }
   // The cluster may still refund an earlier attempt. It then retries the element only if `delay` is positive.
   const delay = attempts > 1 ? Math.max(1, millisOf(yield* retryDelay(attempts - 1))) : 0
   return { result: "failed", delay, failure }
