@@ -168,14 +168,6 @@ export const cases: ReadonlyArray<Case> = [
     ),
     "kept"
   ],
-  ["a class with a cache before a record", Schema.Union([Cached, Scores]), cached, "kept"],
-  ["a class with a cache after a record", Schema.Union([Scores, Cached]), cached, "rejected"],
-  [
-    "a class whose cache a struct declares",
-    Schema.Union([Cached, Schema.Struct({ n: Int, cache: Int })]),
-    cached,
-    "kept"
-  ],
   ["a back-reference in a class", Order, () => new Order({ line: cached() }), "kept"],
   [
     "a back-reference under instanceOf",

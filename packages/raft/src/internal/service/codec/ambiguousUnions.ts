@@ -221,15 +221,6 @@ const matchingOf = (members: ReadonlyArray<AST>, value: object, memo: Memo): Rea
   members.length > 1 ? members.filter((type) => matches(type, value, memo)) : members
 
 /**
- * Selects the matching members that declare a value's fields. If a class matches, then structs, records and open types
- * are ignored, because they could declare a cache of the instance.
- */
-export const preferringClasses = (matching: ReadonlyArray<AST>): ReadonlyArray<AST> =>
-  matching.length > 1 && matching.some((type) => classFieldsOf(type) !== undefined)
-    ? matching.filter((type) => type._tag !== "Objects" && !isOpen(type))
-    : matching
-
-/**
  * Whether a union may drop fields of a value. `types` are the value's declared types, `members` are their union
  * members, and `matching` are the members that the value matches.
  */
@@ -313,12 +304,10 @@ const countFields = (ast: AST, root: unknown, counting: Counting, ids: Array<AST
       for (const element of whole) visit(elements, element, `${path}.*`, areCounted)
     } else if (!ArrayBuffer.isView(whole) || (!countsValues && matching.some(mayDeclareIndexes))) {
       const own = Object.keys(whole)
-      // Rules older than `fieldCapability` count the fields of every matching member.
-      const owners = counting.fieldsOf === structOf ? matching : preferringClasses(matching)
-      for (const name of counting.readsInherited === true ? withDeclared(own, owners, whole) : own) {
+      for (const name of counting.readsInherited === true ? withDeclared(own, matching, whole) : own) {
         const field: unknown = Reflect.get(whole, name)
         if (!Object.hasOwn(whole, name)) counting.onInherited?.(`${path}.${name}`)
-        visit(owners.flatMap((type) => typesAt(type, name, counting.fieldsOf)), field, `${path}.${name}`, areCounted)
+        visit(matching.flatMap((type) => typesAt(type, name, counting.fieldsOf)), field, `${path}.${name}`, areCounted)
       }
     }
   }
@@ -489,7 +478,7 @@ const delegateTo = (original: object): object =>
 
 const stripParts = (types: ReadonlyArray<AST>, value: unknown, stripping: Stripping): unknown => {
   if (!isObject(value) || ArrayBuffer.isView(value)) return value
-  const matching = preferringClasses(matchingOf(objectMembersOf(types), value, stripping.memo))
+  const matching = matchingOf(objectMembersOf(types), value, stripping.memo)
   const [first] = matching
   if (first === undefined || matching.some(isOpen)) return value
   const typesOf = (name: string) => matching.flatMap((type) => typesAt(type, name))

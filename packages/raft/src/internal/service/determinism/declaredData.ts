@@ -13,7 +13,7 @@ import * as Option from "effect/Option"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
-import { isOpen, matches, type Memo, preferringClasses } from "../codec/ambiguousUnions.ts"
+import { isOpen, matches, type Memo } from "../codec/ambiguousUnions.ts"
 import * as CompiledParsers from "../codec/compiledParsers.ts"
 import { isCollection } from "../codec/schema/isCollection.ts"
 import { classFieldsOf, classStructOf, isCustomType, membersOf, partsOf } from "../codec/schema/schemaAst.ts"
@@ -71,7 +71,7 @@ const isPlain = (value: object): boolean => (Object.getPrototypeOf(value) ?? Obj
 /** Returns the union members that an object matches. `mayMatch` usually avoids parsing the object. */
 const matchingOf = (types: Types, value: object, memo: Memo): Types => {
   const members = [...new Set(types.flatMap((type) => membersOf(type)))].filter((type) => mayMatch(type, value))
-  return members.length > 1 ? preferringClasses(members.filter((type) => matches(type, value, memo))) : members
+  return members.length > 1 ? members.filter((type) => matches(type, value, memo)) : members
 }
 
 const mayMatch = (ast: AST, value: object): boolean => {

@@ -10,11 +10,9 @@ import { withoutUndeclared } from "../codec/ambiguousUnions.ts"
 import { classCodecOf } from "../codec/classCodec.ts"
 import { checked, LostField } from "../codec/losslessCodec.ts"
 import { isCollection } from "../codec/schema/isCollection.ts"
-import { isCacheSensitive, some } from "../codec/schema/schemaAst.ts"
 import { isObject, type Of, shapeOf } from "../codec/schema/shape.ts"
 import { type Codec, lossless } from "../codec/uncheckedCodec.ts"
 import { findDataChange } from "../determinism/roundTripCheck.ts"
-import { isExhaustion } from "../resourceErrors.ts"
 import { collect } from "./collectionBuilder.ts"
 
 type AST = SchemaAST.AST
@@ -46,27 +44,8 @@ export const make = (ast: AST, conversion: Conversion): Codec => {
     ? undefined
     : { encode: lazily("encode"), decode: lazily("decode") }
   const codec = lossless(schemaOf(ast), parts)
-  if (conversion !== "checked") return codec
-  const exact = ignoringCaches(ast, checked(schemaOf(ast), codec, parts))
-  return some(ast, (each) => each._tag === "Union" && isCacheSensitive(each)) ? strippingCaches(ast, exact) : exact
+  return conversion === "checked" ? ignoringCaches(ast, checked(schemaOf(ast), codec, parts)) : codec
 }
-
-/** A union may encode an instance with a cache as a record. So this codec prefers the JSON of a copy without caches. */
-const strippingCaches = (ast: AST, { decode, encode }: Codec): Codec => ({
-  decode,
-  encode: (value) => {
-    const json = encode(value)
-    try {
-      const stripped = encode(withoutUndeclared(ast, value))
-      if (JSON.stringify(stripped) === JSON.stringify(json)) return json
-      // A transformation may read an undeclared or private field, which the copy lacks.
-      return findDataChange(ast, value, decode(stripped)) === undefined ? stripped : json
-    } catch (error) {
-      if (isExhaustion(error)) throw error
-      return json
-    }
-  }
-})
 
 /** A cache in a class instance is an undeclared field. If a union loses a field, this codec retries without caches. */
 const ignoringCaches = (ast: AST, { decode, encode }: Codec): Codec => ({
