@@ -62,3 +62,23 @@ it.effect("`StateMachineTest` compares the replies that a part computes in the b
     yield* run(Effect.succeed(1))
     assert.include(String(yield* Effect.exit(run(Random.next))), "AssertionError")
   }))
+
+it("`TestCluster.run` accepts a slow part that is never idle", () => {
+  const part = CountingPart.make("test/Part", { step: Effect.as(Effect.sleep(20), 1) })
+  const writer = Effect.andThen(Raft.ready, Effect.forever(Effect.delay(Effect.ignore(write), 10)))
+  const report = TestCluster.run(
+    {
+      service: Counter,
+      layer: (options: Raft.Options) =>
+        Layer.provideMerge(
+          Layer.effectDiscard(Effect.forkScoped(Effect.ignore(writer))),
+          Replicated.node([Counter.layer, part], options)
+        ),
+      model: { initial: 0, apply: (total: number) => [total + 1, total + 1] as const },
+      action: Effect.void,
+      perform: (counter) => counter.Add()
+    },
+    { seed: 1, faults: 0, clients: 1 }
+  )
+  assert.strictEqual(report.verdict, "good", report.why)
+})

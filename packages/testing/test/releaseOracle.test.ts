@@ -144,11 +144,6 @@ const reversible: ReadonlyArray<Change> = [
   ["allow longer strings than a custom check did", [custom(200)], [text(500)]],
   ["loosen a custom check", [custom(200)], [custom(500)]],
   ["remove a large custom limit", [custom(5000)], [typed(Text, "x".repeat(6000))]],
-  [
-    "remove a pattern's limit",
-    [typed(Text.check(Schema.isPattern(/^[\s\S]{0,255}$/)), "x")],
-    [typed(Text, "x".repeat(300))]
-  ],
   ["raise a byte limit", [bytes(1024)], [bytes(1025)]],
   ["allow longer arrays", [list(50)], [list(51)]],
   ["allow larger numbers", [upTo(1e6)], [upTo(1e6 + 1)]],

@@ -17,7 +17,10 @@ const [maxCharacters, maxElements] = [2 ** 20, 10_000]
 /** How many samples are varied at each position of a payload. */
 const samplesPerPath = 3
 
-/** The numbers and lengths to try against a pattern or custom check, whose limits cannot be read. */
+/**
+ * The numbers and lengths to try against a custom check, whose limits cannot be read. Patterns do not get them, because
+ * a long string can make a pattern backtrack exponentially.
+ */
 const powersOfTwo = Array.from({ length: 9 }, (_, exponent) => 16 << exponent)
 const large = 2 ** 16
 
@@ -49,7 +52,7 @@ const isInteger = (json: unknown): json is string => typeof json === "string" &&
 /** Returns the boundaries at which the schema `reader` may reject what the schema `writer` allows. */
 export const boundariesOf = (writer: SchemaAST.AST, reader: SchemaAST.AST): ReadonlyArray<Boundaries> => [
   limitsOf(reader),
-  ...checksIn(reader).some(({ id }) => id === undefined || id === "effect/schema/isPattern")
+  ...checksIn(reader).some(({ id }) => id === undefined)
     // Large values come separately, so that they cannot exhaust the budget of the small ones.
     ? [limitsOf(writer, powersOfTwo), {
       numbers: new Set([large]),

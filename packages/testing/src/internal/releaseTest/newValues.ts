@@ -22,8 +22,8 @@ const countFor = (root: SchemaAST.AST): number => {
   return Math.min(10_000, Math.max(100, 20 * members))
 }
 
-/** The limits on the variants per command and set of boundaries: their number, and the total length of their JSON. */
-const [maxVariants, maxCharacters] = [5000, 32 * 1024 * 1024]
+/** The maximum number and total JSON length of a command's variants. Each set of boundaries has its own budget. */
+const [maxVariants, maxCharacters] = [5000, 64 * 1024 * 1024]
 
 /** The maximum number of JSON characters in a message. */
 const maxShown = 500

@@ -14,6 +14,8 @@ export const recover = Effect.fnUntraced(function*<Self>(
   probe: Effect.Effect<boolean>
 ) {
   let hasSucceeded = false
+  /** The index that parts must reach. It is fixed, because a busy part never reaches the latest commit index. */
+  let target: number | undefined
   for (let waited = 0; waited < recoveryTimeout; waited += 50) {
     hasSucceeded ||= yield* probe
     const isRepaired = yield* cluster.disks?.repair ?? Effect.succeed(true)
@@ -21,8 +23,10 @@ export const recover = Effect.fnUntraced(function*<Self>(
     const commit = statuses.reduce((max, status) => Math.max(max, status.commit), 0)
     const isCaughtUp = statuses.length === cluster.ids.length
       && statuses.every((status) => status.applied >= commit && status.leader !== undefined)
-      && statuses.every(({ parts = [] }) => parts.every(({ applied }) => applied >= commit))
-    if (hasSucceeded && isRepaired && isCaughtUp) return undefined
+    if (hasSucceeded && isRepaired && isCaughtUp) {
+      const index = target ??= commit
+      if (statuses.every(({ parts = [] }) => parts.every(({ applied }) => applied >= index))) return undefined
+    }
     yield* Effect.sleep(50)
   }
   const statuses = yield* Effect.forEach([...cluster.nodes.values()], ({ raft }) => raft.explain())
