@@ -4,7 +4,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect, Option } from "effect"
 import * as Entries from "effect-raft/Entries"
 import { Storage } from "effect-raft/Storage"
-import { readdirSync, rmSync } from "node:fs"
+import { readdirSync, rmSync, utimesSync } from "node:fs"
 import { DatabaseSync } from "node:sqlite"
 import { encodeV2 } from "../../sql/src/internal/protocol/commandCodec.ts"
 import { contentOf } from "../../sql/test/plainFiles.ts"
@@ -41,12 +41,20 @@ it.live("the database before a mistake is recovered by entry and by time, after 
     for (const [name, before] of [["entry.db", `${found.index}`], ["time.db", found.time]]) {
       const output = yield* succeed("sql", "recover", directory, path(name), "--before", before)
       assert.include(output, `before entry ${found.index} `)
+      assert.notInclude(output, "may contain later writes")
       assert.deepStrictEqual(namesIn(path(name)), ["in the snapshot", drawn?.name])
     }
     const recover = ["sql", "recover", directory, path("other.db"), "--before"]
     yield* reject(/no snapshot .* is older than entry/, ...recover, `${base}`)
     yield* reject(/the log, which starts at entry \d+, is newer/, ...recover, "2001-01-01T00:00Z")
     yield* reject(/the log ends at entry/, ...recover, "1000")
+
+    // A copied directory has new modification times, so its snapshots no longer prove their age.
+    const later = Date.parse(found.time) / 1000 + 60
+    for (const name of readdirSync(directory, { recursive: true, encoding: "utf8" })) {
+      if (name.includes("snap")) utimesSync(`${directory}/${name}`, later, later)
+    }
+    assert.include(yield* succeed(...recover, found.time), "may contain later writes")
   }))
 
 it.live(

@@ -52,10 +52,28 @@ export const fromBackup = (
   )
 }
 
+/** Whether the log is complete, or continues a snapshot that was taken by `time`. */
+const startsBefore = ({ log }: RetainedLog, bases: ReadonlyArray<Snapshot>, time: number): boolean =>
+  log.boundary.index === 0 || bases.some(({ takenAt = Number.POSITIVE_INFINITY }) => takenAt <= time)
+
+/**
+ * Warns if only the times of writes suggest that the log is old enough. A slow transaction can commit after a write
+ * with a later time, and that write may have been compacted. This is no error, because copying a snapshot resets its
+ * time.
+ */
+export const timeWarnings = (
+  retained: RetainedLog,
+  bases: ReadonlyArray<Snapshot>,
+  point: Point
+): ReadonlyArray<string> =>
+  "index" in point || startsBefore(retained, bases, point.time) ? [] : [
+    "no snapshot is known to be older than that time, so the file may contain later writes. Check its rows"
+  ]
+
 /** The first write at or after `time`. Fails if that write may have been compacted. */
 const indexAt = Effect.fnUntraced(function*(retained: RetainedLog, bases: ReadonlyArray<Snapshot>, time: number) {
   const { boundary, last } = retained.log
-  let isReached = boundary.index === 0 || bases.some(({ takenAt = Number.POSITIVE_INFINITY }) => takenAt <= time)
+  let isReached = startsBefore(retained, bases, time)
   const found = yield* Stream.runHead(Stream.dropWhile(writesIn(retained), (write) => {
     isReached ||= write.time < time
     return write.time < time || Number.isNaN(write.time)
