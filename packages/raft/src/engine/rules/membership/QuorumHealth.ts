@@ -12,7 +12,8 @@ import * as Progress from "../../data/Progress.ts"
 import type { Leader, State } from "../../data/State.ts"
 
 /**
- * The voters after a change. Learners that are catching up count for `Replace`, but not for `AddVoter` or `Promote`.
+ * The voters after a change. Includes the learners that a pending `Replace` will promote, but not those of `AddVoter`
+ * or `Promote`.
  */
 const votersAfter = ({ replacement, voters }: Membership.Membership): ReadonlyArray<NodeId> =>
   replacement?.voters ?? voters
