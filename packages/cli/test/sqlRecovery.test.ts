@@ -18,7 +18,7 @@ const namesIn = (file: string) => contentOf(file).rows["accounts"].map(([, name]
 
 it.live("the database before a mistake is recovered by entry and by time, after a later snapshot", () =>
   Effect.gen(function*() {
-    const { path, reject, start, succeed } = yield* SqlNodes.make
+    const { path, reject, run, start, succeed } = yield* SqlNodes.make
     const { directory, raft, sql } = yield* start("app", { snapshotsKept: 2, config: { entriesKept: 5 } })
     yield* sql`CREATE TABLE accounts (name)`
     for (const _ of Array(8)) yield* sql`UPDATE accounts SET name = 1`
@@ -41,7 +41,6 @@ it.live("the database before a mistake is recovered by entry and by time, after 
     for (const [name, before] of [["entry.db", `${found.index}`], ["time.db", found.time]]) {
       const output = yield* succeed("sql", "recover", directory, path(name), "--before", before)
       assert.include(output, `before entry ${found.index} `)
-      assert.notInclude(output, "may contain later writes")
       assert.deepStrictEqual(namesIn(path(name)), ["in the snapshot", drawn?.name])
     }
     const recover = ["sql", "recover", directory, path("other.db"), "--before"]
@@ -49,12 +48,15 @@ it.live("the database before a mistake is recovered by entry and by time, after 
     yield* reject(/the log, which starts at entry \d+, is newer/, ...recover, "2001-01-01T00:00Z")
     yield* reject(/the log ends at entry/, ...recover, "1000")
 
+    assert.notInclude((yield* run("sql", "recover", directory, path("sure.db"), "--before", found.time)).err, "Warning")
     // A copied directory has new modification times, so its snapshots no longer prove their age.
     const later = Date.parse(found.time) / 1000 + 60
     for (const name of readdirSync(directory, { recursive: true, encoding: "utf8" })) {
       if (name.includes("snap")) utimesSync(`${directory}/${name}`, later, later)
     }
-    assert.include(yield* succeed(...recover, found.time), "may contain later writes")
+    const { code, err } = yield* run(...recover, found.time)
+    assert.strictEqual(code, 0)
+    assert.include(err, "may contain later writes")
   }))
 
 it.live(
