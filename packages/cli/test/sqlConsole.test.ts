@@ -156,6 +156,9 @@ it.live("statements of the application and of a shell are listed and cancelled",
     keys.write(`${endless};\rINSERT INTO t VALUES ('typed ahead');\r`)
     assert.match((yield* running(1))[0].source, /^operator /)
     keys.write("\u0003")
+    // The rest of a paste arrives after the cancellation.
+    yield* Effect.sleep(300)
+    keys.write("INSERT INTO t VALUES ('pasted late');\r")
     yield* running(0)
     yield* until(Effect.sync(() => screen.join("")), (text) => /\^C\n.*raft> /s.test(text))
     keys.end("BEGIN;\rINSERT INTO t\rVALUES (1);\rCOMMIT;\rBEGIN; DELETE FROM t RETURNING a;\r")

@@ -13,6 +13,9 @@ import type { Streams } from "./streams.ts"
 
 type Parser = Pick<typeof SqlOperator, "isComplete" | "split">
 
+/** Over a slow connection, a paste arrives in pieces. A pause of this length counts as its end. */
+const pasteGap = "1 second"
+
 const rowsOf = (count: number): string => FormatUnits.of(count, "row", "rows")
 
 /** Runs an item and reports what it has changed. */
@@ -45,8 +48,7 @@ class Input {
       Queue.offerUnsafe(lines, undefined)
     })
     this.#readline.on("SIGINT", () => {
-      // Moves to the end of the line and deletes it.
-      if (this.#readline.line !== "") ["e", "u"].forEach((name) => this.#readline.write(null, { ctrl: true, name }))
+      this.#clearLine()
       prompts.write("^C\n")
       this.buffer = ""
       if (this.running === undefined) this.#showPrompt()
@@ -65,10 +67,20 @@ class Input {
     return Queue.take(this.#lines)
   })
 
-  /** Drops the lines that were typed or pasted ahead, and returns whether there were any. */
-  readonly dropLines = Effect.map(Effect.suspend(() => Queue.clear(this.#lines)), (lines) => {
+  /** Moves to the end of the unfinished line and deletes it. Returns whether there was one. */
+  #clearLine(): boolean {
+    if (this.#isClosed || this.#readline.line === "") return false
+    for (const name of ["e", "u"]) this.#readline.write(null, { ctrl: true, name })
+    return true
+  }
+
+  /** Drops typed or pasted input until none has arrived for `pasteGap`. Returns whether there was any. */
+  readonly dropLines: Effect.Effect<boolean> = Effect.gen({ self: this }, function*() {
+    const lines = yield* Queue.clear(this.#lines)
+    const hasInput = this.#clearLine() || lines.some((line) => line !== undefined && line.trim() !== "")
     if (this.#isClosed) Queue.offerUnsafe(this.#lines, undefined)
-    return lines.some((line) => line !== undefined && line.trim() !== "")
+    else if (hasInput) yield* Effect.delay(this.dropLines, pasteGap)
+    return hasInput
   })
 
   close(): void {
