@@ -140,7 +140,7 @@ no test covers.
 | \`pnpm mutate [name…]\` | the rules below, which are defined in \`scripts/mutants\` |
 
 The first two commands print one line per survivor. Add a test, delete the code, or explain above it why no test can
-detect its removal: \`// Untested: an empty list changes nothing.\`, or \`// Faster: …\` for an optimization. They run
+detect its removal: \`// Untested: an empty list changes nothing.\`, or \`// Optimization: …\`. They run
 only fast tests, and mutate only code in the test's own process. See [why the project has its own mutation
 tool](./decisions/mutants.md).
 

@@ -68,7 +68,7 @@ describe("removal mutants", () => {
       // Untested: it has no observable effect,
       // because the result is unused.
       first()
-      second() // Faster: it is cached.
+      second() // Optimization: it is cached.
       third()
     }`
     assert.deepStrictEqual(whatFails(text), ["without `third()`"])

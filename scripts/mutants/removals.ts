@@ -42,7 +42,7 @@ const selections = new Set(["filter", "slice", "sort", "toSorted", "reverse", "t
 
 /**
  * Returns all removals of a file, outer ones before those nested in them. Top-level code is skipped. A comment
- * `Untested: reason`, or `Faster: reason` for an optimization, exempts its own line and the next one.
+ * `Untested: reason`, or `Optimization: reason`, exempts its own line and the next one.
  */
 export const removalsOf = (module: Module): ReadonlyArray<Removal> => {
   const exempt = exemptLines(module)
@@ -78,7 +78,7 @@ const exemptLines = ({ comments, text }: Module): ReadonlySet<number> => {
   const isComment = (line: number) => lines[line - 1]?.trimStart().startsWith("//") === true
   const exempt = new Set<number>()
   for (const comment of comments) {
-    if (!/^\s*(Untested|Faster): /.test(comment.text)) continue
+    if (!/^\s*(Untested|Optimization): /.test(comment.text)) continue
     let { line } = comment
     exempt.add(line)
     if (!isComment(line)) continue

@@ -81,7 +81,7 @@ export const withCapacity = (
   more: number
 ): Uint8Array<ArrayBuffer> => {
   if (size + more <= memory.length) return memory
-  // Faster: growing by less would copy more often.
+  // Optimization: doubling the capacity keeps appends amortized O(1).
   const larger = new Uint8Array(Math.max(size + more, 2 * memory.length))
   larger.set(memory.subarray(0, size))
   return larger

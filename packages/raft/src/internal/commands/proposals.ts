@@ -137,7 +137,7 @@ export class Proposals {
     const answer = applied === undefined ? resume : withApplied(applied, resume)
     const { arrivals, buffer, callers, config: { maxCommandBytes } } = this
     if (buffer.count === 0) arrivals.check = this.admission.check
-    // Faster: a validated string is encoded later with its batch. Until then each character counts as one byte.
+    // Optimization: a validated string is encoded later with its batch. Until then each character counts as one byte.
     const isAdmitted = isKnown && typeof command === "string" && arrivals.check?.isUniform !== false
       && command.length * maxBytesPerChar <= maxCommandBytes
     const entry = isAdmitted || typeof command !== "string" ? command : Text.encode(command)
@@ -195,7 +195,7 @@ export class Proposals {
     const [first] = proposed
     if (first === undefined) return undefined
     const { arrivals } = first
-    // Faster: commands that arrived together are already encoded as log entries.
+    // Optimization: commands that arrived together are already encoded as log entries.
     const isWhole = proposed.length === arrivals.rows.ends.length
       && proposed.every((each, offset) => each.arrivals === arrivals && each.offset === offset)
     return isWhole ? arrivals.rows : Entries.commands(0, 0, proposed.map(({ payload }) => payload))

@@ -89,7 +89,7 @@ export class Router {
   apply(commands: PackedCommands, applyTyped: ApplyPacked | undefined): Effect.Effect<ReadonlyArray<unknown>> {
     let typed = 0
     while (typed < commands.length && TypedCommands.isTypedAt(commands, typed)) typed++
-    // Faster: a batch of only typed commands needs no object per command.
+    // Optimization: if all commands belong to typed services, apply the batch without splitting it by owner.
     if (typed === commands.length && applyTyped !== undefined) return this.#applyTyped(commands, applyTyped)
     const owners = this.#ownersOf(commands)
     const offsets = owners.flatMap((owner, i) => owner === "typed" ? [i] : [])

@@ -30,11 +30,11 @@ const weightOfFlat = (value: object): number | undefined => {
 }
 
 const isPlain = (value: object): value is Readonly<Record<string, unknown>> =>
-  // Faster: the general path gives the same estimate for other objects.
+  // Optimization: this test only selects a fast path, and does not affect the estimate.
   Object.getPrototypeOf(value) === Object.prototype
 
 const partsOf = (value: object): ReadonlyArray<unknown> => {
-  // Faster: `Object.values` would copy the array.
+  // Optimization: `Object.values` would copy the array.
   if (Array.isArray(value)) return value
   return value instanceof Map || value instanceof Set ? [...value] : Object.values(value)
 }
@@ -49,7 +49,7 @@ const weightOfObject = (value: object, budget: number): number => {
   }
   if (objects === undefined) return sum
   // An object may be cyclic, so each level gets a smaller budget than its parent.
-  // Faster: capping the count at `objects.length` avoids sampling an object twice.
+  // Optimization: capping the count at `objects.length` avoids sampling an object twice.
   const count = Math.min(objects.length, Math.ceil(Math.sqrt(budget)))
   const share = Math.floor((budget - 1) / count)
   if (share <= 0) return sum + overheadBytes * objects.length

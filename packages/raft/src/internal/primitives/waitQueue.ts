@@ -63,7 +63,7 @@ export class WaitQueue<C extends Waiting> {
 
   /** The next deadline, or infinity if there is none. */
   get expiry(): number {
-    // Faster: completed callers are scanned only once.
+    // Optimization: drop completed callers from the front, so that later calls do not scan them.
     const first = this.queue.findIndex(isOpen)
     if (first > 0) this.queue.splice(0, first)
     else if (first < 0 && this.queue.length > 0) this.queue = []

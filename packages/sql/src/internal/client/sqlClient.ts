@@ -133,7 +133,7 @@ export const make = Effect.fnUntraced(function*(backend: Backend, options: Optio
     const connection = connectTo(transaction)
     transactions.set(connection, { restore: attempt.restore, transaction })
     yield* Effect.addFinalizer(() => {
-      // Faster: delete explicitly, because a minor garbage collection keeps the values of a `WeakMap` alive.
+      // Optimization: delete explicitly, because a minor garbage collection keeps the values of a `WeakMap` alive.
       transactions.delete(connection)
       return transaction.close()
     })

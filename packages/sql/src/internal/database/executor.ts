@@ -199,7 +199,8 @@ export class Executor {
   /** Replays the transaction's statements. Throws `Conflict` if a result has changed. */
   resume(transaction: OpenTransaction): void {
     const { index } = this.appliedIndex
-    // Faster: the transaction is still loaded. SQLite rolls back by itself after some errors, such as a full disk.
+    // Optimization: skip the replay if this transaction is still open in SQLite. It may not be, because SQLite rolls
+    // back by itself after errors such as a full disk.
     if (this.#loaded === transaction && transaction.base === index && this.#isTransaction) return
     try {
       this.#replay(transaction)
@@ -220,7 +221,7 @@ export class Executor {
     // `base` can exceed the applied index, if the results came from a node that is ahead of this one.
     const isUnchanged = transaction.base >= this.#changed && transaction.base <= this.appliedIndex.index
     for (const step of transaction.steps) {
-      if (isUnchanged && this.#connection.isSkippable(step.sql)) continue // Faster: the result is unchanged.
+      if (isUnchanged && this.#connection.isSkippable(step.sql)) continue // Optimization: the result is unchanged.
       const outcome = this.#runOptimistically(transaction, step)
       if (!isUnchanged && this.#digest(outcome) !== step.resultDigest) throw new Conflict(describeStatement(step))
     }
@@ -258,7 +259,7 @@ export class Executor {
   /** Rolls back earlier uncommitted work. Interleaved transactions reuse one SQLite transaction. */
   #resetFor(transaction: OpenTransaction): void {
     const { ignoresForeignKeys } = transaction
-    // Faster: SQLite keeps its locks and pages, so this takes a third of the time of a new transaction.
+    // Optimization: `ROLLBACK TO` keeps the locks and cached pages, and is three times as fast as a new transaction.
     if (this.#isPlain && !ignoresForeignKeys) return this.#connection.control(`ROLLBACK TO ${transactionStart}`)
     this.rollBack()
     // Set first, so that `rollBack` restores the pragma if a statement below fails.
@@ -366,7 +367,7 @@ export class Executor {
       this.#connection.touched = new Set()
     }
     const remaining = entries.slice(reused.length)
-    // Faster: with no entries there is nothing to commit.
+    // Optimization: with no entries there is nothing to commit.
     const batched = remaining.length === 0
       ? []
       : this.#executeBatch(remaining, budget, (entry) => this.#applyEntry(entry))
@@ -469,7 +470,7 @@ export class Executor {
     if (ignoresForeignKeys) this.#connection.setForeignKeys("ON")
     if (rejected === undefined) this.outcomes.settle()
     else this.#persistRejection(entry.command, rejected)
-    // Faster: scan the schema only after a change. Scanning 800 tables takes four times as long as an insert.
+    // Optimization: scan the schema only after a change. Scanning 800 tables takes four times as long as an insert.
     if (hasChangedPlans) this.#defersWork = defersWork(this.#connection.database)
     return rejected ?? reply
   }

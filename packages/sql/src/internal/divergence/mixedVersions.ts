@@ -47,7 +47,8 @@ const versionsOf = ({ peers, status }: Node): Effect.Effect<ReadonlyArray<string
 const isOther = (each: string | undefined): boolean => each !== undefined && each !== version
 
 const isMixed = (raft: Node): Effect.Effect<boolean> =>
-  // Faster: the status is needed only to exclude witnesses and former members.
+  // Optimization: check the membership only if a peer has another version. That peer may be a witness or a former
+  // member, which does not count.
   Effect.flatMap(raft.peers, (peers) =>
     peers.some(({ attributes }) => isOther(attributes[attribute]))
       ? Effect.map(versionsOf(raft), (versions) => versions.some(isOther))

@@ -42,7 +42,7 @@ export class OutcomeHash {
     if (connection.version === 1 || "rejection" in outcome || connection.kindOf(sql) !== "change") return
     if (this.#lastChanges === undefined) {
       const statement = connection.database.prepare("SELECT changes()")
-      // Faster: Node builds an array in a fifth of the time that it needs for a record.
+      // Optimization: Node builds an array in a fifth of the time that it needs for a record.
       statement.setReturnArrays(true)
       this.#lastChanges = () => statement.get()?.[0]
     }

@@ -26,7 +26,7 @@ type Node = Pick<Raft["Service"], "peers" | "propose" | "status">
 /** The arguments of a command that is a single `VACUUM`. SQLite itself rejects `VACUUM` in a transaction. */
 const argumentsOf = ({ steps }: Command): ReadonlyArray<string> | undefined => {
   const [step] = steps
-  // Faster: other statements are not scanned.
+  // Optimization: tokenize the SQL only if it contains the word "vacuum".
   if (step === undefined || steps.length > 1 || step.resultDigest !== undefined || !/vacuum/i.test(step.sql)) {
     return undefined
   }

@@ -58,7 +58,7 @@ export class RowIdGuard {
     if (rowIds.some(({ hasNearLimit }) => connection.rows(hasNearLimit).length > 0)) return this.#watch(risk, write)
     if (!mayStore || hasPlainKeys && !params.some(isNearLimit)) return write()
     if (mayHide) return this.#watch(risk, write)
-    // Faster: try without triggers, because creating one makes SQLite recompile every statement.
+    // Optimization: try without triggers, because creating one makes SQLite recompile every statement.
     const before = readCounters(connection)
     try {
       const result = write()

@@ -134,7 +134,7 @@ export class WorkerClient {
   flush(): void {
     const calls = this.#unsent
     this.#isFlushScheduled = false
-    if (calls.length === 0) return // Faster: each message may wake the process.
+    if (calls.length === 0) return // Optimization: an empty message would wake the process.
     this.#unsent = []
     this.#process?.send(calls)
   }
@@ -163,8 +163,8 @@ export class WorkerClient {
     if (pending === undefined) return
     this.#pending.delete(response.id)
     const { resume } = pending
-    // Faster: drop the callback, because a `Map` keeps deleted values reachable from its earlier hash tables until a
-    // major garbage collection.
+    // Optimization: drop the callback, because a `Map` keeps deleted values reachable from its earlier hash tables
+    // until a major garbage collection.
     pending.resume = undefined
     resume?.(response)
   }

@@ -63,7 +63,7 @@ const findRejected = Effect.fnUntraced(function*(
   const writer = new Writer(source)
   for (const [name, { ast }] of Object.entries(source.payloads)) {
     const other = reader.payloads[name]?.ast
-    // Faster: both versions import the same schemas for a library's services, such as the stores.
+    // Optimization: skip a schema that both versions import from the same library, such as the stores.
     if (other === ast) continue
     const samples = yield* writer.generate(name, { count: countFor(ast), payloads, seed })
     const boundaries = Object.hasOwn(payloads, name) || other === undefined ? [] : boundariesOf(ast, other)

@@ -80,7 +80,7 @@ const sizeOfEvent = (event: Event): number =>
 
 /** The term of the entry at `index`. For an index past the end of the batch, returns the batch's last term. */
 export const termIn = ({ runs }: Pick<AppliedEntries, "runs">, index: Index): Term =>
-  // Faster: nearly all batches have one run.
+  // Optimization: skip the search if all entries have the same term, as they usually do.
   runs.length === 1 ? runs[0]?.term ?? 0 : runs.findLast((run) => run.start <= index)?.term ?? 0
 
 /** Splits a batch wherever its replies exceed `maxPageBytes`. */
@@ -99,7 +99,7 @@ const split = (batch: AppliedEntries): ReadonlyArray<BufferedBatch> => {
     }
     bytes += more
   }
-  // Faster: usually the batch needs no splitting.
+  // Optimization: reuse the batch if it was not split.
   batches.push(toBuffered(from === 0 ? batch : sliceOf(batch, from, commands.length), bytes))
   return batches
 }
@@ -185,7 +185,7 @@ export class ChangeBuffer {
     if (this.isGone(from, origin)) return { _tag: "Missed", at: here }
     const events: Array<Event> = []
     let bytes = 0
-    // Faster: most readers have seen all but the last batches.
+    // Optimization: search from the end, because most readers are nearly up to date.
     const unseen = this.batches.slice(this.batches.findLastIndex(({ last }) => last < from.index) + 1)
     for (const batch of unseen) {
       for (const event of eventsOf(batch, from, origin)) {

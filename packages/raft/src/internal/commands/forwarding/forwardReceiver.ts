@@ -198,7 +198,7 @@ export class ForwardReceiver {
   private admit(from: NodeId, commands: Commands): Rows {
     const { checksCommands, admission } = this.options
     const isKnown = checksCommands(from)
-    // Faster: the loop below would admit them all, one at a time.
+    // Optimization: skip decoding if the admission check accepts every command of this size.
     if (isKnown && admission.admitsAll(commands.bytes.length)) return commands
     const entries = split(commands).map((bytes): Rows => {
       const { command, numbered } = decode(bytes.subarray(1)) ?? {}

@@ -100,7 +100,7 @@ export class ReplyCache {
   /** Returns a session's replies, and marks the session as most recently used. */
   private touch(session: Index): SessionReplies {
     const known = this.sessions.get(session)
-    // Faster: a client often sends several requests in a row.
+    // Optimization: skip the LRU update if this session is already the most recent.
     if (known !== undefined && session === this.newest) return known
     const cached = known ?? { numbers: [], replies: [], weights: [] }
     this.sessions.delete(session)

@@ -158,7 +158,7 @@ export class SessionTable {
     this.agreements = agreed
     this.sessions = new Map(sessions.map(([id, key, next, used]) => [id, { key, next, used }]))
     this.idsByKey = new Map([...sessions].reverse().map(([id, key]) => [key, id]))
-    // Untested: even without this reset the candidates would stay in order, because a node only restores newer states.
+    // Untested: this reset is a precaution. A node only restores newer states, which keeps `oldest` in order.
     this.oldest = []
     this.cancellations.clear()
     this.isAhead = false

@@ -147,7 +147,7 @@ export class Sessions {
     const isAll = target?.term !== this.target?.term || now >= this.deadline
     this.target = target
     if (isAll) this.deadline = never
-    // Faster: the other senders have nothing new.
+    // Optimization: visit only the senders that may have work.
     for (const sender of isAll ? this.open : this.fresh) {
       const { sessionId } = sender
       sender.flush(now, target)
@@ -188,13 +188,13 @@ export class Sessions {
     for (const sender of inDoubt) this.changed.add(sender)
     // The leader may have cancelled some of the local commands.
     if (this.open.has(own)) this.changed.add(own)
-    // Faster: the other senders have nothing new.
+    // Optimization: visit only the senders that may have work.
     for (const sender of isRestored ? this.open : this.changed) {
       const { sessionId } = sender
       sender.release()
       if (sender.sessionId !== sessionId) this.leave(sessionId, sender)
     }
-    // Faster: the next call need not visit these senders again.
+    // Optimization: clear the set, so that the next call skips these senders.
     this.changed.clear()
     for (const sender of this.opening.keys()) this.fresh.add(sender)
     return this.fresh.size > 0

@@ -116,7 +116,7 @@ export interface DiskAlarm {
 
 /** Returns the new alarms: a disk has lost entries, or a node has connected with a different disk ID. */
 export const newDiskAlarms = (before: State, after: State): ReadonlyArray<DiskAlarm> =>
-  // Faster: the lists are unchanged in most iterations.
+  // Optimization: skip the comparison if both lists are the same objects as before.
   before.losses === after.losses && before.strangers === after.strangers
     ? none
     : [...losses(before, after), ...diskMismatches(before, after)]

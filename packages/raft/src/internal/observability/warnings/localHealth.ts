@@ -37,7 +37,7 @@ export class LocalHealth {
   changes(before: State, after: State): ReadonlyArray<HealthChange> | undefined {
     const hasDiskChanged = before.isStalled !== after.isStalled
     const isTransferring = before.transfer !== after.transfer && after.transfer?.isAsked === true
-    // Faster: most iterations have nothing to report.
+    // Optimization: return early in the usual case, when there is nothing to report.
     if (!hasDiskChanged && !isTransferring && after.leader !== undefined && this.leaderlessSince === undefined) {
       return undefined
     }

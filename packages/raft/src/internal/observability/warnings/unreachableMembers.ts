@@ -15,12 +15,12 @@ export class UnreachableMembers {
 
   /** Returns a message for each member that became unreachable or reachable. Checks once per heartbeat interval. */
   changes(state: State): ReadonlyArray<string> | undefined {
-    // Faster: more frequent checks would give the same result.
+    // Optimization: skip the check until the next heartbeat interval.
     if (state.now < this.nextCheckAt) return undefined
     const { now, settings: { electionTimeout, heartbeatInterval } } = state
     const wasPaused = now - this.checkedAt >= electionTimeout
     this.checkedAt = now
-    this.nextCheckAt = now + heartbeatInterval // Faster: throttles the checks.
+    this.nextCheckAt = now + heartbeatInterval // Optimization: throttles the checks.
     if (!isLeader(state)) this.silent = []
     // If this process was paused, responses that arrived during the pause may still be unread.
     else if (!wasPaused) return this.compare(state)

@@ -92,7 +92,7 @@ class CommandQueue {
     this.clear()
     if (this.queue.length === 0) {
       this.attempts = new RetryPolicy()
-      // Faster: an idle client does no work.
+      // Optimization: sleep until a command is enqueued, instead of polling.
       this.enqueued.closeUnsafe()
       return this.enqueued.await
     }
@@ -169,7 +169,7 @@ class CommandQueue {
         if (result.response.not === "session" || this.isRestored()) this.resetSession()
       }
       // Yield, so that the callers that were just resumed can add their next commands to one request.
-      // Faster: batching saves requests.
+      // Optimization: batching saves requests.
       return batch.length === 1 ? Effect.void : Effect.yieldNow
     })
   }

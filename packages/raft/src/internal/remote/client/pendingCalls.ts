@@ -85,7 +85,7 @@ export const tracking = (batch: ReadonlyArray<Caller>) => {
 export const timeLeft = (callers: ReadonlyArray<Caller>, time: number): number => {
   // All calls have the same timeout, so the most recent one expires last.
   const last = callers.findLast(isWaiting)
-  // Untested: a caller that has timed out is failed at the same instant.
+  // Untested: the minimum of 1 ms is a precaution, because expired callers have already failed.
   return Math.max(1, (last?.expiresAt ?? time) - time)
 }
 

@@ -87,7 +87,7 @@ class QueryQueue {
 
   /** Sends the waiting queries in one request, after yielding so that concurrent callers can join. */
   private send(group: Group): void {
-    // Untested: a group uses little memory, but an application may use an unbounded number of `maxAge` values.
+    // Untested: deleting idle groups only bounds memory. Each distinct `maxAge` creates a group.
     if (group.waiting.length === 0 && group.inFlight === 0) this.groups.delete(group.name)
     if (group.waiting.length === 0 || group.inFlight >= maxRequestsPerGroup) return
     group.inFlight++
@@ -129,7 +129,7 @@ class QueryQueue {
         callers.batches.succeeded()
         const count = this.handleResponse(batch, result)
         // If only the first query was served (an older member, or a slow query), send the rest individually.
-        // Faster: a batch of one query needs no splitting.
+        // Optimization: a batch of one query needs no splitting.
         if (count !== 1 || others.length === 0) continue
         const alone = all.map((caller) => this.deliver([caller], options))
         return yield* Effect.all(alone, { concurrency: "unbounded", discard: true })

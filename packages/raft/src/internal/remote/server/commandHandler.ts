@@ -163,7 +163,7 @@ const maxInlineLength = 1024
 
 const admit = (admission: Options["admission"], target: Target, payload: unknown): Admitted => {
   const text = encodeCommand(target, payload)
-  // Faster: such a command needs no buffer of its own.
+  // Optimization: keep a short command as a string, which avoids allocating a buffer.
   if (typeof text === "string" && text.length <= maxInlineLength && admission.admitsAll(maxSizeOf(text))) return text
   if (!isCommand(text)) return text
   const command = typeof text === "string" ? Text.encode(text) : text

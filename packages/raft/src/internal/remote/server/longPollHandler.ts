@@ -153,10 +153,10 @@ const encoded = new WeakMap<Encode, WeakMap<object, Encoded>>()
 const encodeOnce = ({ value: result }: VersionedResult, encode: Encode): Encoded => {
   if (typeof result !== "object" || result === null) return withHash(encode(result))
   const known = encoded.get(encode) ?? new WeakMap<object, Encoded>()
-  // Faster: the result is not encoded again for the next client.
+  // Optimization: keep one cache of encoded results per encoder.
   encoded.set(encode, known)
   const found = known.get(result) ?? withHash(encode(result))
-  // Faster: the next client reuses this encoding.
+  // Optimization: the next client reuses this encoding.
   known.set(result, found)
   return found
 }

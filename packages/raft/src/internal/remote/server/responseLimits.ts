@@ -14,7 +14,7 @@ export const maxResponseBytes = 1024 * 1024
 const limits = { count: Number.POSITIVE_INFINITY, bytes: maxResponseBytes }
 
 /** Estimates an outcome's size. Skips the `ok` wrapper, which costs more to measure than a typical short reply. */
-// Untested: the result is about the same.
+// Untested: measuring the whole outcome instead of `ok` would give nearly the same size.
 export const sizeOf = (outcome: Outcome): number => weightOf("ok" in outcome ? outcome.ok : outcome)
 
 /** Returns the leading items that fit into one response: at least one, unless there are none. */
@@ -90,7 +90,7 @@ const smaller = (response: Response, bytes: number, truncation: Truncation): Res
 export const writeWithin = (response: Response, limit: number, truncation: Truncation): string => {
   let left = response
   let text = write(left)
-  // Faster: a character takes at most three bytes, so most responses need not be encoded to be measured.
+  // Optimization: measure the UTF-8 size only if it could exceed the limit, at three bytes per character.
   for (let bytes = 0; text.length * 3 > limit && (bytes = Text.encode(text).length) > limit;) {
     left = smaller(left, bytes, truncation)
     const shorter = write(left)

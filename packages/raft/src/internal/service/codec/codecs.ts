@@ -246,7 +246,7 @@ export const make = ({ commands, nameOf = (tag) => tag, state }: Definition): Co
       return [tag, decodePayload(command, payload, isStrict)]
     },
     readCommand: (bytes, start, end) => {
-      // Faster: most commands have the same tag as the previous one.
+      // Optimization: try the previous command's decoder first, because tags often repeat.
       const repeated = last?.fast?.read(bytes, start, end)
       if (last !== undefined && repeated !== undefined) return [last.tag, repeated]
       for (const command of fast) {

@@ -176,7 +176,7 @@ export class WatchScheduler {
   /** Whether a result predates the latest state change, and the round for that change has already ended. */
   private hasMissed({ version }: VersionedResult): boolean {
     const { feed } = this.node
-    // Faster: a false positive only makes consumers run the query themselves.
+    // Optimization: returning `true` is always safe, but makes each consumer rerun the query itself.
     return version !== feed.version && this.version === feed.version && this.remaining.size === 0
   }
 
@@ -192,7 +192,7 @@ export class WatchScheduler {
     return Effect.suspend(() => {
       this.worker ??= watcher
       const isWorking = this.worker === watcher
-      // Faster: otherwise watchers with updates would wake each other one at a time.
+      // Optimization: the worker wakes all notified watchers before it returns its own update.
       if (watcher.update !== undefined && !(isWorking && this.notified.size > 0)) return watcher.update
       return Effect.flatMap(isWorking ? this.iterate : this.sleep(watcher), () => this.wait(watcher))
     })
@@ -249,14 +249,14 @@ export class WatchScheduler {
     let left = this.unmeasured
     for (const query of this.remaining) {
       this.remaining.delete(query)
-      // Faster: consumers that rejoin during a round already have a current result.
+      // Optimization: consumers that rejoin during a round already have a current result.
       if (query.last.version >= this.version) continue
       this.evaluate(query, rerun)
-      // Faster: otherwise the clock is read after every query.
+      // Optimization: read the clock once per group of queries.
       if (--left > 0) continue
       const last = now
       now = clock.monotonicTimeNanosUnsafe()
-      // Faster: fewer clock reads.
+      // Optimization: while queries are fast, double the size of the group.
       this.unmeasured = now - last > timeSlice / 10n ? 1 : Math.min(maxUnmeasured, 2 * this.unmeasured)
       left = this.unmeasured
       if (now > end) break
@@ -276,7 +276,7 @@ export class WatchScheduler {
   private record(query: Query, now: VersionedResult): void {
     const { value } = query.last
     if (isSameResult(now.value, value)) {
-      // Faster: keeping the same object makes the next equality check cheap.
+      // Optimization: keeping the same object makes the next equality check cheap.
       query.last = { ...now, value }
       return
     }
@@ -302,7 +302,7 @@ export class WatchScheduler {
     const { watchers } = query
     this.notified.delete(watcher)
     if (watchers.delete(watcher) && watchers.size === 0) this.remove(query)
-    // Untested: another watcher could safely take over at any time.
+    // Untested: without this check, the worker would only change more often.
     if (this.worker !== watcher) return
     this.worker = firstOf(this.notified) ?? firstOf(firstOf(this.queries.values())?.watchers)
     this.worker?.wake?.()

@@ -39,7 +39,7 @@ const reindex = <K extends SortedMap.Key & ReadonlyArray<unknown>, V>(
   after: ReadonlyArray<K>,
   value: V
 ): SortedMap.SortedMap<K, V> => {
-  // Faster: unchanged keys are not removed and reinserted.
+  // Optimization: unchanged keys are not removed and reinserted.
   const isIn = (keys: ReadonlyArray<K>, key: K) => keys.some((other) => other.every((part, at) => part === key[at]))
   let next = index
   for (const key of before) if (!isIn(after, key)) next = SortedMap.remove(next, key)

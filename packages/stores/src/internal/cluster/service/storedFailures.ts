@@ -43,7 +43,7 @@ const messageOf = (error: unknown): string => {
 /** The reasons in the cause of a failed request; undefined if the request has not failed. */
 const reasonsOf = (request: Request) => {
   const text = exitOf(request)?.text
-  // Faster: most replies are not failures and need no parsing.
+  // Optimization: most replies are not failures and need no parsing.
   if (text?.includes(`"Failure"`) !== true) return undefined
   const reply = Option.getOrUndefined(readReply(text))?.exit
   const exit = isOfWorkflow(request) ? Option.getOrUndefined(readResult(reply))?.value.exit ?? reply : reply
