@@ -156,15 +156,13 @@ it.live("statements of the application and of a shell are listed and cancelled",
     keys.write(`${endless};\rINSERT INTO t VALUES ('typed ahead');\r`)
     assert.match((yield* running(1))[0].source, /^operator /)
     keys.write("\u0003")
-    // The rest of a paste arrives after the cancellation.
-    yield* Effect.sleep(300)
-    keys.write("INSERT INTO t VALUES ('pasted late');\r")
     yield* running(0)
-    yield* until(Effect.sync(() => screen.join("")), (text) => /\^C\n.*raft> /s.test(text))
-    keys.end("BEGIN;\rINSERT INTO t\rVALUES (1);\rCOMMIT;\rBEGIN; DELETE FROM t RETURNING a;\r")
+    yield* until(Effect.sync(() => screen.join("")), (text) => /\^C\n.*> /s.test(text))
+    keys.write("INSERT INTO t VALUES ('pasted late');\r")
+    keys.end(".continue\rBEGIN;\rINSERT INTO t\rVALUES (1);\rCOMMIT;\rBEGIN; DELETE FROM t RETURNING a;\r")
     const { code, err, out } = yield* Fiber.join(shell)
     assert.deepStrictEqual([code, out], [0, `"a"\n1\n`], err)
-    assert.match(err, /Cancelled\nThe lines after.*Committed, 1 row changed.*rolled back/s)
+    assert.match(err, /Cancelled\n.*Not run.*Committed, 1 row changed.*rolled back/s)
     assert.deepStrictEqual(yield* sql`SELECT a FROM t`.values, [[1]])
   }))
 
@@ -176,6 +174,9 @@ it.live("compare names the member that has one different row, and one that is do
     assert.match(yield* succeed("compare"), /n3 .*\nAll rows are equal at entry \d+/)
     yield* succeed("sql", "--write", "CREATE VIRTUAL TABLE places USING rtree(id, x0, x1)")
     assert.match(yield* succeed("compare"), /\nAll rows are equal/)
+    yield* node(0).sql`CREATE VIRTUAL TABLE four USING fts4(a, content=""); CREATE VIRTUAL TABLE kept4 USING fts4(a);
+      CREATE VIRTUAL TABLE kept5 USING fts5(a)`
+    assert.match(yield* succeed("compare"), /not compared: four\.\nAll other rows are equal/)
     // A row that only a hash of all rows finds, as after a bug in one member's SQLite.
     const file = new DatabaseSync(node(2).file, { timeout: 10_000 })
     file.exec("UPDATE t SET i = 0 WHERE rowid = 1")
@@ -202,4 +203,39 @@ it.live("after an error, the shell reports whether the transaction is still open
       /FOREIGN KEY.*transaction has ended/s
     )
     assert.match(yield* errorsOf("BEGIN; DELETE FROM missing;\r"), /no such table.*still open/s)
+    const corrected = "BEGIN; INSERT INTO t VALUES (1, 1); SELEC;\r.continue\rINSERT INTO t VALUES (2, 1); COMMIT;\r"
+    assert.include(yield* errorsOf(corrected), "Committed, 2 rows changed")
+  }))
+
+it.live("after an error or Ctrl-C, the shell commits nothing until .continue, however the input is paced", () =>
+  Effect.gen(function*() {
+    const { node, runWith, screen } = yield* start(["n1"], [])
+    const { sql } = node(0)
+    yield* sql`CREATE TABLE t (id INTEGER PRIMARY KEY, parent REFERENCES t DEFERRABLE INITIALLY DEFERRED)`
+    const prompted = until(Effect.sync(() => screen.join("")), (text) => /\n.*> /s.test(text))
+    const add = "INSERT INTO t VALUES (1, 1);"
+    const failures = [
+      "DELETE FROM missing;",
+      `BEGIN; ${add} DELETE FROM missing;`,
+      `BEGIN; ${add} INSERT OR ROLLBACK INTO t VALUES (1, 1);`,
+      "BEGIN; INSERT INTO t VALUES (1, 2); COMMIT;",
+      "BEGIN WORK;",
+      ".bail on",
+      "BEGIN\u0003"
+    ]
+    const rest = `${add}\rCOMMIT;\rROLLBACK;\r${add}\rBEGIN; ${add} END;\rSELECT count(*) AS n FROM t;\r`
+    for (const failure of failures) {
+      for (const isPaced of [true, false]) {
+        const keys = Object.assign(new PassThrough(), { isTTY: true })
+        screen.length = 0
+        const shell = yield* Effect.forkChild(runWith(keys, "sql", "--write", "--csv"))
+        keys.write(`${failure}\r`)
+        if (isPaced) yield* prompted
+        keys.end(`${rest}.continue\rINSERT INTO t VALUES (7, 7);\r`)
+        const { err, out } = yield* Fiber.join(shell)
+        assert.deepStrictEqual(yield* sql`DELETE FROM t RETURNING id`.values, [[7]], `${failure}\n${err}`)
+        assert.strictEqual(out, `"n"\n0\n`)
+        assert.match(err, /Not run.*Rolled back instead of committed/s)
+      }
+    }
   }))

@@ -20,6 +20,7 @@ import { Session } from "./internal/operator/consoleSession.ts"
 import * as Operations from "./internal/operator/operations.ts"
 import { call, failOver, isLasting, remoteOf } from "./internal/operator/operatorClient.ts"
 import type { Cancellation } from "./internal/operator/runningStatements.ts"
+import { kindOf } from "./internal/parsing/statementKind.ts"
 import { failoverOf } from "./internal/remote/clientConnection.ts"
 import * as RemoteBackend from "./internal/remote/remoteBackend.ts"
 import { StatementTimeout as Timeout } from "./internal/workers/statementTimeout.ts"
@@ -81,6 +82,14 @@ export const split: (script: string) => ReadonlyArray<ConsoleScript.Item> = Cons
  * @since 0.1.0
  */
 export const isComplete: (input: string) => boolean = ConsoleScript.isComplete
+
+/**
+ * Returns whether a single statement from `split` is a query, which changes nothing.
+ *
+ * @category parsing
+ * @since 0.1.0
+ */
+export const isQuery = (statement: string): boolean => kindOf(statement) === "read"
 
 /**
  * The running statements of a member, oldest first: up to 1,000 of `total`, each with up to 1,000 characters of SQL.

@@ -70,7 +70,7 @@ export const command = Command.make(
       const runner = new Runner(session, json ? "json" : csv ? "csv" : "table", streams.output)
       if (steps !== undefined) return yield* Script.run(runner, steps)
       yield* Output.complain(`Connected to ${cluster.name}, ${write ? "with writes" : "read-only"}. See .help`)
-      yield* Shell.run(runner, streams, SqlOperator, Output.withoutControls(cluster.name))
+      yield* Shell.run(runner, streams, SqlOperator, { name: Output.withoutControls(cluster.name), mayWrite: write })
     })
     yield* Effect.provideService(Connect.using(connection, use), SqlOperator.StatementTimeout, limit)
   })

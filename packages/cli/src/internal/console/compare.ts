@@ -43,7 +43,7 @@ export const judge = (index: number, members: ReadonlyArray<MemberHash>, unhashe
   ]
   if (missing.length > 0) findings.push(`Not compared: ${missing.join(", ")}.`)
   const isEqual = findings.length === 0
-  if (unhashed.length > 0) findings.push(`R*Tree tables are not compared: ${unhashed.map(escaped).join(", ")}.`)
+  if (unhashed.length > 0) findings.push(`These tables are not compared: ${unhashed.map(escaped).join(", ")}.`)
   if (isEqual) findings.push(`All ${unhashed.length > 0 ? "other " : ""}rows are equal at entry ${index}.`)
   return { isEqual, differing, missing, unhashed, text: findings.join("\n") }
 }
@@ -53,17 +53,24 @@ const passed = "it has passed the entry by a snapshot or a restart. Run the comm
 const unfinished = "Not compared: the scan has not finished within --timeout. The members continue it. "
   + "Afterwards, run the command again with a longer --timeout"
 
-/** The internal table has the column `version` since format version 3. */
-const rTreeQuery = `SELECT name FROM sqlite_schema WHERE sql LIKE 'CREATE VIRTUAL TABLE%USING%rtree%'
-  AND 'version' NOT IN (SELECT name FROM temp.pragma_table_info('effect_raft')) ORDER BY name`
+/**
+ * Selects the tables that members do not hash:
+ *
+ * - R*Tree tables before format version 3, which added the column `version` to the internal table
+ * - full-text tables that store only an index, and therefore have no `_content` shadow table
+ */
+const unhashedQuery = `WITH shadows AS (SELECT name FROM temp.pragma_table_list WHERE type = 'shadow')
+  SELECT name FROM sqlite_schema WHERE sql LIKE 'CREATE VIRTUAL TABLE%' AND (
+    sql LIKE '%USING%rtree%' AND 'version' NOT IN (SELECT name FROM temp.pragma_table_info('effect_raft'))
+    OR (name || '_segdir' IN shadows OR name || '_idx' IN shadows) AND name || '_content' NOT IN shadows
+  ) ORDER BY name`
 
-/** The tables that members do not hash: the R*Tree tables, before format version 3. */
 const findUnhashed = Effect.fnUntraced(function*(cluster: Connect.Cluster, nodes: readonly [string, ...Array<string>]) {
   const { session } = yield* DataMembers.loadSqlOperator
   const names: Array<string> = []
   yield* Effect.mapError(
     (yield* session(cluster.operator, { nodes })).run(
-      rTreeQuery,
+      unhashedQuery,
       ({ rows }) => Effect.sync(() => void names.push(...rows.map(([name]) => String(name))))
     ),
     (error) => nothingChanged(`the comparison failed: ${error.message}`)

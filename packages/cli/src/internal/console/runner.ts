@@ -14,6 +14,7 @@ export type RunError = SqlError.SqlError | InvalidCommand | OutputFailed
 export const help = `.tables [PATTERN]     list the tables and views; PATTERN is as in LIKE
 .schema [PATTERN]     print the statements that create them
 .mode table|json|csv  set the output format
+.continue             allow writes again after an error or Ctrl-C in the shell
 .help                 print this list
 .quit                 exit
 A statement ends with a semicolon. Ctrl-C cancels it.
@@ -24,7 +25,7 @@ export const parseDot = (text: string) => {
   const [, name = "", rest = ""] = /^\.([^\s;]*)\s*(.*?)[\s;]*$/s.exec(text) ?? []
   const argument = /^(["']).*\1$/s.test(rest) ? rest.slice(1, -1) : rest
   if (name === "tables" || name === "schema") return { name, pattern: argument || "%" } as const
-  if (name === "help") return { name } as const
+  if (name === "help" || name === "continue") return { name } as const
   if (name === "quit" || name === "exit") return { name: "quit" } as const
   const format = Formats.names.find((each) => each === argument)
   if (name === "mode" && format !== undefined) return { name, format } as const
@@ -100,6 +101,7 @@ export class Runner {
         return Effect.void
       case "help":
         return write(this.#output, help)
+      case "continue":
       case "quit":
         return Effect.void
     }

@@ -1,4 +1,10 @@
-/** The interactive shell. It keeps no history file, because statements may contain secrets. */
+/**
+ * The interactive shell. It keeps no history file, because statements may contain secrets.
+ *
+ * After an error or Ctrl-C, the shell blocks writes until the user enters `.continue`. The next lines may be the rest
+ * of a pasted script, which not every terminal distinguishes from typed input. `COMMIT` and `ROLLBACK` do not unblock
+ * writes, because a script can contain them.
+ */
 import type * as SqlOperator from "@effect-raft/sql/SqlOperator"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -7,14 +13,19 @@ import * as Queue from "effect/Queue"
 import { createInterface } from "node:readline"
 import * as FormatUnits from "../terminal/formatUnits.ts"
 import * as Output from "../terminal/output.ts"
-import { describe, isQuit, type Runner } from "./runner.ts"
+import { describe, isQuit, parseDot, type Runner } from "./runner.ts"
 import { interrupted } from "./script.ts"
 import type { Streams } from "./streams.ts"
 
-type Parser = Pick<typeof SqlOperator, "isComplete" | "split">
+type Parser = Pick<typeof SqlOperator, "isComplete" | "isQuery" | "split">
 
-/** Over a slow connection, a paste arrives in pieces. A pause of this length counts as its end. */
-const pasteGap = "1 second"
+interface Options {
+  /** The cluster's name, for the prompt. */
+  readonly name: string
+  readonly mayWrite: boolean
+}
+
+const blocked = "Writes are blocked until you enter .continue"
 
 const rowsOf = (count: number): string => FormatUnits.of(count, "row", "rows")
 
@@ -29,18 +40,22 @@ const runItem = Effect.fnUntraced(function*(runner: Runner, item: SqlOperator.It
   } else if (pending > 0) yield* Output.complain(`${rowsOf(pending)} changed, not committed yet`)
 })
 
-/** The lines that the user has typed, and the statement that Ctrl-C cancels. */
+/** The lines that the user has typed, whether they may write, and the statement that Ctrl-C cancels. */
 class Input {
   readonly #lines: Queue.Queue<string | undefined>
   readonly #readline: ReturnType<typeof createInterface>
+  readonly #options: Options
   #isClosed = false
   /** The lines of an incomplete statement. */
   buffer = ""
   running: Fiber.Fiber<unknown, unknown> | undefined
-  prompt = ""
+  isInTransaction = false
+  /** The first failure since the last `.continue`. Writes are blocked while it is set. */
+  blockedBy: string | undefined
 
-  constructor(lines: Queue.Queue<string | undefined>, { input, prompts }: Streams) {
+  constructor(lines: Queue.Queue<string | undefined>, { input, prompts }: Streams, options: Options) {
     this.#lines = lines
+    this.#options = options
     this.#readline = createInterface({ input, output: prompts, terminal: prompts.isTTY === true, historySize: 1000 })
     this.#readline.on("line", (line) => Queue.offerUnsafe(lines, line))
     this.#readline.on("close", () => {
@@ -50,14 +65,23 @@ class Input {
     this.#readline.on("SIGINT", () => {
       this.#clearLine()
       prompts.write("^C\n")
+      if (Queue.sizeUnsafe(lines) > 0) prompts.write("The waiting lines were not run\n")
+      while (Queue.sizeUnsafe(lines) > 0) Queue.takeUnsafe(lines)
       this.buffer = ""
-      if (this.running === undefined) this.#showPrompt()
-      else this.running.interruptUnsafe()
+      this.block("Ctrl-C")
+      if (this.running !== undefined) return this.running.interruptUnsafe()
+      if (this.blockedBy !== undefined) prompts.write(`${blocked}\n`)
+      this.#showPrompt()
     })
   }
 
+  block(failure: string): void {
+    if (this.#options.mayWrite) this.blockedBy ??= failure
+  }
+
   #showPrompt(): void {
-    this.#readline.setPrompt(this.buffer === "" ? this.prompt : "...> ".padStart(this.prompt.length))
+    const prompt = `${this.#options.name}${this.isInTransaction ? "*" : ""}${this.blockedBy === undefined ? "" : "!"}> `
+    this.#readline.setPrompt(this.buffer === "" ? prompt : "...> ".padStart(prompt.length))
     if (!this.#isClosed) this.#readline.prompt(true)
   }
 
@@ -67,57 +91,69 @@ class Input {
     return Queue.take(this.#lines)
   })
 
-  /** Moves to the end of the unfinished line and deletes it. Returns whether there was one. */
-  #clearLine(): boolean {
-    if (this.#isClosed || this.#readline.line === "") return false
+  /** Moves to the end of the unfinished line and deletes it. */
+  #clearLine(): void {
+    if (this.#isClosed || this.#readline.line === "") return
     for (const name of ["e", "u"]) this.#readline.write(null, { ctrl: true, name })
-    return true
   }
-
-  /** Drops typed or pasted input until none has arrived for `pasteGap`. Returns whether there was any. */
-  readonly dropLines: Effect.Effect<boolean> = Effect.gen({ self: this }, function*() {
-    const lines = yield* Queue.clear(this.#lines)
-    const hasInput = this.#clearLine() || lines.some((line) => line !== undefined && line.trim() !== "")
-    if (this.#isClosed) Queue.offerUnsafe(this.#lines, undefined)
-    else if (hasInput) yield* Effect.delay(this.dropLines, pasteGap)
-    return hasInput
-  })
 
   close(): void {
     this.#readline.close()
   }
 }
 
-/** Runs items in order. If an item fails or is cancelled, drops the remaining input, which may depend on that item. */
-const runItems = Effect.fnUntraced(function*(runner: Runner, input: Input, items: ReadonlyArray<SqlOperator.Item>) {
-  const isInTransaction = () => runner.session.uncommitted !== undefined
-  let wasInTransaction = false
-  const all = Effect.forEach(items, (item) => {
-    wasInTransaction = isInTransaction()
-    return runItem(runner, item)
-  }, { discard: true })
-  const fiber = yield* Effect.forkChild(Effect.tapError(all, (error) => Output.complain(`Error: ${describe(error)}`)))
-  input.running = fiber
-  const exit = yield* Fiber.await(fiber)
-  input.running = undefined
-  if (Exit.isSuccess(exit)) return true
-  if (Exit.hasDies(exit)) return yield* Effect.orDie(Effect.failCause(exit.cause))
-  if (Exit.hasInterrupts(exit)) yield* Output.complain(runner.session.isInDoubt ? interrupted : "Cancelled")
-  // Unlike in SQLite, a failed COMMIT ends the transaction.
-  if (isInTransaction()) yield* Output.complain("The transaction is still open. To start again, run ROLLBACK first")
-  else if (wasInTransaction) yield* Output.complain("The transaction has ended, so later statements commit one by one")
-  if (yield* input.dropLines) yield* Output.complain("The lines after it were not run")
-  return false
-})
+/** Runs an item. While writes are blocked, skips a write, and turns `COMMIT` into `ROLLBACK`. */
+const runUnlessBlocked = Effect.fnUntraced(
+  function*(runner: Runner, input: Input, parser: Parser, item: SqlOperator.Item) {
+    if (item.kind === "dot" && parseDot(item.text).name === "continue") input.blockedBy = undefined
+    if (input.blockedBy === undefined) return yield* runItem(runner, item)
+    // The cause is repeated, because a long paste scrolls the first error off the screen.
+    const reason = `${blocked} (earlier failure: ${input.blockedBy})`
+    if (item.kind === "commit") {
+      yield* runner.session.rollBack
+      yield* Output.complain(`Rolled back instead of committed. ${reason}`)
+    } else if (item.kind === "statement" && !parser.isQuery(item.text)) yield* Output.complain(`Not run. ${reason}`)
+    else yield* runItem(runner, item)
+  }
+)
 
-export const run = Effect.fnUntraced(function*(runner: Runner, streams: Streams, parser: Parser, name: string) {
+/** Runs items in order, and reports each failure. After Ctrl-C, skips the remaining items and returns false. */
+const runItems = Effect.fnUntraced(
+  function*(runner: Runner, input: Input, parser: Parser, items: ReadonlyArray<SqlOperator.Item>) {
+    const isInTransaction = () => runner.session.uncommitted !== undefined
+    let wasInTransaction = false
+    const report = Effect.fnUntraced(function*(failure: string) {
+      yield* Output.complain(failure)
+      // Unlike in SQLite, a failed COMMIT ends the transaction.
+      if (isInTransaction()) yield* Output.complain("The transaction is still open. To start again, run ROLLBACK first")
+      else if (wasInTransaction) yield* Output.complain("The transaction has ended")
+      if (input.blockedBy !== undefined) yield* Output.complain(blocked)
+    })
+    const fiber = yield* Effect.forkChild(Effect.forEach(items, (item) => {
+      wasInTransaction = isInTransaction()
+      return Effect.catch(runUnlessBlocked(runner, input, parser, item), (error) => {
+        input.block(describe(error))
+        return report(`Error: ${describe(error)}`)
+      })
+    }, { discard: true }))
+    input.running = fiber
+    const exit = yield* Fiber.await(fiber)
+    input.running = undefined
+    if (Exit.isSuccess(exit)) return true
+    if (Exit.hasDies(exit)) return yield* Effect.failCause(exit.cause)
+    yield* report(runner.session.isInDoubt ? interrupted : "Cancelled")
+    return false
+  }
+)
+
+export const run = Effect.fnUntraced(function*(runner: Runner, streams: Streams, parser: Parser, options: Options) {
   const lines = yield* Queue.unbounded<string | undefined>()
   const input = yield* Effect.acquireRelease(
-    Effect.sync(() => new Input(lines, streams)),
+    Effect.sync(() => new Input(lines, streams, options)),
     (input) => Effect.sync(() => input.close())
   )
   while (true) {
-    input.prompt = `${name}${runner.session.uncommitted === undefined ? "" : "*"}> `
+    input.isInTransaction = runner.session.uncommitted !== undefined
     const line = yield* input.next
     if (line === undefined) break
     input.buffer += `${line}\n`
@@ -125,7 +161,7 @@ export const run = Effect.fnUntraced(function*(runner: Runner, streams: Streams,
     const items = parser.split(input.buffer)
     input.buffer = ""
     const quit = items.findIndex(isQuit)
-    if ((yield* runItems(runner, input, quit < 0 ? items : items.slice(0, quit))) && quit >= 0) break
+    if ((yield* runItems(runner, input, parser, quit < 0 ? items : items.slice(0, quit))) && quit >= 0) break
   }
   if (input.buffer !== "") yield* Output.complain("The last statement was not run, because it has no semicolon")
   if (runner.session.uncommitted !== undefined) yield* Output.complain("The open transaction was rolled back")
