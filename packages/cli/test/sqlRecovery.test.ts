@@ -45,7 +45,7 @@ it.live("the database before a mistake is recovered by entry and by time, after 
     }
     const recover = ["sql", "recover", directory, path("other.db"), "--before"]
     yield* reject(/no snapshot .* is older than entry/, ...recover, `${base}`)
-    yield* reject(/the log, which starts at entry \d+, is newer/, ...recover, "2001-01-01T00:00Z")
+    yield* reject(/no snapshot is known to be older/, ...recover, "2001-01-01T00:00Z")
     yield* reject(/the log ends at entry/, ...recover, "1000")
 
     assert.notInclude((yield* run("sql", "recover", directory, path("sure.db"), "--before", found.time)).err, "Warning")
@@ -54,9 +54,9 @@ it.live("the database before a mistake is recovered by entry and by time, after 
     for (const name of readdirSync(directory, { recursive: true, encoding: "utf8" })) {
       if (name.includes("snap")) utimesSync(`${directory}/${name}`, later, later)
     }
-    const { code, err } = yield* run(...recover, found.time)
-    assert.strictEqual(code, 0)
-    assert.include(err, "may contain later writes")
+    yield* reject(/no snapshot is known to be older.*pass its index/, ...recover, found.time)
+    yield* succeed(...recover, `${found.index}`)
+    assert.deepStrictEqual(namesIn(path("other.db")), ["in the snapshot", drawn?.name])
   }))
 
 it.live(

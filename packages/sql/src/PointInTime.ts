@@ -75,7 +75,6 @@ export const recover = Effect.fnUntraced(function*(retained: RetainedLog, option
   const skipped = yield* replayLog(workspace, { retained, replay, base, last: before - 1, file })
   const { size, warnings } = yield* exportFile(workspace, file)
   const notApplied = skipped.map((index) => `entry ${index} was not applied, because an operator skipped it`)
-  const ofTime = RecoveryBase.timeWarnings(retained, bases, options.before)
-  const recovered: Recovered = { size, warnings: [...ofTime, ...ofBase, ...notApplied, ...warnings], before, base }
+  const recovered: Recovered = { size, warnings: [...ofBase, ...notApplied, ...warnings], before, base }
   return recovered
 }, Effect.scoped)

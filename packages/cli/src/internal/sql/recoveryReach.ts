@@ -21,7 +21,9 @@ export const of = (status: Pick<RaftStatus, "id" | "members" | "parts" | "recove
 
 const describe = ({ index, takenAt }: NonNullable<Reach["recoverableFrom"]>): string => {
   if (index === 0) return "the first entry"
-  return takenAt === undefined ? `after entry ${index}` : `${FormatUnits.time(takenAt)}, after entry ${index}`
+  if (takenAt === undefined) return `after entry ${index}`
+  // The time is rounded up, because `sql recover` rejects a time before the snapshot.
+  return `${FormatUnits.time(Math.ceil(takenAt / 1000) * 1000)}, after entry ${index}`
 }
 
 export const print = (members: ReadonlyArray<Reach & { readonly id: string }>): ReadonlyArray<string> => {

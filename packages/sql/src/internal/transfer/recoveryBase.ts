@@ -52,36 +52,24 @@ export const fromBackup = (
   )
 }
 
-/** Whether the log is complete, or continues a snapshot that was taken by `time`. */
-const startsBefore = ({ log }: RetainedLog, bases: ReadonlyArray<Snapshot>, time: number): boolean =>
-  log.boundary.index === 0 || bases.some(({ takenAt = Number.POSITIVE_INFINITY }) => takenAt <= time)
-
 /**
- * Warns if only the times of writes suggest that the log is old enough. A slow transaction can commit after a write
- * with a later time, and that write may have been compacted. This is no error, because copying a snapshot resets its
- * time.
+ * Whether every compacted write is known to precede `time`: the log is complete, or continues a snapshot that was taken
+ * by then. An earlier write in the log is no proof, because a slow transaction can commit after a later write.
  */
-export const timeWarnings = (
-  retained: RetainedLog,
-  bases: ReadonlyArray<Snapshot>,
-  point: Point
-): ReadonlyArray<string> =>
-  "index" in point || startsBefore(retained, bases, point.time) ? [] : [
-    "no snapshot is known to be older than that time, so the file may contain later writes. Check its rows"
-  ]
+const startsBefore = ({ log, snapshots }: RetainedLog, bases: ReadonlyArray<Snapshot>, time: number): boolean =>
+  log.boundary.index === 0 || [...bases, ...snapshots].some(({ takenAt }) => takenAt !== undefined && takenAt <= time)
 
 /** The first write at or after `time`. Fails if that write may have been compacted. */
 const indexAt = Effect.fnUntraced(function*(retained: RetainedLog, bases: ReadonlyArray<Snapshot>, time: number) {
-  const { boundary, last } = retained.log
-  let isReached = startsBefore(retained, bases, time)
-  const found = yield* Stream.runHead(Stream.dropWhile(writesIn(retained), (write) => {
-    isReached ||= write.time < time
-    return write.time < time || Number.isNaN(write.time)
-  }))
-  if (!isReached) {
-    return yield* outOfRange(`the log, which starts at entry ${boundary.index + 1}, is newer. ${tryOthers}`)
+  if (!startsBefore(retained, bases, time)) {
+    return yield* outOfRange(
+      `no snapshot is known to be older than that time, so the result could contain later writes. ${tryOthers}. `
+        + "If copying the directory has reset its modification times, find the entry with `effect-raft sql log` and "
+        + "pass its index"
+    )
   }
-  return Option.match(found, { onNone: () => last + 1, onSome: ({ index }) => index })
+  const found = yield* Stream.runHead(Stream.filter(writesIn(retained), (write) => write.time >= time))
+  return Option.match(found, { onNone: () => retained.log.last + 1, onSome: ({ index }) => index })
 })
 
 /** The first entry that the recovered database excludes. */
