@@ -333,3 +333,16 @@ it.effect("an import accepts a contentless FTS4 table, which SQLite cannot check
     exec(source, "CREATE VIRTUAL TABLE f USING fts4(a, content=''); INSERT INTO f (docid, a) VALUES (1, 'word')")
     assert.match(JSON.stringify(imported()), /^\{"warnings".*unable to validate/)
   }))
+
+it.effect.each([7, -7])(
+  "an import warns only if the file is marked as diverged: disk ID %d",
+  (log) =>
+    Effect.map(files, ({ imported, source }) => {
+      exec(source, "CREATE TABLE t (a)")
+      tasks.makeReplica(source, position)
+      exec(source, `UPDATE effect_raft SET log = ${log}`)
+      const result = imported()
+      assert.strictEqual(detailOf(result), "accepted")
+      assert.strictEqual(JSON.stringify(result).includes("may have wrong rows"), log < 0)
+    })
+)

@@ -10,7 +10,7 @@ import { tokensOf } from "../parsing/scanner.ts"
 import type { TransactionControl } from "../parsing/script.ts"
 import { kindOf } from "../parsing/statementKind.ts"
 import { noOp } from "./harmlessPragmas.ts"
-import { assignedTo, KeyPragmas, type Observed } from "./keyPragmas.ts"
+import { assignedTo, KeyPragmas, keysPragma, type Observed } from "./keyPragmas.ts"
 import { violationCheck } from "./pendingViolations.ts"
 
 export interface Parsed {
@@ -65,7 +65,7 @@ export const withoutTransactions = (
   const add = (sql: string) => emit(plain(sql + mark))
   const endsDeferral = () => pragmas.isDeferred && !inheritsDeferral
   const restoreKeys = (beganOff: boolean) => {
-    if (pragmas.intended.isOff && !beganOff) add("PRAGMA foreign_keys = ON")
+    if (pragmas.intended.isOff && !beganOff) add(keysPragma(false))
   }
   // Turning deferral off discards pending violations, so `commit` checks for them first.
   // The member's own check is not enough: it fails the enclosing transaction, and older members omit it.

@@ -19,7 +19,8 @@ const unknownDisk = -1
 
 export const abandoned = "it contains commands that the log has lost"
 
-const moveAway = "move the file away together with its -wal file, and the node creates its database from its log"
+const moveAway =
+  "move the file away with its -wal and -raft-checkpoint files, and the node creates its database from its log"
 
 const importRows = "To start a cluster with the rows of a SQLite database, run `effect-raft sql import`. A cluster " +
   "that is already in use needs them written through the SqlClient, so that all members get them"

@@ -14,6 +14,10 @@ export const isReplica = (database: DatabaseSync): boolean => {
   return ["term", "position", "log"].every((name) => columns.includes(name))
 }
 
+/** Whether a member has marked the database as diverged, which negates its disk ID. */
+export const isDiverged = (database: DatabaseSync): boolean =>
+  isReplica(database) && database.prepare(`SELECT 1 FROM ${ownTable} WHERE id = 0 AND log < 0`).get() !== undefined
+
 /**
  * The internal tables of all format versions. They are not matched by prefix, because an application's table may have
  * been renamed to a name with the reserved prefix.

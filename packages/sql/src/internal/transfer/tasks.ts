@@ -9,7 +9,7 @@ import { errcodeOf } from "../database/errcode.ts"
 import { inexactIndexes } from "../files/inexactDefault.ts"
 import { type Check, findCorruption, findingsOf, isCorruption, uncheckedTable } from "../files/integrity.ts"
 import { findTruncation } from "../files/truncation.ts"
-import { addInternalTables, markAsReplicated, removeInternalTables } from "./internalTables.ts"
+import { addInternalTables, isDiverged, markAsReplicated, removeInternalTables } from "./internalTables.ts"
 import { isCausedByContent, listOf, maxListed, messageOf, type Reason, Rejection } from "./rejection.ts"
 import { checkSchema, contentlessTables, findUnreadableIndexes } from "./schemaCheck.ts"
 import { withSource } from "./sourceFile.ts"
@@ -156,6 +156,9 @@ const foreignKeyWarnings = (database: DatabaseSync): ReadonlyArray<string> =>
       `rows of ${child} that refer to missing rows of ${parent}: ${n}. Members enforce foreign keys for later writes`
     )
 
+const divergedWarning = "the file may have wrong rows, because its node had diverged from the other members. "
+  + "Check the rows, or import an export of the cluster instead"
+
 export class TransferTasks {
   /** Copies an application's database. Its schema is checked first, so that a large file is rejected quickly. */
   copySource(source: string, target: string): TaskResult {
@@ -173,7 +176,7 @@ export class TransferTasks {
   checkCopy(file: string): TaskResult {
     return attempt(() =>
       using(file, (database) => {
-        const warnings = checkSchema(database)
+        const warnings = [...checkSchema(database), ...isDiverged(database) ? [divergedWarning] : []]
         // The application's version of SQLite may have computed different index entries.
         const [broken] = reindex(database)
         if (broken !== undefined) throw cannotRebuild(broken)
