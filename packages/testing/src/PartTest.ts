@@ -113,7 +113,11 @@ export const cases = (subject: Subject): ReadonlyArray<readonly [title: string, 
 export const suite = (name: string, subject: Subject): void => {
   describe(`${name} as Part`, () => {
     for (const [title, run] of skippableCases(subject)) {
-      it.live(title, ({ skip }) => Effect.map(run, (reason) => skip(reason !== undefined, reason)))
+      // `skip` throws, and `it.live` would log that exception as an error.
+      it(
+        `${title}`,
+        ({ signal, skip }) => Effect.runPromise(run, { signal }).then((reason) => skip(reason !== undefined, reason))
+      )
     }
   })
 }

@@ -51,6 +51,22 @@ it.effect("`TestCluster.scenario` fails if a part has diverged", () =>
     Effect.map((exit) => assert.include(String(exit), "alarm"))
   ))
 
+it.effect.each([
+  ["fails if a part hangs", Effect.never, "test/Part on n3 is stuck"] as const,
+  ["waits for a slow part", Effect.as(Effect.sleep(40_000), 1), "Success"] as const
+])(
+  "`TestCluster.scenario` $0",
+  ([, step, expected]) =>
+    TestCluster.scenario(
+      nodeWith({ step }),
+      (cluster) => Effect.andThen(cluster.leader.run(Effect.void), Effect.sleep(3000))
+    ).pipe(
+      Effect.provide(Logger.layer([])),
+      Effect.exit,
+      Effect.map((exit) => assert.include(String(exit), expected))
+    )
+)
+
 it.effect("`StateMachineTest` compares the replies that a part computes in the background", () =>
   Effect.gen(function*() {
     const run = (reply: Effect.Effect<number>) => {

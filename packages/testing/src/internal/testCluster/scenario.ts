@@ -187,6 +187,7 @@ const clusterOf = <Services>(
  * **Gotchas**
  *
  * - The scenario fails if the nodes' states have diverged at the end, for example because a handler uses randomness.
+ * - The scenario also fails if a part has not applied its queued commands ten minutes after `program` ends.
  * - Waiting for a real file, socket or promise fails, because virtual time does not wait for them.
  *
  * @category testing
@@ -206,6 +207,9 @@ export const scenario = <Services, LayerError, A, E>(
       yield* Effect.forEach(ids, cluster.start)
       yield* Effect.forEach(ids, (id) => built(cluster, id))
       const result = yield* program(clusterOf(cluster, yield* Simulation.Simulation))
+      // Followers may not have received the last commands yet.
+      yield* Effect.sleep(Divergence.checkDelay)
+      if (yield* awaitParts(cluster)) yield* Effect.sleep(Divergence.checkDelay)
       yield* expectSameStates(cluster)
       return result
     })
@@ -216,9 +220,35 @@ export const scenario = <Services, LayerError, A, E>(
     })
   })
 
+/** How long a part may take to apply its queued commands at the end of a scenario, in milliseconds. */
+const partTimeout = 600_000
+
+/**
+ * Waits until the parts of all running nodes have applied the commands queued so far. Returns whether any part was
+ * behind. Dies if a part is stuck.
+ */
+const awaitParts = Effect.fnUntraced(function*<Services>(cluster: SimulatedCluster<Services>) {
+  let hasWaited = false
+  for (const [id, node] of cluster.nodes) {
+    // The target is fixed, because a busy part never reaches the latest index.
+    const target = (yield* node.raft.status).applied
+    for (let waited = 0; cluster.nodes.get(id) === node && cluster.host(id)?.isPaused !== true; waited += 100) {
+      const part = (yield* node.raft.status).parts?.find(({ applied, queued }) => queued > 0 && applied < target)
+      if (part === undefined) break
+      if (waited >= partTimeout) {
+        return yield* Effect.die(
+          new Error(`${part.id} on ${id} is stuck: it has not reached entry ${target} within ten minutes`)
+        )
+      }
+      yield* Effect.sleep(100)
+      hasWaited = true
+    }
+  }
+  return hasWaited
+})
+
 /** Dies if the members have detected a divergence. */
 const expectSameStates = Effect.fnUntraced(function*<Services>({ nodes }: SimulatedCluster<Services>) {
-  yield* Effect.sleep(Divergence.checkDelay)
   for (const { id, raft } of nodes.values()) {
     const found = Divergence.find(id, (yield* raft.status).alarms)
     if (found !== undefined) return yield* Effect.die(new Error(found))
