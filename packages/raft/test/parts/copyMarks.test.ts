@@ -139,7 +139,7 @@ it.effect("two independent states and a copy outvote the fourth voter", () =>
     assert.deepStrictEqual(wrong!.disk.content.items, ["a", "b", "b", "b"])
   })))
 
-it("a copied part stays an unverified copy when a large snapshot keeps its disk", () => {
+it("a copied part stays an unverified copy when a later snapshot keeps its disk", () => {
   const stored: Record<string, unknown> = {}
   const record = { read: (key: string) => stored[key], write: (all: object) => void Object.assign(stored, all) }
   let restores = 0

@@ -210,3 +210,21 @@ it.effect("the rebuild of a damaged part waits while another state machine is ti
     yield* Effect.andThen(clearAlarms(tied.raft), TestClock.adjust(40_000))
     assert.strictEqual(tied.disk.restores, 1)
   })))
+
+it.effect.each(["the leader", "the receiver"])(
+  "%s detects a wrong state in a snapshot above 16 MiB",
+  (verifier) =>
+    seeded(Effect.gen(function*() {
+      const { alarms, behind, leader, other, start, stop } = yield* withLaggingVoter("leader")
+      Object.assign(leader.disk.content, { padding: "x".repeat(17 << 20) })
+      yield* run(Effect.andThen(leader.words.propose("d"), leader.raft.snapshot))
+      // The leader runs no `verify` while no third member is running.
+      if (verifier === "the receiver") yield* Effect.andThen(stop(other.id), TestClock.adjust(2000))
+      yield* Effect.andThen(start(behind.id), eventually(Effect.sync(() => behind.disk.restores === 1)))
+      yield* verifier === "the receiver" ? start(other.id) : stop(behind.id)
+      yield* TestClock.adjust(8000)
+      assert.include((yield* alarms).join(), "no majority agrees")
+      assert.strictEqual(other.disk.content.items[0], "a")
+    })),
+  60_000
+)

@@ -11,7 +11,6 @@ import type { Snapshot } from "../../../engine/data/Log.ts"
 import type { Index, LogPosition, NodeId } from "../../../engine/data/LogPosition.ts"
 import type { State } from "../../../engine/data/State.ts"
 import { Backoff } from "../../../shared/Backoff.ts"
-import { maxRoutineBytes } from "../../../shared/VerifyLimit.ts"
 import { type Repair, SnapshotUnsupported } from "../../../StateMachine.ts"
 import type { Notes } from "../../../Transport.ts"
 import type { ApplyTarget } from "../applyTarget.ts"
@@ -140,9 +139,9 @@ export class Rebuild {
   }
 
   /** Must be called when a snapshot from the leader arrives. */
-  onInstall({ index, size }: Snapshot): void {
+  onInstall({ index }: Snapshot): void {
     this.setInstalledAt(index)
-    this.markAsCopy(index, size <= maxRoutineBytes)
+    this.markAsCopy(index, true)
   }
 
   /** Must be called when the node has restored its stored snapshot, at startup or after an install. */

@@ -11,15 +11,14 @@ import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import type { Snapshot } from "../../../engine/data/Log.ts"
 import type { Index } from "../../../engine/data/LogPosition.ts"
-import { maxRoutineBytes } from "../../../shared/VerifyLimit.ts"
 
 export class VerifyOnSend {
   private readonly isWanted = Latch.makeUnsafe()
   /** The index of the last snapshot that triggered a `verify`. A resent chunk must not trigger another scan. */
   private requestedFor: Index = 0
 
-  request({ index, size }: Snapshot): void {
-    if (index <= this.requestedFor || size > maxRoutineBytes) return
+  request({ index }: Snapshot): void {
+    if (index <= this.requestedFor) return
     this.requestedFor = index
     this.isWanted.openUnsafe()
   }
