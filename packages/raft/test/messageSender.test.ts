@@ -43,7 +43,7 @@ const make = Effect.fnUntraced(function*(disk: Partial<Storage["Service"]>, acce
     }
   }
   const onUnsent = (_: string, from: number) => void unsent.push(from)
-  const chunks = yield* ChunkSender.make({ storage, connection, unsent: onUnsent })
+  const chunks = yield* ChunkSender.make({ clock: { now: () => 0 }, storage, connection, unsent: onUnsent })
   const sender = yield* MessageSender.make({
     maxMessageBytes: 30,
     maxHeldMessages: 10,

@@ -45,11 +45,11 @@ it.effect.each([{ knows: "only the sender", uptime: 1000 }, { knows: "each side"
 )
 
 /** The counters of `leader` and `tied` have just diverged, and the third voter is down. The correct total is 5. */
-const withDivergence = Effect.fnUntraced(function*(role: "leader" | "tied") {
+const withDivergence = Effect.fnUntraced(function*(role: "leader" | "tied", overrides: MixedCluster.Options = {}) {
   let wrong = ""
   const node: MixedCluster.NodeOf = (_, options) =>
     Replicated.node([MixedCluster.counter(() => options.id === wrong ? 100 : 1)], options)
-  const cluster = yield* MixedCluster.make({ config, node })
+  const cluster = yield* MixedCluster.make({ config, node, ...overrides })
   const { all, followers, get, stop } = cluster
   const ids = { leader: cluster.leader.id, tied: followers[0]!.id, third: followers[1]!.id }
   const addOne = Effect.suspend(() => run(get(ids.leader).counter.Add({ amount: 1 })))
@@ -116,6 +116,54 @@ it.effect.each(["the third voter returns", "its alarm is cleared"])(
       else yield* start(third)
       yield* Effect.all([wait(15_000), add(1)])
       assert.strictEqual(yield* totalOf(tied), 18)
+    })),
+  60_000
+)
+
+it.effect.each(["the receiver", "the leader"])(
+  "reads do not make the leader load snapshot chunks while %s is tied",
+  (who) =>
+    seeded(Effect.gen(function*() {
+      let chunks = 0
+      const { add, compact, get, leader, start, stop, third, tied } = yield* withDivergence("leader", {
+        storage: (storage) => ({ ...storage, readSnapshot: (...range) => (chunks++, storage.readSnapshot(...range)) })
+      })
+      if (who === "the receiver") {
+        yield* Effect.all([compact, stop(leader), wait(3000), stop(tied)])
+        yield* Effect.all([start(leader), start(third), wait(8000), add(12), compact, start(tied), wait(15_000)])
+      } else yield* Effect.all([wait(3000), compact, start(third), wait(5000)])
+      chunks = 0
+      yield* run(Effect.replicateEffect(Effect.delay(get(leader).counter.Total(), 4), 100))
+      assert.isAtMost(chunks, 1)
+    })),
+  60_000
+)
+
+it.effect.each([3, 5])(
+  "one clear lets a voter that the quorum needs catch up in an idle cluster of %i",
+  (size) =>
+    seeded(Effect.gen(function*() {
+      const { alarms, all, followers, leader, network, start, stop } = yield* MixedCluster.make({
+        ids: Array.from({ length: size }, (_, at) => `n${at + 1}`),
+        config: { ...config, snapshotChunkBytes: 64, maxChunksInFlight: 1 }
+      })
+      const [behind, ...tied] = [followers[0]!, ...followers.slice(1)]
+      yield* Effect.all([stop(behind.id), run(Effect.forEach(["a", "b", "c".repeat(12_000)], leader.words.propose))])
+      yield* wait(2500)
+      for (const { disk, id } of tied) disk.content.items[0] = id
+      yield* Effect.andThen(run(leader.words.propose("d")), wait(3000))
+      for (const { raft } of all()) yield* run(raft.snapshot)
+      yield* Effect.andThen(start(behind.id), wait(12_000))
+      assert.include((yield* alarms).join(), "no majority agrees")
+      for (const { id } of tied.slice(0, size >> 1)) yield* stop(id)
+      yield* Effect.andThen(wait(5000), network.change({ delay: [40, 40] }))
+
+      for (const { raft } of all()) yield* clearAlarms(raft)
+      yield* wait(40_000)
+      assert.deepStrictEqual(behind.disk.content.items[0], "a")
+      // With five members, a wrong member is still running, so the leader's alarm returns.
+      assert.strictEqual(((yield* leader.raft.status).alarms ?? []).length > 0, size === 5)
+      yield* run(leader.words.propose("e"))
     })),
   60_000
 )

@@ -178,6 +178,7 @@ export const assemble = Effect.fnUntraced(
 
     const network = activity.sending(connection)
     const chunks = yield* ChunkSender.make({
+      clock,
       isWithheld: (to, message) => isWithheld(applier, current.state, to, message),
       storage,
       connection: network,

@@ -341,21 +341,23 @@ export class DivergenceCheck {
 
   /** If the alarm was cleared, an outvoted node raises it again. After a tie, the node requests a new comparison. */
   private renewAlarm(): Effect.Effect<void> {
-    const { options: { alarms }, ownDivergence } = this
+    const { options: { alarms, clock, id }, ownDivergence } = this
     if (ownDivergence === undefined || alarms.has("state", ownDivergence.members)) return Effect.void
     if (ownDivergence.majority !== undefined) return this.report(ownDivergence)
     this.ownDivergence = undefined
+    this.hashes.restart(this.disputes.tiedAt, id, clock.now())
     return Effect.sync(() => this.send({ after: this.lastApplied }))
   }
 
   /**
-   * Whether to ignore a tie (a mismatch without a majority). True if an operator has cleared its alarm and the log has
-   * grown since the tie. A lagging voter keeps reporting its old hash. Raising the alarm again would block the snapshot
-   * that this voter needs to catch up.
+   * Whether to ignore a tie (a mismatch without a majority) whose alarm an operator has cleared. Raising the alarm
+   * again would block the snapshot that a lagging voter needs. The tie is ignored if the log has grown, because that
+   * voter keeps reporting its old hash. It is also ignored until a quorum reports again, which may need that voter.
    */
   private isObsoleteTie(divergence: MachineDivergence): boolean {
     const latest = Math.max(this.lastApplied, this.lastHeard, this.lastRequest.after)
-    return this.disputes.isClearedTie(divergence) && divergence.after < latest
+    const isCurrent = divergence.after >= latest && this.hashes.hasQuorum(divergence.after, this.options.membership())
+    return this.disputes.isClearedTie(divergence) && !isCurrent
   }
 
   /** Resumes the waiters whose state is agreed. Returns the milliseconds until the next urgent request. */

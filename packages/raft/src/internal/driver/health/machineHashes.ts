@@ -67,6 +67,10 @@ export class MachineHashes {
     for (const hashes of this.all) hashes.forget(id, at)
   }
 
+  restart(after: Index, id: NodeId, now: number): void {
+    for (const hashes of this.all) hashes.restart(after, id, now)
+  }
+
   /** The lowest `StateHashes.lastAgreement` among these state machines; 0 if the list is empty. */
   lastAgreement(machines: ReadonlyArray<string>, ids: ReadonlyArray<NodeId>, membership: Membership): Index {
     const indexes = machines.map((machine) => this.byMachine.get(machine)?.lastAgreement(ids, membership) ?? 0)

@@ -92,6 +92,13 @@ export class StateHashes {
     for (const [after, { states }] of this.all) if (at === undefined || after === at) states.delete(id)
   }
 
+  /** Restarts the comparison at an index. Only the hash of `id` is kept, so the other members must report again. */
+  restart(after: Index, id: NodeId, now: number): void {
+    const [own, isCopy] = [this.get(after, id), this.all.get(after)?.copies.has(id) === true]
+    this.all.delete(after)
+    if (own !== undefined) this.add(after, id, own, now, isCopy)
+  }
+
   /** The last index at which all of `ids` matched a majority, which may include copies; 0 if there is none. */
   lastAgreement(ids: ReadonlyArray<NodeId>, membership: Membership): Index {
     const agreed = [...this.all].filter(([, { states }]) => {

@@ -4,6 +4,9 @@
  * Chunks are sent in the engine's order. That includes empty chunks, which probe how much the member has received. If a
  * probe overtook other chunks, the member would report a gap. If a chunk cannot be read or sent, the chunks after it
  * are dropped and the engine is notified. The engine bounds the queue.
+ *
+ * The engine resends an unacknowledged chunk in every heartbeat round, and each linearizable read can start a round. A
+ * tied member discards all chunks (`disputes.ts`), so repeated sends of one chunk are rate-limited.
  */
 import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"
@@ -11,12 +14,25 @@ import type { NodeId } from "../../../engine/data/LogPosition.ts"
 import type { InstallSnapshot } from "../../../engine/data/Message.ts"
 import type { Storage, StorageError } from "../../../Storage.ts"
 import type { Connection } from "../../../Transport.ts"
+import type { EngineClock } from "../engineClock.ts"
+
+/** After this many consecutive sends of one chunk, each further send waits for `resendInterval` milliseconds. */
+const maxImmediateSends = 3
+const resendInterval = 1000
+
+/** The last chunk sent to a member, the number of its consecutive sends, and the time of the last send. */
+interface Sent {
+  readonly message: InstallSnapshot
+  readonly count: number
+  readonly at: number
+}
 
 export interface ChunkSender {
   readonly send: (to: NodeId, message: InstallSnapshot) => void
 }
 
 export interface Options {
+  readonly clock: Pick<EngineClock, "now">
   readonly storage: Storage["Service"]
   readonly connection: Pick<Connection, "send">
   /** Whether the member must not receive this chunk now. The chunk then counts as unsent. */
@@ -24,10 +40,25 @@ export interface Options {
   readonly unsent: (to: NodeId, offset: number) => void
 }
 
-export const make = Effect.fnUntraced(function*({ connection, isWithheld, storage, unsent }: Options) {
+export const make = Effect.fnUntraced(function*({ clock, connection, isWithheld, storage, unsent }: Options) {
   const fork = yield* FiberSet.makeRuntime<never, void, never>()
   /** The queued chunks, by member. A member has a queue while a fiber is reading chunks for it. */
   const waiting = new Map<NodeId, Array<InstallSnapshot>>()
+  const lastSent = new Map<NodeId, Sent>()
+
+  /** The earlier sends of this chunk, if no other chunk was sent to the member since. */
+  const sendsOf = (to: NodeId, { offset, snapshot }: InstallSnapshot): Sent | undefined => {
+    const sent = lastSent.get(to)
+    return sent?.message.offset === offset && sent.message.snapshot.index === snapshot.index ? sent : undefined
+  }
+
+  const isThrottled = (to: NodeId, message: InstallSnapshot): boolean => {
+    const sent = message.length > 0 ? sendsOf(to, message) : undefined
+    return sent !== undefined && sent.count >= maxImmediateSends && clock.now() < sent.at + resendInterval
+  }
+
+  const canSend = (to: NodeId, message: InstallSnapshot): boolean =>
+    isWithheld?.(to, message) !== true && !isThrottled(to, message)
 
   const read = ({ length, offset, snapshot }: InstallSnapshot): Effect.Effect<Uint8Array | undefined, StorageError> =>
     length === 0 ? Effect.succeed(undefined) : storage.readSnapshot(snapshot, offset, length)
@@ -35,15 +66,20 @@ export const make = Effect.fnUntraced(function*({ connection, isWithheld, storag
   /** Returns whether the chunk was sent. The read fails if a newer snapshot has replaced this one. */
   const sendOne = (to: NodeId, message: InstallSnapshot): Effect.Effect<boolean> =>
     read(message).pipe(
-      Effect.map((chunk) =>
-        isWithheld?.(to, message) !== true && connection.send(to, { message, entries: undefined, chunk })
-      ),
+      Effect.map((chunk) => {
+        // A dispute may have started during the read.
+        const isSent = canSend(to, message) && connection.send(to, { message, entries: undefined, chunk })
+        if (isSent && message.length > 0) {
+          lastSent.set(to, { message, count: (sendsOf(to, message)?.count ?? 0) + 1, at: clock.now() })
+        }
+        return isSent
+      }),
       Effect.catch(() => Effect.succeed(false))
     )
 
   const sendAll = Effect.fnUntraced(function*(to: NodeId, queue: Array<InstallSnapshot>) {
     for (let message = queue.shift(); message !== undefined; message = queue.shift()) {
-      if (yield* sendOne(to, message)) continue
+      if (canSend(to, message) && (yield* sendOne(to, message))) continue
       queue.length = 0
       if (message.length > 0) unsent(to, message.offset)
     }
