@@ -83,17 +83,16 @@ it.live("a repeat that a member rejects before the log gets the first reply", ()
 it.live("a transaction does not commit if the rollback of a nested transaction was not delivered", () =>
   Effect.gen(function*() {
     const { rows, url } = yield* setup
-    let isDown = false
-    const flaky = yield* proxy(async (body) => isDown ? undefined : forward(url, body))
+    const flaky = yield* proxy(async (body) =>
+      Buffer.from(body).includes("ROLLBACK TO") ? undefined : forward(url, body)
+    )
     const sql = yield* clientOf({ urls: [flaky], requestTimeout: 1500 })
     const nested = sql.withTransaction(Effect.gen(function*() {
       yield* sql`INSERT INTO t VALUES ('half')`
-      isDown = true
       return yield* Effect.fail("undo")
     }))
     const error = yield* Effect.flip(sql.withTransaction(Effect.gen(function*() {
       assert.deepStrictEqual(yield* Effect.exit(nested), Exit.fail("undo"))
-      isDown = false
     })))
     assert.deepStrictEqual([error.reason._tag, yield* rows], ["LockTimeoutError", []])
   }).pipe(Effect.scoped))

@@ -1,6 +1,9 @@
 /**
  * The client's side of a transaction, on every backend. A mutex serializes its statements and its commit, so they
  * run in the order in which they were issued, and nothing runs after the transaction has ended.
+ *
+ * Savepoints end in finalizers, which cannot be interrupted, whereas any statement may wait for a reservation or for
+ * the network. `ROLLBACK TO` and `RELEASE` are therefore deferred until the next statement or the commit.
  */
 import type { ReadOptions } from "effect-raft/Raft"
 import type * as Cause from "effect/Cause"
@@ -10,6 +13,7 @@ import type { SqlError } from "effect/sql"
 import { Conflict } from "../database/openTransaction.ts"
 import { nestingOf } from "../parsing/savepoints.ts"
 import { kindOf } from "../parsing/statementKind.ts"
+import { isDigestOfError } from "../protocol/resultDigest.ts"
 import type { Request, ResultSet } from "../protocol/statement.ts"
 import { Permit } from "../transactions/permit.ts"
 import type { Backend, Failure, Transaction } from "./backend.ts"
@@ -23,6 +27,10 @@ export class ClientTransaction {
   readonly #backend: Backend
   readonly #permit = new Permit()
   #isClosed = false
+  /** The number of operations issued so far. */
+  #issued = 0
+  /** The deferred statements, in order. Each follows the operation with the number `after`. */
+  readonly #deferred: Array<{ readonly request: Request; readonly after: number }> = []
   /** Why a savepoint could not be rolled back or released. The transaction then cannot commit. */
   #aborted: Cause.Cause<SqlError.SqlError> | undefined
   /** Whether a retry without foreign keys could avoid a statement's error. See `keylessRetry.ts`. */
@@ -39,19 +47,20 @@ export class ClientTransaction {
   }
 
   get enclosing(): Enclosing {
-    return { earlier: () => this.state.steps, ignoresForeignKeys: this.state.ignoresForeignKeys }
+    const earlier = () => [...this.state.steps, ...this.#deferred.map(({ request }) => request)]
+    return { earlier, ignoresForeignKeys: this.state.ignoresForeignKeys }
   }
 
   /**
    * Executes a statement. A statement that fails without a result, or is interrupted, is not part of the transaction.
    */
   execute(request: Request): Effect.Effect<ResultSet, SqlError.SqlError> {
-    return this.#permit.hold(this.#execute(request))
+    return this.#inOrder(this.#execute(request))
   }
 
   /** Executes statements with no other statement between them. */
   executeAll(requests: ReadonlyArray<Request>): Effect.Effect<ReadonlyArray<ResultSet>, SqlError.SqlError> {
-    return this.#permit.hold(Effect.forEach(requests, (request) => this.#execute(request)))
+    return this.#inOrder(Effect.forEach(requests, (request) => this.#execute(request)))
   }
 
   /** Executes statements with no other statement between them, and undoes all of them if one fails. */
@@ -62,22 +71,49 @@ export class ClientTransaction {
     const all = Effect.forEach(requests, (request) => this.#execute(request))
     // The statements leave a savepoint open or refer to an outer savepoint. They cannot be wrapped in a savepoint of
     // their own, so a failure aborts the whole transaction.
-    if (!nestingOf(requests).isBalanced) return this.#permit.hold(Effect.onError(all, this.#abort))
-    const control = (verb: string) =>
-      this.#send({ ...first, sql: `${verb} sql_string`, params: [], form: "rows", seed: `${first.seed}.${verb}` })
-    const end = (isFailure: boolean) =>
-      Effect.catchCause(Effect.forEach(isFailure ? ["ROLLBACK TO", "RELEASE"] : ["RELEASE"], control), this.#abort)
-    return this.#permit.hold(
-      Effect.andThen(control("SAVEPOINT"), Effect.onExit(all, (exit) => end(Exit.isFailure(exit))))
-    )
+    if (!nestingOf(requests).isBalanced) return this.#inOrder(Effect.onError(all, this.#abort))
+    const control = (verb: string): Request => ({
+      ...first,
+      sql: `${verb} sql_string`,
+      params: [],
+      form: "rows",
+      seed: `${first.seed}.${verb}`
+    })
+    // The savepoint must end before the operations that were issued while the statements ran.
+    const end = (exit: Exit.Exit<unknown, unknown>) =>
+      Effect.sync(() => {
+        const verbs = Exit.isFailure(exit) ? ["ROLLBACK TO", "RELEASE"] : ["RELEASE"]
+        this.#deferred.unshift(...verbs.map((verb) => ({ request: control(verb), after: 0 })))
+      })
+    return this.#inOrder(Effect.andThen(this.#send(control("SAVEPOINT")), Effect.onExit(all, end)))
   }
 
   /**
-   * Rolls back to or releases the savepoint of a nested transaction. If that fails, the outer transaction must not
-   * commit, so its next statement and its commit both fail with that error. A caller therefore cannot ignore it.
+   * Defers the rollback or release of a nested transaction's savepoint. If that statement fails, the outer transaction
+   * must not commit, so its later statements and its commit all fail with that error.
    */
   endSavepoint(request: Request): Effect.Effect<void> {
-    return this.#permit.hold(Effect.catchCause(Effect.asVoid(this.#send(request)), this.#abort))
+    return Effect.sync(() => void this.#deferred.push({ request, after: this.#issued }))
+  }
+
+  /** Runs an operation after all earlier operations and deferred statements. */
+  #inOrder<A, E>(operation: Effect.Effect<A, E>): Effect.Effect<A, E> {
+    return Effect.suspend(() => {
+      const number = ++this.#issued
+      const next: Effect.Effect<A, E> = Effect.suspend(() => {
+        const [first] = this.#deferred
+        if (first === undefined || first.after >= number) return operation
+        // An interrupted operation may have sent the statement without removing it from the queue.
+        const last = this.state.steps.at(-1)
+        const isSent = last?.seed === first.request.seed && !isDigestOfError(last.resultDigest)
+        const sent = isSent ? Effect.void : Effect.catchCause(this.#send(first.request), this.#abort)
+        return Effect.flatMap(sent, () => {
+          this.#deferred.shift()
+          return next
+        })
+      })
+      return this.#permit.hold(next)
+    })
   }
 
   readonly #abort = (cause: Cause.Cause<SqlError.SqlError>) => Effect.sync(() => void (this.#aborted ??= cause))
@@ -102,7 +138,7 @@ export class ClientTransaction {
         return "rejection" in reply ? Errors.rejected(reply.rejection) : Effect.void
       })
     })
-    return this.#permit.hold(Effect.andThen(checkFailure, commit))
+    return this.#inOrder(Effect.andThen(checkFailure, commit))
   }
 
   /** Ends a failed transaction, and fails with a conflict if its results have changed. */

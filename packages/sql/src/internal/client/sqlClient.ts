@@ -103,6 +103,11 @@ const withKeylessRetry =
     })
   }
 
+const nested = <A, E, R>(transaction: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+  Effect.uninterruptibleMask((restore) =>
+    Effect.provideService(restore(transaction), Connections.RestoreNested, restore)
+  )
+
 export const make = Effect.fnUntraced(function*(backend: Backend, options: Options) {
   const { transformQueryNames, transformResultNames } = options
   const makeRequests = yield* EncodeRequest.make
@@ -168,7 +173,7 @@ export const make = Effect.fnUntraced(function*(backend: Backend, options: Optio
     withTransaction: <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E | SqlError.SqlError, R> =>
       Effect.flatMap(
         Effect.serviceOption(transactionService),
-        (outer) => Option.isSome(outer) ? withTransaction(effect) : outermost(effect)
+        (outer) => Option.isSome(outer) ? nested(withTransaction(effect)) : outermost(effect)
       )
   })
 })
