@@ -71,3 +71,21 @@ it.each(["fts3", "fts4", "fts5"])("triggers, views and defaults see the counters
     }
   }
 })
+
+it.live("a commit and a replay both run an EXPLAIN that resets changes()", () =>
+  Effect.gen(function*() {
+    const member = yield* startMember({ retries: 0 })
+    const remote = yield* clientOf({ urls: [yield* serve(member)], retries: 0, requestTimeout: 30_000 })
+    yield* member`CREATE TABLE t (n); CREATE TABLE seen (n)`
+    for (const [sql, other] of [[remote, member], [member, remote]] as const) {
+      for (const isReplayed of [false, true]) {
+        const returned = yield* sql.withTransaction(Effect.gen(function*() {
+          yield* sql`INSERT INTO t VALUES (1), (2)`
+          yield* sql`EXPLAIN QUERY PLAN UPDATE t SET n = 1`
+          if (isReplayed) yield* other.withTransaction(other`SELECT 1`)
+          return yield* sql`INSERT INTO seen VALUES (changes()) RETURNING n`
+        }))
+        assert.deepStrictEqual([returned, yield* sql`DELETE FROM seen RETURNING n`], [[{ n: 0 }], [{ n: 0 }]])
+      }
+    }
+  }).pipe(Effect.scoped))

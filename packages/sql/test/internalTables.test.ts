@@ -36,3 +36,25 @@ it.live.each(["effect_raft_commits", "audit"])(
       assert.strictEqual(reason._tag, "SerializationError")
     }).pipe(Effect.scoped)
 )
+
+it.live("a write cannot read the node's own table where SQLite skips the authorizer", () =>
+  Effect.gen(function*() {
+    const member = yield* startMember()
+    const remote = yield* clientOf({ urls: [yield* serve(member)], requestTimeout: 30_000 })
+    const [own] = yield* member<{ sql: string }>`SELECT sql FROM sqlite_schema WHERE name = 'effect_raft'`
+    yield* member.unsafe(`${own!.sql.replace("effect_raft", "copy")}; CREATE TABLE t (log)`)
+    const copies = ["effect_raft", "main.[Effect_Raft]", "('main'.'effect_raft')"]
+      .map((name) => `REPLACE INTO copy SELECT * FROM ${name}`)
+    const trigger = `CREATE TRIGGER copies AFTER INSERT ON t BEGIN ${copies[1]}; END`
+    for (const sql of [member, remote]) {
+      for (const text of [...copies, trigger, "INSERT INTO t SELECT 1 FROM t JOIN effect_raft USING (log)"]) {
+        const error = Effect.flip(sql.unsafe(text))
+        assert.include((yield* error).message, "different on each node")
+        const handled = sql.withTransaction(Effect.all([sql`DELETE FROM t`, error, sql`DELETE FROM t`]))
+        assert.include((yield* handled)[1].message, "different on each node")
+      }
+    }
+    assert.isEmpty(yield* member`SELECT * FROM copy`)
+    yield* member`DELETE FROM t WHERE log IS DISTINCT FROM 'effect_raft' OR log IN ('effect_raft')`
+    yield* member`CREATE VIEW own AS SELECT * FROM effect_raft`
+  }).pipe(Effect.scoped))

@@ -7,6 +7,8 @@
  * the check's error. An assertion is atomic with its command, so a concurrent write cannot invalidate it.
  */
 import { ownTable, reservedDenial } from "../determinism/authorizer.ts"
+import { denied } from "../determinism/errorClassification.ts"
+import { internalSources, ownTableDenial } from "../determinism/unreportedReads.ts"
 import { addsInexactColumn, inexactDefaultDenial } from "../files/inexactDefault.ts"
 import { pragmaOf } from "../parsing/pragma.ts"
 import { nestingOf } from "../parsing/savepoints.ts"
@@ -16,7 +18,7 @@ import { digest, isDigestOfError } from "../protocol/resultDigest.ts"
 import type { Command, Rejection, Reply, Step } from "../protocol/statement.ts"
 import { forbidden } from "../remote/authorization.ts"
 import { cascades } from "../semantics/foreignKeys.ts"
-import { isDropTable } from "../semantics/textRules.ts"
+import { explainsWrite, isDropTable } from "../semantics/textRules.ts"
 import { foreignKeyFailed } from "./errors.ts"
 import { assignedTo, isKeysOff, isOffFor, KeyPragmas } from "./keyPragmas.ts"
 import { pendingViolation, violationCheck } from "./pendingViolations.ts"
@@ -34,11 +36,19 @@ export const isMisread = (step: Step): boolean =>
   kindOf(step.sql) === "schema" && isKeysOff(step) && !isDigestOfError(step.resultDigest) &&
   /^=?\+?(?:(?:on|yes|true)$|0*[1-9]|0x0*[1-9a-f])/.test(pragmaOf(tokensOf(step.sql))?.argument ?? "")
 
+/** Rejects a read of the node's own table. A transaction runs this check before each statement. */
+export const statementRejectionOf = ({ sql }: Step): Rejection | undefined => {
+  const denial = ownTableDenial(sql)
+  return denial === undefined ? undefined : denied(denial)
+}
+
 /**
  * Rejects two kinds of schema change that could make a later apply fail on every member: using a reserved name (as in a
  * foreign key to an internal table), and adding a default that corrupts indexes. Also rejects a misread pragma.
  */
 export const rejectionOf = ({ steps }: Command): Rejection | undefined => {
+  const localRead = steps.find(statementRejectionOf)
+  if (localRead !== undefined) return statementRejectionOf(localRead)
   if (steps.some(usesReservedName)) return { errcode: forbidden, message: reservedDenial }
   if (steps.some(isMisread)) return { errcode: forbidden, message: "unsupported syntax: use PRAGMA foreign_keys = ON" }
   const isInexact = steps.some(({ sql }) => kindOf(sql) === "schema" && addsInexactColumn(sql))
@@ -200,6 +210,16 @@ export const withAssertions = (command: Command): Command => {
   })
   // Base 0 makes members validate every result.
   return { id, ignoresForeignKeys, isChecked, base: 0, steps: extended }
+}
+
+/**
+ * Sets base 0 if every member must run and validate every statement. Members would otherwise skip an `EXPLAIN` that
+ * resets `changes()`. For internal tables, see `OpenTransaction.readsInternals`.
+ */
+export const withValidation = (command: Command): Command => {
+  const { base, id, ignoresForeignKeys, isChecked, steps } = command
+  const isNeeded = base > 0 && steps.some(({ sql }) => explainsWrite(sql) || internalSources(sql).length > 0)
+  return isNeeded ? { id, ignoresForeignKeys, isChecked, base: 0, steps } : command
 }
 
 /** Converts the conflict of a failed assertion to its error. */

@@ -88,7 +88,7 @@ export const make = (
   const checkAndSend = (command: Command): Effect.Effect<Reply, Failure> => {
     const rejection = CommandChecks.rejectionOf(command)
     if (rejection !== undefined) return Effect.succeed({ rejection })
-    return Effect.map(send(CommandChecks.withAssertions(command)), CommandChecks.explain)
+    return Effect.map(send(CommandChecks.withValidation(CommandChecks.withAssertions(command))), CommandChecks.explain)
   }
   return {
     catchUp,
@@ -98,7 +98,10 @@ export const make = (
         read: (request) => orBusy(read(request)),
         chunk: (request, number) => orBusy(chunk(request, number))
       })),
-    execute: (transaction, request) => optimistic.execute(transaction, request),
+    execute: (transaction, request) => {
+      const rejection = CommandChecks.statementRejectionOf(request)
+      return rejection === undefined ? optimistic.execute(transaction, request) : Effect.succeed({ rejection })
+    },
     check: (transaction, options) => Effect.andThen(catchUp(options), optimistic.check(transaction)),
     forget: (transaction) => optimistic.forget(transaction),
     commit: (command) =>

@@ -7,7 +7,6 @@
  *
  * Commands that are being replicated can be executed speculatively. That work is committed if the log delivers exactly
  * those commands next, and rolled back otherwise.
- *
  * Many commands share one SQLite transaction. Results do not depend on batch boundaries.
  */
 import { Buffer } from "node:buffer"
@@ -33,6 +32,7 @@ import type {
   ResultSet,
   Step
 } from "../protocol/statement.ts"
+import { explainsWrite } from "../semantics/textRules.ts"
 import { AppliedIndex, secondOf } from "./appliedIndex.ts"
 import { defersWork } from "./catalog.ts"
 import { cancelled, CommitTable } from "./commitTable.ts"
@@ -221,7 +221,7 @@ export class Executor {
     // `base` can exceed the applied index, if the results came from a node that is ahead of this one.
     const isUnchanged = transaction.base >= this.#changed && transaction.base <= this.appliedIndex.index
     for (const step of transaction.steps) {
-      if (isUnchanged && this.#connection.isSkippable(step.sql)) continue // Optimization: the result is unchanged.
+      if (isUnchanged && this.#connection.isSkippable(step.sql) && !explainsWrite(step.sql)) continue
       const outcome = this.#runOptimistically(transaction, step)
       if (!isUnchanged && this.#digest(outcome) !== step.resultDigest) throw new Conflict(describeStatement(step))
     }

@@ -1,6 +1,6 @@
 /** The rules that reject a statement by its SQL, before SQLite compiles it. */
 import { scan } from "../parsing/scanner.ts"
-import { kindAt } from "../parsing/statementKind.ts"
+import { kindAt, memoize } from "../parsing/statementKind.ts"
 import { dependsOnTime } from "../parsing/timeDependentSchema.ts"
 import { isEmpty, tokenize } from "../parsing/tokenizer.ts"
 import type { FormatVersion } from "../protocol/statement.ts"
@@ -19,6 +19,9 @@ const firstWords = (sql: string, version: FormatVersion = 2): ReadonlyArray<stri
 }
 
 export const isExplain = (sql: string): boolean => firstWords(sql)[0] === "explain"
+
+/** Whether the SQL may be the `EXPLAIN` of a write, which resets `changes()` to 0. */
+export const explainsWrite = memoize((sql) => isExplain(sql) && /\b(?:delete|insert|replace|update)\b/i.test(sql))
 
 export const isDropTable = (sql: string): boolean => firstWords(sql).join(" ") === "drop table"
 

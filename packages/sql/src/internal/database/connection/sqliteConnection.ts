@@ -164,7 +164,7 @@ export class SqliteConnection {
 
   /**
    * Whether later statements get the same results if this one is omitted. Not every read can be omitted: an `fts5vocab`
-   * query flushes a full-text index.
+   * query flushes a full-text index. Old log entries depend on this rule, so `explainsWrite` is checked before logging.
    */
   isSkippable(sql: string): boolean {
     return this.kindOf(sql) === "read" && (this.#version === 1 || !this.schema.hasVocabularyTable)
