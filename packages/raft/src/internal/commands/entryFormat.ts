@@ -260,7 +260,7 @@ export const find = (bytes: Uint8Array, at: number, end: number): ParsedEntry | 
   if (!isValid(present)) return undefined
   const has = (flag: number) => (present & flag) !== 0
   const reader = new Reader(bytes, at + 1, end)
-  // Conditional spreads would dominate the cost.
+  // Assign the fields one by one, because conditional spreads would dominate the cost.
   const found: { -readonly [K in keyof ParsedEntry]: ParsedEntry[K] } = {}
   if (has(flags.time)) found.time = reader.time()
   if (has(flags.numbered)) found.numbered = { session: reader.number(), number: reader.number() }

@@ -177,7 +177,7 @@ export class Proposals {
     const { arrivals, waiting } = this
     arrivals.rows = this.buffer.endBatch()
     this.arrivals = { check: undefined, rows: noRows }
-    // These commands are at the end of the queue. Their encoded size may exceed their length in characters.
+    // Correct the sizes of the batch's commands, which are last in the queue. Strings were counted in characters.
     for (let last = waiting.length - 1; last >= 0; last--) {
       const proposal = waiting[last]
       if (proposal?.arrivals !== arrivals) return
@@ -195,7 +195,7 @@ export class Proposals {
     const [first] = proposed
     if (first === undefined) return undefined
     const { arrivals } = first
-    // Optimization: commands that arrived together are already encoded as log entries.
+    // Optimization: reuse the encoded entries if the batch is exactly the commands that arrived together.
     const isWhole = proposed.length === arrivals.rows.ends.length
       && proposed.every((each, offset) => each.arrivals === arrivals && each.offset === offset)
     return isWhole ? arrivals.rows : Entries.commands(0, 0, proposed.map(({ payload }) => payload))
@@ -315,7 +315,7 @@ export class Proposals {
 
   private complete(proposal: Proposal, exit: Exit.Exit<unknown, RequestError>, index?: Index): void {
     if (proposal.answer === undefined) return
-    // No caller is waiting any more. If the command has not been sent to the leader yet, it never will be.
+    // Clear the receiver, so that `ForwardSender` stops sending the command.
     proposal.receiver = undefined
     this.bytes -= proposal.size
     this.callers.settle(proposal, exit, index, proposal.isForwarded)

@@ -148,7 +148,7 @@ export const modify = <A, B, E, R>(
         }
         if (isTurn) {
           if (computed?.after !== write) {
-            // The function may mutate its argument and return it.
+            // Pass a copy, because `compute` may mutate its argument and return it.
             const copy = workingCopyOf(ref, value)
             const run = Effect.suspend(() => compute(copy.value))
             const [reply, next] = yield* isQueued && !isSlow ? Effect.raceFirst(run, keepAlive(ref, name)) : run

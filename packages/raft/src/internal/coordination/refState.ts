@@ -65,8 +65,8 @@ export const write = <A>(
   { after, name, value }: Write<A>,
   now: number
 ): readonly [State<A>, isWritten: boolean] => {
-  // A write that bypasses the queue would force the first waiter to recompute. Entries before `EnableProbes` replay
-  // without this check.
+  // Reject a compare-and-set that bypasses the queue, because it would force the first waiter to recompute. Entries
+  // before `EnableProbes` replay without this check.
   const isOutOfTurn = state.turns !== undefined && Turns.hasProbes(state.turns) && !isTurn(state, name)
   if (after !== undefined && (after !== state.write || isOutOfTurn)) return [state, false]
   const written = { ...state, value, write: name }

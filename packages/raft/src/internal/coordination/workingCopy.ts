@@ -38,7 +38,7 @@ const tracked = <A>(value: A, serialize: (value: A) => string, before = serializ
     try {
       return serialize(value) !== before
     } catch {
-      // The write reports why the value cannot be encoded.
+      // Treat the value as mutated, so that the write runs and reports the encoding error.
       return true
     }
   }
@@ -60,7 +60,7 @@ export const workingCopyOf = <A>(ref: object, value: A): WorkingCopy<A> => {
       return { value: copy, isMutated: () => isMutated() || writeOf(ref, copy) !== writeOf(ref, value) }
     }
   } catch {
-    // An update must be able to replace a value that cannot be encoded.
+    // Fall back to the original value, so that an update can still replace a value that cannot be encoded.
   }
   return tracked(value, (payload) => keyOf({ tag: "", payload }))
 }

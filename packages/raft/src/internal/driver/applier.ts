@@ -181,7 +181,7 @@ export class Applier {
         this.tasks.start()
       },
       onUnsupported: (index, detail) => {
-        // The other state machines have applied later entries, so no snapshot would be consistent.
+        // Disable snapshots. They would be inconsistent, because the other state machines have applied later entries.
         machine.markDiverged()
         this.block(`apply entry ${index}`, detail)
         this.tasks.start()
@@ -235,7 +235,8 @@ export class Applier {
 
   /** Requests a restore from a snapshot. Pending entries that the snapshot covers are dropped. */
   restore(output: RestoreSnapshot): void {
-    // Only a leader's snapshot waits for a disk write (`after`). The node's own snapshot is already durable.
+    // `after > 0` identifies a leader's snapshot, which waits for a disk write. The node's own snapshot is already
+    // durable.
     if (output.after > 0) {
       if (this.rebuild === undefined) this.divergenceCheck.markAsCopy(output.snapshot.index)
       else this.rebuild.onInstall(output.snapshot)

@@ -30,7 +30,7 @@ export class EngineClock {
     const monotonic = this.monotonic()
     const ahead = this.clock.currentTimeMillisUnsafe() - monotonic
     if (ahead - this.ahead <= 2 * tolerance) this.ahead = ahead
-    // If the process was paused between the two readings, their difference is meaningless.
+    // Count the jump only if the process was not paused between the readings of the two clocks.
     else if (this.monotonic() - monotonic <= tolerance) {
       this.asleep += ahead - this.ahead
       this.ahead = ahead

@@ -77,7 +77,7 @@ export class Inbox {
 
   /** Buffers a message, or drops it if the inbox is full. `incarnation` is the sender's disk ID. */
   message(envelope: Envelope, incarnation: number, past: Past | undefined): void {
-    // The peer has reconnected since it was reported down.
+    // Drop any pending report that the sender is down, because the message shows that it has reconnected.
     if (this.peersDown.size > 0) this.peersDown.delete(envelope.message.from)
     const size = sizeOf(envelope)
     if (!hasCapacity(this.limits, this.messages.length, this.bytes, size)) {
@@ -146,7 +146,7 @@ export class Inbox {
     this.taken = undefined
     this.messages = []
     this.bytes = 0
-    // Clearing a map allocates a new table, and these maps are nearly always empty.
+    // Check the size first, because clearing even an empty map allocates a new table.
     if (this.entriesUnsent.size > 0) this.entriesUnsent.clear()
     if (this.chunksUnsent.size > 0) this.chunksUnsent.clear()
     return inputs
@@ -154,7 +154,7 @@ export class Inbox {
 
   /** The entries of a message from the last `drain`. Message handles are negative; proposal handles are not. */
   entries(handle: Handle): Entries | undefined {
-    // An array looks up a negative index as a property by name, which is slow.
+    // Skip the lookup for a proposal handle. It would give a negative array index, which is slow.
     return handle < 0 ? this.drained[-1 - handle]?.envelope.entries : undefined
   }
 

@@ -139,7 +139,7 @@ export const run = (options: Options): Effect.Effect<never, Fatal> => {
     if (inbox.takeWakeup()) return iterate()
     // Set the timer only when the loop goes idle, because another iteration would probably move the deadline.
     setTimer()
-    // If the deadline has already passed, the timer has woken the loop.
+    // Check again, because `setTimer` wakes the loop synchronously if the deadline has already passed.
     return inbox.takeWakeup() ? iterate() : undefined
   }
 

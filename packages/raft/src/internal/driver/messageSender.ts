@@ -87,7 +87,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
           if (sent !== undefined && sent < message.last) unsent(to, sent + 1)
           return Effect.void
         }),
-        // If the disk has failed, the next write also fails and stops the node.
+        // Treat a read error as unsent entries. If the disk has failed, the next write stops the node.
         Effect.catch(() => Effect.sync(() => unsent(to, from))),
         Effect.ensuring(Effect.sync(() => reading.delete(to))),
         Effect.asVoid

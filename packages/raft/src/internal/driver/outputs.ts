@@ -74,7 +74,7 @@ export const perform = (output: Output, parts: Parts, now: number, state: State)
     case "Resolved":
     case "Superseded":
     case "Indeterminate":
-      // These outcomes are delivered with the state machine's replies.
+      // Ignore these outputs. Callers get their outcomes when the entries are applied.
       return
     case "ReadReady":
       return reads.ready(output)

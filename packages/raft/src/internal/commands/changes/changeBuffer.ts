@@ -179,7 +179,7 @@ export class ChangeBuffer {
   read(after: Place | undefined, limit: number): Page {
     const origin = this.originOf()
     const from = after ?? { ...start, origin }
-    // A node that is starting does not have its cluster ID yet.
+    // Return an empty page during startup, because the node has no cluster ID yet to check the cursor against.
     if (this.last.index === 0) return { _tag: "Events", events: [], at: from, isFull: false }
     const here = { origin, ...this.last }
     if (this.isGone(from, origin)) return { _tag: "Missed", at: here }
@@ -197,7 +197,7 @@ export class ChangeBuffer {
         events.push(event)
       }
     }
-    // This node may lag behind what the reader has seen on another node.
+    // Never move the cursor backward. The reader may have seen later entries on another node.
     return { _tag: "Events", events, at: from.index > here.index ? from : here, isFull: false }
   }
 

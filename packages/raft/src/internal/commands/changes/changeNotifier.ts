@@ -47,7 +47,7 @@ export class ChangeNotifier {
 
   private notify(): void {
     this.count++
-    // Optimization: clearing even an empty set allocates a new table.
+    // Optimization: return early, because clearing even an empty set allocates a new table.
     if (this.waiting.size === 0) return
     const waiting = [...this.waiting]
     this.waiting.clear()

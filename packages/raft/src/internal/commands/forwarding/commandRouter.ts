@@ -131,7 +131,7 @@ export class CommandRouter implements CommandSource {
       const message = isClient ? undefined : decode(bytes)
       if (message === undefined) return
       this.receive(from, message)
-      // An acknowledgement only prevents a retransmission, so it can wait for the next iteration.
+      // Do not wake the loop for an acknowledgement, which only prevents a retransmission.
       if (message._tag !== "Taken") options.wake()
     })
   }
@@ -157,7 +157,7 @@ export class CommandRouter implements CommandSource {
     const { leader, term } = state
     if (leader === undefined) return "engine"
     this.firstLeaderAt = Math.min(this.firstLeaderAt, now)
-    // Earlier commands may be missing from the new leader's log. They must be resent before any new command.
+    // Hold new commands until those of earlier terms are decided. Any that the new leader lacks are resent first.
     if (this.options.proposals.isUndecided(term)) return "wait"
     // A new leader first appends the commands that it had forwarded as a follower. Its later commands go straight to
     // the engine, without sequence numbers.
@@ -216,7 +216,7 @@ export class CommandRouter implements CommandSource {
       this.options.wake()
       return [{ _tag: "Propose", now, batch: this.urgent.handle, count: 1, bytes: this.urgent.bytes.length }]
     }
-    // A common case: half of all iterations only process a completed disk write.
+    // Return early if there is no work. Half of all iterations only process a completed disk write.
     if (!this.hasWork(state)) return none
     const time = this.stamp(now, state)
     const others = this.collectForwarded(now, state, time)
@@ -226,7 +226,7 @@ export class CommandRouter implements CommandSource {
 
   /** Returns the proposal for forwarded commands and the leader's metadata entries. `time` comes from `stamp`. */
   private collectForwarded(now: number, state: State, time: number | undefined): Input | undefined {
-    // Commands that remote clients sent to the leader are appended in the same iteration.
+    // The leader flushes its remote clients' commands first, so that they are appended in this iteration.
     if (isLeader(state) && this.clients.hasWork) this.clients.flush(now, targetOf(state))
     this.hasSentToSelf = false
     const term = this.readyTerm(state)
@@ -282,7 +282,7 @@ export class CommandRouter implements CommandSource {
     if (state.leader !== undefined) this.firstLeaderAt = Math.min(this.firstLeaderAt, now)
     if (this.responses.length > 0) this.processResponses(now)
     if (this.receiver.hasMore) this.options.wake()
-    // The common case on a leader. It must be cheap, because with few clients this runs once per command.
+    // Return early if there is nothing to forward. On a leader with few clients, `flush` runs once per command.
     if (this.clients.isIdle) return
     this.clients.flush(now, targetOf(state))
     if (this.hasSentToSelf) this.options.wake()
@@ -359,7 +359,7 @@ export class CommandRouter implements CommandSource {
   private send(to: NodeId, message: ForwardingMessage): boolean {
     if (to !== this.options.id) return this.options.notes.send(to, encode(message))
     this.receive(to, message)
-    // Responses are processed at the end of the same iteration.
+    // Only a request needs another iteration. Responses are processed at the end of the current iteration.
     if (message._tag === "Open" || message._tag === "Commands") this.hasSentToSelf = true
     return true
   }

@@ -176,7 +176,7 @@ export class ForwardReceiver {
       if (message._tag === "Open") rowBatches.push(rowOf({ key: message.key }))
       else if (message._tag === "Commands") {
         const isInOrder = this.isInOrder(message)
-        // The session has been evicted. The sender detects this in its own session table.
+        // Drop the commands of an evicted session. The sender sees the eviction in its own session table.
         if (isInOrder === undefined) continue
         if (isInOrder) rowBatches.push(this.admit(from, message))
         received.push({ from, commands: message, isInOrder })

@@ -144,7 +144,7 @@ export class ForwardSender {
   flush(now: number, target: Target | undefined): void {
     if (target?.term !== this.target?.term) this.switchLeader(target)
     this.dropAbandoned()
-    // A cancellation is not sent until a command follows it.
+    // Stop retransmitting if no command is pending. A cancellation is not sent until a command follows it.
     if (this.commands.length === 0 && !this.isOpening) this.retryAt = Number.POSITIVE_INFINITY
     else if (target !== undefined && this.isOpen(now, target)) this.send(now, target)
   }
@@ -177,8 +177,8 @@ export class ForwardSender {
     const { next, round, session } = response
     if (session !== this.session || from !== this.target?.id || round !== this.round) return
     if (response._tag === "Wanted") {
-      // The leader may be replaying its log to rebuild its state. Until its session table catches up, it rejects every
-      // resend.
+      // Pause if the leader's session table is behind this node's, for example while the leader rebuilds its state. The
+      // leader rejects every resend until it has caught up.
       const isLeaderBehind = next < this.firstUnapplied
       this.pausedUntil = now + Math.max(response.pause, isLeaderBehind ? this.options.retransmitTimeout : 0)
       this.rewind(next)
@@ -217,7 +217,7 @@ export class ForwardSender {
    * determined, so their callers get `Unknown`. Unsent commands of local callers move to the new session.
    */
   private restartSession(): void {
-    // A remote client may have sent the same commands through another member.
+    // Treat all of a remote client's commands as sent, because it may have sent them through another member.
     if (this.isRemoteClient) { for (const command of this.commands) command.isSent = true }
     for (const command of this.commands) if (command.isSent) this.deliver(command, unknownOutcome)
     this.commands = this.commands.filter(({ isSent }) => !isSent)
@@ -255,7 +255,7 @@ export class ForwardSender {
 
   /** Returns whether the session is open. If not, requests that the leader open it. */
   private isOpen(now: number, target: Target): boolean {
-    // A node may have been idle for so long that its session was evicted.
+    // Start a new session if the current session was evicted while this node was idle.
     if (this.session !== undefined && this.options.sessionTable.find(this.session) === undefined) this.restartSession()
     if (this.session !== undefined) return true
     this.session = this.options.sessionTable.idOf(SessionKey.toHex(this.key))

@@ -53,7 +53,7 @@ export const read = (
   let index = first
   let start = 0
   let run = 0
-  // Every node runs this for every command, so the common cases allocate no objects.
+  // Every node runs this loop for every command, so the common cases allocate no objects.
   for (const end of ends) {
     while (run + 1 < runs.length && (runs[run + 1]?.start ?? 0) <= index) run++
     const term = runs[run]?.term ?? 0

@@ -161,7 +161,7 @@ export class SessionStateMachine implements ApplyTarget {
     queryTime.setDue(machine.due?.(sessionTable.agreed) ?? Number.POSITIVE_INFINITY)
     forwarding.restored(position.index, clock.now())
     feed?.restored(position, sessionTable.agreed)
-    // If this node becomes the leader, its term starts with a new entry, and `notify` then recomputes what is due.
+    // `forwarding.setDue` is not needed here. Only a leader uses it, and `notify` calls it when a new term starts.
     return this.missingCapability()
   }
 

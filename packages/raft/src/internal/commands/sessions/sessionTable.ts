@@ -166,7 +166,7 @@ export class SessionTable {
 
   private open(id: Index, key: string): void {
     this.sessions.set(id, { key, next: 1, used: id })
-    // The log may contain the entry twice. The sender uses the first session, and the second stays unused.
+    // Keep the first session for each key, because the log may contain the opening entry twice.
     if (!this.idsByKey.has(key)) this.idsByKey.set(key, id)
     if (this.sessions.size > maxSessions) this.evictOldest()
   }

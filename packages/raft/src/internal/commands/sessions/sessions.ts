@@ -186,7 +186,7 @@ export class Sessions {
   release(isRestored: boolean): boolean {
     const { inDoubt, own } = this
     for (const sender of inDoubt) this.changed.add(sender)
-    // The leader may have cancelled some of the local commands.
+    // Always check the local sender, because the leader may have cancelled some of its commands.
     if (this.open.has(own)) this.changed.add(own)
     // Optimization: visit only the senders that may have work.
     for (const sender of isRestored ? this.open : this.changed) {
@@ -210,14 +210,14 @@ export class Sessions {
   private leave(session: Index | undefined, sender: ForwardSender): void {
     if (session === undefined) return
     this.unregister(session, sender)
-    // The sender's last reply may have ended its request.
+    // Wait for a new session, unless the sender's last reply has already ended its request.
     if (sender.sessionId === undefined && this.open.has(sender)) this.opening.set(sender, undefined)
   }
 
   private opened(sender: ForwardSender, session: Index): void {
     const opened = this.opening.get(sender)
     this.register(session, sender)
-    // The client may have opened its session at another member, and sent some of these commands there.
+    // Deliver any cached replies. The client may already have sent these commands through another member.
     if (this.opening.delete(sender) && sender !== this.own) {
       this.replies.each(session, (number, reply) => sender.applied(session, number, reply))
       sender.release()

@@ -85,7 +85,7 @@ export class LeaderEntries {
   tickAt(now: number, time: number): number {
     if (this.due === never) return never
     const wanted = Math.min(now + this.due - time, this.advancedAt + maxTickInterval)
-    // The leader logs a timestamp only if it exceeds the latest timestamp in the log.
+    // Wait until the cluster time exceeds the latest logged timestamp, because the leader logs only newer timestamps.
     return Math.max(this.tickedAt + minTickInterval, now + this.options.sessionTable.now + 1 - time, wanted)
   }
 }

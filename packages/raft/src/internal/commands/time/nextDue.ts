@@ -27,12 +27,12 @@ export class NextDue {
    */
   after(now: number, hasJustRun: boolean, scan: () => number): number {
     const start = this.clock.now()
-    // The node scans again once the leader has logged a tick at the end of the cooldown.
+    // During the cooldown, skip the scan and request a tick at the cooldown's end. The tick triggers the next scan.
     if (start < this.cooldownUntil) return now + Math.ceil(this.cooldownUntil - start)
     const due = scan()
     const end = this.clock.now()
     this.cooldownUntil = end + Math.min(cooldown.maxMillis, cooldown.factor * (end - start))
-    // A state machine that keeps returning a due time in the past would otherwise cause an endless loop.
+    // Delay the next tick if the due time is still in the past, so that the leader does not log ticks in a busy loop.
     return hasJustRun && due <= now ? now + overdueDelay : due
   }
 }

@@ -65,7 +65,7 @@ export class CopyMarks {
     for (const machine of this.machines) {
       const previous = this.marks.get(machine)
       if (previous === undefined) this.restoresBefore.set(machine, this.options.restoresOf?.(machine))
-      // The hash of the typed services always covers their whole state.
+      // The typed services need no `Repair.verify`, because their hash always covers their whole state.
       this.marks.set(machine, needsVerify && machine !== typedId ? unverified : Math.max(index, previous ?? 0))
     }
     this.persist()

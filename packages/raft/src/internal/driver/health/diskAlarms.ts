@@ -14,7 +14,7 @@ export const corruptionMessage = (id: NodeId, { damaged, log }: Loaded): string 
   if (damaged === undefined) return undefined
   const first = log.last + 1
   const entries = damaged.last > first ? `entries ${first} to ${damaged.last}` : `entry ${damaged.last}`
-  // A snapshot may cover everything that was lost.
+  // Name no entries if a snapshot covers everything that was lost.
   const lost = damaged.last < first ? "a part of the log that a snapshot covers" : entries
   return `the disk of ${id} had lost ${lost} when ${id} started. Check this disk: it may lose more. ${damaged.found.message}`
 }

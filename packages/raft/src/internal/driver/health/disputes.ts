@@ -42,8 +42,7 @@ export class Disputes {
   constructor(options: Options) {
     this.options = options
     const { lastAtStart, record } = options
-    // Older versions store only the alarm. Any alarm that names this node and another member may be a tie, at any
-    // index.
+    // Older versions store only the alarm. If it names this node and another member, assume a tie at the last index.
     if (record?.read("tied") === undefined && record?.read("isUnconfirmed") !== false && this.named.length > 1) {
       record?.write({ isUnconfirmed: true, tied: [sole], tiedAt: lastAtStart })
     }
@@ -51,7 +50,7 @@ export class Disputes {
     const tied = record?.read("tied")
     this.tied = isMachineList(tied) ? tied : []
     const tiedAt = record?.read("tiedAt")
-    // A recovery may have shortened the log.
+    // Cap the index at the end of the log, because a recovery may have shortened the log.
     this.tiedAt = typeof tiedAt === "number" ? Math.min(tiedAt, lastAtStart) : 0
   }
 

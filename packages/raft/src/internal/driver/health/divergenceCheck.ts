@@ -165,7 +165,7 @@ export class DivergenceCheck {
       () => [this.captureAt, this.captured?.after ?? 0, this.lastHashed]
     )
     this.disputes = new Disputes(options)
-    // A replay may compare states from before the tie. Their agreement must not end the dispute.
+    // Start from the stored tie's index, so that a match of earlier states during replay cannot end the dispute.
     this.ownDivergedAt = this.divergedAt = this.disputes.tiedAt
     this.marks = new CopyMarks(this.machines?.ids ?? [], options)
     options.notes.listen(this.receive)
@@ -232,7 +232,7 @@ export class DivergenceCheck {
     const { clock, id, membership } = this.options
     if (this.machines === undefined || peers.length === 0) return false
     if (this.rehash.index !== index) {
-      // A hash at this index may be older than the snapshot, and the state can change without an entry.
+      // Hash the state again. An existing hash may predate the snapshot, and the state can change without an entry.
       this.hashes.forget(id, index)
       this.rehash = { index, isPending: true }
       this.wakeup.openUnsafe()
@@ -413,7 +413,7 @@ export class DivergenceCheck {
     if (now < this.nextRequestAt) return this.nextRequestAt - now
     this.nextRequestAt = now + this.startupBackoff.failed(now)
     this.handleRequest(after)
-    // Broadcast the new hash first. Otherwise the peers would compare the hash from before the restart again.
+    // Send the request only after this node's new hash, so that the peers do not compare its pre-restart hash.
     if (this.hashes.get(after, id).length > 0) this.send({ after })
     return this.nextRequestAt - now
   }
@@ -527,7 +527,7 @@ export class DivergenceCheck {
   private settleDispute(): void {
     const { disputes, hashes, inUse, options: { membership }, ownDivergedAt } = this
     disputes.endTies((machine, tiedAt) => {
-      // A stored ID may be unknown, for example after an upgrade from one state machine to several.
+      // Check all state machines if the stored ID is unknown, as after an upgrade from one state machine to several.
       const machines = this.machines?.ids.includes(machine) === true ? [machine] : inUse
       return machines.length > 0 && hashes.isDecided(machines, tiedAt, membership())
     })

@@ -29,7 +29,7 @@ export interface Options {
 
 export class OperatorStore {
   private readonly storage: Options["storage"]
-  // Older versions treat a record without these two fields as corrupt.
+  // Always include `alarms` and `cleared`, because older versions treat a record without them as corrupt.
   private sections: Readonly<Record<string, unknown>> = { alarms: [], cleared: 0 }
   /** Opening a latch requests a flush: `flushNow` immediately, and `flushLater` after `delay`. */
   private readonly flushNow = Latch.makeUnsafe()

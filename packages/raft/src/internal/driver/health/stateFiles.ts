@@ -27,7 +27,7 @@ export const make = ({ alarms, current, record }: Options) =>
         Effect.suspend(() => {
           if (alarms.has(kind, `${id}: ${path}`)) return Effect.void
           alarms.raise(kind, `${id}: ${path}`, `${id}: ${message}`)
-          // Persisted now, because the node may stop next.
+          // Flush the alarm immediately, because the node may be about to stop.
           return Effect.andThen(Effect.logWarning(`${id}: ${message}`), record.flush)
         }),
       isAlone: () => membersOf(Log.membership(current.state.log)).every((member) => member === id)

@@ -178,7 +178,7 @@ export class PeerHandshake {
     const rejection = Engine.judge(current.state, peer, isDialled) ?? this.checkServices(peer)
     if (rejection === undefined) {
       this.recordPeer(peer)
-    } else this.isNew(rejection) // The transport logs it.
+    } else this.isNew(rejection) // Mark the rejection as logged, because the transport logs it.
     if (current.state !== before) this.wake()
     return rejection
   }
@@ -200,7 +200,7 @@ export class PeerHandshake {
    */
   advertisePast(connection: Connection): void {
     const { current: { state }, advertisedPast: last } = this
-    // Fast path, because the loop calls this in every iteration: a confirmed cluster ID never changes.
+    // Return early once the cluster ID is confirmed, because it never changes. This method runs in every iteration.
     if (last.founders === 0 && state.log.boundary.membership.origin === last.origin) return
     const { founders, origin } = Engine.past(state)
     if (origin === last.origin && founders === last.founders) return
@@ -260,7 +260,7 @@ export class PeerHandshake {
   /** Returns an effect that logs new warnings; undefined if there are none. */
   warn(): Effect.Effect<void> | undefined {
     const { state } = this.current
-    // Fast path, because the loop calls this in every iteration.
+    // Return early if `identity` is unchanged. This method runs in every iteration.
     if (state.identity === this.seen) return undefined
     this.seen = state.identity
     const unlogged = this.warnings.filter((warning) => this.isNew(warning))

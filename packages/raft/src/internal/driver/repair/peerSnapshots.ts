@@ -165,7 +165,7 @@ export class PeerSnapshots {
     for (let polls = 0; polls < maxPolls; polls++) {
       const result = yield* this.request(from, { ...wanted, id: ++this.lastId, offset })
       if (result === "rejected") return yield* new FetchFailed({ message: `${from} has no snapshot to offer` })
-      // A late response to a request from before a restart can have the same ID.
+      // Check the offset and index too, because a late response from before a restart can have the same request ID.
       if (typeof result === "object" && result.offset === offset && result.index >= atLeast) return result
       yield* Effect.sleep(pollInterval)
     }
@@ -213,8 +213,8 @@ export class PeerSnapshots {
     if (applied === undefined) return Effect.succeed("rejected")
     if (applied < atLeast) return Effect.succeed("pending")
     const verify = offset === 0 && !skipsVerify && atLeast > this.verified.covers ? this.options.verify() : undefined
-    // `verify` fails while the requester is the leader, or if this node cannot forward commands. The requester then
-    // verifies its copy after the restore.
+    // Run `verify` before serving the snapshot. It fails if the requester is the leader, or if this node cannot forward
+    // commands. In those cases the requester verifies its copy after the restore.
     if (verify !== undefined) return prepare(this.recordVerify(verify, to, applied))
     if (offset === 0 && snapshotIndex() < Math.max(atLeast, this.verified.index)) return prepare(takeSnapshot)
     if (offset === 0 && awaitsComparison(to)) return Effect.succeed("pending")

@@ -113,7 +113,7 @@ export class Rebuild {
     // The restart has replaced the discarded state, so only the existing snapshot is suspect.
     if (typeof stored === "number" && index > 0 && index <= stored) this.suspectUpTo = index
     const installedAt = record.read("installedAt")
-    // A crash may have prevented the install.
+    // Cap `installedAt` at the stored snapshot's index, because a crash may have prevented the install.
     this.installedAt = typeof installedAt === "number" ? Math.min(installedAt, index) : 0
     this.peers = new PeerSnapshots({
       ...options,
@@ -253,7 +253,7 @@ export class Rebuild {
     if (!check.needsVerify) return
     const verifiedAt = yield* this.runVerify()
     if (verifiedAt === undefined) {
-      // A scan that has timed out still runs on every member, so retries at a fixed rate could starve all commands.
+      // Back off, because a timed-out scan keeps running on every member. Frequent retries could starve all commands.
       yield* Effect.timeoutOption(this.hasCopied.await, this.verifyBackoff.failed(clock.now()))
       return void this.hasCopied.openUnsafe()
     }
@@ -273,7 +273,7 @@ export class Rebuild {
     if (!this.isWanted.isOpen()) return
     this.isWanted.closeUnsafe()
     yield* applier.exclusively(Effect.suspend(() => {
-      // A snapshot from the leader may have repaired the state already.
+      // Discard nothing if a snapshot from the leader has already repaired the state.
       if (!applier.isDiverged()) return Effect.void
       // Do not lower `suspectUpTo`: it may refer to an installed snapshot that is not restored yet.
       if (this.suspectUpTo > applier.lastApplied()) return repair.discard
@@ -339,8 +339,8 @@ export class Rebuild {
     // Skip `verify` unless a diverged part needs it. `verify` appends a command, so the snapshot would be ahead of this
     // node's intact parts, and the restore would replace their files too.
     const skipsVerify = machine.parts?.queues?.rebuildsVerifiablePart() === false
-    // The source can take minutes to prepare its snapshot, and a part that diverges meanwhile must be discarded without
-    // delay.
+    // Abandon the fetch if another part diverges. That part must be discarded immediately, and the source can take
+    // minutes to prepare its snapshot.
     const fetched = yield* Effect.raceFirst(
       this.peers.fetch(source, { atLeast, skipsVerify }),
       Effect.as(this.isWanted.await, undefined)
@@ -352,8 +352,8 @@ export class Rebuild {
       if (waited >= catchUpTimeout) return yield* new FetchFailed({ message: `its log is behind that of ${source}` })
       yield* Effect.sleep(pollInterval)
     }
-    // A pending snapshot from the leader repairs the state too. If it is older than the fetched snapshot, restoring
-    // both would undo entries.
+    // Stop if a snapshot from the leader is pending, because it repairs the state too. If it is older than the fetched
+    // snapshot, restoring both would undo entries.
     if (applier.isRestorePending()) return
     yield* this.failIfTied
     this.fetchedUpTo = position.index
