@@ -118,8 +118,27 @@ const keys = [
   leaf(Paid, () => [{ x: 1, cents: 1 }, { cents: 1, x: 1 }, { x: 1, cents: 1, more: 1 }, { cents: 2, x: 2, more: 2 }])
 ] as const
 
+class Failed extends Schema.TaggedError<Failed>()("Failed", {
+  message: Schema.optional(Schema.String),
+  cause: Schema.optionalKey(Schema.String)
+}) {}
+
+/** Adds a field that may fail its check, so that a snapshot converts the value part by part. */
+const besideInvalid = ({ next, schema }: Generated): Generated => ({
+  schema: Schema.Struct({ value: schema, count: Schema.Int }),
+  next: (random) => ({ value: next(random), count: pick(random, [1, 0.5]) })
+})
+
+const deep: unknown = JSON.parse(`${"[".repeat(3000)}${"]".repeat(3000)}`)
+
 const leaves = [
   ...keys,
+  besideInvalid(leaf(Failed, () => [new Failed({}), new Failed({ message: "a", cause: "b" })])),
+  besideInvalid(leaf(
+    Schema.Union([Schema.Struct({ tag: Schema.Literal(1n) }), Schema.Struct({ tag: Schema.Literal("1") })]),
+    () => [{ tag: 1n }, { tag: 1n }, { tag: "1" }]
+  )),
+  leaf(Schema.Struct({}), () => [{}, { a: 1 }, { a: { b: 1 } }, { deep }]),
   leaf(Schema.Number, () => [0, -0, 1, Number.NaN, Infinity]),
   leaf(Decimal, () => [0, -0, 1]),
   leaf(Schema.BigInt, () => [1n, 2n]),
@@ -268,6 +287,7 @@ export const observe = (value: unknown, seen = new Set<unknown>()): string => {
   if (Duration.isDuration(value)) return JSON.stringify(value)
   const type = mark + (value.constructor?.name ?? "no prototype")
   if (value instanceof Cached) return `${type}(${observe(Object.assign(value, { cache: [value] }).order, seen)})`
+  if (value instanceof Failed) return `${type}(${all([value.message, value.cause]).join()})`
   if (value instanceof Money) return `${type}(${value.price})`
   if (value instanceof Date) return `${type}(${value.getTime()})`
   const isIterable = Array.isArray(value) || value instanceof Map || value instanceof Set ||

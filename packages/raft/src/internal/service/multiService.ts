@@ -133,10 +133,17 @@ class States {
   }
 
   /** Normalizes the initial state of a service that has no other state yet. */
-  normalizeInitial({ described: { codecs, id }, initial }: HostedService, revision: number): States {
+  normalizeInitial(
+    { described: { codecs, id }, initial, snapshots }: HostedService,
+    revision: number,
+    checksValues: boolean
+  ): States {
     if (this.cells.has(id)) return this
     try {
-      const value = codecs.rules.normalize(undefined, initial, { invalid: undefined })
+      const normalized = codecs.rules.normalize(undefined, initial, { invalid: undefined })
+      const value = checksValues && codecs.needsExactValues
+        ? stabilize(codecs, snapshots, normalized, "exact")
+        : normalized
       return new States(new Map(this.cells).set(id, { value, revision, isInitial: true }))
     } catch (error) {
       // The node already logged at startup that this initial state is invalid.
@@ -230,8 +237,8 @@ const multipleServices = (parts: HostedServices, log: Log): Options => {
     snapshots: snapshotsOf(parts, replace),
     initial: new States(new Map()),
     handlers: handlersOf(parts, replace),
-    normalizeOmitted: (state) =>
-      others.reduce((states, part) => states.normalizeInitial(part, ++revision), statesOf(state)),
+    normalizeOmitted: (state, checksValues) =>
+      others.reduce((states, part) => states.normalizeInitial(part, ++revision, checksValues), statesOf(state)),
     stabilize: (state, rule) => all.reduce((states, part) => states.stabilize(part, ++revision, rule), statesOf(state)),
     abilities: [
       ...others.map(({ described: { id } }) => serviceCapability(id, parts)),
@@ -341,6 +348,7 @@ const codecsOf = (parts: HostedServices, replace: Replace): Codecs.Codecs => {
       legacy: acceptBy("legacy")
     },
     needsExactTypes: all.some(({ described }) => described.codecs.needsExactTypes),
+    needsExactValues: all.some(({ described }) => described.codecs.needsExactValues),
     hasVoidMember: all.some(({ described }) => described.codecs.hasVoidMember),
     hasEncodedTag: all.some(({ described }) => described.codecs.hasEncodedTag),
     hasAmbiguousUnion: all.some(({ described }) => described.codecs.hasAmbiguousUnion)

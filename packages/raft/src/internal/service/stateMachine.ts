@@ -28,7 +28,8 @@ import {
   stableCapability,
   tagCapability,
   typeCapability,
-  unionCapability
+  unionCapability,
+  valueCapability
 } from "./determinism/stateRule.ts"
 import * as HandlerResult from "./handlerResult.ts"
 import { isQueryRequest, noResult, type QueryRequest, type QueryResult, RerunBatch } from "./localQueries.ts"
@@ -80,7 +81,7 @@ export interface Options {
   readonly initial: unknown
   readonly handlers: object
   /** For a node with several services: normalizes the initial state of each service that the snapshot lacks. */
-  readonly normalizeOmitted?: (state: unknown) => unknown
+  readonly normalizeOmitted?: (state: unknown, checksValues: boolean) => unknown
   /** See `stabilize.ts`. */
   readonly stabilize?: (state: unknown, rule: StableRule) => unknown
   /** Whether some service's initial state fails to round-trip through a snapshot. */
@@ -136,7 +137,7 @@ class Machine {
     this.options = options
     this.mutationCheck = new MutationCheck(options.snapshots.encode)
     this.handlers = new Map(Object.entries(options.handlers))
-    this.conversion = options.losesInitialField === true ? "frozen" : "checked"
+    this.conversion = options.losesInitialField === true ? "exact" : "checked"
     this.state = options.initial
   }
 
@@ -240,7 +241,7 @@ class Machine {
   }
 
   snapshot(): Iterable<Uint8Array> {
-    return this.options.snapshots.encode(this.state, this.rule === "legacy" ? "frozen" : this.conversion)
+    return this.options.snapshots.encode(this.state, this.rule === "legacy" ? "exact" : this.conversion)
   }
 
   keep(): StateMachine.KeptState {
@@ -256,15 +257,18 @@ class Machine {
 
   /**
    * Selects how new states are checked, from the capabilities that the cluster has enabled; see `stateRule.ts`.
-   * Normalization visits only what a command changed. So when normalization is first enabled, this method encodes and
-   * decodes the whole state once.
+   * Normalization visits only what a command changed. So when normalization or `valueCapability` is first enabled, this
+   * method encodes and decodes the whole state once.
    */
   agree(agreed: ReadonlyArray<string>): Effect.Effect<void> {
-    const [before, rule] = [this.rule, ruleFor(agreed)]
-    const isRestored = this.restoredRevision === this.revision
+    const [before, rule, findings] = [this.rule, ruleFor(agreed), findingsFor(agreed)]
+    const checksValues = findings.checksValues === true
+    const enablesValues = checksValues && this.findings.checksValues !== true
+    const wasRestored = this.restoredRevision === this.revision
+    const isRestored = wasRestored || enablesValues
     const select = Effect.sync(() => {
       const { normalizeOmitted, stabilize } = this.options
-      if (rule !== "legacy" && normalizeOmitted !== undefined) this.setState(normalizeOmitted(this.state))
+      if (rule !== "legacy" && normalizeOmitted !== undefined) this.setState(normalizeOmitted(this.state, checksValues))
       const isStable = rule !== "legacy" && agreed.includes(stableCapability)
       const checksTypes = rule !== "legacy" && agreed.includes(typeCapability)
       if (stabilize !== undefined) {
@@ -278,13 +282,15 @@ class Machine {
         }
       }
       this.rule = rule
-      this.findings = findingsFor(agreed)
+      this.findings = findings
       this.isStable = isStable
     })
-    if (before !== "legacy" || rule === "legacy" || isRestored) return select
+    if ((before !== "legacy" && !enablesValues) || rule === "legacy" || wasRestored) return select
     const { codecs, snapshots } = this.options
-    // Without `unionCapability`, an older version wrote this entry, so replay must use that version's codec.
-    const conversion = codecs.hasAmbiguousUnion && !agreed.includes(unionCapability) ? "original" : "frozen"
+    // Without these capabilities, an older version may have written this entry, so replay must use that version's
+    // codec.
+    const older = codecs.hasAmbiguousUnion && !agreed.includes(unionCapability) ? "original" : "frozen"
+    const conversion = checksValues ? "exact" : older
     return this.restore(Stream.fromIterable(snapshots.encode(this.state, conversion), { chunkSize: 1 }), conversion)
       .pipe(
         // The state is either the initial state or was accepted by the legacy rule. Every member gets this error.
@@ -415,7 +421,8 @@ export const make = (options: Options, normalizes = true): StateMachine.StateMac
       normalizes && options.hasLossyInitial === true ? stableCapability : `-${stableCapability}`,
       normalizes && options.codecs.hasAmbiguousUnion ? unionCapability : `-${unionCapability}`,
       normalizes && options.codecs.hasEncodedTag ? tagCapability : `-${tagCapability}`,
-      normalizes && options.codecs.needsExactTypes ? typeCapability : `-${typeCapability}`
+      normalizes && options.codecs.needsExactTypes ? typeCapability : `-${typeCapability}`,
+      normalizes && options.codecs.needsExactValues ? valueCapability : `-${valueCapability}`
     ],
     agree: (agreed) => Effect.suspend(() => machine.agree(agreed)),
     ...(options.due !== undefined && {

@@ -26,8 +26,16 @@ import * as FastCommandCodec from "./fastCommandCodec.ts"
 import * as LosslessCodec from "./losslessCodec.ts"
 import * as PayloadEncoder from "./payloadEncoder.ts"
 import { fingerprint } from "./schema/fingerprint.ts"
-import { isTrusted, isUnbounded, some, structOf } from "./schema/schemaAst.ts"
-import { hasEncodedTag } from "./schema/shape.ts"
+import {
+  hasOptionalErrorField,
+  isEmptyStruct,
+  isTrusted,
+  isUnbounded,
+  some,
+  someLinked,
+  structOf
+} from "./schema/schemaAst.ts"
+import { someUnion } from "./schema/shape.ts"
 import * as StrictDecoder from "./strictDecoder.ts"
 
 type Codec = Schema.Codec<unknown, unknown>
@@ -73,6 +81,8 @@ export interface Codecs {
   readonly hasVoidMember: boolean
   /** See `typeCapability`. */
   readonly needsExactTypes: boolean
+  /** See `valueCapability`. */
+  readonly needsExactValues: boolean
   /** Hashes a normalized state in steps. */
   readonly hashState: (state: unknown) => Iterable<Uint8Array>
   /** The chunk plan for writing the state to a snapshot. */
@@ -98,6 +108,8 @@ interface Command {
   readonly isTrusted: boolean
   /** Whether the schema allows arbitrarily deep payloads. */
   readonly isUnbounded: boolean
+  /** An empty struct allows arbitrarily deep JSON, which `isUnbounded` does not report. */
+  readonly hasEmptyStruct: boolean
 }
 
 /** Returns the prefix of a command's JSON. Looking up the prefix is faster than parsing each tag. */
@@ -155,8 +167,10 @@ const losesFields = ({ name }: Command, cause: LosslessCodec.LostField): TypeErr
 
 const acceptPayload = (command: Command | undefined, tag: string, json: unknown): unknown => {
   if (command === undefined) throw unknown(tag)
-  const { isUnbounded, name } = command
-  if (isUnbounded && isTooDeep(json)) throw new TypeError(`the payload of ${name} is rejected: ${tooDeep}`)
+  const { hasEmptyStruct, isUnbounded, name } = command
+  if ((isUnbounded || hasEmptyStruct) && isTooDeep(json)) {
+    throw new TypeError(`the payload of ${name} is rejected: ${tooDeep}`)
+  }
   try {
     const payload = decodeStrictly(command, command.decodeNew, json)
     // A transformation can decode shallow JSON, such as a string, to a deep value.
@@ -178,15 +192,17 @@ const encodePayload = ({ encode, name }: Command, payload: unknown): unknown => 
   }
 }
 
+const payloadTooDeep = ({ name }: Command): TypeError =>
+  new TypeError(`the payload of ${name} was not written to the log: ${tooDeep}`)
+
 /** Encodes a command for the log. Throws if the nodes would be unable to decode it. */
 const encodeCommand = (command: Command | undefined, tag: string, payload: unknown): string => {
   if (command === undefined) throw new Error(`the service has no command ${tag}`)
   const fast = command.fast?.write(payload)
   if (fast !== undefined) return fast
-  if (command.isUnbounded && isTooDeep(payload)) {
-    throw new TypeError(`the payload of ${command.name} was not written to the log: ${tooDeep}`)
-  }
+  if (command.isUnbounded && isTooDeep(payload)) throw payloadTooDeep(command)
   const json = encodePayload(command, payload)
+  if (command.hasEmptyStruct && isTooDeep(json)) throw payloadTooDeep(command)
   const text = JSON.stringify([tag, json])
   if (command.isTrusted) return text
   try {
@@ -216,7 +232,8 @@ const commandOf = (tag: string, name: string, payload: Schema.Codec<unknown, unk
     decodeNew: LosslessCodec.checkedDecoder(payload, { encode, decode }),
     // The encoder and the decoder may select different members of an overlapping union.
     isTrusted: isTrusted(payload.ast) && !isAmbiguous(payload.ast),
-    isUnbounded: isUnbounded(payload.ast)
+    isUnbounded: isUnbounded(payload.ast),
+    hasEmptyStruct: someLinked(payload.ast, isEmptyStruct)
   }
 }
 
@@ -232,6 +249,8 @@ export const make = ({ commands, nameOf = (tag) => tag, state }: Definition): Co
   }
   const fast = [...byTag.values()].filter((command) => command.fast !== undefined)
   const normalize = Normalize.make(state.ast)
+  const needsExactValues = someUnion(state.ast, "hasBigIntTag")
+    || some(state.ast, (each) => isEmptyStruct(each) || hasOptionalErrorField(each))
   return {
     encodeCommand: (tag, payload) => encodeCommand(byTag.get(tag), tag, payload),
     decodeCommand: (text, isStrict = false) => {
@@ -272,13 +291,14 @@ export const make = ({ commands, nameOf = (tag) => tag, state }: Definition): Co
       tagged: rejectingLostFields(normalize, true),
       legacy: LegacyCheck.rule(state.ast)
     },
-    hasEncodedTag: hasEncodedTag(state.ast),
+    hasEncodedTag: someUnion(state.ast, "hasEncodedTag"),
+    needsExactValues,
     hasAmbiguousUnion: hasAmbiguousUnion(state.ast),
     hasVoidMember: some(state.ast, hasVoidMember),
     needsExactTypes: mayLoseContent(state.ast) || isMisjudged(state.ast)
       || some(state.ast, (each) => structOf(each) !== undefined),
     hashState: StateHash.make(state.ast),
     planFor: ChunkPlan.cached(state.ast),
-    stateFingerprint: `${fingerprint(state)} ${StateHash.layoutOf(state.ast)}`
+    stateFingerprint: `${fingerprint(state)} ${StateHash.layoutOf(state.ast)}${needsExactValues ? " exact" : ""}`
   }
 }

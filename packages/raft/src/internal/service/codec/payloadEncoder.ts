@@ -8,16 +8,13 @@
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
 import * as LosslessCodec from "./losslessCodec.ts"
-import { some } from "./schema/schemaAst.ts"
+import { isEmptyStruct, some } from "./schema/schemaAst.ts"
 import { isObject } from "./schema/shape.ts"
 
 type Codec = Schema.Codec<unknown, unknown>
 
 /** Returns an empty object for an object with fields, and any other JSON unchanged. */
 type Prune = (json: unknown) => unknown
-
-const isEmptyStruct = (ast: SchemaAST.AST): boolean =>
-  ast._tag === "Objects" && ast.propertySignatures.length + ast.indexSignatures.length === 0
 
 const typesAt = (ast: SchemaAST.AST, name: string): ReadonlyArray<SchemaAST.AST> => {
   if (ast._tag === "Arrays") return ast.rest.length > 1 ? [] : [ast.elements[Number(name)] ?? ast.rest].flat()

@@ -32,11 +32,22 @@ export const make = (ast: SchemaAST.AST, struct: SchemaAST.Objects, construct: (
 /** Matches `name =` at the start of a class member or statement. */
 const assignment = /(?:[{};\n]|\*\/)[ \t]*\[?["']?(#?[\p{ID_Continue}$-]+)["']?\]?\s*=(?![=>])/gu
 
+const sourceOf = (code: unknown): string => typeof code === "function" ? Function.prototype.toString.call(code) : ""
+
+/** Returns the source of a class without its methods and getters, whose local variables may be named like fields. */
+const withoutMethods = (type: object): string =>
+  Object.values(Object.getOwnPropertyDescriptors(Reflect.get(type, "prototype") ?? {}))
+    .map((member): unknown => member.value ?? Reflect.get(member, "get"))
+    .reduce<string>(
+      (source, method) => method === type ? source : source.replace(sourceOf(method), ";"),
+      sourceOf(type)
+    )
+
 /** Whether a class may initialize a declared or private field. Neither adds a property that `isPlainValue` can see. */
 const hasInitializer = (type: unknown, struct: SchemaAST.Objects): boolean => {
   if (typeof type !== "function" || !Schema.isSchema(type)) return false
   // The classes that Effect generates define `ast`.
-  const source = Object.hasOwn(type, "ast") ? "" : Function.prototype.toString.call(type)
+  const source = Object.hasOwn(type, "ast") ? "" : withoutMethods(type)
   return [...source.matchAll(assignment)].some(([, name = ""]) =>
     name.startsWith("#") || struct.propertySignatures.some((field) => field.name === name)
   ) || hasInitializer(Object.getPrototypeOf(type), struct)

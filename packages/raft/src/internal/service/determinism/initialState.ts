@@ -46,7 +46,7 @@ const findRejected = ({ described: { codecs, id }, initial }: Service): string |
       return messageOf(error)
     }
   }
-  const reason = rejectionOf({ invalid: undefined, checksTypes: true, keepsFields: true })
+  const reason = rejectionOf({ invalid: undefined, checksTypes: true, checksValues: true, keepsFields: true })
   if (reason === undefined || rejectionOf({ invalid: undefined }) !== undefined) return undefined
   return `the initial state of ${id} does not round-trip through a snapshot: ${reason}`
 }

@@ -203,14 +203,18 @@ const checkSubclass = (instance: object, kept: object): void => {
   throw new Rejection(`would lose the field ${lost}, because the schema declares only its base class`)
 }
 
-const ofUnion = ({ hasEncodedTag, indexOf, members }: Of<"Union">, acceptWhole: Accept, hasVoid: boolean): Accept => {
+const ofUnion = (
+  { hasBigIntTag, hasEncodedTag, indexOf, members }: Of<"Union">,
+  acceptWhole: Accept,
+  hasVoid: boolean
+): Accept => {
   const all = members.map(make)
   return (before, after, findings) => {
     const index = indexOf(after)
     // If `before` is another union member, a different schema normalized its parts, so they cannot be reused.
     const kept = (all[index] ?? acceptWhole)(indexOf(before) === index ? before : undefined, after, findings)
     const mayChangeMember = (hasEncodedTag && findings.checksTags === true) ||
-      (hasVoid && findings.checksTypes === true)
+      (hasBigIntTag && findings.checksValues === true) || (hasVoid && findings.checksTypes === true)
     if (mayChangeMember) acceptWhole(undefined, kept, { ...findings })
     return kept
   }

@@ -18,6 +18,7 @@ import {
   hasCheckedKeys,
   hasOverlap,
   isCustomType,
+  isEmptyStruct,
   isUnbounded,
   isUserDeclared,
   partsOf,
@@ -87,6 +88,7 @@ export const restorer = (ast: SchemaAST.AST): (value: unknown, findings: Finding
   const validate: CompiledParsers.Parse = (value) => typed(value, { onExcessProperty: "error" })
   const withoutExcess = UncheckedCodec.retainingKeys(schema, typed)
   const [needsDepthCheck, needsKeyCheck] = [isUnbounded(ast), hasCheckedKeys(ast)]
+  const hasEmptyStruct = some(ast, isEmptyStruct)
   const byEquality = (value: unknown): RoundTrip => {
     const declared = withoutExcess(value)
     const json = StrictJson.write(codec.encode(value))
@@ -99,6 +101,7 @@ export const restorer = (ast: SchemaAST.AST): (value: unknown, findings: Finding
   const findUnstable = mayRunUserCode(ast) ? FixedPoint.make(ast) : undefined
   const roundTrip = (value: unknown, findings: Findings): unknown => {
     if (needsDepthCheck && exceedsDepth(value, findings)) throw new Rejection(tooDeep)
+    if (hasEmptyStruct && findings.checksValues === true && isTooDeep(value, false, true)) throw new Rejection(tooDeep)
     const { json, restored } = findings.keepsFields === true ? byData(value) : byEquality(value)
     const unstable = findings.keepsFields === true && isObject(restored) ? findUnstable?.(restored, json) : undefined
     if (unstable !== undefined) throw new Rejection(`${unstable}, because a constructor or transformation changes it`)

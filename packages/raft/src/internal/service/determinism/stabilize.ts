@@ -11,8 +11,11 @@ import { Rejection } from "./stateRule.ts"
 
 const maxRoundTrips = 16
 
-/** The rule that a stable state must pass. `typed` is `normalize` with the test of `typeCapability`. */
-export type StableRule = "normalize" | "tagged" | "typed"
+/**
+ * The rule that a stable state must pass. `typed` is `normalize` with the test of `typeCapability`, and `exact` is
+ * `normalize` with the tests of `fieldCapability` and `valueCapability`.
+ */
+export type StableRule = "normalize" | "tagged" | "typed" | "exact"
 
 /** Returns a state as a snapshot restores it. */
 export const restored = ({ encode, read }: StateCodec, state: unknown): unknown => {
@@ -32,6 +35,9 @@ export const stabilize = (
   try {
     for (let count = 0, current = state; count <= maxRoundTrips; count++) {
       try {
+        if (rule === "exact") {
+          return rules.normalize(undefined, current, { invalid: undefined, checksValues: true, keepsFields: true })
+        }
         return rule === "typed"
           ? rules.normalize(undefined, current, { invalid: undefined, checksTypes: true })
           : rules[rule](undefined, current, { invalid: undefined })

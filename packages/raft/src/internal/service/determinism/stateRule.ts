@@ -55,6 +55,17 @@ export const typeCapability = "effect-raft/exact-types"
  */
 export const fieldCapability = "effect-raft/exact-fields"
 
+/**
+ * Once this capability is enabled:
+ *
+ * - A command fails if a snapshot would restore a union with a bigint tag as another member.
+ * - A command fails if a value under an empty struct exceeds the depth limit.
+ * - An error has the same own fields as its restored copy, even if no command stored the error.
+ *
+ * A node requests the capability only if its state schema is affected.
+ */
+export const valueCapability = "effect-raft/exact-values"
+
 /** A state that a snapshot cannot restore. The message starts with the path of the offending value. */
 export class Rejection extends Error {
   readonly #isRejection = true
@@ -76,6 +87,8 @@ export interface Findings {
   readonly checksTypes?: boolean | undefined
   /** Whether `fieldCapability` is enabled. */
   readonly keepsFields?: boolean | undefined
+  /** Whether `valueCapability` is enabled. */
+  readonly checksValues?: boolean | undefined
 }
 
 /**
@@ -96,8 +109,8 @@ export interface Rules {
 
 /** Derives the rule `lossless` or `tagged` from `normalize`. */
 export const rejectingLostFields = (normalize: Accept, checksTags = false): Accept => (before, after, findings) => {
-  const { checksTypes, invalid, keepsFields } = findings
-  const own: Findings = { invalid, checksTags, checksTypes, keepsFields }
+  const { checksTypes, checksValues, invalid, keepsFields } = findings
+  const own: Findings = { invalid, checksTags, checksTypes, checksValues, keepsFields }
   const kept = normalize(before, after, own)
   if (own.lostField !== undefined) throw new Rejection(own.lostField)
   findings.invalid = own.invalid
@@ -108,6 +121,7 @@ export const rejectingLostFields = (normalize: Accept, checksTags = false): Acce
 export const findingsFor = (agreed: ReadonlyArray<string>): Findings => ({
   invalid: undefined,
   checksTypes: agreed.includes(typeCapability),
+  checksValues: agreed.includes(capability) && agreed.includes(valueCapability),
   keepsFields: agreed.includes(fieldCapability)
 })
 

@@ -10,6 +10,7 @@ import { withoutUndeclared } from "../codec/ambiguousUnions.ts"
 import { classCodecOf } from "../codec/classCodec.ts"
 import { checked, LostField } from "../codec/losslessCodec.ts"
 import { isCollection } from "../codec/schema/isCollection.ts"
+import { errorFields } from "../codec/schema/schemaAst.ts"
 import { isObject, type Of, shapeOf } from "../codec/schema/shape.ts"
 import { type Codec, lossless } from "../codec/uncheckedCodec.ts"
 import { findDataChange } from "../determinism/roundTripCheck.ts"
@@ -17,6 +18,11 @@ import { collect } from "./collectionBuilder.ts"
 
 type AST = SchemaAST.AST
 type Direction = keyof Codec
+interface Mode {
+  readonly direction: Direction
+  /** See `Conversion`. */
+  readonly isFrozen: boolean
+}
 /** Throws on a mismatch. The caller then reports the schema's own error. */
 type Convert = (input: unknown) => unknown
 
@@ -28,17 +34,19 @@ const schemaOf = (ast: AST) => Schema.make<Schema.Codec<unknown, unknown>>(ast)
  *
  * - `checked` keeps every field of a union, or throws. One undeclared field makes every union in the value select its
  *   first matching member. So before it throws, this variant retries part by part.
- * - `frozen` is the variant that came with `unionCapability`. It may drop a field of a union.
+ * - `exact` is the variant that came with `valueCapability`. It may drop a field of a union.
+ * - `frozen` came with `unionCapability`. When it converts part by part, it also drops an error's optional `message`
+ *   and `cause`, and may decode a bigint tag as a string.
  * - `original` predates that capability. It never converts part by part, and passes a struct's large fields to the
  *   codec for its small fields.
  */
-export type Conversion = "checked" | "frozen" | "original"
+export type Conversion = "checked" | "exact" | "frozen" | "original"
 
 /** Creates the codec. The converters for the parts are created on first use, because most states are valid. */
 export const make = (ast: AST, conversion: Conversion): Codec => {
   const lazily = (direction: Direction): Convert => {
     let convert: Convert | undefined
-    return (input) => (convert ??= byParts(ast, direction))(input)
+    return (input) => (convert ??= byParts(ast, { direction, isFrozen: conversion === "frozen" }))(input)
   }
   const parts = conversion === "original" || shapeOf(ast)._tag === "Opaque"
     ? undefined
@@ -62,7 +70,7 @@ const ignoringCaches = (ast: AST, { decode, encode }: Codec): Codec => ({
   }
 })
 
-const whole = (ast: AST, direction: Direction): Convert => lossless(schemaOf(ast))[direction]
+const whole = (ast: AST, mode: Mode): Convert => lossless(schemaOf(ast))[mode.direction]
 
 const mismatch = (): never => {
   throw new TypeError("the value does not match its schema")
@@ -71,41 +79,51 @@ const mismatch = (): never => {
 const entriesOf = (input: unknown): ReadonlyMap<string, unknown> =>
   isObject(input) && !isCollection(input) ? new Map(Object.entries(input)) : mismatch()
 
-const byParts = (ast: AST, direction: Direction): Convert => {
+/** Copies an error to a plain object, including the properties that `Object.entries` skips. */
+const withErrorFields = (fields: unknown): unknown => {
+  if (!(fields instanceof Error)) return fields
+  const names = [...Object.keys(fields), ...errorFields.filter((name) => name in fields)]
+  return Object.fromEntries(names.map((name) => [name, Reflect.get(fields, name)]))
+}
+
+const byParts = (ast: AST, mode: Mode): Convert => {
   const shape = shapeOf(ast)
   switch (shape._tag) {
     case "Struct":
-      return ofStruct(shape, direction)
+      return ofStruct(shape, mode)
     case "Record": {
-      const convert = byParts(shape.value, direction)
+      const convert = byParts(shape.value, mode)
       return (input) => Object.fromEntries([...entriesOf(input)].map(([name, value]) => [name, convert(value)]))
     }
     case "Array":
-      return ofArray(shape, direction)
+      return ofArray(shape, mode)
     case "Collection":
-      return ofCollection(shape, direction)
+      return ofCollection(shape, mode)
     case "Option":
-      return ofOption(shape, direction)
+      return ofOption(shape, mode)
     case "Class": {
-      const [codec, convert] = [classCodecOf(ast), byParts(shape.struct, direction)]
-      if (codec === undefined) return whole(ast, direction)
-      return direction === "encode" ? (value) => convert(codec.encode(value)) : (json) => codec.decode(convert(json))
+      const [codec, convert] = [classCodecOf(ast), byParts(shape.struct, mode)]
+      if (codec === undefined) return whole(ast, mode)
+      return mode.direction === "encode"
+        ? (value) => convert(codec.encode(value))
+        : (json) => codec.decode(convert(json))
     }
     case "Union": {
-      const [members, scalar] = [shape.members.map((member) => byParts(member, direction)), whole(ast, direction)]
+      if (shape.hasBigIntTag && !mode.isFrozen) return whole(ast, mode)
+      const [members, scalar] = [shape.members.map((member) => byParts(member, mode)), whole(ast, mode)]
       return (input) => (members[shape.indexOf(input)] ?? scalar)(input)
     }
     case "Opaque":
-      return whole(ast, direction)
+      return whole(ast, mode)
   }
 }
 
-const ofStruct = ({ fields }: Of<"Struct">, direction: Direction): Convert => {
+const ofStruct = ({ fields }: Of<"Struct">, mode: Mode): Convert => {
   const names = new Set(fields.map(({ name }) => name))
-  const converters = fields.map((field) => ofField(field, direction))
+  const converters = fields.map((field) => ofField(field, mode))
   return (input) => {
-    const entries = entriesOf(input)
-    if (direction === "decode" && [...entries.keys()].some((name) => !names.has(name))) return mismatch()
+    const entries = entriesOf(mode.isFrozen ? input : withErrorFields(input))
+    if (mode.direction === "decode" && [...entries.keys()].some((name) => !names.has(name))) return mismatch()
     return Object.fromEntries(converters.flatMap((convert) => convert(entries)))
   }
 }
@@ -113,31 +131,31 @@ const ofStruct = ({ fields }: Of<"Struct">, direction: Direction): Convert => {
 /** Converts one field of a struct to a key-value pair, unless the field is omitted. */
 type Field = (struct: ReadonlyMap<string, unknown>) => ReadonlyArray<readonly [string, unknown]>
 
-const ofField = (field: SchemaAST.PropertySignature, direction: Direction): Field => {
+const ofField = (field: SchemaAST.PropertySignature, mode: Mode): Field => {
   const [name, type] = [String(field.name), field.type]
   if (type.encoding !== undefined && shapeOf(type)._tag === "Opaque") {
     // A transformation may add or omit the field itself.
-    const convert = whole(new SchemaAST.Objects([field], []), direction)
+    const convert = whole(new SchemaAST.Objects([field], []), mode)
     return (struct) => [...entriesOf(convert(struct.has(name) ? { [name]: struct.get(name) } : {}))]
   }
-  const convert = byParts(type, direction)
+  const convert = byParts(type, mode)
   return (struct) =>
     struct.has(name) ? [[name, convert(struct.get(name))]] : SchemaAST.isOptional(type) ? [] : mismatch()
 }
 
-const ofArray = (shape: Of<"Array">, direction: Direction): (input: unknown) => ReadonlyArray<unknown> => {
-  const elements = shape.elements.map((element) => byParts(element, direction))
-  const rest = shape.rest === undefined ? mismatch : byParts(shape.rest, direction)
+const ofArray = (shape: Of<"Array">, mode: Mode): (input: unknown) => ReadonlyArray<unknown> => {
+  const elements = shape.elements.map((element) => byParts(element, mode))
+  const rest = shape.rest === undefined ? mismatch : byParts(shape.rest, mode)
   return (input) =>
     Array.isArray(input) && input.length >= elements.length
       ? Array.from(input, (element, index) => (elements[index] ?? rest)(element))
       : mismatch()
 }
 
-const ofCollection = ({ key, kind, value }: Of<"Collection">, direction: Direction): Convert => {
+const ofCollection = ({ key, kind, value }: Of<"Collection">, mode: Mode): Convert => {
   const rest = value === undefined ? key : new SchemaAST.Arrays(false, [key, value], [])
-  const convert = ofArray({ _tag: "Array", elements: [], rest }, direction)
-  if (direction === "encode") {
+  const convert = ofArray({ _tag: "Array", elements: [], rest }, mode)
+  if (mode.direction === "encode") {
     return (input) => isObject(input) && isCollection(input) ? convert([...input]) : mismatch()
   }
   return (json) => {
@@ -148,8 +166,8 @@ const ofCollection = ({ key, kind, value }: Of<"Collection">, direction: Directi
 }
 
 /** Effect's codec converts the `Option` itself, and passes its value through. */
-const ofOption = (shape: Of<"Option">, direction: Direction): Convert => {
-  const [outer, convert] = [whole(Schema.Option(Schema.Any).ast, direction), byParts(shape.value, direction)]
+const ofOption = (shape: Of<"Option">, mode: Mode): Convert => {
+  const [outer, convert] = [whole(Schema.Option(Schema.Any).ast, mode), byParts(shape.value, mode)]
   const map: Convert = (option) => Option.isOption(option) ? Option.map(option, convert) : mismatch()
-  return direction === "encode" ? (value) => outer(map(value)) : (json) => map(outer(json))
+  return mode.direction === "encode" ? (value) => outer(map(value)) : (json) => map(outer(json))
 }

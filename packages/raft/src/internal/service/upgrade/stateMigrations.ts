@@ -56,7 +56,7 @@ function* withoutEnvelope(chunks: Iterable<Uint8Array>): Iterable<Uint8Array> {
 
 interface Service {
   readonly id: string
-  readonly codecs: Pick<Codecs, "hashState" | "planFor" | "rules" | "stateFingerprint">
+  readonly codecs: Pick<Codecs, "hashState" | "needsExactValues" | "planFor" | "rules" | "stateFingerprint">
 }
 
 /** `earlier` has one entry per older version, oldest first. */
@@ -112,7 +112,8 @@ export const make = (
   }
   // Under the legacy rule, a restart can change a healthy member's state. So hash the state after a round trip.
   function* hashRestored(state: unknown): Iterable<Uint8Array> {
-    yield* codecs.hashState(yield* roundTrip(encode(state), read))
+    const conversion = codecs.needsExactValues ? "exact" : "frozen"
+    yield* codecs.hashState(yield* roundTrip(encode(state, conversion), (source) => read(source, conversion)))
   }
   return {
     encode,

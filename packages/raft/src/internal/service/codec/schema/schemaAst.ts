@@ -65,7 +65,11 @@ const hasSymbolKeys = ({ indexSignatures, propertySignatures }: SchemaAST.Object
   propertySignatures.some(({ name }) => typeof name === "symbol")
   || indexSignatures.some(({ parameter }) => some(parameter, ({ _tag }) => _tag === "Symbol"))
 
-/** Whether a schema allows arbitrarily deep values. */
+/** An empty struct accepts any object, and keeps its fields. */
+export const isEmptyStruct = (ast: SchemaAST.AST): boolean =>
+  ast._tag === "Objects" && ast.propertySignatures.length + ast.indexSignatures.length === 0
+
+/** Whether a schema allows arbitrarily deep values. Ignores empty structs, because log replay depends on the result. */
 export const isUnbounded = (ast: SchemaAST.AST): boolean =>
   some(
     ast,
@@ -84,7 +88,7 @@ export const isTrusted = (ast: SchemaAST.AST): boolean =>
   !some(ast, (each) =>
     each.encoding !== undefined || openTypes.includes(each._tag) || dependsOnExactParts(each)
     || (each._tag === "Declaration" && !trustedDeclarations.has(idOf(each)))
-    || (each._tag === "Objects" && partsOf(each).length === 0)
+    || isEmptyStruct(each)
     || (each._tag === "Objects" && each.indexSignatures.some(({ parameter }) => parameter.encoding !== undefined)))
 
 /** Other declarations, such as `BigDecimal` and `TimeZone`, encode values that they cannot decode. */
@@ -120,6 +124,14 @@ export const classFieldsOf = (ast: SchemaAST.AST): SchemaAST.Objects | undefined
   const [struct] = ast.typeParameters
   return struct?._tag === "Objects" ? struct : undefined
 }
+
+/** The properties of an `Error` that are inherited or not enumerable. */
+export const errorFields: ReadonlyArray<string> = ["name", "message", "cause", "stack"]
+
+/** Whether a struct declares one of `errorFields` as optional. Any such struct may describe an error. */
+export const hasOptionalErrorField = (ast: SchemaAST.AST): boolean =>
+  ast._tag === "Objects" &&
+  ast.propertySignatures.some(({ name, type }) => errorFields.includes(String(name)) && SchemaAST.isOptional(type))
 
 /** Whether a type comes from `Schema.instanceOf` or `Schema.declare`, which do not describe its fields. */
 export const isCustomType = (ast: SchemaAST.AST): boolean => isUserDeclared(ast) && classFieldsOf(ast) === undefined

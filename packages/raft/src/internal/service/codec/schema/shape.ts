@@ -33,6 +33,8 @@ export type Shape =
     readonly indexOf: (value: unknown) => number
     /** Whether a snapshot may restore the wrong member, because a transformation changes or omits the tag. */
     readonly hasEncodedTag: boolean
+    /** Like `hasEncodedTag`, for a bigint tag, whose JSON is a string. */
+    readonly hasBigIntTag: boolean
   }
   | { readonly _tag: "Opaque" }
 
@@ -127,7 +129,13 @@ const ofUnion = ({ types }: SchemaAST.Union): Shape => {
   const members = types.filter(({ _tag, encoding }) => encoding !== undefined || !scalars.includes(_tag))
   const [only, ...others] = members
   if (only !== undefined && others.length === 0 && shapeOf(only) !== opaque) {
-    return { _tag: "Union", members, indexOf: (value) => isObject(value) ? 0 : -1, hasEncodedTag: false }
+    return {
+      _tag: "Union",
+      members,
+      indexOf: (value) => isObject(value) ? 0 : -1,
+      hasEncodedTag: false,
+      hasBigIntTag: false
+    }
   }
   const structs = members.map((each) => each._tag === "Objects" && each.encoding === undefined ? each : structOf(each))
   const tag = tagOf(structs, false)
@@ -135,9 +143,16 @@ const ofUnion = ({ types }: SchemaAST.Union): Shape => {
   const indexes = new Map<unknown, number>(tag.tags.map((each, index) => [each, index]))
   const literals = structs.flatMap((struct) => struct?.propertySignatures ?? [])
     .flatMap(({ name, type }) => name === tag.name ? [type] : [])
-  const hasEncodedTag = literals.some(isEncodedLiteral)
+  const isAmbiguousWith = (isEncoded: (tag: AST) => boolean) =>
+    literals.some(isEncoded)
     && (!areDistinctInJson(literals) || members.some((member) => some(member, maySelectByChecks)))
-  return { _tag: "Union", members, indexOf: (value) => indexes.get(Object(value)[tag.name]) ?? -1, hasEncodedTag }
+  return {
+    _tag: "Union",
+    members,
+    indexOf: (value) => indexes.get(Object(value)[tag.name]) ?? -1,
+    hasEncodedTag: isAmbiguousWith(isEncodedLiteral),
+    hasBigIntTag: isAmbiguousWith((each) => each._tag === "Literal" && typeof each.literal === "bigint")
+  }
 }
 
 /** Whether tags are encoded as different literals, of which at most one may be absent. */
@@ -157,9 +172,9 @@ const maySelectByChecks = (ast: AST): boolean => {
     && tagOf(types.map((type) => type._tag === "Objects" ? type : structOf(type)), false) === undefined
 }
 
-/** Whether a schema has a union with an encoded discriminant, for which a snapshot might restore the wrong member. */
-export const hasEncodedTag = (ast: AST): boolean =>
+/** Whether a schema has a union for which `flag` is set. */
+export const someUnion = (ast: AST, flag: "hasEncodedTag" | "hasBigIntTag"): boolean =>
   some(ast, (each) => {
     const shape = each._tag === "Union" ? shapeOf(each) : opaque
-    return shape._tag === "Union" && shape.hasEncodedTag
+    return shape._tag === "Union" && shape[flag]
   })
