@@ -52,7 +52,7 @@ export const limit = (services: Services, allowed: Allowed): Services => {
   const names = typeof allowed === "function" ? [] : allowed
   const hint = hintOf(services, names)
   const isAllowed = typeof allowed === "function"
-    // An untyped predicate may return a promise, which is truthy but must not allow anything.
+    // Accept only `true`, because an untyped predicate may return a promise, which is truthy.
     ? (use: Use) => allowed(use) === true
     : ({ name, service }: Pick<Use, "name" | "service">) => names.includes(service) || names.includes(name)
   const check = (use: Use): void => {

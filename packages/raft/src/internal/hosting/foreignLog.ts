@@ -24,7 +24,7 @@ const check = Effect.fnUntraced(function*(storage: Service, { log, snapshot }: L
   let hasForeign = false
   for (let next = log.boundary.index + 1; next <= log.last;) {
     const entries = yield* storage.read(next, log.last, maxReadBytes)
-    // A witness stores commands without their bytes.
+    // Ignore empty commands, because a witness stores commands without their bytes.
     const commands = Deduplicate.peek(entries).filter(({ length }) => length > 0)
     if (commands.some(isOwn)) return
     hasForeign ||= commands.length > 0

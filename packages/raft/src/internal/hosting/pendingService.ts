@@ -18,7 +18,8 @@ export const fail = Effect.fnUntraced(function*(raft: Raft["Service"], summary: 
     const peer = peers.find((each) => each.id === member.id)
     return peer === undefined ? `${member.id} is not connected` : diagnose?.(peer) ?? []
   })
-  // A blocked node never applies the entry that enables the service, even if all members run the service.
+  // If this node is blocked, report that cause instead. A blocked node never applies the entry that enables the
+  // service.
   const { blocked } = yield* raft.explain()
   const reason = blocked ?? (causes.length === 0 ? summary : `${summary}: ${causes.join("; ")}`)
   return yield* Effect.fail(new Busy({ kind: "ServicePending", retryAfter, reason }))

@@ -41,7 +41,7 @@ const channels = {
   "http.server.request.start": ({ response, server }: HttpEvent) => {
     if (!server.listening && !response.headersSent) response.setHeader("connection", "close")
   },
-  // A request that arrived before the server began closing got no `connection: close` header.
+  // Also close idle connections, because requests from before the shutdown got no `connection: close` header.
   "http.server.response.finish": ({ server }: HttpEvent) => {
     if (!server.listening) queueMicrotask(() => server.closeIdleConnections())
   }
@@ -62,7 +62,7 @@ const setSubscription = (host: Process, direction: "subscribe" | "unsubscribe"):
 
 /** Handles SIGHUP as SIGTERM, or falls back to the default action if SIGTERM has no listener. */
 const onSighup = (): void => {
-  // The application may handle SIGHUP itself, for example to reload its configuration.
+  // Do nothing if the application handles SIGHUP itself, for example to reload its configuration.
   if (process === undefined || process.listenerCount("SIGHUP") > 1) return
   if (process.listenerCount("SIGTERM") > 0) {
     process.exitCode = ExitCodes.hungUp
@@ -104,7 +104,7 @@ export const end = (fatal: Fatal): Effect.Effect<void> =>
   Effect.suspend(() => {
     if (fatal.reason === "Stopped" || typeof process === "undefined") return Effect.void
     const host = process
-    // In a worker thread, `exit` ends only that thread.
+    // Use SIGKILL in a worker thread, where `exit` would end only that thread.
     return builtin(host, "worker_threads", "isMainThread") === false
       ? Effect.delay(Effect.sync(() => void host.kill(host.pid, "SIGKILL")), logFlushDelay)
       : Effect.sync(() => host.exit(ExitCodes.ofFatal(fatal)))

@@ -50,7 +50,7 @@ export const serve = Effect.fnUntraced(
   function*(raft: object, services: ReadonlyArray<Described>, parts?: ServedParts) {
     const served = NodeAccess.access.find(raft)
     const feed = yield* ChangeNotifier.Current
-    // A test double of a node has no remote clients.
+    // Start no server for a test double of a node, which has no remote clients.
     if (served === undefined || feed === undefined) return
     const clock = yield* Clock.Clock
     const host = {
@@ -121,7 +121,7 @@ const clientsOf = Effect.fnUntraced(function*(
   const feed = yield* ChangeNotifier.Current
   const watchable = feed && { feed, read: raft.read, watches: WatchScheduler.of({ feed, read: raft.read }) }
   const { requestTimeout } = yield* RaftConfig
-  // A test double of a node does not report a command's log position.
+  // Fall back to `Raft.propose` for a test double of a node. The fallback does not report a command's log position.
   const { propose }: Pick<NodeAccess.NodeAccess, "propose"> = NodeAccess.access.find(raft) ?? raft
   const proposeFirst = gate === undefined ? propose : yield* gated(propose, gate)
 

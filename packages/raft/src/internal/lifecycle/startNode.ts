@@ -68,7 +68,7 @@ const recover = Effect.fnUntraced(function*({ bootstrap, cluster, id }: Options,
   const storage = yield* Storage
   const disk = yield* UniqueIds.generateNumber(`the disk of ${id}`)
   const recovered = yield* OpenStorage.open(storage, { cluster, node: id, incarnation: disk })
-  // The engine derives request IDs from this seed. A response from before a restart must not match a new request.
+  // Use a new seed at each start. Request IDs derive from it, and must not match responses from before a restart.
   const seed = (yield* UniqueIds.generateNumber(id)) % 0x7fff_ffff
   const { incarnation } = recovered
   // The engine reserves 0 for "no initial members", so a checksum of 0 becomes 1.

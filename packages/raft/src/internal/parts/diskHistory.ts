@@ -54,7 +54,8 @@ export const outcomeOf = Effect.fnUntraced(
     while (true) {
       const outcome = yield* raft.outcomeOf(position)
       const { last } = yield* raft.summary
-      // A snapshot covers the index and replaces the state. Only a disaster recovery can have dropped the entry.
+      // `Unknown` means that a snapshot covers the index. Treat the entry as committed, unless a disaster recovery has
+      // started a new epoch and may have dropped the entry.
       if (outcome === "Unknown") return epochOf(last.term) === epochOf(position.term) ? "Committed" : "Compacted"
       if (outcome !== "InProgress") return outcome === "Committed" ? outcome : "Lost"
       const ofRival = rival && (yield* raft.outcomeOf(rival))

@@ -37,7 +37,7 @@ export const gateOf = ({ feed, raft, requestTimeout, router }: Options, id: stri
     isOpen() ? Effect.void : feed.stopped ?? Effect.andThen(feed.changed(feed.version), opened)
   )
   const orElse = () => PendingService.fail(raft, pendingReason(id), id === typedId ? diagnoseFirst : undefined)
-  // A witness applies no entries, so its gates never open.
+  // Fail immediately on a witness. It applies no entries, so its gates never open.
   const wait: Gate["wait"] = Effect.flatMap(
     raft.status,
     ({ id: own, leader, members }): Gate["wait"] =>

@@ -59,8 +59,8 @@ const machineOf = Effect.fnUntraced(function*(
     .toSorted((left, right) => Number(left.machine.disk !== undefined) - Number(right.machine.disk !== undefined))
     .map((part) => new ApplyQueue(part, () => Monotonic.nowOf(clock)))
   for (const queue of queues) yield* queue.start
-  // If no part has a disk, a restart restores the whole snapshot, and the engine's snapshot schedule is enough to bound
-  // the replay.
+  // Set no replay limit if no part has a disk. A restart then restores the whole snapshot, so the engine's snapshot
+  // schedule already bounds the replay.
   const hasDisk = parts.some(({ machine }) => machine.disk !== undefined)
   const replayLimit = new ReplayLimit(hasDisk ? (yield* RaftConfig).snapshotEntries : Number.POSITIVE_INFINITY)
   const router = new Router({ hasTyped: typed !== undefined, queues, onVolatile: replayLimit.add })
@@ -144,9 +144,9 @@ const host: ServiceNode.Host = <Self>(layers: ReadonlyArray<NodeLayer<never>>, o
   checkNames(parts, typed?.ids ?? [])
   return Layer.fromBuildMemo((memoMap, scope) =>
     start(parts, typed, options).pipe(
-      // Each service has the type that its definition declares, which the compiler has checked.
+      // `makeUnsafe` is safe here, because the compiler has checked each service against its definition.
       Effect.map((services) => Context.makeUnsafe<Self | Raft.Raft>(services)),
-      // Under `Layer.fresh`, the context still has the outer memo map.
+      // Provide this build's memo map explicitly. Under `Layer.fresh`, the context still has the outer memo map.
       Effect.provideService(Layer.CurrentMemoMap, memoMap),
       Scope.provide(scope)
     )

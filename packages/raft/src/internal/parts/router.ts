@@ -120,8 +120,8 @@ export class Router {
       if (owner === undefined && (isTyped || CommandFormat.idIn(payload) !== undefined)) {
         return [...owners, Routing.unsupported(payload)]
       }
-      // While a part ran alone, it also received the commands that it did not recognize. A replay must route those
-      // commands the same way.
+      // Route an unrecognized command to the part with `recognizes`, if that part is in use. The part received all
+      // commands while it ran alone, and a replay must give the same result.
       const isUsed = (queue: ApplyQueue) => queue.part.last > 0 || owners.includes(queue)
       owners.push(
         owner ?? queues.find((queue) => queue.part.recognizes !== undefined && isUsed(queue)) ??

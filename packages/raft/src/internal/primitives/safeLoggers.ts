@@ -17,7 +17,7 @@ const guard = <A>(logger: Logger.Logger<unknown, A>): Logger.Logger<unknown, voi
       try {
         logger.log({ ...line, cause: Cause.empty, message: [...strings, "The details cannot be printed"] })
       } catch {
-        // There is nowhere left to report the error.
+        // Drop the line, because there is nowhere left to report the error.
       }
     }
   })

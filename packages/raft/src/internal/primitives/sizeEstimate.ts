@@ -20,7 +20,7 @@ const isObject = (value: unknown): value is object => typeof value === "object" 
 const weightOfFlat = (value: object): number | undefined => {
   if (!isPlain(value)) return undefined
   let sum = overheadBytes
-  // Three times as fast as `Object.values`.
+  // `for...in` is three times as fast as `Object.values`.
   for (const name in value) {
     const part = value[name]
     if (isObject(part)) return undefined
@@ -34,7 +34,7 @@ const isPlain = (value: object): value is Readonly<Record<string, unknown>> =>
   Object.getPrototypeOf(value) === Object.prototype
 
 const partsOf = (value: object): ReadonlyArray<unknown> => {
-  // Optimization: `Object.values` would copy the array.
+  // Optimization: return an array directly, because `Object.values` would copy it.
   if (Array.isArray(value)) return value
   return value instanceof Map || value instanceof Set ? [...value] : Object.values(value)
 }
@@ -69,7 +69,7 @@ export const weightOf = (value: unknown): number => {
   try {
     return weightOfFlat(value) ?? weightOfObject(value, maxObjects)
   } catch {
-    // Reading a property can run application code.
+    // Use a minimal estimate if the application's getter or proxy throws.
     return overheadBytes
   }
 }

@@ -67,7 +67,7 @@ export const make = Effect.fnUntraced(function*({ clock, connection, isWithheld,
   const sendOne = (to: NodeId, message: InstallSnapshot): Effect.Effect<boolean> =>
     read(message).pipe(
       Effect.map((chunk) => {
-        // A dispute may have started during the read.
+        // Check `canSend` again, because a dispute may have started during the read.
         const isSent = canSend(to, message) && connection.send(to, { message, entries: undefined, chunk })
         if (isSent && message.length > 0) {
           lastSent.set(to, { message, count: (sendsOf(to, message)?.count ?? 0) + 1, at: clock.now() })

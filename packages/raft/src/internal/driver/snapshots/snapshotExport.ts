@@ -47,7 +47,7 @@ export class SnapshotExport {
 
   constructor(options: Options) {
     this.#options = options
-    // The bytes are sent as Base64, together with the snapshot's metadata.
+    // Use at most half of a response, to leave space for the Base64 overhead and the snapshot's metadata.
     this.#chunkLimit = Math.min(maxChunkBytes, Math.floor(options.maxBytes / 2))
   }
 

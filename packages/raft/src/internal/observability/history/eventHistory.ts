@@ -133,7 +133,7 @@ export class EventHistory {
     for (const node of silent) {
       const since = this.silentSince.get(node) ?? now
       const isLong = now - since >= minOutageMillis
-      // This runs in every iteration, so handle each outage only once.
+      // Infinity marks a long outage as handled, so that later iterations do not report it again.
       this.silentSince.set(node, isLong ? Number.POSITIVE_INFINITY : since)
       // Do not report a node as lost if the history already shows that it is down.
       if (!isLong || ["stopped", "failed", "lost"].includes(this.lastLifecycleEventOf(node)?.kind ?? "")) continue

@@ -119,7 +119,7 @@ export class LeaderHistory {
     const known = this.reported?.term === term && this.reported.leader === leader ? this.reported.reason : undefined
     const fullReason = leader === id ? this.electionReason(state) : known ?? this.transferReason(state)
     const reason = fullReason?.slice(0, maxLength)
-    // After a restart, the current leader is usually already stored.
+    // If this leader was recorded before a restart, keep the stored time and reason.
     const stored = this.earlier.find((each) => each.term === term && each.leader === leader)
     const change = { leader, term, since, ...(reason !== undefined && { reason }), ...stored }
     if (this.leaders.length === 0) this.send(state, { before: term })

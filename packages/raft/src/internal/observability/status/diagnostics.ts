@@ -45,7 +45,7 @@ const metricsOf = (all: ReadonlyArray<Metric.Metric.Snapshot>, id: string): Diag
 
 const settingOf = (value: unknown): string | number | boolean => {
   if (typeof value === "object") return JSON.stringify(value)
-  // "No limit" is infinity, which JSON cannot represent.
+  // Write infinity ("no limit") as a string, because JSON cannot represent it.
   return typeof value === "boolean" || (typeof value === "number" && Number.isFinite(value)) ? value : String(value)
 }
 

@@ -22,7 +22,7 @@ export class UnreachableMembers {
     this.checkedAt = now
     this.nextCheckAt = now + heartbeatInterval // Optimization: throttles the checks.
     if (!isLeader(state)) this.silent = []
-    // If this process was paused, responses that arrived during the pause may still be unread.
+    // Skip one check after a process pause, because responses that arrived during the pause may still be unread.
     else if (!wasPaused) return this.compare(state)
     return undefined
   }

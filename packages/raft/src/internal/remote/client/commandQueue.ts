@@ -97,7 +97,7 @@ class CommandQueue {
       return this.enqueued.await
     }
     const timeLeft = PendingCalls.timeLeft(this.queue, this.callers.now)
-    // Callers receive the reason for the last failure when they time out.
+    // If there is no time for another attempt, let the callers time out with the reason for the last failure.
     if (!this.attempts.isWorthwhile(timeLeft)) return Effect.sleep(Math.ceil(timeLeft))
     if (this.isOpened) return this.deliver(timeLeft)
     return this.open(timeLeft)
@@ -144,7 +144,7 @@ class CommandQueue {
     if (this.isRestored()) return this.resetSession()
     const { not, origin, session } = result.response
     this.session = session
-    // Older members open the session with the first command. They do not send the cluster ID.
+    // Also proceed with an older member, which sends no cluster ID and opens the session with the first command.
     this.isOpened = session !== undefined || (not === undefined && origin === undefined)
   })
 
@@ -152,8 +152,7 @@ class CommandQueue {
     const batch = this.callers.batches.first(this.queue)
     const { before, ...tracking } = PendingCalls.tracking(batch)
     const excluded = batch.find(PendingCalls.isWaiting)?.excluded
-    // A caller may time out with a "did not happen" error before the request is sent. Its command must then stay
-    // unsent.
+    // Cancel the request if a caller times out before it is sent, because that caller gets a "did not happen" error.
     const maySend = () => batch.every(mustKeep)
     const options = { attempts: this.attempts, excluded, maySend, ...tracking }
     const start = this.callers.now
@@ -165,7 +164,7 @@ class CommandQueue {
       } else {
         this.callers.batches.succeeded()
         this.handleResponse(batch, before, result)
-        // After a restore from backup, it is unknown whether earlier commands took effect.
+        // Start a new session if this session was evicted, or if the cluster was restored from a backup.
         if (result.response.not === "session" || this.isRestored()) this.resetSession()
       }
       // Yield, so that the callers that were just resumed can add their next commands to one request.

@@ -178,9 +178,9 @@ const outcomeOf = (result: MemberResponse | Failure, ifRejected: CommandOutcome)
     return result.isRejection === true ? ifRejected : "DidNotHappen"
   }
   const { not } = result.response
-  // No member accepts commands in an expired session.
+  // An expired session is conclusive even behind a proxy, because no member accepts its commands.
   if (not === "session") return "DidNotHappen"
-  // A partitioned member may have forwarded the commands earlier.
+  // "No leader" is not conclusive, because the member may have forwarded the commands before it was partitioned.
   return not === undefined || not === "leader" ? "MayHaveHappened" : ifRejected
 }
 
@@ -223,7 +223,7 @@ class Members implements Failover {
       const sent = this.attempt(member, request, timeout, attempts, { maySend, onSend: () => onSend?.(member) })
       return Effect.flatMap(sent, (text): Effect.Effect<MemberResponse | Failure> => {
         const result = typeof text === "string" ? read(member, request, text) : text
-        // Queries change nothing, even if they were also delivered elsewhere.
+        // A rejected query counts as `DidNotHappen` even behind a proxy, because queries change nothing.
         onEnd(outcomeOf(result, "do" in request ? this.ifRejected : "DidNotHappen"))
         if (!isFailure(result)) {
           this.observe(member, request, result.response)
@@ -309,9 +309,9 @@ class Members implements Failover {
     const { any = [], detail, leader, members = [], membersAt, not, outcomes = [] } = response
     this.memberCache.of(member).responded()
     this.failure = detail === undefined ? undefined : failureOf(member, "Refused", detail, false)
-    // Log indexes of a different cluster are not comparable.
+    // Forget the membership index after a restore, because the new cluster's log indexes are not comparable.
     if (this.restoreDetector.observe(request, response)) this.membersIndex = undefined
-    // A lagging member may have an older list.
+    // Ignore a member list that is older than the client's. It comes from a lagging member.
     if (members.length > 0 && (this.membersIndex ?? 0) <= (membersAt ?? Number.POSITIVE_INFINITY)) {
       this.membersIndex = membersAt
       this.endpoints.updateMembers?.(members)
@@ -320,7 +320,7 @@ class Members implements Failover {
     // Fail over if the member has no outcome (it may be partitioned) or lacks an operation (it may be older).
     const isOpen = outcomes.some((outcome) => "open" in outcome || "absent" in outcome) ||
       lacksSession(request, response)
-    // The client's streams share one request. Another member may support all of their queries.
+    // Also fail over if the member lacks any query of a shared long poll. Another member may support them all.
     const isAbsent = any.some(([, { outcomes = [] }]) => outcomes.some((outcome) => "absent" in normalize(outcome)))
     if (hasLeft || isOpen || isAbsent || not === "leader" || not === "now") this.advance(member)
     if (leader !== undefined) this.prefer(leader, member)

@@ -144,7 +144,7 @@ class PartCalls {
     const head = { part, call: `${this.#key}.${++this.#last}`, wait: PendingCalls.wait }
     const onSend = (member: string) => void (call.running = { head, member })
     this.#cancel(call)
-    // The member must respond within `timeLeft`, or the call would time out before the member reports progress.
+    // Limit `wait` to half of the time left, so that the member reports progress before the call times out.
     const wait = Math.min(head.wait, Math.floor(timeLeft / 2))
     let result = yield* this.#failover.request({ ...head, wait, start }, timeLeft, { attempts, excluded, only, onSend })
     if (isFailure(result) && result.isTooLarge === true) {
@@ -157,7 +157,7 @@ class PartCalls {
       if (!("ok" in outcome) || !isChunk(outcome.ok)) {
         call.running = undefined
         if ("died" in outcome) return yield* Effect.die(new Error(outcome.died))
-        // An error from the part states the outcome exactly, even after a long call.
+        // Use the part's own error to decide whether the call ran, even if the member has already reported progress.
         if ("refused" in outcome) return attemptFailureOf(result)
         break
       }

@@ -23,7 +23,7 @@ export const make = Effect.fnUntraced(function*(id: string, failover: Failover, 
       Effect.callback<unknown, unknown>((resume) =>
         command(callOf(id, typeof bytes === "string" ? Text.encode(bytes) : bytes), resume, readReply)
       ).pipe(
-        // Only the commands of typed services have declared errors.
+        // Treat anything but a Raft error as a defect, because a part's commands declare no errors.
         Effect.catch((error) => isFailure(error) ? Effect.fail(error) : Effect.die(error))
       ),
     read: (query, { consistency = "linearizable", maxAge: duration } = {}) =>

@@ -160,7 +160,7 @@ export class PendingCalls {
     if (failure.isFinal === true) return this.failAll()
     if (failure.isTimeout === true) this.batches.timedOut(batch)
     const caller = failure.isTooLarge === true ? this.batches.rejected(batch) : undefined
-    // The outcome may be unknown, because another server may have accepted an earlier attempt.
+    // Report "too large" only if no server can have accepted an earlier attempt. Otherwise fail with `Unknown`.
     if (caller?.outcome === "DidNotHappen") this.settle(caller, Effect.die(tooLarge(failure)))
     else if (caller !== undefined) this.fail(caller)
   }

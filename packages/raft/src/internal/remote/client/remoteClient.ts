@@ -41,7 +41,7 @@ const refreshMembers = Effect.fnUntraced(function*(failover: Failover.Failover) 
     const result = yield* failover.request({ who: "members" }, refreshTimeout, { attempts })
     // Retry immediately, because `request` has already backed off after a non-final failure.
     if (Failover.isFailure(result) && result.isFinal !== true) continue
-    // No call waits for this probe, because another member forwards commands meanwhile.
+    // Probe an unreachable leader in the background. Meanwhile another member forwards the client's commands.
     if (failover.isLeaderUnreachable()) yield* failover.request({ who: "members" }, refreshTimeout, { isProbe: true })
     yield* Effect.sleep(refreshInterval)
   }

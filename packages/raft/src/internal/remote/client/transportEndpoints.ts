@@ -114,7 +114,7 @@ export class TransportEndpoints implements Endpoints {
       const check = () => {
         if (failIfDisconnected()) return
         if (elapsed < limit) return waitUntil(limit)
-        // A large response takes time to transfer.
+        // Keep waiting while data is arriving, because a large response takes time to transfer.
         if (elapsed < timeout && this.notes.isArriving?.(id) === true) return waitUntil(timeout)
         settle({ ...failureOf(id, "Silent", "it did not respond in time", false), isTimeout: true })
       }

@@ -49,7 +49,7 @@ export class Remote {
         this.#sendWithRetry({ do: operation.name, payload: encoded, key, wait }),
         (response) => "working" in response ? poll(key, encoded) : Effect.succeed(response)
       )
-    // Once the request is sent, the change may happen even if the connection or the node fails.
+    // Fail with `Unknown` if the node has lost the key, as after a restart. It may already have started the change.
     const finished = (response: Response): Effect.Effect<A, E | Unreachable | Unknown> =>
       "not" in response && response.not === "known" ? Effect.fail(unknown) : this.#read(operation, response)
     return Effect.gen({ self: this }, function*() {
@@ -86,8 +86,8 @@ export class Remote {
       })
       if (typeof result === "string") {
         const response = decode(result)
-        // The node may be at capacity. That is not a final rejection, because an earlier attempt may have started the
-        // change.
+        // Retry if the node is at capacity. That rejection is not final, because an earlier attempt may have started
+        // the change.
         const isFull = "do" in request && Option.exists(response, (each) => "not" in each && each.not === "now")
         if (Option.isSome(response) && !isFull) return response.value
       } else if (result.isCertain && result.isTimeout !== true) return yield* Effect.fail(result.unreachable)
@@ -106,7 +106,7 @@ export class Remote {
     }
     const undecodable = () => this.#fail("Version", "this version cannot decode its response")
     if ("ok" in response) return Effect.catch(Schema.decodeUnknownEffect(success)(response.ok), undecodable)
-    // Untested: only needed for type narrowing.
+    // Untested: this check only narrows the type.
     if (!("failed" in response)) return undecodable()
     return Effect.flatMap(Effect.catch(Schema.decodeUnknownEffect(error)(response.failed), undecodable), Effect.fail)
   }

@@ -153,7 +153,7 @@ export const send = (
   const lost = new Unknown({ position: undefined, reason: cutOff(part) })
   const opened = Effect.acquireRelease(
     remote.run(Operations.openPartRequest, payload),
-    // This must also run after an interruption, to stop the part's work.
+    // Close the response even after an interruption, to stop the part's work.
     (id) => Effect.ignore(Effect.timeoutOption(remote.ask(Operations.closePartRequest, { id }), closeTimeout)),
     { interruptible: true }
   )

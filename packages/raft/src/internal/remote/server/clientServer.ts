@@ -127,7 +127,7 @@ export class RequestServer {
     Effect.suspend(() => {
       const request = readRequest(text)
       const response = this.#respond(request, channel)
-      // A call to a part outlives its request, so `PartCalls` has its own limits.
+      // Calls to parts bypass this limiter. They outlive their requests, so `PartCalls` has its own limits.
       const body = request !== undefined && "part" in request
         ? response
         : this.#limiter.within(text.length, response, full)

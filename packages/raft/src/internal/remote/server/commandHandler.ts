@@ -69,9 +69,9 @@ export const handle = (
 ): Effect.Effect<ResponseBody> =>
   Effect.suspend((): Effect.Effect<ResponseBody> => {
     const { applied, deadlines, admission, lastOf, nameOf, sessions, wake } = options
-    // A blocked member applies nothing and so has no replies. The client must use another member.
+    // If this member is blocked, send the client to another member. A blocked member produces no replies.
     if (options.state().isBlocked === true) return Effect.succeed({ not: "now" })
-    // This session's commands are still being applied, so their replies are not available yet.
+    // Make the client retry while the session's commands are being applied, because their replies are not cached yet.
     if (session !== undefined && lastOf(session) > applied()) return Effect.succeed({ not: "now", pause: 50 })
     if (session !== undefined && session > applied()) {
       const { log, role } = options.state()
@@ -80,7 +80,7 @@ export const handle = (
       return Effect.succeed(isLost ? { not: "session" } : { not: "now", pause: 50 })
     }
     const targets = targetsOf(options, calls)
-    // The leader may append commands of a service only once all members run it.
+    // Make the client retry if a service is not ready, for example because some members do not run it yet.
     const isServicePending = [...new Set(targets)].some(({ described, part }) =>
       (part ?? described)?.isReady?.() === false
     )
@@ -121,7 +121,7 @@ export const handle = (
       () => {
         if (cancel === undefined) return { not: "session" }
         const name = session ?? nameOf(key)
-        // This member may be partitioned from the cluster. Another member can open the session.
+        // If the session did not open in time, send the client to another member. This member may be partitioned.
         if (opens && name === undefined) return { not: "now" }
         const sent = speaks === undefined ? outcomes.map(forOlderClient) : fitting(outcomes, sizeOf)
         return { outcomes: sent, ...(name !== undefined && { session: name }) }
@@ -193,7 +193,7 @@ const outcomeOf = (target: Target | undefined, outcome: Delivered, rejection: Ou
     return Cause.hasDies(outcome.cause) ? { died: messageOf(error) } : { lost: true }
   }
   if (target?.part !== undefined) return PartMessages.outcomeOf(outcome.value)
-  // Another member accepted a command that this member does not support.
+  // Report the reply as lost if this member has no schema to encode it. Another member accepted the command.
   if (target?.operation === undefined) return { lost: true }
   const { operation, tag } = target
   try {

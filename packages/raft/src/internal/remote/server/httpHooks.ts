@@ -56,7 +56,7 @@ export const during = <A>(work: (isClosing: () => boolean) => Effect.Effect<A>):
     const isClosing = () => fieldOf(server, "listening") === false
     return Effect.tap(work(isClosing), () =>
       Effect.sync(() => {
-        // HTTP/2 has no such header, and its server closes connections itself.
+        // Skip HTTP/2, which has no `connection` header. An HTTP/2 server closes its connections itself.
         const isHttp1 = fieldOf(response, "req", "httpVersionMajor") === 1
         if (isHttp1 && isClosing()) putHeader(response, "connection", "close")
       }))

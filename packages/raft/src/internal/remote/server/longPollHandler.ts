@@ -91,7 +91,7 @@ export const changes = Effect.fnUntraced(function*(
 ): Effect.fn.Return<ResponseBody> {
   const service = services.get(tell)
   const source = service?.described.changes
-  // This member lacks the service, but another member may run a newer version.
+  // If this member lacks the service, send the client to another member, which may run a newer version.
   if (source === undefined) return reject(1000)
   let at = after
   const onProgress = (position: Place) => void (at = position)
@@ -119,11 +119,11 @@ export const any = Effect.fnUntraced(function*(
   const isShort = limit <= shortWait
   const wait = Effect.fnUntraced(function*(request: RunQueries | AwaitChanges, index: number) {
     const result = yield* "tell" in request ? changes(options, request, limit) : nextResult(options, request, limit)
-    // Let the other requests receive their updates before the client fails over.
+    // Delay a rejection, so that the poll's other requests can get their updates before the client fails over.
     if (result.not !== undefined) yield* Effect.sleep(result.pause ?? rejectDelay)
     if (result.not === undefined && !isUpdate(result)) return
     results.push([index, result])
-    // A short poll returns the updates of all requests together.
+    // Only a long poll ends at its first update. A short poll returns the updates of all requests together.
     if (!isShort) updated.openUnsafe()
   })
   const end = () => void updated.openUnsafe()

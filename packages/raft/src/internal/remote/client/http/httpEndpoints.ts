@@ -89,7 +89,8 @@ export const make = (
     Effect.callback((resume) => {
       if (maySend?.() === false) return resume(Effect.succeed(cancelled(url)))
       const controller = new AbortController()
-      // The CORS fallback may send two copies of the request, and returns the result of only one.
+      // Whether a failed copy of the request may have arrived. The CORS fallback may send two copies, but returns only
+      // one result.
       let hasUncertainCopy = false
       const receive = async (): Promise<string | Failure> => {
         const reply = await cors.request(url, (type) => {
@@ -98,7 +99,7 @@ export const make = (
           sent.catch((error) => void (hasUncertainCopy ||= !HttpFailure.ofError(error).isCertain))
           return sent
         })
-        // This timeout covers only the start of the response. A large body may take longer to transfer.
+        // Cancel the header timeout before reading the body, because a large body may take longer to transfer.
         deadlines.cancel(onHeadersTimeout)
         if (reply.status > 299) return rejectionOf(url, reply)
         return await reply.text().catch((error) => inDoubt(url, networkFailure(url, error)))
