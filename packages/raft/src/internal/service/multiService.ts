@@ -80,7 +80,7 @@ const singleService = (part: HostedService, log: Log): Options => {
   )
   const snapshots: StateCodec = {
     ...part.snapshots,
-    // The snapshot may contain other services that have since been retired.
+    // Use the multi-service decoder, because a snapshot has that format if it lists retired services.
     *decode(source, conversion) {
       return statesOf(yield* several.decode(source, conversion)).of(part)
     }
@@ -146,7 +146,7 @@ class States {
         : normalized
       return new States(new Map(this.cells).set(id, { value, revision, isInitial: true }))
     } catch (error) {
-      // The node already logged at startup that this initial state is invalid.
+      // Leave an invalid initial state unchanged. The node has already warned about it at startup.
       if (Rejection.is(error)) return this
       throw error
     }
@@ -271,12 +271,12 @@ const handlersOf = (parts: HostedServices, replace: Replace): object => {
     const { commands, queries } = part.described
     const functions = new Map<string, unknown>(Object.entries(part.handlers))
     for (const tag of Object.keys(commands)) {
-      // Type-checked against the service's schemas.
+      // The cast is safe, because the handlers were type-checked against the service's schemas.
       const own = functions.get(tag) as Apply
       const apply: Apply = (state, payload, at, now) => {
         const states = statesOf(state)
         const outcome = own(states.of(part), payload, at, now)
-        // `stateMachine.ts` handles errors and invalid return values.
+        // Pass errors and invalid return values through to `stateMachine.ts`, which handles them.
         return HandlerResult.isPair(outcome) ? [replace(states, part, outcome[0]), outcome[1]] : outcome
       }
       handlers.set(prefixOf(part, parts) + tag, apply)

@@ -216,7 +216,7 @@ class Machine {
    */
   private call<At extends LogPosition | Index>(tag: string, payload: unknown, at: At, now: number): unknown {
     const { state } = this
-    // The payload was decoded by the schema that defines the handler's payload type.
+    // The cast is safe, because the payload and the handler get their types from the same schema.
     const run = this.handler(tag) as (state: unknown, payload: unknown, at: At, now: number) => unknown
     const hasChanged = this.mutationCheck.watch(tag, state)
     if (hasChanged === undefined) return run(state, payload, at, now)
@@ -273,10 +273,9 @@ class Machine {
       const checksTypes = rule !== "legacy" && agreed.includes(typeCapability)
       if (stabilize !== undefined) {
         if (isStable && (isRestored || !this.isStable)) this.setState(stabilize(this.state, "normalize"))
-        // The current state has not passed the `tagged` rule, so a snapshot may restore a value as the wrong union
-        // member.
+        // Stabilize the existing state under `tagged`, or a snapshot could restore a value as another union member.
         if (rule === "tagged" && (isRestored || before !== rule)) this.setState(stabilize(this.state, rule))
-        // The current state may also have a value that `Schema.Void` drops from snapshots.
+        // Stabilize it under `typed` too, because it may have a value that `Schema.Void` drops from snapshots.
         if (checksTypes && (isRestored || this.findings.checksTypes !== true)) {
           this.setState(stabilize(this.state, "typed"))
         }
@@ -293,7 +292,8 @@ class Machine {
     const conversion = checksValues ? "exact" : older
     return this.restore(Stream.fromIterable(snapshots.encode(this.state, conversion), { chunkSize: 1 }), conversion)
       .pipe(
-        // The state is either the initial state or was accepted by the legacy rule. Every member gets this error.
+        // If the round trip fails, log the error and continue, because every member fails in the same way. The state is
+        // either the initial state or was accepted by the legacy rule.
         Effect.catchDefect((defect) =>
           isExhaustion(defect)
             ? Effect.die(defect)
@@ -373,7 +373,7 @@ class Machine {
   }
 }
 
-/** A handler can throw anything, even an object that throws on every access. */
+/** Returns the message of an `Unsupported` error. Never throws, even if `defect` throws on every access. */
 const whyUnsupported = (defect: unknown): string | undefined => {
   try {
     return defect instanceof Unsupported ? defect.message : undefined

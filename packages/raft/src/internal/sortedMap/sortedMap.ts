@@ -86,7 +86,7 @@ export function* within<K extends Key, V>(
     const end = to === undefined ? keys.length : Btree.countBefore(keys, to)
     for (let each = start; each < end; each++) {
       const index = isBackwards ? start + end - 1 - each : each
-      // The index is within the bounds of both arrays.
+      // The casts are safe, because the index is within the bounds of both arrays.
       yield [keys[index] as K, values[index] as V]
     }
     const isPast = isBackwards ? start > 0 : end < keys.length

@@ -428,7 +428,7 @@ const isCheckedRecord = cached((ast) =>
 
 /** Creates a conservative test: does any part of a JSON value match more than one union member? */
 export const choiceTest = (ast: AST, jsonAst: AST): (json: unknown) => boolean => {
-  // A transformation may hide a union, for example inside a JSON string.
+  // Always return true if a transformation may hide an ambiguous union, for example inside a JSON string.
   if (some(ast, (each) => linksOf(each).length > 0 && isAmbiguous(each))) return () => true
   return (json) => countFields(jsonAst, json, { isAtRisk: matchesSeveral, countsTags: false }).size > 0
 }
@@ -454,7 +454,7 @@ const strip = (types: ReadonlyArray<AST>, value: unknown, stripping: Stripping):
 }
 
 const keeps = (types: ReadonlyArray<AST>, field: unknown, stripping: Stripping): boolean => {
-  // A method or getter may read an undeclared field.
+  // Keep an undeclared field only for `omittingUndefined`, whose encoder may read it through a method or getter.
   if (types.length === 0) return stripping.omitted !== undefined
   if (stripping.omitted === undefined || field !== undefined || !types.every(isOptionalNullable)) return true
   stripping.omitted++
@@ -522,7 +522,7 @@ export const omittingUndefined = (ast: AST, encode: (value: unknown) => unknown)
       return encode(copy)
     } catch (error) {
       if (copy === value || isExhaustion(error)) throw error
-      // A check or transformation may read a private field, which only the original has.
+      // Retry with the original, because a check or transformation may read a private field that the copy lacks.
       return encode(value)
     }
   }

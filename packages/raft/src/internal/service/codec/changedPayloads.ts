@@ -47,7 +47,7 @@ export const withChangeWarning = (name: string, schema: Schema.Codec<unknown, un
       const received = decode(Json.parse(JSON.stringify(encode(payload))))
       return findChange(withoutUndeclared(schema.ast, payload), received, "payload")
     } catch {
-      // `send` reports an invalid payload.
+      // Ignore the error, because `send` reports an invalid payload.
       return undefined
     }
   }

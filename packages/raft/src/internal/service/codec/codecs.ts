@@ -173,7 +173,7 @@ const acceptPayload = (command: Command | undefined, tag: string, json: unknown)
   }
   try {
     const payload = decodeStrictly(command, command.decodeNew, json)
-    // A transformation can decode shallow JSON, such as a string, to a deep value.
+    // Check the depth again, because a transformation can decode shallow JSON, such as a string, to a deep value.
     if (isUnbounded && isTooDeep(payload)) throw new RangeError(tooDeep)
     return payload
   } catch (cause) {
@@ -230,7 +230,7 @@ const commandOf = (tag: string, name: string, payload: Schema.Codec<unknown, unk
     prune: PayloadEncoder.prunerOf(payload),
     decode,
     decodeNew: LosslessCodec.checkedDecoder(payload, { encode, decode }),
-    // The encoder and the decoder may select different members of an overlapping union.
+    // Do not trust an overlapping union, because the encoder and the decoder may select different members.
     isTrusted: isTrusted(payload.ast) && !isAmbiguous(payload.ast),
     isUnbounded: isUnbounded(payload.ast),
     hasEmptyStruct: someLinked(payload.ast, isEmptyStruct)

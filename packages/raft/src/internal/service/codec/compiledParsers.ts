@@ -44,7 +44,7 @@ export const guard = (schema: Codec): (input: unknown) => boolean => {
   const typed = Schema.toType(schema)
   const safe = stackSafe(typed.ast)
   if (safe !== typed.ast) {
-    // `SchemaParser.is` would derive another schema, which is not stack-safe.
+    // Test by decoding, because `SchemaParser.is` would derive another schema, which is not stack-safe.
     const parse = Schema.decodeUnknownOption(Schema.make<Codec>(safe))
     return (input) => Option.isSome(parse(input))
   }

@@ -53,7 +53,7 @@ const ofSuspend = ({ thunk }: SchemaAST.Suspend): Test => (json) => {
   try {
     return test(json)
   } catch (error) {
-    // The caller's slower test is stack-safe.
+    // Return false after a stack overflow, so that the caller falls back to its slower, stack-safe test.
     if (isExhaustion(error)) return false
     throw error
   }
@@ -63,7 +63,7 @@ const ofStruct = ({ propertySignatures }: SchemaAST.Objects): Test => {
   const fields = new Map<PropertyKey, Test>(propertySignatures.map(({ name, type }) => [name, make(type)]))
   return (json) => {
     if (!isObject(json)) return false
-    // `Reflect.get` here would cost more than the rest of the test.
+    // Index the object directly, because `Reflect.get` would cost more than the rest of the test.
     for (const name in json) if (fields.get(name)?.(json[name]) !== true) return false
     return true
   }

@@ -14,7 +14,7 @@ const plainClasses = new WeakMap<object, boolean>()
 /** Whether the application's classes in a schema class's inheritance chain have no constructor or private member. */
 const isPlainClass = (type: unknown): boolean => {
   if (typeof type !== "function" || !Schema.isSchema(type)) return true
-  // The classes that Effect generates define `ast`.
+  // Skip the source of the classes that Effect generates, which have their own `ast` property.
   const isPlain = plainClasses.get(type) ?? (
     (Object.hasOwn(type, "ast") || !hiddenState.test(Function.prototype.toString.call(type)))
     && isPlainClass(Object.getPrototypeOf(type))

@@ -35,7 +35,8 @@ export const decoder = (
     try {
       strict(json, { ...options, onExcessProperty: "error" })
     } catch (error) {
-      // A schema transformation may itself add fields that the type does not declare.
+      // Accept the value if it re-encodes to the same JSON. The extra fields then come from the schema's own
+      // transformation.
       if (roundTrips(json, () => encode(value, options))) return value
       throw isExhaustion(error) ? error : new UnknownField(lineOf(error))
     }

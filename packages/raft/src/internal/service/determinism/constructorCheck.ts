@@ -20,7 +20,7 @@ export const make = (ast: SchemaAST.AST, struct: SchemaAST.Objects, construct: (
   return (fields: object, previous: unknown): object => {
     hasCustomConstructor &&= !isObject(previous) || runsCode(previous)
     const findChange = hasCustomConstructor ? track(fields) : undefined
-    // A constructor may assign to its argument.
+    // Pass a copy, because a constructor may assign to its argument.
     const instance: object = Object(construct({ ...fields }))
     hasCustomConstructor &&= runsCode(instance)
     const change = findReplaced(struct, fields, instance) ?? (hasCustomConstructor ? findChange?.(instance) : undefined)
@@ -46,7 +46,7 @@ const withoutMethods = (type: object): string =>
 /** Whether a class may initialize a declared or private field. Neither adds a property that `isPlainValue` can see. */
 const hasInitializer = (type: unknown, struct: SchemaAST.Objects): boolean => {
   if (typeof type !== "function" || !Schema.isSchema(type)) return false
-  // The classes that Effect generates define `ast`.
+  // Skip the source of the classes that Effect generates, which have their own `ast` property.
   const source = Object.hasOwn(type, "ast") ? "" : withoutMethods(type)
   return [...source.matchAll(assignment)].some(([, name = ""]) =>
     name.startsWith("#") || struct.propertySignatures.some((field) => field.name === name)

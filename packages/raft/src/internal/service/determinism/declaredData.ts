@@ -121,7 +121,7 @@ const ofFields = (matching: Types, value: object, memo: Memo): object => {
 const classOf = (matching: Types, value: object): unknown => {
   const declared = matching.find((type) => type._tag !== "Objects" || isOpen(type))
   if (declared === undefined || isPlain(value)) return undefined
-  // Functions are compared by identity.
+  // Represent the class by a function, because functions are compared by identity.
   return classFieldsOf(declared) !== undefined && declared._tag === "Declaration" ? declared.run : value.constructor
 }
 
@@ -135,7 +135,7 @@ const fieldsOf = (matching: Types, value: object, memo: Memo): ReadonlyMap<Prope
     for (const [name, type] of struct === undefined ? ownFields(value) : declaredFields(struct, value, memo)) {
       add(name, type)
     }
-    // The fields that a subclass adds.
+    // Include the fields that a subclass adds.
     for (const { name, type } of own?.propertySignatures ?? []) {
       if (!fields.has(name) && Object.hasOwn(value, name) && Reflect.get(value, name) !== undefined) add(name, type)
     }

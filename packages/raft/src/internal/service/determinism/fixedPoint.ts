@@ -25,7 +25,7 @@ export const make = (ast: SchemaAST.AST): (stored: unknown, source?: string) => 
   const [{ read, write }, verbatim, hash] = [textCodec(ast), textCodec(ast, false), StateHash.make(ast)]
   const hashOf = (value: unknown) => String([...hash(value)].at(-1))
   return (stored, source) => {
-    // No query has filled a cache in a value that was just decoded.
+    // Try without stripping caches first. The value was just decoded, so no query has filled its caches.
     if (source !== undefined && verbatim.write(stored) === source) return undefined
     const text = write(stored)
     const restored = read(text)

@@ -60,7 +60,7 @@ const findInherited = ({ described: { id, state }, initial }: Service): string |
     const path = findInheritedField(state.ast, initial)
     return path && `the initial state of ${id} may lose ${path}, which is a getter or inherited. Use a plain object`
   } catch {
-    // The state is too deep, or a getter throws, so the state cannot be encoded either.
+    // Skip this warning if the state is too deep or a getter throws. That state cannot be encoded at all.
     return undefined
   }
 }
@@ -73,7 +73,7 @@ const findWith = (find: typeof findLostField, { described, initial, snapshots }:
     return lost === undefined ? undefined : `the initial state of ${id} ${lost}`
   } catch (error) {
     if (isExhaustion(error)) throw error
-    // The state cannot be encoded, which the node logs at startup.
+    // Report nothing here, because the node already warns at startup about a state that cannot be encoded.
     return undefined
   }
 }

@@ -35,7 +35,7 @@ export const make = (ast: SchemaAST.AST): Accept => {
   const accept = ofShape(ast, shape)
   const check = shape._tag === "Opaque" ? undefined : RoundTripCheck.ownChecks(ast)
   return (before, after, findings) => {
-    // An undefined `before` may mean that there was no value.
+    // Skip an unchanged value. Always check undefined, because an undefined `before` may mean that there was no value.
     if (Object.is(before, after) && after !== undefined) return after
     const kept = accept(before, after, findings)
     if (check !== undefined) findings.invalid = check(kept) ?? findings.invalid

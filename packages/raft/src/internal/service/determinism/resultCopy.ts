@@ -38,7 +38,7 @@ const copyAt = (value: unknown, depth: number, pass: Pass): unknown => {
     return pass.isAborted ? value : copyObject(value, depth + 1, pass)
   }
   if (!copies.has(value)) {
-    // Until the copy exists, a cycle leads back to the original.
+    // Map the object to itself until its copy exists, so that a cycle ends at the original.
     copies.set(value, value)
     copies.set(value, copyObject(value, depth + 1, pass))
   }
@@ -59,7 +59,7 @@ const copyObject = (value: object, depth: number, pass: Pass): unknown => {
   const copy = (part: unknown) => copyAt(part, depth, pass)
   if (Array.isArray(value)) return value.map(copy)
   if (value instanceof Date) return new Date(value)
-  // `Buffer.slice` would return a view.
+  // Call `Uint8Array`'s own `slice`, because `Buffer.slice` would return a view.
   if (value instanceof Uint8Array) return Uint8Array.prototype.slice.call(value)
   if (value instanceof Map) return new Map(Array.from(value, ([key, each]) => [copy(key), copy(each)]))
   if (value instanceof Set) return new Set(Array.from(value, copy))

@@ -150,7 +150,7 @@ const byDeclaredData = (schema: Schema.Codec<unknown, unknown>, codec: Unchecked
   }
   return (value: unknown): RoundTrip => {
     const first = attempt(value, write(value))
-    // An undeclared field anywhere in the value makes every untagged union select its first matching member.
+    // If the data changed, retry without undeclared fields. They make every untagged union select its first match.
     const { change, json, restored } = first.change !== undefined && overlaps
       ? attempt(value, write(withoutUndeclared(ast, value)))
       : first

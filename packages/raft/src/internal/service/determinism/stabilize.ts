@@ -30,7 +30,8 @@ export const stabilize = (
   state: unknown,
   rule: StableRule = "normalize"
 ): unknown => {
-  // Visiting a large state blocks the event loop. Without `Schema.Void`, normalization has already converted all types.
+  // Skip the `typed` pass unless a union has `Schema.Void`. Normalization has already converted all other types, and
+  // visiting a large state blocks the event loop.
   if (rule === "typed" && !hasVoidMember) return state
   try {
     for (let count = 0, current = state; count <= maxRoundTrips; count++) {

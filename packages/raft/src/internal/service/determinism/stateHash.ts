@@ -131,7 +131,7 @@ const contentOfBuiltIn = (value: object): ReadonlyArray<unknown> | undefined => 
 
 /** Adds a value without a schema. */
 const any: Visit = (value, digest) => {
-  // Effect recognizes its types by string keys, which plain data may have too.
+  // Handle plain objects first. Effect's type guards test string keys, which plain data may have too.
   if (Object.getPrototypeOf(value) === Object.prototype && typeof Reflect.get(value, "toJSON") !== "function") {
     return fields(value, Object.keys(value), anyAt, digest)
   }
@@ -143,7 +143,7 @@ const any: Visit = (value, digest) => {
   }
   const content = wrappedIn(value) ?? contentOfBuiltIn(value)
   if (content !== undefined) return ordered(content, anyAt, digest)
-  // Other instances may have caches in their fields, or keep their content in private fields.
+  // Prefer `toJSON`, except for `Option` and `Result`. An instance's fields may include caches or omit private content.
   const isTransparent = Option.isOption(value) || Result.isResult(value)
   return !isTransparent && Predicate.hasProperty(value, "toJSON") && typeof value.toJSON === "function"
     ? ordered(["toJSON", value.toJSON()], anyAt, digest)
@@ -210,7 +210,7 @@ const ofCollection = (shape: Of<"Collection">): Visit => {
  * could expose the order, the live value is hashed.
  */
 const inputOf = (ast: SchemaAST.AST): "json" | "unwrapped" | "live" => {
-  // A transformation may encode equal content differently, for example with other whitespace.
+  // Hash plain data without encoding it, because a transformation may vary its output, for example in whitespace.
   if (isPlainData(ast) && some(ast, ({ encoding }) => encoding !== undefined)) return "live"
   if (!someLinked(Schema.toCodecJson(Schema.make<Schema.Codec<unknown, unknown>>(ast)).ast, isHashed)) return "json"
   return some(ast, isHashed) || someLinked(ast, (each) => each.encoding !== undefined && convertsHashed(each))

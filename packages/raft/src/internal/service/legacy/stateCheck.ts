@@ -190,7 +190,7 @@ const ofClass = (ast: SchemaAST.AST, struct: SchemaAST.Objects): Check => {
   const check = make(struct)
   const { length } = struct.propertySignatures
   return (before, after, onInvalid) =>
-    // An instance may have fields that are not encoded.
+    // Test the instance as a whole if it has more fields than its schema, because the extra fields are not encoded.
     isInstance(after) && Object.keys(Object(after)).length <= length
       ? check(before, after, onInvalid)
       : test(after, onInvalid)

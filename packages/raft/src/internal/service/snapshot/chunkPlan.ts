@@ -99,7 +99,7 @@ const isRecord = ({ indexSignatures, propertySignatures }: SchemaAST.Objects): b
 
 const makeEntries = (ast: SchemaAST.Objects, conversion: Conversion): Plan | undefined => {
   const [signature] = ast.indexSignatures
-  // Any other key schema has checks or an encoding.
+  // Split a record only if its keys are plain strings, because other key schemas have checks or an encoding.
   if (signature === undefined || signature.parameter !== Schema.String.ast) return undefined
   return { _tag: "Entries", codec: codecOf(ast, conversion), value: make(signature.type, conversion) }
 }

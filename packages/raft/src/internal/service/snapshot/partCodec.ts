@@ -134,7 +134,7 @@ type Field = (struct: ReadonlyMap<string, unknown>) => ReadonlyArray<readonly [s
 const ofField = (field: SchemaAST.PropertySignature, mode: Mode): Field => {
   const [name, type] = [String(field.name), field.type]
   if (type.encoding !== undefined && shapeOf(type)._tag === "Opaque") {
-    // A transformation may add or omit the field itself.
+    // Convert a struct with only this field, because a transformation may add or omit the field's key.
     const convert = whole(new SchemaAST.Objects([field], []), mode)
     return (struct) => [...entriesOf(convert(struct.has(name) ? { [name]: struct.get(name) } : {}))]
   }

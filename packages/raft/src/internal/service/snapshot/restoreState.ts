@@ -78,8 +78,8 @@ const readChunks = Effect.fnUntraced(
     yield* Stream.runForEach(chunks, proceed)
     const { value } = yield* proceed(undefined)
     const capabilities = yield* SnapshotCapabilities
-    // Older versions let a service remove some fields without a migration. Their snapshots have neither capability, and
-    // must still open.
+    // Reject an unknown field only if the snapshot has one of these capabilities. Older versions let a service remove
+    // some fields without a migration, and their snapshots must still open.
     const isStrict = capabilities().some((name) => name === fieldCapability || name === typeCapability)
     if (source.unknownField !== undefined && isStrict) {
       return yield* Effect.die(new UnknownField(`unexpected key ${JSON.stringify(source.unknownField)}`))

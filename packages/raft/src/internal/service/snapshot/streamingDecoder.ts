@@ -146,7 +146,7 @@ function* readFields({ large, names, required, small }: Fields, source: JsonScan
     for (let next = ","; next === ","; next = yield* source.expect(",", "}")) {
       const name = yield* readName(source)
       const plan = large.get(name)
-      // If all fields are large, `small` is an empty struct, which accepts any field.
+      // If all fields are large, detect unknown fields here. `small` is then an empty struct, which accepts any field.
       if (plan === undefined && large.size === names.length) {
         source.unknownField ??= name
         source.loss ??= `the field ${JSON.stringify(name)} is not in the state schema`

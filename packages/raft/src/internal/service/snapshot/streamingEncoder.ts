@@ -154,7 +154,7 @@ export const lengthOf = (value: unknown, max: number, depth = maxDepth): number 
   if (typeof value !== "object" || value === null || depth === 0) return 8
   if (ArrayBuffer.isView(value)) return value.byteLength * 2
   let length = 8
-  // Effect recognizes its types by string keys, which plain data may have too.
+  // Test for an iterator first. Effect's type guards test string keys, which plain data may have too.
   const isIterable = Symbol.iterator in value && (isCollection(value) || Chunk.isChunk(value))
   for (const element of isIterable ? value : Object.values(value)) {
     length += 8 + lengthOf(element, max - length, depth - 1)

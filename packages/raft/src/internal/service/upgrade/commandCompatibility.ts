@@ -292,7 +292,7 @@ export const make = (
       const own = options.commands.get(tag)
       const legacy = isLegacy ? own : undefined
       if (own !== undefined && isPostponed(own)) {
-        // The capability may already be enabled: after a restart, this node may not have replayed that entry yet.
+        // The message covers two causes: an unfinished upgrade, and a restarted node that is still replaying its log.
         return {
           reason: `${options.nameOf(tag)} is postponed until this node applies the entry enabling ${own.requires}. ` +
             `If a member still runs an older version, finish the upgrade`

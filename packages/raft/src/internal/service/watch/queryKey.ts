@@ -30,7 +30,7 @@ const partsOf = (value: object): ReadonlyArray<unknown> | undefined => {
     if (value instanceof Date) return [value.getTime()]
     return isUrl(value) ? [String(value)] : Reflect.ownKeys(value).flatMap((name) => [name, Reflect.get(value, name)])
   }
-  // The remaining properties of these types are derived from the listed ones.
+  // For the types below, list only the properties from which all others are derived.
   if (DateTime.isDateTime(value)) return [value.epochMilliseconds, DateTime.isZoned(value) ? value.zone : undefined]
   if (DateTime.isTimeZone(value)) return [DateTime.isTimeZoneNamed(value) ? value.id : value.offset]
   if (BigDecimal.isBigDecimal(value)) return [value.value, value.scale]

@@ -200,7 +200,7 @@ export class WatchScheduler {
 
   private sleep(watcher: Watcher): Effect.Effect<void> {
     return Effect.callback((resume) => {
-      // Untested: this can only be true if the fiber yielded after the check in `wait`.
+      // Untested: check again before sleeping, in case the fiber yielded after the check in `wait`.
       if (watcher.update !== undefined || this.worker === watcher) return resume(Effect.void)
       watcher.wake = () => resume(Effect.void)
     })
@@ -249,7 +249,7 @@ export class WatchScheduler {
     let left = this.unmeasured
     for (const query of this.remaining) {
       this.remaining.delete(query)
-      // Optimization: consumers that rejoin during a round already have a current result.
+      // Optimization: skip a query whose result is already current, as when its consumer rejoined during this round.
       if (query.last.version >= this.version) continue
       this.evaluate(query, rerun)
       // Optimization: read the clock once per group of queries.

@@ -73,7 +73,7 @@ export const isEmptyStruct = (ast: SchemaAST.AST): boolean =>
 export const isUnbounded = (ast: SchemaAST.AST): boolean =>
   some(
     ast,
-    // `Schema.Json` and user-defined declarations have no type parameters.
+    // Treat a declaration without type parameters as unbounded, because it may be `Schema.Json` or a custom type.
     (each) => openTypes.includes(each._tag) || (each._tag === "Declaration" && each.typeParameters.length === 0)
   )
 

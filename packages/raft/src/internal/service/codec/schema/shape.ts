@@ -55,7 +55,7 @@ const kinds: ReadonlyMap<unknown, Of<"Collection">["kind"]> = new Map([
 /** Returns the collection kind of a schema, if it has one. */
 export const kindOf = (ast: AST): Kind | undefined => {
   if (ast._tag !== "Arrays") return kinds.get(idOf(ast))
-  // A non-empty array has one leading element of the same type as the rest.
+  // Allow leading elements of the rest type, so that `Schema.NonEmptyArray` counts as an array too.
   return ast.rest.length === 1 && ast.elements.every((element) => element === ast.rest[0]) ? "Array" : undefined
 }
 
@@ -98,14 +98,14 @@ export const shapeOf = (ast: AST): Shape => {
 const ofObjects = (
   { indexSignatures: [signature, ...others], propertySignatures: fields }: SchemaAST.Objects
 ): Shape => {
-  // A struct without fields accepts every value.
+  // A struct without fields is opaque, because it accepts every value.
   if (signature === undefined) {
     return fields.length > 0 && fields.every(({ name }) => typeof name === "string")
       ? { _tag: "Struct", fields }
       : opaque
   }
   const { parameter: key, type: value } = signature
-  // If keys have an encoding, two keys may encode to the same string.
+  // A record whose keys have an encoding is opaque, because two keys may encode to the same string.
   const isRecord = others.length + fields.length === 0 && key._tag === "String" && key.encoding === undefined
   return isRecord ? { _tag: "Record", key, value } : opaque
 }

@@ -19,9 +19,11 @@ const ofGraph = (value: object): ReadonlyArray<unknown> | undefined => {
   return [...nodes, ...Array.from(edges, ([index, { data, source, target }]) => [index, source, target, data])].flat()
 }
 
-/** Returns the values in such a container, with the tags and indexes that locate them. Undefined for other objects. */
+/**
+ * Returns the values in an Effect container, with the tags and indexes that locate them. Undefined for other objects.
+ */
 export const wrappedIn = (value: object): Iterable<unknown> | undefined => {
-  // Effect recognizes its types by string keys, which plain data may have too.
+  // Handle plain objects first. Effect's type guards test string keys, which plain data may have too.
   if (Object.getPrototypeOf(value) === Object.prototype) return undefined
   if (Chunk.isChunk(value)) return value
   if (Redacted.isRedacted(value)) return [Redacted.value(value)]
