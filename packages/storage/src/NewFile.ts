@@ -22,7 +22,7 @@ export const publish: (temporary: string, target: string) => Effect.Effect<boole
   function*(temporary: string, target: string) {
     const disk = yield* Disk
     yield* Effect.scoped(Effect.flatMap(disk.open(temporary, "existing"), (file) => file.sync))
-    // Unlike a rename, a link never replaces a file. Some file systems have no links.
+    // Try a hard link first, because it never replaces a file. Fall back to a rename on file systems without links.
     if (yield* Effect.isSuccess(disk.link(temporary, target))) yield* Effect.ignore(disk.remove(temporary))
     else if (yield* disk.exists(target)) return false
     else yield* disk.rename(temporary, target)

@@ -103,7 +103,8 @@ export const plan = (
   const { checksum, clusterFormat, index, size, term } = description
   const inputs = [restoration, name, initial.members, index, term, size, checksum]
   const incarnationOf = (id: string) => hashToNumber(JSON.stringify([id, ...inputs]))
-  // Cluster IDs (`origin`) 0 and 1 are reserved for clusters that have no ID.
+  // Add 1 so that the cluster ID (`origin`) is at least 2. The values 0 and 1 are reserved for clusters that have no
+  // ID.
   const cluster = clusterFormat && { format: clusterFormat, origin: 1 + hashToNumber(JSON.stringify(inputs)) }
   const membership = { ...Membership.record(initial, incarnationOf), ...cluster }
   const snapshot: Log.Snapshot = { index, term, membership, size, checksum }
@@ -220,10 +221,12 @@ export const inDirectories = Effect.fnUntraced(function*(
   const missing = targets.flatMap(({ directory }) => RestoreTarget.missing(resolve(directory)))
   const started: Array<string> = []
   const restore = Effect.scoped(Effect.gen(function*() {
-    // No member is usable until `finish` runs below. That step is short, so a power loss during it is unlikely.
+    // Store all snapshots before `finish` makes any member usable. `finish` is quick, so a power loss is unlikely to
+    // leave only some members usable.
     const storages = yield* Effect.forEach(targets, ({ directory, plan }) =>
       Effect.gen(function*() {
-        // A node may have started in this directory while another member's state was being written.
+        // Check again, because a node may have started in this directory while another member's state was being
+        // written.
         yield* assertEmpty(directory)
         started.push(resolve(directory))
         yield* RestoreTarget.clear(resolve(directory))

@@ -97,7 +97,8 @@ export const carryOut = (
       Layer.provide(Layer.orDie(RaftConfig.layer(limits)))
     )
     const { forceMembership } = Context.get(yield* Layer.build(Layer.fresh(node)), Raft.Raft)
-    // The membership may specify a longer election timeout.
+    // Wait, because the node rejects the plan for one election timeout after it starts. The membership's timeout
+    // applies if it is longer than the one in `limits`.
     yield* Effect.sleep(2 * Math.max(limits.electionTimeout, membership.electionTimeout ?? 0))
     yield* forceMembership(plan)
   }))

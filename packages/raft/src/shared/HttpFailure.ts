@@ -58,7 +58,7 @@ const rejectedHandshake = /_ALERT_(?:HANDSHAKE_FAILURE|PROTOCOL_VERSION|UNKNOWN_
 /** Whether an error proves that nothing was sent. Browsers hide the cause, so their errors prove nothing. */
 const isUnsent = (error: unknown): boolean => {
   if (!(error instanceof Error)) return false
-  // Node reports one error for each address of a host.
+  // Node tries each address of a host and reports one error per attempt. Require that no attempt sent anything.
   if (error instanceof AggregateError && error.errors.length > 0) return error.errors.every(isUnsent)
   // Check the system call before the error code: EHOSTUNREACH, for example, also occurs on an established connection.
   const syscall: unknown = Reflect.get(error, "syscall")

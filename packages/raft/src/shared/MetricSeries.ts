@@ -101,7 +101,7 @@ export const publish: (
     const metadata = { id, type, description, attributes, hooks: { get, update: constVoid, modify: constVoid } }
     const remove = () => {
       removals.delete(remove)
-      // Another node with the same ID may have replaced the series.
+      // Delete only this node's own series. Another node with the same ID may have registered the same key since.
       if (registry.get(key) === metadata) registry.delete(key)
     }
     const add = () => void (removals.has(remove) && registry.set(key, metadata))

@@ -82,7 +82,7 @@ const framed = (chunk: Uint8Array): Uint8Array => {
  */
 export const write = <E>(sections: ReadonlyArray<Section<E>>): Stream.Stream<Uint8Array, E> => {
   const contents = Text.encode(Schema.encodeSync(Contents)(sections.map(({ id, last, term }) => ({ id, last, term }))))
-  // An empty chunk is a keepalive. Framing it would end the section.
+  // Pass empty chunks (keepalives) through unframed, because an empty frame would end the section.
   const frames = ({ bytes }: Section<E>) =>
     Stream.concat(Stream.map(bytes, (chunk) => chunk.length === 0 ? chunk : framed(chunk)), Stream.make(framed(empty)))
   return sections.reduce<Stream.Stream<Uint8Array, E>>(

@@ -57,7 +57,7 @@ const maxShortLength = 32
  * @since 0.1.0
  */
 export const write = (text: string, memory: Uint8Array, start: number): number | undefined => {
-  // A UTF-16 code unit takes at most three bytes.
+  // Require space for the worst case of three bytes per UTF-16 code unit.
   if (start + text.length * 3 > memory.length) return undefined
   if (text.length <= maxShortLength && writeAscii(text, memory, start)) return text.length
   return encoder.encodeInto(text, memory.subarray(start)).written

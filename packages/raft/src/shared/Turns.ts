@@ -228,7 +228,7 @@ export const leave = (turns: Turns, name: string, ticket: string): Turns => {
 export const serve = (turns: Turns, name: string, ticket: string): Turns => {
   const [first] = SortedMap.range(turns.waiters, queueRange(name))
   const next = leave(turns, name, ticket)
-  // Any waiters ahead of this one were also woken and have not retried. They may be dead, so keep the miss count.
+  // Reset the miss count only if this waiter was first. Any waiters ahead of it have not retried and may be dead.
   const isFirst = first?.[1].ticket === ticket
   return isFirst && HashMap.has(next.missed, name) ? { ...next, missed: HashMap.remove(next.missed, name) } : next
 }
@@ -354,7 +354,7 @@ export const probe = (turns: Turns, name: string, now: number): Turns => {
   return { ...wakeFirst(turns, name, count, now), probes: HashMap.set(turns.probes, name, now + timeouts.woken) }
 }
 
-/** Whether a woken waiter expired because of the latest probe. Such an expiry does not trigger another probe. */
+/** Whether a woken waiter expired because of the latest probe. If so, the queue is not probed again. */
 const wasProbed = ({ probes }: Turns, name: string, { until }: Waiter): boolean =>
   probes !== undefined && Option.exists(HashMap.get(probes, name), (deadline) => until <= deadline)
 

@@ -95,7 +95,7 @@ export const make: (
   const writeNow = (writes: ReadonlyArray<StorageWrite>, options?: WriteOptions): Effect.Effect<void, StorageError> => {
     if (session === undefined) return Effect.fail(unavailable)
     const writing = writes.length === 0 ? Effect.void : session.write(writes, options)
-    // Most writes complete synchronously.
+    // Skip the in-flight tracking if the write has already completed, as most do.
     if (writing === Effect.void) return writing
     return calls.track(Effect.tapError(writing, () => Effect.sync(() => disable("an earlier write failed"))))
   }

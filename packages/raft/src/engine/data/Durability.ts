@@ -59,7 +59,7 @@ export const issue = (
     issued: id,
     hardStateWrite: write.hardState ? id : durability.hardStateWrite,
     persisted: durability.persisted,
-    // Usually nothing else is pending, and this check is faster than spreading an empty array.
+    // Avoid the slower spread in the usual case, when no other write is pending.
     pending: durability.pending.length === 0 ? [pending] : [...durability.pending, pending],
     durable: Math.min(durability.durable, write.keeps)
   }

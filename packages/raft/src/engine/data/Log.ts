@@ -69,7 +69,7 @@ export const noSnapshot = (membership: Membership = noMembership): Snapshot => (
   checksum: 0
 })
 
-/** Whether two snapshots are byte-identical, so that a transfer of one can resume with the other. */
+/** Whether two snapshots are byte-identical, so that an interrupted transfer of `left` can resume with `right`. */
 export const isSameSnapshot = (left: Snapshot, right: Snapshot): boolean =>
   left.index === right.index && left.term === right.term && left.size === right.size && left.checksum === right.checksum
 
@@ -94,7 +94,7 @@ export const termAt = (log: Log, index: Index): Term | "compacted" | "beyond" =>
   if (index > log.last) return "beyond"
   if (index < log.boundary.index) return "compacted"
   const i = runAt(log.runs, index)
-  // Reading index -1 of an array is slow: V8 treats it as a property lookup.
+  // Avoid reading `runs[-1]`, which V8 treats as a slow property lookup.
   return i < 0 ? log.boundary.term : log.runs[i]?.term ?? log.boundary.term
 }
 
@@ -206,8 +206,7 @@ export const membershipIndex = (log: Log): Index => Sizes.newest(log.memberships
 
 /**
  * Whether a membership entry is an operator's change. Leaders also append memberships that only record disk IDs or set
- * the cluster ID, and these do not count. On a joining node, the entry that sets the cluster ID also supplies the
- * initial members. It does not count there either.
+ * the cluster ID, and these do not count. Nor does the entry from which a joining node learns the initial members.
  */
 const isChange = (log: Log, { index, membership }: MembershipEntry): boolean => {
   const before = membershipAt(log, index - 1)

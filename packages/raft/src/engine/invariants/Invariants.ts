@@ -4,7 +4,7 @@
  * Each invariant's name states what it asserts, and appears in the error on a violation. The engine checks every step,
  * in tests and in production. On a violation it throws, and the node stops before sending anything.
  *
- * A node runs 100,000 steps per second, and most change little. `QuickCheck` verifies such steps with a few
+ * A node runs 100,000 steps per second, and most change little. `QuickCheck` verifies these routine steps with a few
  * comparisons. All other steps are checked against every invariant.
  */
 import type { Input } from "../data/Input.ts"

@@ -1,8 +1,8 @@
 /**
  * A cheap sufficient condition for all invariants.
  *
- * Nearly every step only appends entries, serves reads or advances a few indexes. For such a step, these comparisons
- * imply every invariant. The converse does not hold, so a step that fails the comparisons gets the full check.
+ * Nearly every step only appends entries, serves reads or advances a few indexes. For these routine steps, a few
+ * comparisons prove every invariant. A step that fails the comparisons may still be valid, so it gets the full check.
  */
 import type { Durability } from "../data/Durability.ts"
 import * as Log from "../data/Log.ts"

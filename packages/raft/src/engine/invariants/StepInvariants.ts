@@ -267,7 +267,7 @@ export const ofStep: InvariantSet<Step> = {
     const { after } = step
     return all(step, "Send", ({ message, to }) => {
       if (message._tag !== "TimeoutNow") return true
-      // A removed leader steps down in the same step and discards its progress.
+      // Exempt a removed leader: it steps down in the same step, so it has no progress left to check.
       if (!isLeader(after)) return !Membership.isVoter(Log.membership(after.log), after.id)
       const successor = Progress.find(after.role.progress, to)
       return successor !== undefined && successor.match === after.log.last && !Successor.isBusy(successor)
@@ -297,7 +297,8 @@ export const ofStep: InvariantSet<Step> = {
   "a lease never outlasts the quorum's election timeouts, and is not used during a transfer": (step) => {
     const { after, before } = step
     if (!isLeader(after)) return true
-    // A membership change in the same step does not end the lease: the old voters still honor it.
+    // Use the later deadline of the old and new voters. If this step changed the voters, the old voters still honor the
+    // lease.
     const promised = Math.max(Heartbeat.quorumDeadline(after), Heartbeat.quorumDeadline({ ...after, log: before.log }))
     return all(
       step,
@@ -308,7 +309,7 @@ export const ofStep: InvariantSet<Step> = {
   },
   "a read index comes from a leader and is at least the commit index at the time of the read": (step) => {
     const { after, before, inputs } = step
-    // A removed leader may serve reads in its last step.
+    // Fall back to `before`, because a removed leader may serve reads and step down in the same step.
     const leader = isLeader(after) ? after : before
     const isFromReply = (read: number, index: number) =>
       inputs.some((input) =>

@@ -62,8 +62,8 @@ const checksumOf = (line: Uint8Array): string => crc32(line).toString(16).padSta
 
 /** Reads the description and the offset of the snapshot bytes, or returns an error message. */
 export const readHeader = Effect.fnUntraced(function*(file: File) {
-  // A pipe reports size 0, and would look like an empty, corrupt file. Reading one extra byte gives a read error
-  // instead.
+  // Read one extra byte, so that a pipe fails with a read error. A pipe reports size 0, and would look like an empty,
+  // corrupt file.
   const bytes = Buffer.alloc(Math.min(maxHeaderBytes, (yield* file.size) + 1))
   const prefix = bytes.subarray(0, yield* readAll(file, bytes, 0))
   const line = prefix.subarray(0, prefix.indexOf("\n") + 1)

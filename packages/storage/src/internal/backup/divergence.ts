@@ -18,8 +18,8 @@ const decode = Schema.decodeUnknownOption(Schema.fromJsonString(Schema.Struct({
 })))
 
 /**
- * Returns the message of an unresolved divergence alarm about `node`. A running node with such an alarm also rejects
- * remote backups. A single-member cluster is exempt, because it has no majority to differ from.
+ * Returns the message of an unresolved divergence alarm about `node`. The same alarm makes a running node reject remote
+ * backups. A single-member cluster is exempt, because it has no majority to differ from.
  */
 const alarmAbout = (node: string, stored: string | undefined, log: Log.Log): string | undefined => {
   const record = Option.getOrUndefined(decode(stored))

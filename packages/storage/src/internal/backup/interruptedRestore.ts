@@ -1,6 +1,6 @@
 /**
- * Marks and detects an interrupted restore, for example after a power loss. Such a storage contains nothing that a node
- * needs, so the next restore replaces it.
+ * Marks and detects an interrupted restore, for example after a power loss. A partly restored storage contains nothing
+ * that a node needs, so the next restore replaces it.
  */
 import { Membership, type State } from "effect-raft/engine"
 

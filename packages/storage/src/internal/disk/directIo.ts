@@ -120,12 +120,12 @@ export class DirectIo {
   #shouldRetry(cause: unknown): boolean {
     const code = codeOf(cause)
     const minSize = Math.ceil(this.#needed / block) * block
-    // The zero padding does not fit on the disk, but the records might.
+    // If the disk is full, retry without the preallocated zeros, because the records alone might fit.
     if ((code === "ENOSPC" || code === "EDQUOT") && this.#size > minSize) {
       this.#size = minSize
       return true
     }
-    // Some file systems accept `O_DIRECT` but reject this block size. Nothing was written.
+    // Disable direct I/O if the file system accepts `O_DIRECT` but rejects this block size. Nothing was written.
     if (code === "EINVAL") this.#isPossible = false
     return false
   }
@@ -153,7 +153,7 @@ export class DirectIo {
       if (offset > 0) fs.readSync(this.#descriptor, this.#memory, 0, block, start)
       return true
     } catch {
-      // If the disk itself has failed, the buffered write reports the error.
+      // Fall back to a buffered write, which reports the error if the disk itself has failed.
       this.#isPossible = false
       return false
     }

@@ -123,8 +123,8 @@ const maxReadBytes = 2 ** 30
 
 /**
  * The error for an unexpanded `~`. A shell expands it only at the start of a word: not after `--data=`, in quotes or in
- * a service definition. Data in a directory named `~` is easily lost, so the storage uses such a directory only if it
- * already exists.
+ * a service definition. Data in a directory named `~` is easily lost, so the storage never creates a directory with
+ * that name.
  */
 const unexpandedTilde = new Error("~ was not expanded to the home directory: use the full path")
 
@@ -164,13 +164,13 @@ const makeDirectories = (path: string): Effect.Effect<string | undefined, Storag
 const node: Disk = {
   makeDirectory: makeDirectories,
   syncDirectory: (path) => {
-    // Windows cannot fsync a directory, but it journals renames.
+    // Skip the fsync on Windows, which cannot fsync a directory but journals renames.
     if (Windows.isWindows) return Effect.void
     const sync = Effect.flatMap(
       openDescriptor(path, "r"),
       (descriptor) => callVoid("sync", path, (done) => fs.fsync(descriptor, done))
     )
-    // Some file systems, such as VM shared folders, cannot fsync a directory and return EINVAL.
+    // Ignore EINVAL: some file systems, such as VM shared folders, cannot fsync a directory.
     return Effect.scoped(Effect.catchIf(sync, (error) => codeOf(error) === "EINVAL", () => Effect.void))
   },
   exists: (path) =>

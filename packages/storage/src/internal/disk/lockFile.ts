@@ -31,9 +31,8 @@ export const lockFile = (path: string): DatabaseSync => {
 const lockExisting = (path: string): DatabaseSync => {
   const database = new DatabaseSync(path, { timeout: 0 })
   try {
-    // An in-memory journal leaves no extra file. SQLite silently opens an unwritable file as read-only, and an
-    // exclusive transaction then takes no lock. Setting `user_version` fails in that case. The new value is never
-    // committed.
+    // Keep the journal in memory, so that it leaves no extra file. Set `user_version`, without committing, to check
+    // that the file is writable: SQLite silently opens an unwritable file as read-only and takes no lock on it.
     database.exec("PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE; PRAGMA user_version = 1")
     return database
   } catch (cause) {

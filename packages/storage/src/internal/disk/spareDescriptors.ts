@@ -17,7 +17,7 @@ export const refill = (): void => {
   try {
     while (spares.length < reserveSize) spares.push(openSync(devNull, "r"))
   } catch {
-    // The next refill may succeed.
+    // Continue with fewer spares. The next refill tries again.
   }
 }
 

@@ -22,7 +22,7 @@ const scanBytes = 1024 * 1024
  * Reads the database, which stays open until the scope closes. Returns undefined if no node has stored anything in it.
  */
 export const inspect: Inspect = Effect.fnUntraced(function*(file) {
-  // The WAL and lock files are next to the real file, not next to a symbolic link to it.
+  // Resolve symbolic links, because the WAL and lock files are next to the real file.
   const path = realpathSync(file)
   const startupErrors: Array<StorageError> = []
   const collect = collectDamage(startupErrors)
@@ -47,7 +47,7 @@ export const inspect: Inspect = Effect.fnUntraced(function*(file) {
   startupErrors.push(...corrupt.filter((each) => each.path !== path).map((reason) => new StorageError({ reason })))
   const pages = corrupt.filter((each) => each.path === path)
   const contents = yield* contentsOf(database, collect)
-  // If a node would fail to start on this database, corrupt pages are the likely cause.
+  // If a node would fail to start, report corrupt pages as startup errors, because they are the likely cause.
   const failsStartup = startupErrors.length > 0
   return {
     ...emptyResult,

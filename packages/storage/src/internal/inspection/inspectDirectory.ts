@@ -54,7 +54,7 @@ const read = Effect.fnUntraced(function*(directory: string) {
   let log: LogRecovery.RecoveredLog | undefined
   for (let candidates = segments; log === undefined && candidates.length > 0;) {
     log = yield* collect(LogRecovery.recover(options, candidates))
-    // The log is intact up to the segment that failed.
+    // If recovery failed, retry with only the segments before the corrupt segment.
     const broken = startupErrors.at(-1)?.reason.path
     if (log === undefined) candidates = candidates.slice(0, candidates.findIndex(({ file }) => file.path === broken))
   }

@@ -70,7 +70,7 @@ export const open = Effect.fnUntraced(function*(options: Options, seed: number, 
   }
   const tempFiles = names.filter((each) => each === takenTempName || each === receivedTempName)
   const others = names.filter((each) => isName(each) && each !== name).sort()
-  // A snapshot with a higher index than the current one never became current.
+  // Retain only snapshots older than the current snapshot. Newer snapshots never became current, so they are leftovers.
   const older = others.filter((each) => current !== undefined && indexIn(each) < current.index)
   const leftovers = [...tempFiles, ...others.slice(older.length), ...store.addOlder(older)]
   const snapshots: SnapshotStore = {
@@ -124,7 +124,7 @@ class Store {
       .map((name) => ({ index: indexIn(name), takenAt: FileStats.modifiedAt(join(this.#directory, name)) }))
   }
 
-  /** Only one snapshot is taken at a time, so one temporary file is enough. */
+  /** Writes a local snapshot. The temporary file has a fixed name, because only one snapshot is taken at a time. */
   take<E>(
     index: LogPosition.Index,
     bytes: Stream.Stream<Uint8Array, E>
@@ -182,7 +182,7 @@ class Store {
       const current = yield* CurrentSnapshot.open(this.#disk, this.#directory, this.#seed, snapshot, this.#scope)
       this.#current = current
       const unused = this.#dropPending(({ index }) => index <= snapshot.index)
-      // The snapshot that was being received is now obsolete.
+      // Discard a partly received snapshot unless it is newer than the new current snapshot.
       if (this.#received !== undefined && this.#received.snapshot.index <= snapshot.index) {
         yield* this.#closeReceived()
         unused.push(receivedTempName)

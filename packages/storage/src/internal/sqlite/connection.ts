@@ -32,7 +32,7 @@ export class Connection {
 
   /** Opens or creates the database, and locks it. A database with another application ID is left unchanged. */
   static open(path: string, applicationId: number): Connection {
-    // All symbolic links to a database share one lock.
+    // Resolve symbolic links, so that all paths to a database share one lock.
     const file = realPathOf(path)
     const lock = acquireLock(path, lockOf(file))
     try {
@@ -54,7 +54,7 @@ export class Connection {
       this.#statements.do("COMMIT")
       return results
     } catch (cause) {
-      // After some errors, SQLite has already rolled back.
+      // Roll back only if the transaction is still open. After some errors, SQLite rolls back by itself.
       if (this.#database.isTransaction) this.#database.exec("ROLLBACK")
       throw this.#statements.located(cause)
     }

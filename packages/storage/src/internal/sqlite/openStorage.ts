@@ -56,7 +56,7 @@ export const open = Effect.fnUntraced(function*(path: string, identity: Identity
     removals: 0,
     isRemoving: false
   }
-  // A corrupt database stays unchanged until the first write.
+  // Skip the cleanup of a corrupt database, which must stay unchanged until the first write.
   if (isIntact) yield* removeUnused(storage)
   const opened: Lifecycle.Session = {
     loaded: {
@@ -166,7 +166,7 @@ const removeUnused = ({ database, scope, snapshots, state, sweeping }: OpenStora
   return sweepBatch.pipe(
     Effect.repeat({ while: (deleted) => deleted.some((rows) => rows.length > 0) }),
     sweeping.withPermit,
-    // If this fails, the next write reports the error.
+    // Ignore a failed sweep, because the next write reports the same error.
     Effect.ignore,
     Effect.forkIn(scope),
     Effect.asVoid
@@ -184,7 +184,7 @@ const read = Effect.fnUntraced(function*(storage: OpenStorage, from: Index, to: 
     const [rows = []] = yield* database.run("read", [Tables.findEntries(from, to, limit)])
     const entries = entriesOf(rows, from, to)
     if (entries === undefined) {
-      // A concurrent write may have removed the entries, which is not corruption.
+      // Do not report corruption if a concurrent write may have removed the entries.
       if (isRemoving || storage.removals > removals) return yield* unavailable
       return yield* corruptRow(database, "entries", rows[0], `entries starting at ${from} are corrupt`)
     }

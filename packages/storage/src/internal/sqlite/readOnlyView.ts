@@ -42,7 +42,7 @@ export class ReadOnlyView {
     } catch (thrown) {
       cause = thrown
     }
-    // The result is unreliable if a node has opened the database in the meantime.
+    // Fail if a node has opened the idle database since the view was created, because the rows may be inconsistent.
     if (
       this.#idleFingerprint !== undefined &&
       (isLocked(lockOf(this.#path)) || fingerprintOf(this.#path) !== this.#idleFingerprint)

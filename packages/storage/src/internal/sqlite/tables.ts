@@ -41,7 +41,7 @@ export const create: ReadonlyArray<Statement> = [
 
 export const findVersion = statement("PRAGMA user_version")
 export const findApplicationId = statement("PRAGMA application_id")
-/** Returns a row if the file is an `@effect-raft/sql` database. Like a storage, such a file has a `-lock` file. */
+/** Returns a row if the file is an `@effect-raft/sql` database. Those databases also have a `-lock` file. */
 export const findSqlTable = statement("SELECT 1 FROM sqlite_schema WHERE name = 'effect_raft'")
 
 const checksum = (key: string, ...parts: ReadonlyArray<string | Uint8Array>): number =>

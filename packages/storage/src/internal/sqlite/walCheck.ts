@@ -73,7 +73,7 @@ const scan = (descriptor: number, size: number): Examined => {
   let broken: number | undefined
   let hasTransactions = false
   for (let at = headerSize; at + bytes.byteLength <= size && read(descriptor, at, bytes); at += bytes.byteLength) {
-    // Frames with another salt predate the last WAL reset. Their pages are already in the database.
+    // Accept only frames with the header's salt. Other frames predate the last WAL reset and are already checkpointed.
     const hasCurrentSalt = isSame(sumsAt(bytes, 8), sumsAt(header, 16))
     const isNext = hasCurrentSalt && isSame(sumOfFrame(bytes, previous.sums, isLittle), sumsAt(bytes, 16))
     if (broken === undefined && !isNext) broken = at

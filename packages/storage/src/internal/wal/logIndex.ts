@@ -28,7 +28,7 @@ const noNumbers = new Float64Array(0)
 export class LogIndex {
   #firsts = noNumbers
   #offsets = noNumbers
-  /** A segment's sequence number may exceed 32 bits. */
+  /** The segment of each record. Stored as floats, because sequence numbers may exceed 32 bits. */
   #segments = noNumbers
   #sizes = new Uint32Array(0)
   /** The payload size of each record in bytes. 0 means unknown, for a partly truncated record. */

@@ -137,7 +137,7 @@ export const damageIn = Effect.fnUntraced(function*(
   if (damage === undefined) return marker
   let { reach } = damage
   for (const each of laterSegments) reach = (yield* LogScan.lastReach(yield* scanOptions(each, options))) ?? reach
-  // The extent of the loss is unknown, or the records after the corruption are stale.
+  // Fail if the extent of the loss is unknown: the records after the corruption are missing or from an older term.
   if (reach === undefined || reach.term < recovered.hardState.term) {
     return yield* LogScan.corrupt(segment.file.path, end, damage.detail)
   }

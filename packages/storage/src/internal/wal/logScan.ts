@@ -174,7 +174,7 @@ const recordAt = Effect.fnUntraced(function*(options: Options, offset: number) {
   const size = WalRecord.headerSize + header.size
   if (offset + size > window.size) return "the segment ends within a record"
   if (size > maxSizeAt(options, offset)) {
-    // The header's checksum is valid, so the size is real and not the result of corruption or a torn write.
+    // Fail instead of treating the record as torn. The header's checksum is valid, so the size is real.
     return yield* corrupt(window.file.path, offset, `a record of ${size} bytes exceeds maxRecordBytes`)
   }
   const body = yield* window.at(offset + WalRecord.headerSize, header.size)
@@ -224,7 +224,7 @@ const intactRecord = Effect.fnUntraced(function*(options: Options, offset: numbe
     const bytes = yield* window.from(from, WalRecord.headerSize)
     if (bytes.length < WalRecord.headerSize) return undefined
     const position = bytes.indexOf(WalRecord.magic)
-    // The magic number may start in the last three bytes of the window.
+    // If there is no match, overlap the next window by three bytes, because the magic number may span both windows.
     if (position < 0) {
       from += bytes.length - (WalRecord.magic.length - 1)
       continue

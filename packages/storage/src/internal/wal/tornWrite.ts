@@ -4,7 +4,7 @@
  * If those bytes are all zeros, they are preallocated space and the log ends there. Otherwise they are a torn write or
  * corruption, and the last record trailer distinguishes the two. A crash leaves each sector either written or all
  * zeros. So the whole batch reached the disk if its last trailer is present and none of its sectors is all zeros. A bad
- * checksum in such a batch means corruption.
+ * checksum in a fully written batch means corruption.
  *
  * Corruption is mistaken for a torn write in two cases: the batch's data includes a sector of zeros, or the last
  * trailer is itself corrupt.

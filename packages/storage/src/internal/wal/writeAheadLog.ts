@@ -87,10 +87,10 @@ export const open = Effect.fnUntraced(function*(options: Options, identity: Iden
     reserved: intact.end,
     nextSequence: intact.nextSequence
   }
-  // All checks have passed, and only now is existing data modified. A corrupt log stays unchanged.
+  // Return early for a corrupt log, which must stay unchanged until the first write. The steps below modify files.
   if (wal.damagedLog !== undefined) return wal
   yield* Segment.makeDurable(segment, intact, options.scanBytes)
-  // A crash may have occurred after a segment was created but before its directory entry was durable.
+  // Fsync the directory, in case the last process crashed before a new segment's directory entry was durable.
   yield* disk.syncDirectory(directory)
   yield* snapshots.removeLeftovers
   yield* removeCompactedSegments(wal)
@@ -235,8 +235,8 @@ const appendBatch = (
   const batch = WriteBatch.encode(wal, segment, writes)
   if (batch instanceof StorageError) return Effect.fail(batch)
   if (batch.version > segment.header.version) {
-    // Older releases cannot decode a membership's `format`. A higher segment version makes them reject the log without
-    // modifying it.
+    // Start a segment with a higher version. Older releases cannot decode a membership's `format`, and the version
+    // makes them reject the log without modifying it.
     const rotate = Effect.provideService(
       rotateSegment(wal, wal.recovered, batch.version),
       Disk,

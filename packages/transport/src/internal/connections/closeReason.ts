@@ -49,7 +49,7 @@ export const endingOf = (error: SocketError): Lost | Refusal => {
   return code === "" || isSystemError(code) ? new Lost({ detail }) : refuse("Certificate", detail)
 }
 
-/** A host with several addresses fails with an `AggregateError`, which has no message of its own. */
+/** The error's message. If a host has several addresses, joins the messages inside Node's `AggregateError`. */
 const messageOf = (error: SocketError): string => {
   const { code, message } = error
   if (message !== "") return message

@@ -69,7 +69,7 @@ export const dial = (
       const result = yield* Effect.result(next)
       if (Result.isSuccess(result)) return dialledAt
       log.failed(member, result.failure)
-      // A member that rejects the handshake is alive.
+      // Report the member as down only if it is unreachable. A member that rejects the handshake is alive.
       const isDown = result.failure._tag === "Lost" && connections.get(member.id) === undefined
       if (isDown) context.card.onPeerDown?.(member.id)
       // If the member connects to this node, end the backoff early. The dialer can then watch that connection and
@@ -229,10 +229,11 @@ const open = (
     secureContext,
     // Set explicitly, because the default depends on the NODE_TLS_REJECT_UNAUTHORIZED environment variable.
     rejectUnauthorized: true,
-    // The certificate identifies the node, not its host. The handshake (`Introduction`) checks the node ID.
+    // Skip the host name check, because the certificate identifies the node. The handshake (`Introduction`) checks the
+    // node ID.
     checkServerIdentity: () => undefined,
-    // Any SNI name will do. It makes the peer use its most recently loaded TLS context, which also trusts intermediate
-    // CAs.
+    // Send an arbitrary SNI name, so that the peer uses its most recently loaded TLS context, which also trusts
+    // intermediate CAs.
     servername: "effect-raft"
   }
   return [Tls.connect(options), "secureConnect"]

@@ -145,7 +145,7 @@ export class Introduction {
     const isKnown = (secret: string) => isSame(payload, proof(secret, role, this.#hellos))
     const known = this.#secrets.filter((secret) => fileVariants(secret).filter(isKnown).length > 0)
     if (known.length === 0) return Handshake.refuse("Secret", `${hello.node} does not know the secret`)
-    // A client has only one of the secrets, so the node authenticates with the same one.
+    // A client has only one of the secrets, so the node replies with a proof of the secret that the client used.
     if (hello.isClient === true) this.#secrets = known
     return this.#resultOf(hello, this.#dialled === undefined ? this.#prove("answerer") : undefined)
   }

@@ -55,8 +55,8 @@ export const makeServer = (
     if (credentials === undefined) server.on("connection", (socket) => server.emit(connectionReady, socket))
     else requireTls(server, credentials, handshakeTimeout)
     server.maxConnections = maxConnections + maxClients + operatorSlots
-    // Errors after binding, such as too many open files, are transient. Without a listener they would crash the
-    // process.
+    // Ignore errors after binding, such as too many open files. They are transient, but would crash the process if
+    // unhandled.
     server.on("error", () => {})
     const accepted = new Set<Net.Socket>()
     server.on("connection", (socket) => {
@@ -142,9 +142,9 @@ export const receive = (server: Net.Server, { onFailure, onSocket }: Handlers): 
   // If the peer's certificate is rejected, the reason is in `authorizationError` rather than in the error.
   server.on(untrusted, (error: Trouble, socket: Tls.TLSSocket) => {
     const { authorizationError, remoteAddress } = socket
-    // Node does not close the socket after a TLS handshake timeout.
+    // Close the socket after a TLS handshake timeout, because Node leaves it open.
     if (error.code === "ERR_TLS_HANDSHAKE_TIMEOUT") socket.destroy()
-    // Typed as an `Error`, but actually an error code string.
+    // Widen the type: Node declares `authorizationError` as an `Error`, but it is an error code string.
     const code: unknown = authorizationError
     onFailure(remoteAddress, typeof code === "string" ? { code, message: code } : error)
   })

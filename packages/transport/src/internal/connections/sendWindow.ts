@@ -86,7 +86,8 @@ export class SendWindow {
     const target = this.#baseRoundTrip + targetDelay
     if (roundTrip > target) this.#window = Math.max(minWindow, this.#window * target / roundTrip)
     else if (this.#wasFull && roundTrip < this.#baseRoundTrip + targetDelay / 2) this.#window *= 1.5
-    // All `inFlight` bytes arrived since the previous ping, which gives a lower bound on the link's throughput.
+    // Grow the window to at least what the link carries in `targetDelay`. The throughput estimate is a lower bound: all
+    // `inFlight` bytes arrived since the previous ping.
     if (roundTrip <= target) {
       this.#window = Math.max(this.#window, targetDelay * inFlight / Math.max(1, now - this.#previousPingAt))
     }

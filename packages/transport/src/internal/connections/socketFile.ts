@@ -58,7 +58,7 @@ const attempt = <A>(run: () => A): A | undefined => {
   }
 }
 
-/** Only `ECONNREFUSED` proves that there is no listener. */
+/** Whether the socket may have a listener. Only `ECONNREFUSED` proves that it has none. */
 const isAlive = (path: string): Effect.Effect<boolean> =>
   Effect.callback((resume) => {
     const socket = Net.connect({ path })

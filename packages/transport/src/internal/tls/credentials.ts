@@ -153,7 +153,7 @@ const prepare = (sources: Sources): Current["material"] => {
   const chain = attempt("certificate", () => certificatesIn(sources.certificate))
   const own = chain.find((certificate) => certificate.checkPrivateKey(key))
   if (own === undefined) throw new Error("the key belongs to another certificate")
-  // With partial chains allowed, OpenSSL trusts every certificate in this list.
+  // Keep only CA certificates, because `allowPartialTrustChain` makes OpenSSL trust every certificate in the list.
   const authorities = attempt("authority", () => certificatesIn(sources.authority)).filter(({ ca }) => ca)
   if (authorities.length === 0) throw new Error("authority: it contains no CA certificate")
   return {

@@ -66,7 +66,7 @@ export class ByteReader {
       return values
     }
     const view = new DataView(this.bytes.buffer, this.bytes.byteOffset + start, 4 * count)
-    values.length = count // Four times as fast as growing the array.
+    values.length = count // Preallocating is four times as fast as growing the array.
     for (let index = 0; index < count; index++) values[index] = view.getUint32(4 * index)
     return values
   }

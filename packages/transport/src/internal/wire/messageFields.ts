@@ -67,7 +67,7 @@ export const readEntries = (
   count: number,
   runs: ReadonlyArray<Log.Run>
 ): Entries | undefined => {
-  // An entry takes at least one byte, plus four for its end offset.
+  // Reject a count that cannot fit. An entry takes at least one byte, plus four for its end offset.
   if (5 * count > reader.remaining) throw content(`invalid count of ${count} entries in ${reader.remaining} bytes`)
   const ends = reader.u32s(count)
   const entries = { first, runs, bytes: reader.rest(), ends }

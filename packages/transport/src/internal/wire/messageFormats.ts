@@ -127,7 +127,7 @@ export const formats: { readonly [T in Tag]: Format<MessageOf<T>> } = {
   },
   TimeoutNow: {
     kind: Kind.message + 6,
-    // The receiver starts an election immediately, and needs all entries first.
+    // Stay behind queued entries, because the receiver needs the whole log before it starts the election.
     mayOvertake: never,
     size: () => positionSize,
     write: (writer, message) => writePosition(writer, message.last),

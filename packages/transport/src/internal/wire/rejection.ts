@@ -70,7 +70,7 @@ export const refuse = (code: Refusal["code"], detail: string): Refusal => new Re
  * @since 0.1.0
  */
 export const encodeRefusal = ({ code, detail }: Refusal): ReadonlyArray<Uint8Array> => {
-  // `encodeInto` writes whole characters only.
+  // Truncate with `encodeInto`, which never splits a character.
   const { read } = new TextEncoder().encodeInto(detail, new Uint8Array(maxDetailBytes))
   const truncated = detail.slice(0, read)
   const writer = new ByteWriter(headerBytes + 1 + textSize(truncated), headerBytes)

@@ -84,7 +84,7 @@ export const ofMembers = (named: ReadonlyArray<Member>, all: ReadonlyArray<Membe
   for (const member of named) {
     const error = ofMember(member)
     if (error !== undefined) return error
-    // A transport without addresses, such as the in-memory one, may give all nodes the same address.
+    // Check for duplicates only if the address has a colon. The in-memory transport may give all nodes one address.
     const duplicate = member.address.includes(":")
       ? all.find(({ address, id }) => id !== member.id && address === member.address)
       : undefined

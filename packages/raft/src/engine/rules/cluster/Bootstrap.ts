@@ -62,7 +62,8 @@ export const dropUnusedInitialMembers = (state: State, { memberships: [first], r
   const { boundary, memberships } = state.log
   const isFirst = first !== undefined && boundary.index === 0 && !memberships.some(({ index }) => index < first.index)
   if (!isFirst || Membership.mayFollow(boundary.membership, first.membership)) return next(state)
-  // Disaster recovery can force any membership, so a mismatch then proves nothing (`LastResort`).
+  // Keep the list if the entry is from a newer epoch, because disaster recovery can force any membership
+  // (`LastResort`).
   const term = runs.findLast(({ start }) => start <= first.index)?.term ?? 0
   if (epochOf(term) > epochOf(Log.lastTerm(state.log))) return next(state)
   const { format, origin } = boundary.membership

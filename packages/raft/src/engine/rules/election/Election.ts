@@ -184,7 +184,8 @@ export const onTimeoutNow = (state: State, { from, last }: TimeoutNow): Next =>
 /** Grants one vote per term, to the first candidate whose log is at least as up to date as this node's (§3.6.1). */
 export const onRequestVote = (state: State, message: RequestVote, receive: Receive): Next => {
   const free = state.votedFor === undefined || state.votedFor === message.from
-  // Another message may have advanced the term before this request arrived.
+  // Check for an active leader here too. `Step` checks only requests that raise the term, and another message may have
+  // raised it already.
   const isLeaderActive = state.votedFor === undefined && !message.isTransfer && hasActiveLeader(state)
   const granted = free && !isLeaderActive && state.leader === undefined && !Roles.isBarredFromElections(state)
     && LogPosition.isUpToDate(message.last, LogRepair.requiredOfCandidates(state))

@@ -10,7 +10,7 @@
  * disk corruption. A corrupted log is shorter but valid up to its end, so it is compared like any other.
  *
  * If removed nodes return, they must neither be trusted nor continue as a separate cluster. The forced membership
- * therefore starts a new epoch: a term that no earlier election can reach. A node that sees such a term stays out of
+ * therefore starts a new epoch: a term that no earlier election can reach. A node that sees the new term stays out of
  * elections until it has an entry from the new epoch (`Roles.isFenced`). The term is persisted, so a restart does not
  * lift the fence. If a non-member from an earlier epoch contacts the leader, the leader replies with its term
  * (`MessageFilter`).
@@ -36,7 +36,7 @@ export interface Summary {
   readonly commit: Index
   readonly membership: Membership.Membership
   /**
-   * Where the survivor's log ended before its disk lost part of it. Such a node stays out of elections until a leader
+   * Where the survivor's log ended before its disk lost part of it. The survivor stays out of elections until a leader
    * has repaired its log. Older versions omit this field.
    */
   readonly lost?: LogPosition.LogPosition
@@ -164,7 +164,7 @@ export const plan = (summaries: ReadonlyArray<Summary>): Plan | string => {
     undecided: Math.max(0, last.index - committed),
     mayLose: isFenced(best) || Quorum.isMajority(membership, [...lost, ...incomplete])
   }
-  // The only constructor of `Plan`.
+  // The cast adds the `isPlanned` brand. No other code creates a `Plan`.
   return facts as Plan
 }
 
@@ -197,7 +197,7 @@ const validatePlan = (state: State, { last, membership, term }: ForceMembership)
     return "the plan predates the latest forced membership"
   }
   if (!Membership.isSoleVoter(membership, state.id)) return "the plan is for a different node"
-  // The operator may have overlooked live nodes, so the cluster may still have a leader.
+  // Reject the plan while a leader is active, because the operator may have overlooked live nodes.
   return Election.hasActiveLeader(state)
     ? "a leader was active within the last election timeout, or this node is the leader or has just started"
     : undefined

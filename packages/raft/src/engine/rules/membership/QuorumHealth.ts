@@ -44,7 +44,7 @@ export const checkChange = (
   if (Membership.isSameSet(votersAfter(membership), votersAfter(Log.membership(state.log)))) return undefined
   const detail = healthProblem(state, membership)
   if (detail === undefined) return undefined
-  // Early in a term, some members have not had time to respond.
+  // Return the retryable `Pending` if a member has not had time to respond to this leader yet.
   const isEarly = state.role.progress.some(({ acknowledged, heardAt }) =>
     acknowledged === 0 && state.now - heardAt < state.settings.electionTimeout
   )

@@ -130,7 +130,8 @@ const appendMembership = (state: State<Leader>, membership: Membership.Membershi
   )
   const added = others.filter((id) => !kept.some((each) => each.id === id))
   const progress = [...kept, ...added.map((id) => Progress.begin(id, state.log.last, state.now))]
-  // New voters have made no lease promise yet, so the lease needs a new heartbeat round.
+  // Suspend the lease until a new heartbeat round is acknowledged. New voters have not promised to reject candidates
+  // yet.
   const withRound = Heartbeat.beginRound({ ...appended, role: { ...appended.role, progress } })
   const lease = { ...withRound.role.lease, sequence: withRound.role.sequence }
   return next({ ...withRound, role: { ...withRound.role, lease } }, written)
@@ -152,7 +153,7 @@ export const isIdle = (state: State<Leader>): boolean => {
 export const continueChange = (state: State): Next | undefined => {
   if (!isLeader(state) || !isSettled(state) || isIdle(state)) return undefined
   const membership = Log.membership(state.log)
-  // A target that was sent `TimeoutNow` can start its election only if the log does not grow.
+  // Append nothing after sending `TimeoutNow`, because the transfer target ignores that message if its log has grown.
   const isLogFrozen = state.transfer?.isAsked === true
   if (Membership.isJoint(membership)) {
     return isLogFrozen ? undefined : appendMembership(state, MembershipChange.leave(membership))
@@ -262,7 +263,7 @@ const reportChangeDone = (state: State): Next | undefined => {
 const runPendingPhases = (state: State): Next => {
   const turn = begin(state)
   take(turn, startQueuedChange(turn.state))
-  // Report before a promotion or replacement changes the members again.
+  // Report the finished change before a promotion or replacement changes the members again.
   take(turn, reportChangeDone(turn.state))
   take(turn, promoteNext(turn.state))
   take(turn, releaseRemoved(turn.state))

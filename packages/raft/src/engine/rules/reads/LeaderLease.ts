@@ -69,7 +69,7 @@ export const leaseEnd = (state: State<Leader>): number => {
   const agreed = agreedTimeout(state)
   const roundStart = rounds.findLast((round) => round.sequence <= confirmed)?.at
   if (agreed === undefined || roundStart === undefined) return Number.NEGATIVE_INFINITY
-  // Check-quorum uses the leader's own setting, which may be shorter.
+  // Cap the lease at the leader's own election timeout, so that the lease ends before the check-quorum deadline.
   const duration = Math.min(agreed, state.settings.electionTimeout)
   return roundStart + duration * (1 - state.settings.maxClockDrift / 100)
 }

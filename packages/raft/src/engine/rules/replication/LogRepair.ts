@@ -2,9 +2,9 @@
  * Log repair for a node whose disk has lost acknowledged entries (§3.6.1).
  *
  * A leader may have committed those entries by counting this node. If the node voted now, it could elect a leader that
- * lacks them, or become such a leader. The node therefore stays out of elections until its log is as up to date as
- * before. Its new acknowledgements are valid and still count. If a majority of the logs is corrupted, no leader can be
- * elected and an operator must intervene (`LastResort`).
+ * lacks them, possibly itself. The node therefore stays out of elections until its log is as up to date as before. Its
+ * new acknowledgements are valid and still count. If a majority of the logs is corrupted, no leader can be elected and
+ * an operator must intervene (`LastResort`).
  *
  * The leader repairs the log through normal replication. The node restarts in a new term. It cannot have voted in that
  * term, and that term's leader will not rely on the node's old match index.

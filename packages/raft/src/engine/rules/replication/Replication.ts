@@ -23,7 +23,7 @@ import * as SnapshotSending from "../snapshots/SnapshotSending.ts"
 
 /** Handles an `AppendReply`. Any reply in this term counts as contact, although its log information may be stale. */
 export const onAppendReply = (state: State<Leader>, reply: AppendReply): Next => {
-  // A valid response cannot refer to a future round or to entries beyond the leader's log.
+  // Ignore an invalid response that refers to a future round or to entries beyond the leader's log.
   if (reply.sequence > state.role.sequence || (reply.accepted && reply.match > state.log.last)) return next(state)
   return next(
     Roles.updateMember(
@@ -146,7 +146,7 @@ const sendToMember = (
   isCommitDue: boolean,
   outputs: Array<Output>
 ): Progress.Progress => {
-  // Every log matches at index 0, so this heartbeat is independent of earlier messages and may overtake them.
+  // Send an extra heartbeat that may overtake queued messages. Its `previous` is index 0, which every log matches.
   if (isBlocked(state, progress)) outputs.push(appendEntries(state, progress.id, LogPosition.start, 0))
   if (SnapshotSending.isNeeded(state, progress)) return SnapshotSending.sendSnapshot(state, progress, outputs)
   const isBehind = progress.next <= state.log.last && !progress.waiting

@@ -57,7 +57,7 @@ const hasOutgrown = ({ handed, log: { sizes }, snapshot: { index, size } }: Stat
 export const isSnapshotDue = (state: State): boolean => {
   const { handed, log, settings: { snapshotBytes, snapshotEntries }, snapshot, snapshotRequests } = state
   const isAtMultiple = handed > snapshot.index && handed % snapshotEntries === 0 && hasOutgrown(state)
-  // A witness has no state machine, so its applied index can jump over a multiple of `snapshotEntries`.
+  // On a witness, passing a multiple of `snapshotEntries` is enough, because its applied index can skip entries.
   const hasPassed = Math.floor(state.applied / snapshotEntries) > Math.floor(snapshot.index / snapshotEntries)
     && isWitness(state)
   return snapshotRequests.length > 0 || isAtMultiple || hasPassed
@@ -79,7 +79,7 @@ const startSnapshot = (state: State): Next | undefined => {
   const snapshotting = { index, requests: state.snapshotRequests, write }
   const started = { ...state, snapshotting, snapshotRequests: [] }
   if (write !== undefined) return next(started)
-  // A snapshot must include the membership at its index, which a newly joined node may not have yet.
+  // Defer the snapshot if the membership at its index is unknown, as it may be on a newly joined node.
   if (Log.membershipAt(state.log, index).members.length === 0) return undefined
   // A witness has no state. Its empty snapshot only lets it compact the log.
   return isStateless
