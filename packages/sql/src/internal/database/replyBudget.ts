@@ -12,7 +12,7 @@ export const dropped = { alreadyApplied: true } as const
 
 export type KeptReply = Reply | typeof dropped
 
-const defaultLimit = Math.min(getHeapStatistics().heap_size_limit / 8, 512 * 1024 * 1024)
+export const defaultLimit = Math.min(getHeapStatistics().heap_size_limit / 8, 512 * 1024 * 1024)
 
 /** A reply of at most this many bytes is always kept, so that large replies do not affect ordinary writes. */
 const smallBytes = 4096

@@ -19,6 +19,7 @@ import { SnapshotReader } from "../files/snapshotReader.ts"
 import { TransferTasks } from "../transfer/tasks.ts"
 import { callByName } from "./callByName.ts"
 import * as Frames from "./frames.ts"
+import type { LargeHeap } from "./largeHeap.ts"
 import * as RowBatches from "./rowBatches.ts"
 import { awaitsRestore } from "./stuckApply.ts"
 import { Watchdog } from "./watchdog.ts"
@@ -38,6 +39,7 @@ export interface Role {
   readonly suspendsAfter?: number
   /** The applied index that the previous writer process has reported. */
   readonly applied?: number
+  readonly largeHeap?: LargeHeap | undefined
 }
 
 export interface CallRequest {
@@ -127,7 +129,10 @@ const damageOf = (error: unknown): Damage => {
   throw error
 }
 
-const targetOf = ({ file, scans, skipped = [], transfers, writes }: Role, onEntry: (entry: number) => void) => {
+const targetOf = (
+  { file, largeHeap, scans, skipped = [], transfers, writes }: Role,
+  onEntry: (entry: number) => void
+) => {
   const connect = () => new DatabaseSync(file, { readOnly: true, timeout: busyTimeout })
   if (transfers === true) return new TransferTasks()
   if (scans === true) return new SnapshotReader(file, connect)
@@ -136,6 +141,7 @@ const targetOf = ({ file, scans, skipped = [], transfers, writes }: Role, onEntr
     onEntry,
     onStatement: (isReplay) => watchdog.startStatement(isReplay),
     skipped,
+    ...largeHeap && { maxReplyBytes: largeHeap.maxReplyBytes },
     now: () => Number(process.hrtime.bigint()) / 1e6
   })
 }
@@ -200,6 +206,9 @@ class Server {
       if (response !== undefined) responses.push(response)
       if (call.isRepeatable && !call.isSuspect && process.hrtime.bigint() - sentAt < slowNanos) continue
       send(responses.splice(0))
+      // After a failed batch, this process must stay to reject the later batches.
+      const hasSucceeded = response !== undefined && "value" in response
+      if (hasSucceeded && call.id === this.#role.largeHeap?.call) process.kill(process.pid, "SIGKILL")
       sentAt = process.hrtime.bigint()
     }
     send(responses)

@@ -30,7 +30,7 @@ export interface Hooks {
   /** Called when the writer has suspended a log entry. */
   readonly onSuspended?: (call: Started, corruption: string) => void
   /** Called when a process has exited, before its calls are sent again. */
-  readonly onExit?: () => void
+  readonly onExit?: (cause: string) => void
   /** Called when a call other than a statement crashes a second process. The hook must eventually call `restart`. */
   readonly onCrash?: (call: Started, cause: string, restart: () => void) => void
   /** How long an abandoned statement may run, in milliseconds. */
@@ -71,6 +71,11 @@ export class WorkerClient {
   /** The number of calls in flight, including abandoned statements. */
   get load(): number {
     return this.#pending.size
+  }
+
+  /** The ID of the oldest call in flight. */
+  get oldest(): number | undefined {
+    return this.#pending.keys().next().value
   }
 
   /** Sends a call and returns its ID. */
@@ -210,7 +215,7 @@ export class WorkerClient {
     if (wasOpen && killed === undefined) {
       for (const each of this.#pending.values()) each.request = { ...each.request, isSuspect: true }
     }
-    this.#hooks.onExit?.()
+    this.#hooks.onExit?.(cause)
     const id = killed ?? started?.started ?? 0
     const culprit = this.#pending.get(id)
     if (culprit?.timeout !== undefined) {

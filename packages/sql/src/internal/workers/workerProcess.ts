@@ -50,6 +50,20 @@ export const environmentOf = (file: string, parent: NodeJS.ProcessEnv): NodeJS.P
   [process.platform === "win32" ? "TMP" : "SQLITE_TMPDIR"]: parent["SQLITE_TMPDIR"] ?? dirname(file)
 })
 
+/** This flag overrides `--max-old-space-size`, in any order. */
+const percentageFlag = /--max[-_]old[-_]space[-_]size[-_]percentage[=\s]+[^\s"]+/g
+
+const optionsOf = ({ file, largeHeap }: Role) => {
+  const flags = [...process.execArgv.filter((flag) => inheritedFlag.test(flag)), "--no-warnings"]
+  const env = environmentOf(file, process.env)
+  if (largeHeap === undefined) return { flags, env }
+  const limit = `--max-old-space-size=${largeHeap.megabytes}`
+  return {
+    flags: [...flags.map((flag) => flag.replaceAll(percentageFlag, limit)), limit],
+    env: { ...env, NODE_OPTIONS: env["NODE_OPTIONS"]?.replaceAll(percentageFlag, limit) }
+  }
+}
+
 /** The number of characters kept from the standard error of a worker. */
 const maxErrorOutput = 4096
 
@@ -83,9 +97,9 @@ const receive = (socket: Socket, onMessage: Events["onMessage"]): void => {
 
 export const start = (role: Role, { onExit, onMessage, onProgress }: Events): WorkerProcess => {
   if (isBundled) throw new Error(bundled)
-  const flags = [...process.execArgv.filter((flag) => inheritedFlag.test(flag)), "--no-warnings"]
+  const { env, flags } = optionsOf(role)
   const child = spawn(process.execPath, [...flags, fileURLToPath(workerUrl), JSON.stringify(role)], {
-    env: environmentOf(role.file, process.env),
+    env,
     // Its own process group, so that Ctrl-C cannot kill it before it has installed its signal handlers.
     detached: true,
     windowsHide: true,

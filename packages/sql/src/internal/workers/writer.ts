@@ -12,6 +12,7 @@ import type { Scope } from "effect/Scope"
 import type { Applied, Batch, Database } from "../database/database.ts"
 import { ApplyPipeline } from "./applyPipeline.ts"
 import type { Call, NameIn } from "./calls.ts"
+import { type LargeHeap, largeHeapFor } from "./largeHeap.ts"
 import { isOverdue, ReplayAllowance, timeoutIn } from "./statementTimeout.ts"
 import { awaitsRestore, StuckApply } from "./stuckApply.ts"
 import type { CallResponse } from "./worker.ts"
@@ -67,6 +68,7 @@ export class Writer {
   #hasPartialSnapshot = false
   /** The applied index that a new process must find in the file. */
   #applied = 0
+  #largeHeap: LargeHeap | undefined
   #isClosing = false
   #onOpened: (() => void) | undefined
 
@@ -84,7 +86,8 @@ export class Writer {
       skipped: stuck.skipped,
       abandoned: stuck.abandoned,
       suspendsAfter: stuck.suspendsAfter,
-      applied: this.#applied
+      applied: this.#applied,
+      largeHeap: this.#largeHeap
     })
     this.worker = new WorkerClient((events) => WorkerProcess.start(role(), events), {
       onIdle: () => this.#onOpened?.(),
@@ -97,7 +100,10 @@ export class Writer {
         this.stuck.onSuspended(started, entry, corruption)
         this.#onSlowEntry()
       },
-      onExit: () => {
+      onExit: (cause) => {
+        // The crash may lose the responses of earlier statements. The batch is then the oldest call at the next crash.
+        const { oldest = 0 } = this.worker
+        if (cause.includes("out of memory") && this.#batches.has(oldest)) this.#largeHeap = largeHeapFor(oldest)
         if (this.#isClosing) this.worker.stop({ thrown: "the database is closed" })
         if (this.#hasPartialSnapshot) {
           this.worker.stop({ thrown: "the SQLite process exited while it restored a snapshot" })
@@ -196,6 +202,7 @@ export class Writer {
       args,
       (response: CallResponse<A>) => {
         this.#batches.delete(response.id)
+        if (this.#largeHeap?.call === response.id) this.#largeHeap = undefined
         this.onResponse?.(response)
         if ("value" in response) {
           this.#applied = response.applied ?? this.#applied

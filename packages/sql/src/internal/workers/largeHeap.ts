@@ -1,0 +1,30 @@
+/**
+ * The heap limit for retrying a batch of log entries that has exhausted the writer's heap.
+ *
+ * The heap that a write needs can depend on its number of rows (see `retainingFunctions`), and a table can grow between
+ * the trial and the apply. The process with the larger heap exits after that batch. Otherwise later trials would admit
+ * ever larger writes.
+ */
+import { totalmem } from "node:os"
+import { getHeapStatistics } from "node:v8"
+import { defaultLimit } from "../database/replyBudget.ts"
+
+export interface LargeHeap {
+  /** The ID of the `apply` call, after which the process exits. */
+  readonly call: number
+  readonly megabytes: number
+  /** The reply budget must not grow with the writer's heap, because the node receives the replies. */
+  readonly maxReplyBytes: number
+}
+
+/** The limit is this multiple of the node's heap limit, but at most this share of the machine or container's memory. */
+const [maxGrowth, maxMemoryShare] = [8, 0.5] as const
+
+/** The result is never below the node's own limit. */
+export const largeHeapFor = (call: number): LargeHeap => {
+  const normal = getHeapStatistics().heap_size_limit
+  // `constrainedMemory` returns 0 if the limit is unknown.
+  const memory = Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY)
+  const bytes = Math.max(normal, Math.min(normal * maxGrowth, memory * maxMemoryShare))
+  return { call, megabytes: Math.floor(bytes / 2 ** 20), maxReplyBytes: defaultLimit }
+}
