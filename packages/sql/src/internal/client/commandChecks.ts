@@ -10,7 +10,7 @@ import { ownTable, reservedDenial } from "../determinism/authorizer.ts"
 import { denied } from "../determinism/errorClassification.ts"
 import { internalSources, ownTableDenial } from "../determinism/unreportedReads.ts"
 import { addsInexactColumn, inexactDefaultDenial } from "../files/inexactDefault.ts"
-import { pragmaOf } from "../parsing/pragma.ts"
+import { isOnInSqlite, pragmaOf } from "../parsing/pragma.ts"
 import { nestingOf } from "../parsing/savepoints.ts"
 import { finalNameOf, scan, textOf, tokensOf, unquoted } from "../parsing/scanner.ts"
 import { kindOf } from "../parsing/statementKind.ts"
@@ -34,7 +34,7 @@ const usesReservedName = ({ sql }: Step): boolean =>
 /** Whether members would read `foreign_keys` as OFF although SQLite reads it as ON, as in `== ON` or `= 0x1`. */
 export const isMisread = (step: Step): boolean =>
   kindOf(step.sql) === "schema" && isKeysOff(step) && !isDigestOfError(step.resultDigest) &&
-  /^=?\+?(?:(?:on|yes|true)$|0*[1-9]|0x0*[1-9a-f])/.test(pragmaOf(tokensOf(step.sql))?.argument ?? "")
+  isOnInSqlite(tokensOf(step.sql))
 
 /** Rejects a read of the node's own table. A transaction runs this check before each statement. */
 export const statementRejectionOf = ({ sql }: Step): Rejection | undefined => {
@@ -126,17 +126,17 @@ const unrecognizedNames = (insertTarget: string | undefined): string =>
     ? `${nameTag} ${cascades} AND child.name GLOB '*[${allCapitals()}]*' LIMIT 1`
     : `${nameTag} ${cascades} AND child.name GLOB '*[${capitalRanges}]*' LIMIT ${hasSideEffects(insertTarget)}`
 
-/** Whether the SQL may turn `defer_foreign_keys` off. SQLite also reads `'+1'` and multiples of 256 as OFF. */
+/** Whether members or SQLite read the SQL as `defer_foreign_keys = OFF`. */
 const endsDeferral = (sql: string): boolean => {
   const isDeferred = assignedTo("defer_foreign_keys", sql)
   if (isDeferred === undefined) return false
-  return !isDeferred || /['"`[]\+\d/.test(sql) || Number(pragmaOf(tokensOf(sql))?.argument) > 255
+  return !isDeferred || !isOnInSqlite(tokensOf(sql))
 }
 
 const turnsPragmaOff = (step: Step): boolean =>
   kindOf(step.sql) === "schema" && (isKeysOff(step) || endsDeferral(step.sql))
 
-const assertionOf = (sql: string): Step => ({
+export const assertionOf = (sql: string): Step => ({
   sql,
   params: [],
   form: "values",

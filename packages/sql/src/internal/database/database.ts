@@ -11,12 +11,12 @@ import { isAdopted } from "../files/inspectFile.ts"
 import { isCorruption } from "../files/integrity.ts"
 import type { Category } from "../files/setAside.ts"
 import { type Frames, truncateWal } from "../files/wal.ts"
-import { kindOf } from "../parsing/statementKind.ts"
 import { decode } from "../protocol/commandCodec.ts"
 import { pack, type PackedCommands, unpack } from "../protocol/packedCommands.ts"
 import type { Command, FormatVersion, LogCommand, Outcome, Reply, Request } from "../protocol/statement.ts"
 import { type Position, type Sampled, secondOf } from "./appliedIndex.ts"
-import { allNames, defersWork } from "./catalog.ts"
+import { changesSchema } from "./batching.ts"
+import { allNames } from "./catalog.ts"
 import { type Denied, type EncodedCommand, type Entry, Executor } from "./executor.ts"
 import {
   Conflict,
@@ -96,9 +96,6 @@ export interface Supervision {
   /** A monotonic clock in milliseconds, for measuring statements. By default, all durations are 0. */
   readonly now?: () => number
 }
-
-/** A batch of up to this many entries is never split, which saves a scan of the schema. */
-const maxUnsplitEntries = 8
 
 export class Database {
   readonly #supervision: Supervision
@@ -240,20 +237,20 @@ export class Database {
       return { results, tables: [...tables, ...allNames(this.#database)], sampled, hasChangedSchema: true }
     }
     const costs = this.#executor.takeCostChange() && { hasChangedCosts: true } as const
-    return { results, tables, sampled, ...costs, ...entries.some(changesSchema) && { hasChangedSchema: true } }
+    const hasChangedSchema = entries.some(({ command }) => changesSchema(command))
+    return { results, tables, sampled, ...costs, ...hasChangedSchema && { hasChangedSchema } }
   }
 
   /** Each `vacuum` command replaces the database, and with it the executor. */
   #applyEntries(entries: ReadonlyArray<Entry>, budget: ReplyBudget): ReturnType<Executor["apply"]> {
     const { onEntry } = this.#supervision
-    const applyTogether = (some: ReadonlyArray<Entry>) => {
+    const afterCommit = () => this.#store.checkpointer?.afterCommit(this.#executor.appliedIndex.index)
+    const apply = (some: ReadonlyArray<Entry>) => {
       this.#executor.onEntry = onEntry
-      const applied = this.#executor.apply(some, budget)
-      this.#store.checkpointer?.afterCommit(this.#executor.appliedIndex.index)
+      const applied = this.#executor.apply(some, budget, afterCommit)
+      afterCommit()
       return applied
     }
-    const apply = (some: ReadonlyArray<Entry>) =>
-      this.#needsSplitting(some) ? merge(some.map((each) => applyTogether([each]))) : applyTogether(some)
     const at = entries.findIndex(({ command }) => "kind" in command && command.kind === "vacuum")
     const entry = entries[at]
     if (entry === undefined) return apply(entries)
@@ -262,11 +259,6 @@ export class Database {
     // If the process crashes before the entry is recorded, the vacuum runs again, which is harmless.
     const command = { kind: "vacuum", failure: this.#vacuum() } as const
     return merge([before, apply([{ ...entry, command }]), this.#applyEntries(entries.slice(at + 1), budget)])
-  }
-
-  /** Whether the executor would commit many entries one by one. The WAL then needs checkpoints between the entries. */
-  #needsSplitting(entries: ReadonlyArray<Entry>): boolean {
-    return entries.length > maxUnsplitEntries && (entries.some(commitsAlone) || defersWork(this.#database))
   }
 
   /**
@@ -511,13 +503,6 @@ export class Database {
     return transaction
   }
 }
-
-const changesSchema = ({ command }: Entry): boolean =>
-  "steps" in command && command.steps.some(({ sql }) => kindOf(sql) === "schema")
-
-const commitsAlone = (entry: Entry): boolean =>
-  "kind" in entry.command || entry.command.ignoresForeignKeys || entry.command.isChecked === true ||
-  changesSchema(entry)
 
 const merge = (parts: ReadonlyArray<ReturnType<Executor["apply"]>>): ReturnType<Executor["apply"]> => ({
   replies: parts.flatMap(({ replies }) => replies),

@@ -16,7 +16,6 @@ import { denied, isConstraintError, isFull, noRowIdLeft } from "../determinism/e
 import { ContentSample } from "../divergence/contentSample.ts"
 import { OutcomeHash } from "../divergence/outcomeHash.ts"
 import { RowHash } from "../divergence/rowHash.ts"
-import { kindOf } from "../parsing/statementKind.ts"
 import { versionOf } from "../protocol/commandCodec.ts"
 import { digest } from "../protocol/resultDigest.ts"
 import type {
@@ -34,6 +33,7 @@ import type {
 } from "../protocol/statement.ts"
 import { explainsWrite } from "../semantics/textRules.ts"
 import { AppliedIndex, secondOf } from "./appliedIndex.ts"
+import { needsOwnTransaction } from "./batching.ts"
 import { defersWork } from "./catalog.ts"
 import { cancelled, CommitTable } from "./commitTable.ts"
 import { maxResultBytes, memoryOfRows, ResultTooLarge } from "./connection/rowChunks.ts"
@@ -65,15 +65,6 @@ export interface Applied {
 export interface Denied {
   readonly rejection: Rejection
 }
-
-/**
- * A schema change needs its own SQLite transaction, so that later commands get the same query plans on all nodes.
- * Detecting it from the SQL avoids executing the preceding commands twice. Control commands are never batched or
- * executed speculatively, so they run exactly once.
- */
-const needsOwnTransaction = (command: LogCommand): boolean =>
-  "kind" in command || command.ignoresForeignKeys || command.isChecked === true ||
-  command.steps.some(({ sql }) => kindOf(sql) === "schema")
 
 const noBytes = new Uint8Array()
 
@@ -359,8 +350,11 @@ export class Executor {
 
   // ---- applying the log ----
 
-  /** Applies the entries in order. The caller must exclude entries that are already applied. */
-  apply(entries: ReadonlyArray<Entry>, budget = new ReplyBudget()): Applied {
+  /**
+   * Applies the entries in order. The caller must exclude entries that are already applied. `betweenCommits` runs
+   * between entries that are committed one by one.
+   */
+  apply(entries: ReadonlyArray<Entry>, budget = new ReplyBudget(), betweenCommits?: () => void): Applied {
     const reused = this.#commitAhead(entries).map((reply) => budget.keep(reply))
     if (reused.length === 0) {
       this.rollBack()
@@ -372,7 +366,10 @@ export class Executor {
       ? []
       : this.#executeBatch(remaining, budget, (entry) => this.#applyEntry(entry))
     if (this.#isTransaction) this.#commit()
-    const replies = batched ?? remaining.map((entry) => budget.keep(this.#applyAlone(entry)))
+    const replies = batched ?? remaining.map((entry, at) => {
+      if (at > 0) betweenCommits?.()
+      return budget.keep(this.#applyAlone(entry))
+    })
     return { replies: [...reused, ...replies], tables: this.#connection.schema.withViews(this.#connection.touched) }
   }
 

@@ -22,8 +22,20 @@ const reports = /^(?:foreign_key_(?:check|list)|index_(?:x?info|list)|(?:integri
 /** Whether the pragma changes a setting or a stored value. */
 export const isAssignment = ({ argument, name }: Pragma): boolean => argument !== undefined && !reports.test(name)
 
-/** Whether SQLite reads a pragma's argument as true. */
+/**
+ * Whether members read a pragma's argument as true. It differs from `isOnInSqlite` for rare spellings, but logged
+ * commands depend on it, so a change needs a new format version.
+ */
 export const isOn = (argument: string): boolean => /^(?:on|yes|true|\+?0*[1-9]\d*)$/i.test(argument)
+
+/** Whether SQLite reads a pragma's argument as true. Of a number, it tests the lowest byte of a 32-bit integer. */
+export const isOnInSqlite = (tokens: ReadonlyArray<Token>): boolean => {
+  // SQLite's parser drops an unquoted plus sign, and reads `==` as `=`.
+  const parsed = tokens.filter(({ word }, at) => word !== "+" && !(word === "=" && tokens[at - 1]?.word === "="))
+  const argument = pragmaOf(parsed)?.argument ?? ""
+  const integer = Number(/^(?:0x[\da-f]+|\d+)/.exec(argument)?.[0] ?? 0)
+  return ["on", "yes", "true"].includes(argument) || integer < 2 ** 31 && integer % 256 !== 0
+}
 
 /** SQLite's grammar for a pragma, with one character per token: `n` is a number, and `w` is a word or a string. */
 const value = String.raw`(?:w|[+-]?n?\.?n)`
