@@ -92,3 +92,19 @@ it.effect.each([
     const seen = yield* Effect.orElseSucceed(transaction, () => before)
     assert.deepStrictEqual(yield* rows, seen)
   }).pipe(Effect.scoped, Effect.provide(RunningClock.layer)))
+
+it.effect.each([
+  "SELECT name FROM Pragma_Table_List ORDER BY 1",
+  "PRAGMA /* all */ 'table_list'",
+  "SELECT name FROM sqlite_temp_master",
+  `SELECT name FROM "temp" . sqlite_schema`
+])("a transaction that lists temporary objects commits, and is still checked: %s", (query) =>
+  Effect.gen(function*() {
+    const { nodes } = yield* start
+    const insert = ({ sql }: typeof nodes[number]) =>
+      sql.withTransaction(Effect.andThen(sql.unsafe(query), sql`INSERT INTO numbers VALUES (digits())`))
+    yield* nodes[0]!.sql`DROP TABLE t; CREATE TABLE numbers (n)`
+    assert.include(String(yield* Effect.exit(insert(nodes[2]!))), "different SQLite versions")
+    yield* insert(nodes[0]!)
+    assert.deepStrictEqual(yield* nodes[0]!.sql`SELECT n FROM numbers`.values, [[17], [17]])
+  }).pipe(Effect.scoped, Effect.provide(RunningClock.layer)))

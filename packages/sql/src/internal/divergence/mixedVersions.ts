@@ -16,6 +16,7 @@ import type { Command, Reply } from "../protocol/statement.ts"
 import type { Member } from "../remote/deduplication.ts"
 import type { FormatUpgrade } from "../replica/formatUpgrade.ts"
 import type { Call } from "../workers/calls.ts"
+import { hideTemporarySchema } from "./temporarySchema.ts"
 
 type Node = Pick<Raft["Service"], "peers" | "propose" | "status">
 
@@ -83,7 +84,8 @@ export const checkWrites = (backend: Backend, options: Options): Backend => {
   const checked = Effect.fnUntraced(function*(command: Command) {
     yield* format.ensure
     if (format.version === 1) return yield* backend.commit(command)
-    const { id, ignoresForeignKeys, steps } = command
+    const { id, ignoresForeignKeys } = command
+    const steps = hideTemporarySchema(command.steps)
     // `base: 0` makes members validate every result that the client saw. That is needed because the triggers of
     // `rowHash.ts` can change the order in which an `UPDATE` visits rows.
     const reply = yield* backend.commit({ base: 0, id, ignoresForeignKeys, steps, isChecked: true })
