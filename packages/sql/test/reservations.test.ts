@@ -6,7 +6,10 @@ import { Context, Duration, Effect, Layer, Random } from "effect"
 import { Raft, Replicated } from "effect-raft"
 import { Transport } from "effect-raft/Transport"
 import { SqlClient } from "effect/sql"
+import { vi } from "vitest"
 import { withPurpose } from "../src/internal/client/sqlClient.ts"
+import { encodeV2 } from "../src/internal/protocol/commandCodec.ts"
+import { WriteBarrier } from "../src/internal/transactions/writeBarrier.ts"
 
 type Cluster = TestCluster.ScenarioCluster<SqlClient.SqlClient>
 
@@ -95,6 +98,33 @@ describe.each(seeds)("with seed %i", (seed) => {
       const transaction = SqlClient.SqlClient.use((sql) => sql.withTransaction(body))
       const contended = Effect.replicateEffect(transaction, 16, { concurrency: 16 })
       assert.isBelow(yield* millisOf(cluster.leader.run(contended)), 900)
+    })))
+
+  it.effect("members log no reports for transactions that can be retried", () =>
+    scenario(Effect.fnUntraced(function*(cluster) {
+      const reports = vi.spyOn(WriteBarrier.prototype, "apply")
+      const body = Effect.all([run("SELECT n FROM counter"), Effect.sleep(2), increment])
+      const transaction = SqlClient.SqlClient.use((sql) => sql.withTransaction(body))
+      yield* cluster.leader.run(Effect.replicateEffect(transaction, 16, { concurrency: 16 }))
+      assert.strictEqual(reports.mock.calls.length, 0)
+      yield* cluster.leader.run(reserved())
+      assert.isNotEmpty(reports.mock.calls)
+    }, Effect.ensuring(Effect.sync(() => vi.restoreAllMocks())))))
+
+  it.effect("a partitioned member delays one reservation by about a second", () =>
+    scenario(Effect.fnUntraced(function*(cluster) {
+      yield* cluster.node(yield* followerOf(cluster)).isolate
+      assert.isBelow(yield* millisOf(cluster.leader.run(reserved())), 2000)
+      assert.isBelow(yield* millisOf(cluster.leader.run(reserved())), 1000)
+    })))
+
+  it.effect("a member that keeps reporting but never drains delays a reservation by one lease", () =>
+    scenario(Effect.fnUntraced(function*(cluster) {
+      const id = yield* cluster.node(yield* followerOf(cluster)).kill
+      const alive = encodeV2({ kind: "reservation", action: "alive", name: `${id}\n`, lease: 5000 })
+      const report = cluster.leader.run(Raft.Raft.use(({ propose }) => propose(alive)))
+      yield* Effect.forkChild(Effect.replicateEffect(Effect.delay(report, 250), 40))
+      assert.closeTo(yield* millisOf(cluster.leader.run(reserved())), 5500, 500)
     })))
 
   it.effect("a member that is down delays one reservation, and is waited for again after its restart", () =>

@@ -46,14 +46,17 @@ const controls: { readonly [Kind in ControlKind]: ControlCodec<Kind> } = {
   vacuum: { code: 32, write: () => {}, read: () => ({ kind: "vacuum" }) },
   reservation: {
     code: 16,
-    write: (writer, { action, lease, name }) => {
+    write: (writer, { action, lease, name, skipsBarrier }) => {
       writer.byte(reservationActions.indexOf(action))
       writer.text(name)
       writer.natural(lease)
+      // Older members neither write nor read this byte.
+      if (skipsBarrier === true) writer.byte(1)
     },
     read: (reader) => {
       const action = reservationActions[reader.byte()] ?? "release"
-      return { kind: "reservation", action, name: reader.text(), lease: reader.natural() }
+      const command = { kind: "reservation", action, name: reader.text(), lease: reader.natural() } as const
+      return !reader.isAtEnd && reader.byte() === 1 ? { ...command, skipsBarrier: true } : command
     }
   }
 }

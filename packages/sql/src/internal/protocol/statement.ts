@@ -84,6 +84,8 @@ export interface ControlFields {
     readonly action: "reserve" | "renew" | "release" | "drained" | "alive"
     readonly name: string
     readonly lease: number
+    /** Whether the reserving transaction needs no `drained` reports. */
+    readonly skipsBarrier?: boolean
   }
 }
 

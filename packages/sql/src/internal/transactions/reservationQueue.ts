@@ -20,6 +20,7 @@ export interface Reservation {
   readonly position: number
   /** The members that have finished their earlier writes. See `writeBarrier.ts`. */
   readonly drained: Set<string>
+  readonly skipsBarrier: boolean
   hasPassedBarrier: boolean
   readonly ended: Latch.Latch
   /** When it expires, in local monotonic time and in cluster time. */
@@ -31,6 +32,7 @@ export class ReservationQueue {
   readonly #clock: Clock.Clock
   readonly #queue = new Map<string, Reservation>()
   #count = 0
+  #lastBarrier = -1
   /** Opened and replaced at each change. */
   #changed = Latch.makeUnsafe()
 
@@ -46,9 +48,9 @@ export class ReservationQueue {
     return this.#queue.values().next().value
   }
 
-  /** The position of the next reservation. */
-  get end(): number {
-    return this.#count
+  /** The position of the latest reservation that has requested reports, even if it has ended. Initially -1. */
+  get lastBarrier(): number {
+    return this.#lastBarrier
   }
 
   /** The position of a writer: that of its own reservation, or otherwise the end of the queue. */
@@ -61,14 +63,23 @@ export class ReservationQueue {
   }
 
   /** Applies a reservation command at cluster time `now`. */
-  apply({ action, lease, name }: ControlFields["reservation"], now: number): void {
+  apply({ action, lease, name, skipsBarrier = false }: ControlFields["reservation"], now: number): void {
     if (action === "release") return this.#end(name)
     const ends = { localEnd: Monotonic.nowOf(this.#clock) + lease, clusterEnd: now + lease }
     const known = this.#queue.get(name)
     if (known !== undefined) Object.assign(known, ends)
     else if (action === "reserve" && this.#queue.size < maxReservations) {
       const [position, ended] = [this.#count++, Latch.makeUnsafe()]
-      this.#queue.set(name, { name, position, drained: new Set(), hasPassedBarrier: false, ended, ...ends })
+      this.#queue.set(name, {
+        name,
+        position,
+        drained: new Set(),
+        skipsBarrier,
+        hasPassedBarrier: false,
+        ended,
+        ...ends
+      })
+      if (!skipsBarrier) this.#lastBarrier = position
       this.#notify()
     }
   }

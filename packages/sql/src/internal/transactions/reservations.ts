@@ -87,7 +87,7 @@ class Reserver {
   /** Appends a reservation. If that fails, the transaction continues optimistically. */
   reserve(contention: Contention): Effect.Effect<void> {
     contention.lease = this.#lease
-    return this.send("reserve", contention.name)
+    return this.send("reserve", contention.name, contention.startsReserved !== true)
   }
 
   /** Waits for earlier reservations, then runs `work`. Meanwhile, renews the transaction's own reservation. */
@@ -156,8 +156,10 @@ class Reserver {
     })
   }
 
-  send(action: ControlFields["reservation"]["action"], name: string): Effect.Effect<void> {
-    return Effect.ignore(this.#propose(encodeV2({ kind: "reservation", action, name, lease: this.#lease })))
+  send(action: ControlFields["reservation"]["action"], name: string, skipsBarrier = false): Effect.Effect<void> {
+    return Effect.ignore(
+      this.#propose(encodeV2({ kind: "reservation", action, name, lease: this.#lease, skipsBarrier }))
+    )
   }
 }
 
@@ -246,7 +248,7 @@ export class Reservations {
           const afterBarrier = Effect.suspend(() =>
             contention?.lease === undefined || contention.startsReserved !== true
               ? statement
-              : Effect.andThen(this.#barrier.wait(contention.name, writers), statement)
+              : Effect.andThen(this.#barrier.wait(contention.name, this.#lease, writers), statement)
           )
           const execute = reserver.inTurn(contention, afterBarrier)
           const reserves = contention !== undefined && format.version === 2 && this.#reserves(transaction, contention)

@@ -1,8 +1,8 @@
 /**
- * Makes a reserved transaction wait for the writes that were in flight when it reserved.
+ * Makes a transaction without retries wait for the writes that were in flight when it reserved.
  *
- * A member admits writes until it applies a reservation, so those writes can follow the reservation in the log. When a
- * reservation reaches the head of the queue, each member therefore finishes its earlier writes and logs a `drained`
+ * A member admits writes until it applies a reservation, so those writes can follow the reservation in the log. When
+ * the reservation reaches the head of the queue, each member therefore finishes its earlier writes and logs a `drained`
  * report. A member's proposals are logged in order, so the report also follows any interrupted write. The transaction
  * continues once its own member has applied every report.
  *
@@ -66,12 +66,18 @@ export class WriteBarrier {
   run(id: string, lease: number, send: (action: Command["action"], name: string) => Effect.Effect<void>) {
     const queue = this.#queue
     const alive = Effect.suspend(() => send("alive", reportName(id)))
+    /** The position to report on: that of the head, or of the last barrier once it has ended. Otherwise -1. */
+    const reached = (): number => {
+      const { head, lastBarrier } = queue
+      if (head === undefined || head.position > lastBarrier) return lastBarrier
+      return head.skipsBarrier ? -1 : head.position
+    }
     return Effect.gen({ self: this }, function*() {
       for (let next = 0;;) {
-        yield* queue.until(() => (queue.head?.position ?? queue.end - 1) >= next)
-        const { end, head } = queue
-        next = head === undefined ? end : head.position + 1
-        if (head === undefined) {
+        yield* queue.until(() => reached() >= next)
+        const [{ head }, position] = [queue, reached()]
+        next = Math.max(next, position + 1)
+        if (head?.position !== position) {
           // The reservations ended without this member's report, so other members may have stopped waiting for it.
           yield* alive
           continue
@@ -85,20 +91,21 @@ export class WriteBarrier {
     })
   }
 
-  /** Waits for the reports on the reservation `name`, if it is at the head of the queue. */
-  wait(name: string, members: Effect.Effect<ReadonlyArray<string>>): Effect.Effect<void> {
+  /** Waits at most `lease` milliseconds for the reports on the reservation `name`, if it is at the head. */
+  wait(name: string, lease: number, members: Effect.Effect<ReadonlyArray<string>>): Effect.Effect<void> {
     return Effect.gen({ self: this }, function*() {
       const { head } = this.#queue
-      if (head?.name !== name || head.hasPassedBarrier) return
+      if (head?.name !== name || head.skipsBarrier || head.hasPassedBarrier) return
       const ids = yield* members
       for (const id of this.#silence.keys()) if (!ids.includes(id)) this.#silence.delete(id)
       const missing = () => ids.filter((id) => !head.drained.has(id) && (this.#silence.get(id) ?? 0) < maxSilence)
       const isOver = () => this.#queue.head !== head || missing().length === 0
-      while (!isOver()) {
+      for (let left = lease; left > 0 && !isOver(); left -= aliveInterval) {
+        const interval = Math.min(left, aliveInterval)
         const start = Monotonic.nowOf(this.#clock)
-        yield* Effect.onExitPrimitive(Effect.timeoutOption(this.#queue.until(isOver), aliveInterval), () => {
+        yield* Effect.onExitPrimitive(Effect.timeoutOption(this.#queue.until(isOver), interval), () => {
           // A pause of this process must not count as another member's silence.
-          const waited = Math.min(Monotonic.nowOf(this.#clock) - start, aliveInterval)
+          const waited = Math.min(Monotonic.nowOf(this.#clock) - start, interval)
           for (const id of missing()) this.#silence.set(id, (this.#silence.get(id) ?? 0) + waited)
           return undefined
         })
