@@ -68,7 +68,7 @@ const checkMatching = (history: History, { entries, id, state }: Observed): void
       const matches = same({ term, content: known.content }, { term, content }) && known.termBefore === termBefore
       hold("logs with the same index and term are identical up to that entry", matches, () => `${position} on ${id}`)
     }
-    // The engine does not know the terms of compacted entries.
+    // Accept `compacted` before the log boundary, where the engine no longer knows the terms.
     const seen = Log.termAt(state.log, offset + 1)
     const isSeen = seen === term || (seen === "compacted" && offset + 1 < state.log.boundary.index)
     hold("the engine's log metadata matches the log", isSeen, () => `${position} on ${id}`)
@@ -95,8 +95,8 @@ const checkLeader = (history: History, { entries, id, state }: Observed): void =
   history.reigns.set(state.term, { id, entries })
   if (LogPosition.epochOf(state.term) < history.epoch) return
   for (const [offset, entry] of history.committed.entries()) {
-    // Delayed votes can elect a candidate after a leader of a later term has committed entries. That stale leader
-    // cannot commit anything and need not have those entries.
+    // Check only the entries committed before this leader's term. Delayed votes can elect a stale leader, which may
+    // lack later entries but cannot commit anything.
     const held = (history.committedIn[offset] ?? 0) >= state.term || same(entries[offset], entry)
     hold("a leader has all previously committed entries", held, () => `${id} lacks ${offset + 1}@${entry.term}`)
   }

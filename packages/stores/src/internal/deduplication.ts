@@ -4,7 +4,7 @@
  * command was already applied.
  *
  * The IDs are in the state's `spent` field, which is absent until a command requests deduplication. Older versions do
- * not support such commands.
+ * not support deduplication.
  */
 import * as HashSet from "effect/HashSet"
 import * as Schema from "effect/Schema"

@@ -57,7 +57,7 @@ export const write = Effect.fnUntraced(function*(source: Source, { keep, pattern
     ? RowComparison.unneeded
     : yield* Progress.onTerminal(source.compare, Effect.succeed("comparing the members"))
   const save = withProgress(Effect.flatMap(source.read(comparison), (read) => Backup.save(read, file)))
-  // If a member's rows differ, it rebuilds its database. The rebuild can replace the snapshot during the download.
+  // Retry if a member's rows differ. That member rebuilds its database, which can replace the snapshot mid-download.
   const mayRebuild = comparison._tag === "Compared" && comparison.differing.length > 0
   const saved = yield* Effect.retry(save, { times: mayRebuild ? 2 : 0, schedule: Schedule.spaced("500 millis") })
   const { members, node } = saved.description

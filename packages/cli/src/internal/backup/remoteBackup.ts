@@ -45,7 +45,7 @@ const readFrom = Effect.fnUntraced(function*(cluster: Cluster, id: string, atLea
   )
   const read = yield* Effect.mapError(
     node.readSnapshot,
-    // A node refuses if its snapshot is unreadable or may have diverged.
+    // Report `Refused` as a failed backup: it means that the node's snapshot is unreadable or may have diverged.
     (error) => error._tag === "Unreachable" && error.reason === "Refused" ? backupFailed(1, error.message) : error
   )
   if (read.snapshot.index >= atLeast) return read

@@ -16,7 +16,7 @@ import * as DataMembers from "../console/dataMembers.ts"
 import { sqlPart } from "../sql/recoveryReach.ts"
 
 export type Comparison =
-  /** For example, only one member has the database, or the user passed `--skip-compare`. */
+  /** No comparison is needed. For example, only one member has the database, or the user passed `--skip-compare`. */
   | { readonly _tag: "Unneeded" }
   /** The comparison cannot run, and a retry will not help. For example, the members run an older version. */
   | { readonly _tag: "Unsupported"; readonly reason: string }
@@ -117,9 +117,9 @@ export const sourcesOf = (comparison: Comparison, candidates: ReadonlyArray<stri
 export const objectionTo = (comparison: Comparison, node: string): string | undefined => {
   if (comparison._tag !== "Compared") return comparison._tag === "Failed" ? comparison.reason : undefined
   const { confirmed, differing, missing } = comparison
-  // Even the majority may be wrong, because snapshots copy corrupt rows from one member to another.
+  // Keep older backups even if `node` is in the majority, because snapshots copy corrupt rows between members.
   if (differing.length > 0) return `the rows of ${differing.join(", ")} differ. ${seeAlarms}`
-  // A member that is rebuilding a diverged database has no hash.
+  // Also keep them if a member returned no hash, because that member may be rebuilding a diverged database.
   if (missing.length > 0) return `${missing.join(", ")} returned no hash`
   return confirmed.includes(node) ? undefined : `${node} returned no hash`
 }

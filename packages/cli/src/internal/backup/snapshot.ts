@@ -19,7 +19,8 @@ const commitTimeout = "3 seconds"
 
 /**
  * Waits until the leader's commit index is up to date, and returns it. A new leader's commit index may lag until the
- * leader commits an entry of its own term (§6.4). Only such a commit advances the index, so any increase ends the wait.
+ * leader commits an entry of its own term (§6.4). The index cannot advance before that commit, so any increase ends the
+ * wait.
  */
 const currentCommitIndex = ({ node, status: first }: FindLeader.FindLeader) =>
   first.commit >= first.last ? Effect.succeed(first.commit) : node.status.pipe(

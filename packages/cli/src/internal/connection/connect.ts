@@ -123,7 +123,10 @@ export const statusAt = (
     Effect.provide(transport)
   )
 
-/** The `user@host` recorded in logs and in the leader history. In a container the user may have no name. */
+/**
+ * The `user@host` recorded in logs and in the leader history. A user with no name, as in a container, becomes
+ * `somebody`.
+ */
 const operatorName = (): string => {
   try {
     return `${userInfo().username}@${hostname()}`
@@ -167,7 +170,7 @@ const withFile = (path: string) =>
       const warning = EnvFile.warningOf(text)
       if (warning !== undefined) yield* Console.error(`${path}: ${warning}`)
       const file = ConfigProvider.fromDotEnvContents(EnvFile.keepHashes(text), { preserveEmptyStrings: true })
-      // `RAFT_MEMBERS` in the file also overrides `RAFT_members` in the environment.
+      // Also look up upper-case names, so that `RAFT_MEMBERS` in the file overrides `RAFT_members` in the environment.
       return ConfigProvider.orElse(file, ConfigProvider.constantCase(file))
     }),
     { asPrimary: true }

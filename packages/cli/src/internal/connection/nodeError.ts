@@ -23,7 +23,7 @@ const mayTransfer = ({ reason }: TransferError): boolean =>
 
 /** Converts the error. `isPending` means that an earlier attempt may still succeed. */
 export const toFailure = (error: Any, isPending = false): Failure => {
-  // A rejection also rules out the earlier attempt: that attempt is not in the leader's log, and never will be.
+  // A rejected membership change has a known outcome: the earlier attempt is not in the leader's log and never will be.
   const isRejected = error._tag === "MembershipError" && error.reason !== "Pending"
   if (isPending && !isRejected && error._tag !== "Fatal" && error._tag !== "Failure") return unknownOutcome(error)
   switch (error._tag) {

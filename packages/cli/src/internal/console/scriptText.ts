@@ -45,11 +45,11 @@ export const decode = (bytes: Buffer): string => {
   if (text.includes("\0")) throw new Error("it contains a NUL character. Save it as UTF-8")
   // Some Windows tools end a file with Ctrl-Z.
   const content = text.endsWith("\u001a") ? text.slice(0, -1) : text
-  // If lines ended in carriage returns alone, SQLite would read everything after `--` as one comment.
+  // Convert CR-only line endings to LF, because SQLite ends a `--` comment only at an LF.
   return content.trimEnd().includes("\n") || !content.includes("\r") ? content : withLineFeeds(content)
 }
 
-/** `name` is the input's name in errors. */
+/** Reads and decodes a script. Error messages refer to the input by `name`. */
 export const read = (name: string, open: () => Readable): Effect.Effect<string, Failure> =>
   Effect.tryPromise({
     try: async () => decode(await readAll(open())),

@@ -124,7 +124,7 @@ const runItems = Effect.fnUntraced(
     let wasInTransaction = false
     const report = Effect.fnUntraced(function*(failure: string) {
       yield* Output.complain(failure)
-      // Unlike in SQLite, a failed COMMIT ends the transaction.
+      // Say whether the transaction is still open, because a failed COMMIT ends it here, unlike in SQLite.
       if (isInTransaction()) yield* Output.complain("The transaction is still open. To start again, run ROLLBACK first")
       else if (wasInTransaction) yield* Output.complain("The transaction has ended")
       if (input.blockedBy !== undefined) yield* Output.complain(blocked)

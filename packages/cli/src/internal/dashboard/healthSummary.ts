@@ -28,7 +28,7 @@ const describeUnreachable = (report: StatusReport): string | undefined => {
   const unreachable = report.members.filter(({ role }) => role === null)
   const [first] = unreachable
   if (first === undefined) return undefined
-  // The first note contains the member's ID and the reason.
+  // Use the member's first note, which contains its ID and the reason why it is unreachable.
   const [reason = `${first.id} is unreachable`] = first.notes
   const subject = unreachable.length === 1
     ? reason.replace(timeAtEnd, "")

@@ -66,7 +66,7 @@ export const spansOf = (
     const to = Math.min(leaders[index + 1]?.since ?? range.to, end)
     return [{ kind: "leads", from: since, to, title: describe(change) }]
   })
-  // There is no span before a node's first start.
+  // Omit the `before` span if the node's history begins with its start.
   const isNew = events.find(({ node }) => node === id)?.kind === "started"
   return [...isNew || (transitions.length === 0 && !isReachable) ? [] : [before], ...states, ...terms].flatMap(
     clipTo(range)

@@ -79,7 +79,7 @@ const roleOf = (member: Membership.Member, { leader, responses }: PollNodes.Poll
   if (status.id === leader?.id) return "leader"
   if (member.isWitness === true) return "witness"
   if (!isVoterIn(leader ?? status, member.id)) return "learner"
-  // Any other node that reports itself as leader has been deposed and will step down.
+  // Show a second leader as a follower, because it has been deposed and will step down.
   return status.role === "leader" ? "follower" : status.role
 }
 
@@ -103,7 +103,7 @@ const notesOf = (
     error && Events.downReason(id, events),
     error && UnreachableHints.explain(error),
     stopped?.message,
-    // Newer versions report corruption as an alarm.
+    // Show `damage` only for older nodes. Newer versions report corruption as an alarm.
     alarms === undefined ? damage : undefined,
     snapshot && `received ${FormatUnits.bytes(snapshot.stored)} of a ${FormatUnits.bytes(snapshot.size)} snapshot`,
     leaderView && pendingChangeOf(id, leaderView.membership)

@@ -48,7 +48,10 @@ export const until = Effect.fnUntraced(function*(
   condition: Condition,
   onPending: (reason: string) => void
 ) {
-  /** The leader's last entry at the first poll of its term. A new leader's commit index may still be too low. */
+  /**
+   * The entry that members must apply: the leader's last entry when its term was first seen. The commit index is not
+   * used, because it may lag on a new leader.
+   */
   let target: LogPosition.LogPosition = { term: 0, index: 0 }
   while (true) {
     const poll = yield* PollNodes.make(cluster)

@@ -52,7 +52,7 @@ const explain = (error: Unreachable | TransportError): string =>
 /** Fails if this ID belonged to a former member, and the node at `address` is unreachable or has an empty log. */
 export const check = Effect.fnUntraced(function*(cluster: Connect.Cluster, id: LogPosition.NodeId, address: string) {
   const leader = yield* Effect.option(FindLeader.find(cluster))
-  // Without a leader the change is rejected anyway, and a current member needs no check.
+  // Skip the check for a current member. Also skip it without a leader, because the change is rejected anyway.
   if (leader._tag === "None" || leader.value.status.members.some((member) => member.id === id)) return
   if (!(yield* hasParticipated(cluster, id, leader.value.status.members.map((member) => member.id)))) return
   const found = yield* Effect.result(Connect.statusAt(cluster, id, address))

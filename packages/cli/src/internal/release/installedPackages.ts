@@ -37,7 +37,7 @@ const hasEntryPoints = (folder: string): boolean => {
 export const link = (target: string, path: string): void => {
   rmSync(path, { recursive: true, force: true })
   mkdirSync(dirname(path), { recursive: true })
-  // A junction needs no privileges on Windows. Other platforms ignore the argument.
+  // Create a junction, which needs no privileges on Windows. Other platforms ignore the link type.
   symlinkSync(relative(dirname(path), target), path, "junction")
 }
 

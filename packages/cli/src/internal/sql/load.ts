@@ -5,7 +5,7 @@
 import * as Effect from "effect/Effect"
 import { type Failure, nothingChanged } from "../terminal/failure.ts"
 
-/** `importModule` is a dynamic import, such as `() => import("@effect-raft/sql/SqlFile")`. */
+/** Runs a dynamic import, such as `() => import("@effect-raft/sql/SqlFile")`. */
 export const load = <Module>(importModule: () => Promise<Module>): Effect.Effect<Module, Failure> =>
   Effect.tryPromise({
     try: importModule,

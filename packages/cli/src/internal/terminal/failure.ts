@@ -60,7 +60,7 @@ export const explain = (error: Any): Explanation => {
     case "Failure":
       return { code: error.code, sentence: error.sentence }
     case "ShowHelp":
-      // Argument errors have already been printed below the help.
+      // Return no message, because Effect has already printed the argument errors below the help.
       return { code: error.errors.length === 0 ? 0 : 2, sentence: undefined }
     case "StorageError":
       return ofStorage(error)

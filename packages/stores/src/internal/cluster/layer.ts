@@ -10,7 +10,10 @@ import { LocalRunner } from "./runners/localRunner.ts"
 import * as Runners from "./runners/runnerStorage.ts"
 import type { Mailboxes } from "./service/mailboxesService.ts"
 
-/** In milliseconds. A lock must outlast an election, or runners would lose their shards on every leader failure. */
+/**
+ * The minimum `lockExpiration`, in milliseconds. A lock must outlast an election, or runners would lose their shards on
+ * every leader failure.
+ */
 const minLockExpiration = 6000
 
 /** `isRemote` is true if this process is not a cluster member. */

@@ -23,7 +23,7 @@ const millisOf = ({ isBinary, text }: Value, now: number): number | undefined =>
 
 /** Sets a value with a TTL in milliseconds. Without a TTL it never expires. */
 export const setFor = (keys: Keys["Service"], key: string, value: Value, millis: number | undefined) =>
-  // Older versions keep the value forever.
+  // If a member is too old to support TTLs, fall back to storing the value without one.
   millis === undefined
     ? keys.Set({ key, value })
     : orFallback(keys.Set({ key, value, millis }), keys.Set({ key, value }))

@@ -11,7 +11,7 @@ import { call } from "./queueRequests.ts"
 import { Queues } from "./queuesService.ts"
 import { Workers } from "./workers.ts"
 
-// The other effect-raft packages support `effect` 4.1, so that version may be the one installed.
+// Fail early on `effect` 4.1, which may be installed because the other effect-raft packages support it.
 if (!("isDeadLetterCause" in PersistedQueue)) throw new Error("@effect-raft/stores needs `effect` 4.2 or later")
 
 type Store = PersistedQueue.PersistedQueueStore["Service"]

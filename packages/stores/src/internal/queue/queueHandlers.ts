@@ -185,7 +185,7 @@ export const settle = (state: QueuesState, request: Payload<"Settle">, now: numb
   const { expired, ...rest } = element
   const failed: Element = { ...rest, status: "failed", time: now }
   if (expired === undefined || delay <= 0) return put(state, failed)
-  // An earlier attempt may have been refunded while this worker ran. The worker then reports `failed` too early.
+  // Retry despite the `failed` result if attempts remain. That happens if one was refunded while this worker ran.
   if (element.attempts < element.maxAttempts) return after(state, element, delay, now)
   return put(state, { ...failed, expired, retryAt: now + delay })
 }

@@ -36,7 +36,7 @@ const resultOf = Effect.fnUntraced(function*(
   if (attempts < maxAttempts || Number.isNaN(maxAttempts)) {
     return { result: "retry", delay: millisOf(yield* retryDelay(attempts)), failure }
   }
-  // The cluster may still refund an earlier attempt. It then retries the element only if `delay` is positive.
+  // Send a positive `delay` with the failure, so that the cluster retries the element if it refunds an earlier attempt.
   const delay = attempts > 1 ? Math.max(1, millisOf(yield* retryDelay(attempts - 1))) : 0
   return { result: "failed", delay, failure }
 })
@@ -93,7 +93,7 @@ export class Workers {
       yield* Effect.forkScoped(Effect.interruptible(this.renew(ticket, lease)))
       yield* Effect.addFinalizer((exit) =>
         Effect.flatMap(resultOf(exit, attempts, options), (outcome) => this.settle({ ticket, ...outcome })).pipe(
-          // The lease is no longer renewed, so the element will be redelivered.
+          // If the result cannot be recorded, only warn. The lease expires, and the cluster redelivers the element.
           Effect.catchCause((cause) => Effect.logWarning(`${name} will deliver ${id} again`, cause))
         )
       )
@@ -112,7 +112,7 @@ export class Workers {
       const attempt = ticket.use((ticket) => {
         const request = { queue: name, ticket, lease, maxAttempts: limit }
         const taken = Effect.map(queues.Next(request), (element) => ({ element, isWaiting: true }))
-        // Unlike `Next`, a repeated `Take` does not renew the lease.
+        // Send `Renew` before a repeated `Take`, which unlike `Next` does not renew the lease.
         const take = Effect.andThen(isRepeat ? queues.Renew({ ticket, lease }) : Effect.void, queues.Take(request))
         isRepeat = true
         // Once in the wait queue, never fall back to `Take`: the worker's entry would remain and be notified again.
@@ -129,7 +129,7 @@ export class Workers {
         // If refunds are disabled, accept a last attempt however late it arrives. Otherwise the element would fail
         // unprocessed. This is safe because the cluster does not redeliver after the last attempt.
         if (element !== null && !isRefundable && element.attempts >= limit) return { ...element, lease }
-        // The next request renews the lease, or refunds the attempt if the lease has expired.
+        // The element arrived too late, so ask again. That renews the lease, or refunds the attempt if it has expired.
         if (element !== null) continue
         isQueued = isWaiting
         isRepeat = false
@@ -160,7 +160,7 @@ export class Workers {
     const request = orFallback(this.queues.Settle(result), this.queues.Settle(withoutFailure))
     const response = yield* Effect.forkChild(withRetries(request, Number.POSITIVE_INFINITY))
     const joined = yield* Effect.exit(Effect.interruptible(Fiber.join(response)))
-    // The worker was interrupted, and its process may be shutting down.
+    // If the worker was interrupted, wait only briefly for the response, because the process may be shutting down.
     if (joined._tag === "Failure") {
       yield* Effect.ensuring(Effect.timeout(Fiber.join(response), shutdownTimeout), Fiber.interrupt(response))
     }

@@ -40,7 +40,7 @@ export type LimitsState = typeof LimitsState.Type
 
 export const initial: LimitsState = { entries: HashMap.empty(), ends: SortedMap.empty(), sweepsFrom: 0 }
 
-/** A key may have one entry of each kind. */
+/** The key in `entries`. It includes the tag, because a rate limit key may have one entry of each kind. */
 const nameOf = (tag: Tag, key: string): string => `${tag}/${key}`
 
 export const find = <T extends Tag>(

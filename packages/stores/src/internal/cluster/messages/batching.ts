@@ -9,7 +9,7 @@ import * as Fiber from "effect/Fiber"
 import * as Scope from "effect/Scope"
 import { isOutage } from "../mailboxRequests.ts"
 
-/** How long a batch waits for the previous batch, in milliseconds. In an outage, callers must not block each other. */
+/** A batch waits at most this many milliseconds for the previous one, so that callers do not queue in an outage. */
 const maxDelay = 50
 
 /** The approximate size limit of a batch, in characters. A single item may exceed the limit. */

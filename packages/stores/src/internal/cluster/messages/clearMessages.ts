@@ -20,7 +20,7 @@ export const make = (
 ) =>
   Effect.fnUntraced(function*({ entity, type }: Payload<"LastPlace">) {
     const address = { entity, type }
-    // Members on older versions do not support `LastPlace`, and delete all of the entity's requests.
+    // If the members are too old to support `LastPlace`, fall back to deleting all of the entity's requests.
     const last = yield* call(orFallback(mailboxes.LastPlace(address, leaseRead), Effect.undefined))
     if (last === null) return
     const all = mailboxes.ClearAddress(address)

@@ -27,7 +27,7 @@ type StoredBy = "none" | "others" | "this process"
 export class LocalReads {
   /** Which process stored each request, if any. */
   private readonly requests = new Map<string, StoredBy>()
-  /** Request counts by `StoredBy`. Thousands of callers may be waiting. */
+  /** Request counts by `StoredBy`, to avoid scanning thousands of `requests` on each read. */
   private readonly counts: Record<StoredBy, number> = { none: 0, others: 0, "this process": 0 }
   private readonly self: Pick<LocalRunner["Service"], "sharding">
 
@@ -51,12 +51,12 @@ export class LocalReads {
   whileWaiting<A, E>({ _tag, envelope }: Request, waiting: Effect.Effect<A, E>): Effect.Effect<A, E> {
     const id = String(envelope.requestId)
     return Effect.flatMap(Effect.serviceOption(Sharding), (sharding) => {
-      // Incoming requests arrive through the local runner. Local callers may have a different `Sharding`.
+      // Prefer an incoming request's `Sharding`, which is the local runner's. A local caller may have a different one.
       if (_tag === "IncomingRequest" || this.self.sharding === undefined) {
         this.self.sharding = Option.getOrUndefined(sharding)
       }
       this.track(id, _tag === "IncomingRequest" ? "others" : "none")
-      // Untested: a leftover entry only wastes memory.
+      // Untested: this cleanup only frees memory.
       return Effect.ensuring(waiting, Effect.sync(() => this.track(id, undefined)))
     })
   }

@@ -77,7 +77,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
       )
     })
 
-  // With 64 callers, batching saves a tenth of the work per request.
+  // Batch concurrent replies. With 64 callers, this saves a tenth of the work per request.
   const sendBatched = yield* Batching.make({ store: send, sizeOf: ({ text }) => text.length })
   return { send: (reply: Reply.Encoded) => Effect.asVoid(sendBatched(toReply(reply))), commit }
 })

@@ -28,9 +28,9 @@ export interface Options {
 type Save = Parameters<MessageStorage.Encoded["saveEnvelope"]>[0]
 
 /**
- * Looks up a request that may already be stored. A resumed workflow resends most of its requests, and a query costs no
- * log entry. If the local node lacks the key, the leader is not queried. A remote client pays a round trip per query,
- * so it checks only requests that continue existing work.
+ * Looks up a request that may already be stored. The lookup saves log entries, because a resumed workflow resends most
+ * of its requests. If the local node lacks the key, the leader is not queried. A remote client pays a round trip per
+ * query, so it checks only requests that continue existing work.
  */
 const findStored = ({ isRemote, mailboxes, self: { requests: { call } } }: Options) => {
   const find = Effect.fnUntraced(function*(key: string) {
@@ -78,7 +78,7 @@ const storeBatched = Effect.fnUntraced(function*({ mailboxes, self: { requests: 
         : Effect.succeed(saved))
 })
 
-/** A retried `Save` may find its request already processed and deleted. The caller then receives this defect. */
+/** Builds the defect that the caller receives if a retried `Save` finds its request processed and deleted. */
 const withoutReply = Effect.fnUntraced(function*(id: string) {
   const originalId = Snowflake.Snowflake(id)
   const defect = new Error("the request was stored, and has been deleted since")

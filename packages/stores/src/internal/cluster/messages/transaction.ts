@@ -41,7 +41,7 @@ export const run = <A, E, R, E2>(
     const transaction: Transaction = { replies, outer, isOpen: true }
     const commit = Effect.suspend(() => {
       const pending = bufferOf(outer)
-      // Untested: a command without replies changes nothing.
+      // Untested: skipping `store` for an empty transaction only saves a no-op command.
       if (pending === undefined) return replies.length === 0 ? Effect.void : Effect.orDie(store(replies))
       pending.push(...replies)
       return Effect.void

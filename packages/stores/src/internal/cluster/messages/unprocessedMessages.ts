@@ -41,7 +41,7 @@ const readLocal = ({ localReads, pagination, self }: Options) =>
     if (!self.hasNode || !localReads.hasStoredHere) return undefined
     const found = readMessages((yield* pagination.unread(request, staleRead)).letters)
     const shards = found.map(({ envelope }) => shardOf(envelope.address.shardId))
-    // Other processes may have stored messages just before. `hasMore` fetches them before the next poll.
+    // Set `hasMore` to trigger another read, because the local node may lack the latest messages of other processes.
     return localReads.areAllIn(found) && (yield* canReadLocally(self, shards)) ? { found, hasMore: true } : undefined
   })
 

@@ -28,8 +28,9 @@ export const make = (mailboxes: Mailboxes["Service"], self: LocalRunner["Service
   return Effect.fnUntraced(function*(address: string): Effect.fn.Return<void, PersistenceError> {
     for (const { left, name, until } of yield* call(mailboxes.Processes({ address }, leaseRead))) {
       if (name === nameOf(address)) continue
-      // A live runner renews its locks after a third of the expiration time. If this runner has seen the other process
-      // renew, that process may only be partitioned. It may then use its locks until they expire.
+      // Evict a process after half of the expiration time, because a live runner renews its locks after a third. If
+      // this runner has seen the process renew, wait for the full time: it may be partitioned and still using its
+      // locks.
       const wasAlive = seen.get(name) === Number.POSITIVE_INFINITY
       const isOverdue = left < (wasAlive ? 0 : lockExpiration / 2)
       if (!isOverdue && (memberStart === undefined || !hasExited(name, memberStart))) {

@@ -47,7 +47,7 @@ export class LocalRunner extends Context.Service<LocalRunner, {
           nameOf: (address) => nameOf(address, processId, memberStart),
           locks: new ShardLeases(),
           lockExpiration,
-          // The last retry may stay in flight for some time.
+          // Requests are retried for `lockExpiration`. Doubling it allows for a last retry that is still in flight.
           retryWindow: 2 * lockExpiration,
           hasNode,
           requests: MailboxRequests.make(lockExpiration)

@@ -83,7 +83,7 @@ const locking = (mailboxes: Mailboxes["Service"], self: LocalRunner["Service"]) 
   const renew = lease("Refresh")
   const release = (address: string, shard: string | null) => {
     locks.remove(nameOf(address), shard)
-    // On failure Effect would retry and log for each shard. Locks that are not released expire anyway.
+    // Ignore a failure during shutdown, or Effect would retry and log it for each shard. The locks expire anyway.
     return bestEffortOnShutdown(call(mailboxes.Release({ address: nameOf(address), shard })))
   }
   return {
@@ -143,7 +143,7 @@ export const make = Effect.gen(function*() {
       return machine
     }),
     unregister: Effect.fnUntraced(function*(address) {
-      // A runner also unregisters temporarily when it fails to renew its locks.
+      // Check that this is a shutdown, because a runner also unregisters when it fails to renew its locks.
       const isShutdown = yield* self.sharding?.isShutdown ?? Effect.succeed(true)
       if (self.runner?.address === address && isShutdown) setShuttingDown(true)
       for (const name of yield* namesOf(address)) yield* call(mailboxes.Unregister({ address: name }))

@@ -21,7 +21,7 @@ const statusOf = (state: MailboxesState, request: Request, time: number, now: nu
     const hasRunner = ownerOf(state, request.shard, now) !== undefined
     return hasRunner && request.deliverAt <= time ? "running" : "waiting"
   }
-  // A suspended workflow also has an exit, but no expiry.
+  // Count a suspended workflow as waiting. Like a finished workflow it has an exit, but it has no `keepUntil`.
   if (isRun(request) && request.keepUntil === null) return "waiting"
   return failureOf(request) === undefined ? "done" : "failed"
 }

@@ -42,7 +42,10 @@ const storedMessageOf = (request: Request, note: string | undefined): StoredMess
 
 type Addresses = NonNullable<Payload<"Unread">["addresses"]>
 
-/** Creates a predicate that matches requests to these entities. A busy runner passes 10,000 addresses. */
+/**
+ * Creates a predicate that matches requests to these entities. It uses a map, because a busy runner passes 10,000
+ * addresses.
+ */
 const isAmong = (addresses: Addresses | null): (request: Request) => boolean => {
   if (addresses === null) return () => true
   const byEntity = new Map<string, Array<Addresses[number]>>()

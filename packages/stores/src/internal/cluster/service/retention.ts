@@ -13,7 +13,7 @@ import type { Payload } from "./mailboxesApi.ts"
 import type { MailboxesState, Request } from "./mailboxesState.ts"
 import { isOfCronJob, isOfWorkflow, isRun } from "./workflows.ts"
 
-/** The maximum number of requests deleted per sweep. A sweep blocks other commands. */
+/** The maximum number of requests deleted per sweep. It is small because a sweep blocks other commands. */
 const sweepSize = 100
 
 /** The delay between sweeps, in milliseconds. */
@@ -41,8 +41,8 @@ export const deleteFinished = (state: MailboxesState, request: Payload<"DeleteFi
 }
 
 /**
- * The IDs of all requests of the same workflow, with the `run` request last. While `run` exists, the workflow cannot
- * restart.
+ * The IDs of all requests of the same workflow, in deletion order. `run` comes last, so that a partly deleted workflow
+ * cannot restart.
  */
 const workflowRequestsOf = (state: MailboxesState, expired: Request, id: string): ReadonlyArray<string> => {
   if (!isOfWorkflow(expired)) return [id]

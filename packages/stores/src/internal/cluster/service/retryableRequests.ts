@@ -80,7 +80,7 @@ const uncaught = (run: Stored, activities: ReadonlyArray<Stored>): ReadonlyArray
   return steps.filter((each) => hasError(each) && (each === newest || !startedAfter(newest, each)))
 }
 
-/** The `run` request comes last, so that the workflow replays only after its activities were reset. */
+/** Selects the workflow's requests to rerun. `run` comes last, so that it replays after the activities are reset. */
 const ofWorkflow = (requests: ReadonlyArray<Stored>, names?: ReadonlyArray<string>): ReadonlyArray<Stored> => {
   const run = requests.find(isRun)
   if (run === undefined || exitOf(run) === undefined || (hasResult(run) && !hasFailed(run))) return []

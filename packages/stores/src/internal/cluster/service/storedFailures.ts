@@ -61,7 +61,7 @@ export const hasTypedError = (request: Request): boolean =>
 const contains = (value: unknown, error: unknown): boolean => {
   if (Equal.equals(value, error)) return true
   if (typeof value !== "object" || value === null) return false
-  // A tagged error that became a defect is stored without its fields, and with its tag as `name`.
+  // Also match by `name`: if a tagged error becomes a defect, Effect drops its fields and stores its tag as `name`.
   if ("name" in value && Predicate.hasProperty(error, "_tag") && value.name === error._tag) return true
   return Object.values(value).some((each) => contains(each, error))
 }

@@ -10,7 +10,7 @@ import type { StoredMessage } from "./readHandlers.ts"
 export const readReply = (text: string): Reply.Encoded => Json.parse(text)
 
 export const readRequest = (text: string): Envelope.PartialRequestEncoded => {
-  // `toSave` adds `sender`, which is not part of Effect's envelope.
+  // Strip `sender`, which `toSave` added to Effect's envelope.
   const { sender: _, ...envelope } = Json.parse(text)
   return envelope
 }

@@ -31,11 +31,11 @@ type Saved = readonly [MailboxesState, ReturnType<typeof byKey>] | Result.Result
 
 export const save = (state: MailboxesState, { id, limit, ...request }: Payload<"Save">, index: number): Saved => {
   const known = find(state, id)
-  // A retry after a lost response.
+  // Ignore an identical request, which is a retry after a lost response.
   if (known?.text === request.text) return [state, null]
   const saved = request.key === null ? null : byKey(state, request.key)
   if (saved !== null) return [state, saved]
-  // The request was stored and then deleted before this retry.
+  // If this is a retry of a request that has since been deleted, do not store it again.
   if (Deduplication.has(state, deduplicationIdOf({ id, text: request.text }))) {
     return [state, { original: id, last: null }]
   }
@@ -106,7 +106,7 @@ export const reply = (state: MailboxesState, { replies, retention, runner }: Pay
   for (const each of replies) {
     const request = find(next, each.request)
     const known = request?.replies.find(({ id }) => id === each.id)
-    // An identical reply is a retry after a lost response.
+    // Skip an identical reply, which is a retry after a lost response.
     if (request === undefined || known?.text === each.text || isFromPreviousRun(request, each)) continue
     if (known !== undefined) {
       rejected = each.request
