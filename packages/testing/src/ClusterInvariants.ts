@@ -319,7 +319,7 @@ export const released = (
       const seen = history.places.get(`${index}@${entry?.term}`)
       const isSame = entry !== undefined && seen !== undefined && same({ ...entry, content: seen.content }, entry)
       hold("acknowledged entries are on disk", isSame, () => `${index} on ${id}`)
-      // The reply refers to the log of the leader that receives it.
+      // Also compare with the recipient's log, but only if the recipient still leads the reply's term.
       if (to?.state.role._tag !== "Leader" || to.state.term !== message.term) continue
       const agrees = same(entry, to.entries[index - 1])
       hold("acknowledged entries match the leader's log", agrees, () => `${index} on ${id}, for ${to.id}`)

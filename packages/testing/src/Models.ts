@@ -51,7 +51,7 @@ export const register = <Value>(
   kindOf
 })
 
-/** Values that no later operation reads or compares are interchangeable. */
+/** Labels each action by its values. Values that no later operation reads or compares share the label `unseen`. */
 const kindOf = <Value>(
   history: ReadonlyArray<Operation<RegisterAction<Value>, RegisterResult<Value>>>
 ): (action: RegisterAction<Value>, moment: number) => string => {

@@ -234,7 +234,7 @@ export const demotion: Fault = {
         (leader) => Effect.option(Effect.timeout(leader?.raft.changeMembership({ _tag, id }) ?? Effect.void, 3000))
       )
     yield* Effect.andThen(change("Demote"), randomDelay)
-    // The demotion must be undone, or the cluster could run out of voters.
+    // Send the promotion several times, because the cluster could run out of voters if demotions are not undone.
     yield* Effect.repeat(change("Promote"), { times: 3 })
   })
 }

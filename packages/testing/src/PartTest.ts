@@ -60,7 +60,8 @@ const stateMachineCases = (subject: Subject): ReadonlyArray<DiskCase> =>
         Effect.flatMap(fixture.directory, (directory) => fixture.open(directory)),
         (opened) => ({
           ...opened,
-          // A snapshot that copies a file may need to sleep, but the clocks of `StateMachineTest` reject `sleep`.
+          // Give the snapshot the outer clock. Copying a file may need `sleep`, which `StateMachineTest`'s clocks
+          // reject.
           snapshot: Effect.map(opened.snapshot, Stream.provideService(Clock.Clock, clock))
         })
       )
@@ -113,7 +114,7 @@ export const cases = (subject: Subject): ReadonlyArray<readonly [title: string, 
 export const suite = (name: string, subject: Subject): void => {
   describe(`${name} as Part`, () => {
     for (const [title, run] of skippableCases(subject)) {
-      // `skip` throws, and `it.live` would log that exception as an error.
+      // Use plain `it`, because `it.live` would log the exception that `skip` throws as an error.
       it(
         `${title}`,
         ({ signal, skip }) => Effect.runPromise(run, { signal }).then((reason) => skip(reason !== undefined, reason))

@@ -25,7 +25,7 @@ const run = Effect.fnUntraced(function*(clock: TestClock.TestClock) {
       continue
     }
     const [next] = clock.stateUnsafe().sleeps
-    // No fiber is sleeping: the test is computing or waiting for real I/O.
+    // If no fiber is sleeping, wait 1 ms of real time, because the test is computing or waiting for real I/O.
     if (next === undefined) yield* clock.withLive(Effect.sleep(1))
     else yield* clock.setTime(next[0])
   }

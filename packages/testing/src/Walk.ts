@@ -81,7 +81,7 @@ interface Walker extends RandomAdminRequests.Chooser {
   nodes: ReadonlyArray<EngineCluster.Node>
   readonly hasOperator: boolean
   /**
-   * The node that never starts an election, if any. With two such nodes, the cluster might be unable to elect a leader.
+   * The node that never starts an election. A walk has at most one, so that the cluster can always elect a leader.
    */
   readonly nonCandidate: string | undefined
   rates: FaultRates

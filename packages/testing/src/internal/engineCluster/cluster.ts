@@ -58,7 +58,7 @@ export const make = (observe: (event: Event) => void = () => {}, reduce: Reduce 
   now: 0,
   handles: 0,
   arrivals: 1_000_000,
-  // Followers receive the commit index immediately, which makes scripts easier to read.
+  // Disable `commitDelay`, so that followers learn the commit index immediately. That makes scripts easier to read.
   settings: { ...Settings.defaults, commitDelay: 0 },
   disks: undefined,
   nodes: new Map(),

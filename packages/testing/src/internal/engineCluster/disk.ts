@@ -194,7 +194,7 @@ export const persist = (disk: Disk, write: Durability.WriteId): Disk => ({
 /** Returns the disk after a crash in which the first `keeping` pending writes became durable. */
 export const crash = (disk: Disk, keeping: number): Disk => {
   const { received: _, taken: __, ...stored } = disk.waiting.slice(0, keeping).reduce(applyWrite, disk.stored)
-  // Snapshots that are not current are lost.
+  // Omit `received` and `taken`, because only the current snapshot survives a crash.
   return make(stored)
 }
 

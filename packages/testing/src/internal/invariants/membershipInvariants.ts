@@ -74,14 +74,14 @@ const isForced = (entries: ReadonlyArray<Disk.Entry>, index: LogPosition.Index):
 export const checkLog = ({ meeting }: Changes, { entries, founding, id, state }: Held, committed: number): void => {
   const held = Disk.memberships(entries)
   const inEngine = state.log.memberships
-  // The engine does not know the memberships of compacted entries.
+  // Compare only the memberships after the log boundary, because the engine drops compacted ones.
   const above = held.filter(({ index }) => index > state.log.boundary.index)
   const isSame = above.length === inEngine.length
     && above.every(({ index, membership }, position) =>
       inEngine[position]?.index === index && inEngine[position].membership === membership
     )
   hold("a node's membership is the last one in its log", isSame, () => id)
-  // An operator may force a membership while a change is in flight.
+  // Do not count forced reconfigurations, which are allowed while another change is in flight.
   const open = held.filter(({ index }) => index > committed && !isForced(entries, index))
   hold("at most one membership change is in flight", open.length <= 1, () => `${id} has ${open.length}`)
   for (const [position, { index, membership }] of held.entries()) {

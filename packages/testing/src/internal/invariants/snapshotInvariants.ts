@@ -75,7 +75,7 @@ const checkBoundary = (
   const { index, membership, term } = boundary
   if (index === 0 || snapshots.found.has(boundary)) return
   hold(`${subject} matches the committed log`, committed[index - 1]?.term === term, detail)
-  // A joining node starts with an empty log, whose boundary has an empty membership.
+  // Accept a boundary without members, because a joining node starts with one.
   const isInEffect = (subject === "a boundary" && membership.members.length === 0)
     || isSameMembership(membershipAt(snapshots, committed, index), membership)
   hold(`${subject} has the membership in effect at its index`, isInEffect, detail)
@@ -90,7 +90,7 @@ const checkContents = ({ applied, found }: Snapshots, { contents, id, state }: H
   hold("entries marked as applied are in the state machine", contents.length >= state.applied, () => id)
   applied.set(id, contents.length)
   if (found.has(contents)) return
-  // A node that was removed may have been a witness.
+  // Also allow a removed node to lack payloads, because it may have been a witness.
   const self = Membership.find(Log.membership(state.log), id)
   const mayLack = self === undefined || self.isWitness === true
   for (const [offset, entry] of contents.entries()) {

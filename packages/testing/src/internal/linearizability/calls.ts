@@ -91,7 +91,7 @@ const callOf = <State, Action, Result>(
   const isRead = model.isRead?.(action, expected?.result) ?? false
   if (isRead && expected === undefined) return undefined
   const call = { operation, bit: takeBit(), expected, isRead, isBlind: false }
-  // The search may skip a blind call that was overwritten, and then never checks its result. Check the result here.
+  // Check a blind call's result now, because the search never checks a call that it skips as overwritten.
   const isBlind = !isRead && (model.isBlind?.(action) ?? false) && linearize(model, model.initial, call) !== undefined
   return { ...call, isBlind }
 }

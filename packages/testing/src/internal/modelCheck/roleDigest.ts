@@ -81,7 +81,7 @@ const putLeader = (
     Digest.put(digest, (history.reads.get(read) ?? -1) * 64 + (symmetry.rounds.get(asker?.round ?? 0) ?? 0))
   }
   for (const { at, sequence } of role.rounds) Digest.put(digest, ago(sequence) * 64 + Symmetry.since(symmetry, at))
-  // Once all members have acknowledged a heartbeat round, its exact age no longer matters.
+  // Cap the age of the lease's heartbeat round. Once all members have acknowledged it, the exact age is irrelevant.
   const oldest = Math.max(0, ...role.progress.map(({ acknowledged }) => ago(acknowledged)))
   Digest.put(digest, Math.min(ago(role.lease.sequence), oldest) * 64 + role.lease.index)
   Digest.put(digest, Symmetry.since(symmetry, role.lease.requestedUntil ?? Number.NEGATIVE_INFINITY, 0))

@@ -103,8 +103,8 @@ const isLeader = ({ state }: Node): boolean => state.role._tag === "Leader"
 const leftOf = ({ left }: World, kind: keyof Allowance): number => left[kinds.indexOf(kind)] ?? 0
 
 /**
- * Whether any node suspects that its leader is down, or may still receive such a report. Leases affect elections only
- * in that case.
+ * Whether a node suspects that its leader is down, or the allowance has `hints` left. If not, leases cannot affect
+ * elections.
  */
 export const hasHints = (world: World): boolean =>
   leftOf(world, "hints") > 0 || [...world.cluster.nodes.values()].some(({ state }) => state.suspect !== undefined)
@@ -284,7 +284,7 @@ export const after = ({ keepsSpent }: Limits, world: World, move: Move): World =
     EngineCluster.deliver(cluster, move.flight.to, [move.flight])
     return ended(cluster)
   }
-  // An operator request is a script command, which can change any node.
+  // Copy all nodes for an operator request, because its script command can change any of them.
   const cluster = EngineCluster.copy(world.cluster, move._tag === "AdminRequest" ? undefined : move.node.id)
   act(cluster, EngineCluster.nodeOf(cluster, move.node.id), move)
   return ended(cluster)

@@ -18,8 +18,8 @@ const [maxCharacters, maxElements] = [2 ** 20, 10_000]
 const samplesPerPath = 3
 
 /**
- * The numbers and lengths to try against a custom check, whose limits cannot be read. Patterns do not get them, because
- * a long string can make a pattern backtrack exponentially.
+ * The numbers and lengths to try against a custom check, whose limits cannot be read. They are not tried against
+ * regular expressions, which can backtrack exponentially on a long string.
  */
 const powersOfTwo = Array.from({ length: 9 }, (_, exponent) => 16 << exponent)
 const large = 2 ** 16
@@ -53,7 +53,7 @@ const isInteger = (json: unknown): json is string => typeof json === "string" &&
 export const boundariesOf = (writer: SchemaAST.AST, reader: SchemaAST.AST): ReadonlyArray<Boundaries> => [
   limitsOf(reader),
   ...checksIn(reader).some(({ id }) => id === undefined)
-    // Large values come separately, so that they cannot exhaust the budget of the small ones.
+    // Put large values in a separate set with its own size budget, so that they cannot crowd out small values.
     ? [limitsOf(writer, powersOfTwo), {
       numbers: new Set([large]),
       bigints: new Set<string>(),
@@ -66,7 +66,7 @@ export const boundariesOf = (writer: SchemaAST.AST, reader: SchemaAST.AST): Read
 const numbered = (json: unknown, index: number): unknown =>
   replaceLeaves(json, (leaf) => typeof leaf === "string" ? `${leaf}${index}` : typeof leaf === "number" ? index : leaf)
 
-/** The base64 encoding of `length` zero bytes. A check on a byte array limits the bytes, not their JSON. */
+/** The base64 encoding of `length` zero bytes. It tests a byte array's length check, which counts decoded bytes. */
 const base64Of = (length: number): string =>
   "A".repeat(Math.ceil(length * 4 / 3)).padEnd(4 * Math.ceil(length / 3), "=")
 

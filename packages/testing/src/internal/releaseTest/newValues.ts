@@ -85,7 +85,8 @@ export const replayObstacle = Effect.fnUntraced(function*({ after, before }: Ver
   const machine = yield* after.machine
   yield* machine.agree?.(machine.abilities?.filter((each) => !each.startsWith("-")) ?? []) ?? Effect.void
   let index = 1
-  // The admission check also rejects commands that a node can still apply, such as those of a retired service.
+  // Confirm each rejection by applying the command. The admission check also rejects commands that a node can still
+  // apply, such as those of a retired service.
   const blocks = (payload: Uint8Array) =>
     Effect.map(
       machine.apply([{ payload, position: { term: 1, index: ++index }, now: 0 }]),

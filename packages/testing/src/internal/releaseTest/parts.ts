@@ -14,7 +14,10 @@ export const hasTyped = (layers: Layers): boolean => !layers.every(isPart)
 export const shared = (left: Layers, right: Layers): ReadonlyArray<string> =>
   definitionsOf(left).map(({ id }) => id).filter((id) => definitionsOf(right).some((other) => other.id === id))
 
-/** Returns why a node that runs `to` cannot read the log of a cluster that ran `from`. `target` names `to`. */
+/**
+ * Returns why a node that runs `to` cannot read the log of a cluster that ran `from`. The message calls `to` the
+ * `target` version.
+ */
 export const obstacle = (from: Layers, to: Layers, target: "new" | "older"): string | undefined => {
   if (hasTyped(from) && !hasTyped(to)) return `all members run typed services, but the ${target} version does not`
   for (const { id, recognizes } of definitionsOf(from)) {

@@ -143,7 +143,7 @@ export class Disks {
         this.view.membersChanged()
         continue
       }
-      // A change that has started will complete, under the next leader if necessary.
+      // Do not resend a replacement that has started. It will complete, under the next leader if necessary.
       if (isMember(successor) || !isMember(old)) return false
       const change = leading.raft.changeMembership(replacement(status, old, successor))
       yield* Effect.option(Effect.timeout(change, changeTimeout))

@@ -83,7 +83,7 @@ export const check = <State, Action, Result>(
 ): Linearizability.Verdict<unknown, unknown, unknown> => {
   const spansRestore = ({ invoked, outcome, returned = Number.POSITIVE_INFINITY }: Operation<Action, Result>) => {
     if (outcome._tag === "Fail") return false
-    // A request without a response may still be in flight long after its caller timed out.
+    // Give an `Unknown` request no end, because it may still be in flight long after its caller timed out.
     const end = outcome._tag === "Unknown" ? Number.POSITIVE_INFINITY : returned
     return restorations.some(({ backup, restore }) => end > backup[0] && invoked < restore[1])
   }

@@ -207,7 +207,7 @@ export const scenario = <Services, LayerError, A, E>(
       yield* Effect.forEach(ids, cluster.start)
       yield* Effect.forEach(ids, (id) => built(cluster, id))
       const result = yield* program(clusterOf(cluster, yield* Simulation.Simulation))
-      // Followers may not have received the last commands yet.
+      // Give the followers time to receive the last commands and to run a divergence check.
       yield* Effect.sleep(Divergence.checkDelay)
       if (yield* awaitParts(cluster)) yield* Effect.sleep(Divergence.checkDelay)
       yield* expectSameStates(cluster)

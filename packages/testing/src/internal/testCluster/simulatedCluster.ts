@@ -247,7 +247,7 @@ export class SimulatedCluster<Self> {
     const statuses = yield* Effect.forEach([...this.nodes.values()], ({ raft }) => raft.status)
     const taken = yield* Effect.option(Effect.timeout(leading.raft.snapshot, 3000))
     const backup = Backup.read(disks.of(leading.id))
-    // The backup must contain every acknowledged write.
+    // Skip the restore unless the backup contains every acknowledged write.
     if (taken._tag === "None" || backup === undefined) return
     if (statuses.some(({ commit }) => commit > backup.snapshot.index)) return
     const end = this.historyPosition()
@@ -311,7 +311,7 @@ export class SimulatedCluster<Self> {
     for (const { id, raft } of running) {
       const { alarms, commit, members, membershipIndex, role, stopped, term } = yield* raft.status
       this.divergence ??= Divergence.find(id, alarms)
-      // An uncommitted membership may still be rolled back.
+      // Ignore an uncommitted membership, because it may still be rolled back.
       const marks = membershipIndex > commit ? [] : members.map(({ metadata }) => metadata?.["mark"] ?? "")
       const rejected = marks.find((mark) => this.rejected.has(mark))
       if (rejected !== undefined) return `${id} committed membership change ${rejected}, which was reported as rejected`

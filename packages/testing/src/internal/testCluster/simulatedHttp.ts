@@ -67,8 +67,7 @@ const refused = Object.assign(new Error("connect ECONNREFUSED"), { code: "ECONNR
 const reset = Object.assign(new Error("read ECONNRESET"), { code: "ECONNRESET" })
 
 /**
- * The error statuses of a proxy. After 502 or 504, the request may still reach a node. After the other statuses, it
- * never does.
+ * The error statuses of a proxy. Only after 502 or 504 may the request still reach a node.
  */
 const proxyStatuses = [401, 429, 502, 503, 504] as const
 

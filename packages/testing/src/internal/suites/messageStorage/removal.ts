@@ -16,7 +16,7 @@ export const removalCases = [
       const fixtures = yield* Fixtures.make
       const moved = Fixtures.address("User", "ann", 9)
       const [plain, keyed] = [fixtures.plain(ann), fixtures.keyed(moved, "a")]
-      // An entity type with the same prefix must not match.
+      // Include the type `Users`, which must not match a lookup of `User`.
       const others = [fixtures.plain(bob), fixtures.plain(Fixtures.address("Users", "ann"))]
       yield* Effect.all([storage.saveRequest(plain), storage.saveRequest(keyed)])
       yield* Effect.forEach(others, (message) => storage.saveRequest(message))

@@ -134,7 +134,7 @@ export const takingCases = <E>(makeDisk: MakeDisk<E>) =>
         if (before !== undefined) assert.isAbove(after ?? 0, before)
         const { snapshotAge } = yield* load(layer)
         if (snapshotAge === undefined) return skip("the storage does not report `snapshotAge`")
-        // Some file systems round modification times.
+        // Allow 2 extra seconds, because some file systems round modification times.
         assert.isAtMost(Math.abs(snapshotAge), (yield* Clock.currentTimeMillis) - start + 2000)
         if (before === undefined) skip("the storage lacks `size`")
       }))

@@ -121,7 +121,7 @@ export const addresses = (on: Declare): void => {
   on(
     "a node without members is reachable by a node that lists it, and can reply",
     Effect.fnUntraced(function*(stage) {
-      // The result must not depend on the order of IDs or the order of joining.
+      // Try each order of IDs and each order of joining, because the result must depend on neither.
       for (
         const [first, second, lists] of [["a", "b", "a"], ["c", "d", "d"], ["f", "e", "f"], ["h", "g", "g"]] as const
       ) {
