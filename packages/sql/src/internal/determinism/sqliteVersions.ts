@@ -1,6 +1,7 @@
 /** Warns about order-dependent writes while members run different SQLite versions. */
 import type { Raft } from "effect-raft/Raft"
 import * as Effect from "effect/Effect"
+import { DatabaseSync } from "node:sqlite"
 import { kindOf, memoize } from "../parsing/statementKind.ts"
 import { tokenize } from "../parsing/tokenizer.ts"
 import type { Command } from "../protocol/statement.ts"
@@ -17,8 +18,18 @@ const dependsOnOrder = memoize((sql) => {
   return ["insert", "replace", "create", "limit"].some((word) => words.has(word))
 })
 
+/** If Node uses a shared SQLite library, `process.versions` has only the version that Node was compiled with. */
+const loadedVersion = (): string => {
+  const database = new DatabaseSync(":memory:")
+  try {
+    return String(database.prepare("SELECT sqlite_version() AS version").get()?.["version"])
+  } finally {
+    database.close()
+  }
+}
+
 /** This node's SQLite version. Members exchange it as peer metadata under `attribute`. */
-export const version = process.versions.sqlite ?? "unknown"
+export const version = loadedVersion()
 export const attribute = "sql"
 
 export const make = ({ peers }: Pick<Raft["Service"], "peers">) => {
