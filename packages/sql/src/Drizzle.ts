@@ -14,7 +14,7 @@ type Extras = Omit<SqliteClient, keyof SqlClient.SqlClient>
 
 const extras: Extras = {
   [TypeId]: TypeId,
-  // There is no single filename: each node has its own file, and a remote client has none.
+  // The filename is empty, because each node has its own file, and a remote client has none.
   config: { filename: "" },
   backup: () => Errors.invalid("to copy a replicated database, run `effect-raft sql export`"),
   loadExtension: () => Errors.invalid("a replicated database cannot load extensions")
@@ -31,7 +31,7 @@ export const layer: Layer.Layer<SqliteClient, never, SqlClient.SqlClient> = Laye
   SqliteClient,
   Effect.map(SqlClient.SqlClient, (sql) => {
     const client: SqlClient.SqlClient & Extras = Object.assign(sql.bind(undefined), sql, extras)
-    // `SqliteClient` hides `updateValues` by typing it `never`, which no value satisfies.
+    // The cast is needed because `SqliteClient` types `updateValues` as `never`, which no value satisfies.
     return client as SqliteClient & SqlClient.SqlClient
   })
 )

@@ -58,7 +58,7 @@ const reportOf = (file: string, { finding, found }: Examined): Report => {
  */
 export const checkFile = (path: string): Effect.Effect<Report, SqlFileError> =>
   Effect.scoped(Effect.gen(function*() {
-    // The WAL is next to the real file, not next to a symbolic link to it.
+    // Resolve symbolic links, because the WAL is next to the real file.
     const file = yield* Effect.try({ try: () => realpathSync(path), catch: failed })
     const call = yield* TaskProcess.start<SnapshotReader>({ file, writes: false, scans: true })
     return reportOf(file, yield* call("examine"))

@@ -79,7 +79,8 @@ export class ClientTransaction {
       form: "rows",
       seed: `${first.seed}.${verb}`
     })
-    // The savepoint must end before the operations that were issued while the statements ran.
+    // Put the savepoint's end at the front of the queue, ahead of the operations that were issued while the statements
+    // ran.
     const end = (exit: Exit.Exit<unknown, unknown>) =>
       Effect.sync(() => {
         const verbs = Exit.isFailure(exit) ? ["ROLLBACK TO", "RELEASE"] : ["RELEASE"]
@@ -103,7 +104,7 @@ export class ClientTransaction {
       const next: Effect.Effect<A, E> = Effect.suspend(() => {
         const [first] = this.#deferred
         if (first === undefined || first.after >= number) return operation
-        // An interrupted operation may have sent the statement without removing it from the queue.
+        // Do not resend a statement that an interrupted operation sent but left in the queue.
         const last = this.state.steps.at(-1)
         const isSent = last?.seed === first.request.seed && !isDigestOfError(last.resultDigest)
         const sent = isSent ? Effect.void : Effect.catchCause(this.#send(first.request), this.#abort)
@@ -172,7 +173,7 @@ export class ClientTransaction {
       const restore = pragmas.restoreBefore(request)
       if (restore !== undefined) return Effect.andThen(this.#send(restore), this.#execute(request))
       if (!this.#isKeylessRetry || !pragmas.enforces(request.sql)) return this.#send(request)
-      // The query is part of the transaction, so the commit validates its result.
+      // Look for foreign keys that affect the statement. The query joins the transaction, so the commit validates it.
       const sql = KeylessRetry.keysAffecting(request.sql)
       return Effect.flatMap(
         this.#send({ ...request, sql, params: [], form: "values", seed: `${request.seed}.keys` }),
@@ -184,7 +185,8 @@ export class ClientTransaction {
 
   #send(request: Request): Effect.Effect<ResultSet, SqlError.SqlError> {
     return this.#whileOpen(() => {
-      // If `close` runs during this statement, the backend may register the transaction again. Close it again then.
+      // If `close` runs during this statement, the backend may register the transaction again. In that case, repeat
+      // `close`.
       const executed = Effect.onExitPrimitive(
         this.#backend.execute(this.state, request),
         () => this.#isClosed ? this.close() : undefined

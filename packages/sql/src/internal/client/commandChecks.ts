@@ -23,7 +23,7 @@ import { foreignKeyFailed } from "./errors.ts"
 import { assignedTo, isKeysOff, isOffFor, KeyPragmas } from "./keyPragmas.ts"
 import { pendingViolation, violationCheck } from "./pendingViolations.ts"
 
-/** The authorizer sees neither the parent of a foreign key nor a table's new name. */
+/** Whether a foreign key's parent or a table's new name is reserved. The authorizer sees neither name. */
 const usesReservedName = ({ sql }: Step): boolean =>
   kindOf(sql) === "schema" && tokensOf(sql).some((token, at, tokens) => {
     const before = tokens[at - 1]?.word

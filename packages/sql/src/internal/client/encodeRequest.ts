@@ -44,7 +44,7 @@ export const make: Effect.Effect<MakeRequests> = Effect.map(Turns.drawTicket, (n
   let count = 0
   return (text, all, form, enclosing) =>
     Effect.withFiber((fiber) => {
-      // An invalid timeout must throw before anything is sent.
+      // Read the timeout now, so that an invalid value throws before anything is sent.
       overrideIn(fiber)
       const statements = expand(text, all, enclosing)
       if (typeof statements === "string") return reject(statements, all)

@@ -19,7 +19,7 @@ export interface Statement {
 const parse = (sql: string, hasParams: boolean): ReadonlyArray<Parsed> | "unchanged" => {
   const numbering = new Numbering()
   const replacements = new Set<string>()
-  // SQLite stops reading at a NUL.
+  // Ignore everything after a NUL, as SQLite does.
   const all = Array.from(statementsOf(sql.split("\0", 1)[0] ?? ""), (tokens): Parsed => {
     const pragma = wellFormedPragmaOf(tokens)
     const replacement = pragma && replacementOf(pragma)

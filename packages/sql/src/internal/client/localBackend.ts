@@ -57,11 +57,11 @@ export const make = (
 ): Backend => {
   const optimistic = new OptimisticExecution(call, maxCommandBytes)
   const warn = SqliteVersions.make(raft)
-  // A node that cannot propose the upgrade, such as a follower that does not forward, still serves queries.
+  // Ignore a failed upgrade, so that a node that cannot propose commands still serves queries.
   const tryUpgrade = Effect.ignore(format.ensure)
   const readState = (options: ReadOptions, retries: number): Effect.Effect<unknown, Failure> => {
     const read = raft.read(undefined, options)
-    // A stale read must not wait for a leader. It is not retried, because waiting would only make the data staler.
+    // A stale read skips the upgrade and the retries, because it must not wait for a leader.
     if (options.consistency === "stale") return read
     return Effect.catch(
       format.version === 2 ? read : Effect.andThen(read, tryUpgrade),
@@ -106,7 +106,7 @@ export const make = (
     forget: (transaction) => optimistic.forget(transaction),
     commit: (command) =>
       Effect.andThen(warn(command), checkAndSend(command)).pipe(
-        // `propose` dies with a `RangeError` if the command is too large.
+        // Convert the `RangeError` that `propose` raises for an oversized command to a rejection.
         Effect.catchDefect((defect) =>
           defect instanceof RangeError ? Effect.succeed(tooLarge(defect.message)) : Effect.die(defect)
         )

@@ -17,7 +17,7 @@ export const pendingViolation = "FOREIGN KEY constraint failed: a deferred viola
 
 const [saved, probe] = ["[key check: changes]", "[key check: probe]"]
 
-/** The tables have no row IDs, so `last_insert_rowid()` keeps its value. */
+/** The check's statements. Its tables have no row IDs, so `last_insert_rowid()` keeps its value. */
 const statements = [
   "SAVEPOINT key_check",
   `CREATE TABLE ${saved} (n PRIMARY KEY) WITHOUT ROWID`,

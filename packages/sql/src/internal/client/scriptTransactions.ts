@@ -93,7 +93,7 @@ export const withoutTransactions = (
         emit(statement)
         restoreKeys(open.beganOff)
       } else if (statement.control === "rollback") rollBack()
-      // If nothing can follow, the command's own commit checks the keys and ends the pragmas.
+      // Add nothing for a final `COMMIT`: the command's own commit checks the keys and resets the pragmas.
       else if (enclosing !== undefined || at < statements.length - 1) commit(open.beganOff)
       open = undefined
     } else {
@@ -103,7 +103,8 @@ export const withoutTransactions = (
       emit(isIgnored && setsKeys(statement) ? plain(noOp) : statement)
     }
   }
-  // A lone write would run as in autocommit mode, where the conflict clause `FAIL` keeps rows.
+  // Add a no-op after a lone write. Alone, the write would run in autocommit mode, where the conflict clause `FAIL`
+  // keeps rows.
   if (result.length === 1 && result.every(({ sql }) => kindOf(sql) === "change")) add(noOp)
   return result
 }

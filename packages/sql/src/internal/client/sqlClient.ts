@@ -74,7 +74,7 @@ const begin = (backend: Backend): Effect.Effect<void, SqlError.SqlError> =>
       )
     }))
 
-/** A failed transaction appends nothing to the log, so its reads are validated here instead. */
+/** Validates the reads of a failed transaction, which has no commit that would validate them. */
 const validateOnFailure = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E | SqlError.SqlError, R> =>
   Effect.catchCause(effect, (cause) =>
     Effect.gen(function*() {

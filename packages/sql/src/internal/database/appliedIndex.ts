@@ -48,7 +48,7 @@ export class AppliedIndex {
   /** The disk ID of the log that the database is bound to. */
   #log: number | null
   #sampled: Sampled
-  /** See `divergence/outcomeHash.ts`. Format version 1 stores neither this field nor the next. */
+  /** See `divergence/outcomeHash.ts`. Format version 1 stores neither `outcomes` nor `isUnverified`. */
   outcomes: string
   /** Whether a checked command has been applied since the last `verify`. See `divergence/mixedVersions.ts`. */
   isUnverified: boolean

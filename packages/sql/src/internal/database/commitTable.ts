@@ -26,11 +26,11 @@ export const commitSchema: ReadonlyArray<string> = [
   `CREATE TABLE ${horizons} (scope TEXT PRIMARY KEY, horizon INTEGER NOT NULL) WITHOUT ROWID`
 ]
 
-/** The bounds are part of the format: all members must evict the same records. */
+/** The commit table's limits. They are part of the format, because all members must evict the same records. */
 export interface Retention {
-  /** A record takes at most 200 bytes. */
+  /** The maximum number of records. Each takes at most 200 bytes. */
   readonly commits: number
-  /** Seconds of cluster time. */
+  /** The maximum age of a record, in seconds of cluster time. */
   readonly seconds: number
   /** The size of one reply, and of all replies, in bytes. */
   readonly replyBytes: number
@@ -136,7 +136,7 @@ export class CommitTable {
     }
     if (last === 0) return
     this.#prepare(`DELETE FROM ${commits} WHERE sequence <= ?`).run(last)
-    // The newest reply remains, so positions never repeat.
+    // Keep the reply at `position`, so that the table is never emptied and positions never repeat.
     this.#prepare(`DELETE FROM ${replies} WHERE position < ?`).run(position)
     for (const [scope, horizon] of raised) this.#raise(scope, horizon)
     if (raised.size > (raised.has(bySequence) ? 1 : 0)) this.#evictClients()

@@ -232,7 +232,7 @@ export class Database {
     replies.forEach((reply, at) => results[offsets[at] ?? 0] = reply)
     const { appliedIndex } = this.#executor
     const sampled = appliedIndex.index === indexes.at(-1) ? appliedIndex.sampled : undefined
-    // A previous writer process may have applied these entries without reporting what they changed.
+    // Report every table as changed: a previous writer process may have applied entries without reporting them.
     if (isRepeated) {
       return { results, tables: [...tables, ...allNames(this.#database)], sampled, hasChangedSchema: true }
     }
@@ -241,7 +241,7 @@ export class Database {
     return { results, tables, sampled, ...costs, ...hasChangedSchema && { hasChangedSchema } }
   }
 
-  /** Each `vacuum` command replaces the database, and with it the executor. */
+  /** Applies the entries, split at each `vacuum` command, which replaces the database and the executor. */
   #applyEntries(entries: ReadonlyArray<Entry>, budget: ReplyBudget): ReturnType<Executor["apply"]> {
     const { onEntry } = this.#supervision
     const afterCommit = () => this.#store.checkpointer?.afterCommit(this.#executor.appliedIndex.index)
@@ -385,7 +385,7 @@ export class Database {
   /** Empties the WAL. Returns false if a reader has prevented that. */
   truncateWal(): boolean {
     const { checkpointed, total } = this.checkpoint()
-    // SQLite would copy any remaining frames without verifying them.
+    // Truncate only after a complete checkpoint, because SQLite would copy the remaining frames unverified.
     const isDone = checkpointed === total && truncateWal(this.#database)
     this.#store.assertInPlace()
     return isDone
@@ -415,10 +415,11 @@ export class Database {
   discardDamaged(damage: Damage, log: number): ReadonlyArray<SetAside> {
     const database = this.#opened?.database
     this.#opened = undefined
-    // SQLite checkpoints into a file when it closes it, unless the file has moved.
+    // Close a corrupt file before moving it, and a replaced file afterwards. SQLite checkpoints at close only if the
+    // file has not moved.
     if (damage === "corrupt") database?.close()
     const found = damage === "corrupt" ? this.#store.inspect().found : undefined
-    // Unless the file was built entirely from the log, it may be the only copy of some data.
+    // Keep the file as `orphaned` unless it was built entirely from the log: it may be the only copy of some data.
     const category = found?.kind === "replica" && !found.isAdopted ? "replaced" : "orphaned"
     const paths = this.#store.setAside(category)
     if (database?.isOpen === true) database.close()
@@ -489,7 +490,7 @@ export class Database {
   #closeDatabase(): void {
     if (this.#opened === undefined) return
     this.#opened.executor.rollBack()
-    // SQLite's own checkpoint at close neither records nor verifies what it copies.
+    // Checkpoint first, because SQLite's own checkpoint at close neither records nor verifies what it copies.
     this.#store.checkpointer?.tryVerify()
     this.#store.checkpointer?.tryRun()
     this.#opened.database.close()

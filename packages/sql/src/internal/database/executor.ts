@@ -113,7 +113,7 @@ export class Executor {
       if (target !== index) return { resultSets: [] }
       const firstReply = id === undefined ? undefined : this.#commits.find(id)
       if (firstReply !== undefined) return firstReply
-      // A repeat of the skipped commit must not get stuck too.
+      // Record the skipped commit, so that a retry is rejected instead of getting stuck too.
       this.#record({ steps: [], base: 0, ignoresForeignKeys: false, id }, skipped)
       return skipped
     },
@@ -196,7 +196,7 @@ export class Executor {
     try {
       this.#replay(transaction)
     } catch (error) {
-      // A partial replay must not be mistaken for a complete one.
+      // Roll back, so that a partial replay is not mistaken for a complete replay.
       this.rollBack()
       throw error
     }
@@ -209,7 +209,7 @@ export class Executor {
     this.#connection.touched = new Set()
     this.appliedIndex.persist()
     this.outcomes.beginCommand()
-    // `base` can exceed the applied index, if the results came from a node that is ahead of this one.
+    // Validate the results also if `base` exceeds the applied index, because they came from a node that is ahead.
     const isUnchanged = transaction.base >= this.#changed && transaction.base <= this.appliedIndex.index
     for (const step of transaction.steps) {
       if (isUnchanged && this.#connection.isSkippable(step.sql) && !explainsWrite(step.sql)) continue
@@ -266,7 +266,7 @@ export class Executor {
     try {
       return this.#checkAndRun(transaction, request)
     } catch (error) {
-      // After `SQLITE_CORRUPT`, SQLite rejects all writes until the transaction ends.
+      // Roll back, because after `SQLITE_CORRUPT` SQLite rejects all writes until the transaction ends.
       this.rollBack()
       if (!isFull(error) || !this.#reachesRowIdLimit(transaction, request)) throw error
       return { rejection: denied(noRowIdLeft) }
@@ -283,7 +283,7 @@ export class Executor {
   }
 
   #checkAndRun(transaction: OpenTransaction, request: Request): Executed | Denied {
-    // At format version 3, the check is part of the statement.
+    // Skip the FTS5 check at format version 3, where `SqliteConnection.run` performs it.
     const searchState = this.version < 3 ? this.#connection.searchState : undefined
     const denial = searchState?.denialOf(request)
     if (denial !== undefined) return { rejection: denied(denial) }
@@ -319,10 +319,10 @@ export class Executor {
    */
   speculate(commands: ReadonlyArray<EncodedCommand>, budget = new ReplyBudget()): ReadonlyArray<Reply> | undefined {
     const { index } = this.appliedIndex
-    // A client has seen entries that this node has not applied yet.
+    // Do not speculate if a client has seen entries that this node has not applied yet.
     if (commands.some(({ command }) => "base" in command && command.base > index)) return undefined
     this.rollBack()
-    // An eviction can change the replies after it, and depends on the cluster time, which is not known yet.
+    // Do not speculate across a commit table eviction. It can change later replies, and its time is not known yet.
     const recorded = commands.slice(0, -1).filter(({ command }) => command.id !== undefined)
     if (this.appliedCommits()?.evictsWithin(recorded.length) === true) return undefined
     this.#connection.touched = new Set()
@@ -380,7 +380,7 @@ export class Executor {
   #commitAhead(entries: ReadonlyArray<Entry>): ReadonlyArray<Reply> {
     const replies = this.#repliesAhead(entries)
     const last = entries[replies.length - 1]
-    // A sample must be taken of the state before the command.
+    // Do not reuse the work if a content sample is due, because the sample must see the state before the command.
     if (last === undefined || secondOf(last.now) > this.appliedIndex.sampled.second) return []
     if (this.#loaded !== undefined) replies.forEach((reply) => this.outcomes.endCommand(reply))
     this.appliedIndex.now = { term: last.term, index: last.index }
@@ -423,11 +423,11 @@ export class Executor {
     for (const each of all) {
       try {
         replies.push(budget.keep(executeCommand(each)))
-        // A statement such as INSERT OR ROLLBACK also rolls back the preceding commands, and one that writes statistics
-        // changes the query plans of the following commands.
+        // Abandon the batch if this command has affected other commands: INSERT OR ROLLBACK undoes the preceding
+        // commands, and new statistics change the query plans of the following commands.
         if (this.#isTransaction && !this.#connection.hasChangedPlans) continue
       } catch (error) {
-        // A log entry is retried alone, so that `#beginAndApply` can find the cause.
+        // After `SQLITE_FULL`, retry a log entry alone, so that `#beginAndApply` can find the cause.
         if (!isFull(error) || !("index" in each)) throw error
       }
       budget.used = used
@@ -448,7 +448,7 @@ export class Executor {
   #applyAlone(entry: Entry): Reply {
     if (this.#upgrades(entry)) {
       this.onEntry?.(entry.index)
-      // Open transactions have the results of the older version, so they must be validated.
+      // Count the upgrade as a data change, so that open transactions validate their results from the older version.
       this.#changed = entry.index
       const rejected = this.#connection.upgrade(versionOf(entry.bytes))
       if (rejected !== undefined) {
@@ -520,7 +520,7 @@ export class Executor {
       this.appliedIndex.sampled = { second, hash: this.#sample.take(second) }
       this.outcomes.addSample(this.appliedIndex.sampled.hash)
     }
-    // This also makes last_insert_rowid() and changes() deterministic.
+    // Writing the applied index also resets last_insert_rowid() and changes() to the same values on every member.
     this.appliedIndex.move({ term, index })
     return this.#executeAt(index, command)
   }
@@ -588,7 +588,7 @@ export class Executor {
   #step(step: Step, isUnchanged: boolean): Outcome | { readonly conflict: string } {
     const outcome = this.#run(step)
     if (step.resultDigest === undefined) return outcome
-    // A client can handle an error, but it cannot commit a transaction that the error has rolled back.
+    // Report a conflict if an error has rolled back the transaction, even if the client has handled that error.
     if (this.version >= 2 && !this.#isTransaction) return { conflict: describeStatement(step) }
     return isUnchanged || this.#digest(outcome) === step.resultDigest
       ? { rows: [] }

@@ -37,7 +37,7 @@ const [fileMode, directoryMode] = [0o600, 0o700]
 /** How long to wait for another process's write lock, in milliseconds. */
 export const busyTimeout = 5000
 
-/** SQLite truncates a larger WAL file when it resets it. */
+/** The size to which SQLite truncates a larger WAL file when it resets the WAL. */
 const maxJournalBytes = 16 * 1024 * 1024
 
 /** The temporary file for an incoming restore. */
@@ -120,7 +120,7 @@ export class FileStore implements Store {
     return database
   }
 
-  /** The removal is fsynced, so that the record can never apply to the next database with this name. */
+  /** Removes the checkpoint record durably, so that it can never apply to the next database with this name. */
   #removeRecord(): void {
     if (!existsSync(recordPath(this.#file))) return
     rmSync(recordPath(this.#file))
@@ -194,7 +194,7 @@ export class FileStore implements Store {
       renameSync(part, this.#complete)
       syncDirectory(dirname(part))
     } catch (error) {
-      // The current database stays in use, so the next `open` must not replace it by this copy.
+      // Delete the copy. The current database stays in use, and the next `open` must not replace it.
       rmSync(this.#complete, { force: true })
       throw error
     } finally {
@@ -230,7 +230,7 @@ export class FileStore implements Store {
   }
 
   close(): void {
-    // SQLite deletes the WAL once the main file is complete.
+    // Remove the checkpoint record if the WAL is gone. SQLite deletes the WAL only once the main file is complete.
     const isComplete = this.checkpointer?.isDamaged === false && !existsSync(`${this.#file}-wal`)
     this.#release()
     if (isComplete) this.#removeRecord()
@@ -265,7 +265,7 @@ const prepareReplacement = (file: string, log?: number | null): void => {
   }
 }
 
-/** Never opens an existing file, because closing the descriptor would release SQLite's locks. */
+/** Creates the file if it is missing. Opening and closing an existing file would release SQLite's locks. */
 const createFile = (file: string): void => {
   if (!existsSync(file)) closeSync(openSync(file, "wx", fileMode))
 }

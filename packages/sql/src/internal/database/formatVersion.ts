@@ -50,13 +50,16 @@ const tablesToReindex = (database: DatabaseSync): ReadonlySet<string> =>
 const upgradeTo2 = (database: DatabaseSync): void => {
   for (const sql of version2Schema) database.exec(sql)
   for (const table of tablesToReindex(database)) database.exec(`REINDEX main.${quote(table)}`)
-  // Version 1 accepted `CREATE TABLE temp.t`. Such objects exist only on the nodes that have not restarted since.
+  // Drop the temporary objects that version 1 accepted. They exist only on the nodes that have not restarted since.
   for (const { name, type } of database.prepare("SELECT name, type FROM sqlite_temp_schema").all()) {
     if (!String(name).startsWith("sqlite_")) database.exec(`DROP ${type} IF EXISTS temp.${quote(String(name))}`)
   }
 }
 
-/** The new column has no default, which makes older writers fail. SQLite adds such a column only to an empty table. */
+/**
+ * Adds a `NOT NULL` column without a default, which makes older writers fail. SQLite allows that only on an empty
+ * table, so the rows are deleted and reinserted.
+ */
 const upgradeTo3 = (database: DatabaseSync): void => {
   const rows = database.prepare(`DELETE FROM ${ownTable} RETURNING *`).all().map((row) => Object.values(row))
   database.exec(`ALTER TABLE ${ownTable} ADD COLUMN version INTEGER NOT NULL`)

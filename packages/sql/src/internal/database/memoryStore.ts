@@ -43,7 +43,7 @@ export class MemoryStore implements Store {
   }
 
   compact(database: DatabaseSync): void {
-    // With the `memdb` VFS, the connections of a process share the database, which lasts until the last one closes.
+    // Vacuum into a `memdb` database, which both connections can open. It is freed when `copy` closes.
     const name = "file:/effect-raft-vacuum?vfs=memdb"
     const copy = new DatabaseSync(name)
     try {

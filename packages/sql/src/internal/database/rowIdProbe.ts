@@ -17,7 +17,7 @@ export const reachesRowIdLimit = (connection: SqliteConnection, steps: ReadonlyA
   const watchTables = () => {
     while (dropped < created) database.exec(`DROP TRIGGER IF EXISTS temp.${marker}_${dropped++}`)
     for (const table of limitQueries((sql) => connection.rowsOf(sql)).keys()) {
-      // An insert that a conflict clause ignores also advances the counter, and fires only BEFORE triggers.
+      // Use BEFORE INSERT, because an ignored insert advances the counter without firing AFTER triggers.
       for (const event of ["BEFORE INSERT", "AFTER UPDATE"]) {
         database.exec(`CREATE TEMP TRIGGER ${marker}_${created++} ${event} ON main.${quote(table)}
           WHEN new._rowid_ >= ${nearLimit} BEGIN SELECT RAISE(ROLLBACK, '${marker}'); END`)

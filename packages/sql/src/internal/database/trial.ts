@@ -29,16 +29,16 @@ export const runTrial = (
       const executed = executor.execute(transaction, step)
       if ("rejection" in executed) return executed
       const { hasEnded, outcome, resultDigest } = executed
-      // The logged command would fail at the same statement.
+      // Stop at the first failure, as the logged command would.
       const fails = step.resultDigest === undefined ? "rejection" in outcome : resultDigest !== step.resultDigest
       if (fails || hasEnded) break
-      // A statement whose error the client has handled may not even compile.
+      // Leave out failed statements, even if the client has handled the error: they may not compile.
       if ("rows" in outcome && process.hrtime.bigint() - start < maxProvenNanos) fast.add(step.sql)
     }
   } finally {
     executor.rollBack()
   }
-  // With another schema or without foreign keys, the plans may differ from those of later commands.
+  // Exempt no statement if the command changes the schema or disables foreign keys: later plans may differ.
   if (ignoresForeignKeys || steps.some(({ sql }) => kindOf(sql) === "schema")) return []
   const { schema, touched } = executor.connection
   const hasClockGuard = [...touched].some((name) => schema.table(name).dateExpressions.length > 0)

@@ -57,7 +57,7 @@ const temporary = new Set([
 
 const pragma = (name: string, value: string | null, source: Source): string | undefined => {
   if (deterministicPragmas.has(name) || source === "query" && value === null && localPragmas.has(name)) return undefined
-  // Reading is safe, because setting it is denied.
+  // Allow reading the page size. No statement can set it, so it is the same on all nodes.
   if (name === "page_size" && value === null) return undefined
   if (name !== "foreign_keys") return `PRAGMA ${name} is a per-node setting, so it could differ between nodes`
   const isOff = value !== null && ["off", "0", "false", "no"].includes(value.toLowerCase())
@@ -82,7 +82,10 @@ export const reservedDenial = `names that start with ${ownTable} are reserved fo
 
 export const readOnlyDenial = "cannot write in a read-only query"
 
-/** Full-text search checks `data_version` for writes by other connections. Applications never see the result. */
+/**
+ * Whether this may be full-text search reading `data_version` to detect other writers. Applications never see the
+ * result.
+ */
 export const isModuleProbe = (action: number, first: string | null): boolean =>
   action === constants.SQLITE_PRAGMA && first === "data_version"
 
@@ -112,7 +115,7 @@ export const denialInVersion1 = (
   }
   if (temporary.has(action)) return temporaryDenial
   if (source === "query") return readOnlyDenial
-  // ANALYZE reads every table, including the internal one.
+  // Exempt ANALYZE from the reserved name check, because it visits the internal tables too.
   if (action === constants.SQLITE_ANALYZE) return undefined
   const isReserved = [first, second].some((each) => each?.toLowerCase().startsWith(ownTable) === true)
   return isReserved ? reservedDenial : undefined
@@ -137,7 +140,7 @@ const transactionPragmas = words("defer_foreign_keys foreign_keys")
 
 const pragmaDenial = (source: Source, { action, first, schema, second }: Action): string | undefined => {
   const name = first?.toLowerCase() ?? ""
-  // `foreign_keys = ON` changes nothing on a read connection, and applications send it on every connection.
+  // Allow `foreign_keys = ON` as a query. It changes nothing, and applications send it on every connection.
   if (source === "query" && name === "foreign_keys" && isOn(second ?? "")) return undefined
   const isSet = isAssignment({ name, argument: second ?? undefined })
   if (isSet && schema?.toLowerCase() === "temp") return temporaryDenial
@@ -150,14 +153,14 @@ export const denialOf = (source: Source, compiled: Action): string | undefined =
   const { action, first, schema, second, trigger } = compiled
   if (source === "node") return undefined
   if (action === constants.SQLITE_PRAGMA) return pragmaDenial(source, compiled)
-  // A plain REINDEX includes the internal indexes.
+  // Exempt REINDEX from the reserved name check, because a plain REINDEX includes the internal indexes.
   if (action === constants.SQLITE_REINDEX && source === "log") return undefined
-  // SQLite reports `CREATE TABLE temp.t` as an ordinary table, but every definition inserts into the schema table.
+  // Detect `CREATE TABLE temp.t` by its insert into the `temp` schema. SQLite reports it as an ordinary table.
   if (action === constants.SQLITE_INSERT && schema === "temp") return temporaryDenial
   if (action === constants.SQLITE_FUNCTION) {
     const isForeign = (second === clockSwitch || second === rowIdObserver) && trigger?.startsWith(second) !== true
     if (isForeign) return `${second}() is reserved for @effect-raft/sql`
-    // This function of FTS3 and FTS4 rewrites the index.
+    // Treat `optimize()` of FTS3 and FTS4 as a write, because it rewrites the index.
     if (second === "optimize" && source !== "log") return readOnlyDenial
   }
   return denialInVersion1(source, action, first, second)

@@ -3,8 +3,8 @@
  *
  * SQLite can make an index disagree with its table on a healthy disk, for example if an indexed expression changes its
  * value. A rebuild then reproduces the error, and members that all discard their files have no source to rebuild from.
- * The writer therefore keeps its file and suspends such an entry: see `workers/stuckApply.ts`. The error never becomes
- * the entry's outcome, because other members may have applied the entry.
+ * The writer therefore keeps its file and suspends the failing entry: see `workers/stuckApply.ts`. The error never
+ * becomes the entry's outcome, because other members may have applied the entry.
  */
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { DatabaseSync } from "node:sqlite"

@@ -78,7 +78,7 @@ export const rejectionOf = (error: unknown, database: DatabaseSync, context: Sta
   if (!("errcode" in error) || typeof error.errcode !== "number") return { errcode: 1, message }
   const { errcode } = error
   if (errcode === unauthorized) return { errcode: forbidden, message: context.denial ?? message }
-  // SQLite reports a denied function as an ordinary error.
+  // Recognize a denied function by its message, because SQLite gives it the generic error code.
   if (message.startsWith("not authorized to use function")) return { errcode, message: context.denial ?? message }
   if (errcode === full && (context.isNearRowIdLimit() || hasNoRowIdLeft(database, context.changed))) {
     return { errcode: 1, message: noRowIdLeft }

@@ -21,14 +21,14 @@ export const subprogramAt = (program: Bytecode, at: number): Bytecode => {
 }
 
 const reachesFts5 = (program: Bytecode, result: number, isFts5: (table: unknown) => boolean): boolean => {
-  // An `INSERT` may copy the rows of its `SELECT` into column order.
+  // Follow the value to its new register if an `INSERT` copies the rows of its `SELECT` into column order.
   const copy = program.find(({ opcode, p1 }, at) =>
     (opcode === "SCopy" || opcode === "Copy") && p1 === result &&
     program.slice(at).find((next) => !/^(?:S?Copy|Null|IsNull|MustBeInt)$/.test(String(next["opcode"])))?.["opcode"] ===
       "VUpdate"
   )
   const register = Number(copy?.["p2"] ?? result)
-  // A cast changes its register in place.
+  // Reject a cast, which changes the value without moving it to another register.
   if (program.some(({ opcode, p1 }) => opcode === "Cast" && p1 === result)) return false
   return program.some(({ opcode, p2, p3, p4 }) => {
     // Two row IDs precede the columns of `VUpdate`, and two integers precede the arguments of `VFilter`.
@@ -36,7 +36,7 @@ const reachesFts5 = (program: Bytecode, result: number, isFts5: (table: unknown)
     if (offset < 0) return false
     // The plan of an FTS5 query has one item per argument, and `M` stands for `MATCH`.
     if (opcode === "VFilter") return String(p4).match(/\D\d*/g)?.[offset]?.startsWith("M") === true
-    // The last two columns are hidden. `RETURNING` would expose the value.
+    // Accept a write to any column except the two hidden ones at the end, unless `RETURNING` could expose the value.
     return opcode === "VUpdate" && offset < Number(p2) - 4 && isFts5(p4) &&
       !program.some((other) => other["opcode"] === "ResultRow")
   })

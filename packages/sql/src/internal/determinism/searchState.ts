@@ -26,7 +26,7 @@ const [maxCached, maxCachedLength] = [500, 5_000_000] as const
 /** The functions that take a cursor ID as their first argument. */
 const auxiliary = /^(?:bm25|highlight|snippet|fts5_get_locale)\(/
 
-/** With these queries, an auxiliary function fails with an error that contains a per-connection counter. */
+/** Whether a value is the query `*id` or `*reads`. Both can put a per-connection counter in an error message. */
 const isDebugQuery = (value: Value | undefined): boolean =>
   typeof value === "string" && /^\* *(?:id|reads)(?: |$)/i.test(value)
 const debugDenial = "the full-text queries '*id' and '*reads' are different on each node"
@@ -58,11 +58,11 @@ const forgesCursorId = (program: Bytecode, hidden: ReadonlyMap<unknown, unknown>
   return program.some(({ opcode, p1, p2, p3, p4 }) => {
     if (opcode === "VOpen") tableOfCursor.set(p1, p4)
     if (opcode === "Rowid") safeRegisters.delete(p2)
-    // For `WHERE rowid = 1`, SQLite may substitute the constant for the column, and then applies its affinity.
+    // Treat the register of `Affinity` as unsafe. For `WHERE rowid = 1`, it may hold the constant instead of a column.
     if (opcode === "Affinity") safeRegisters.delete(p1)
     if (opcode === "VColumn") {
       const table = tableOfCursor.get(p1)
-      // FTS3 and FTS4 have their own `snippet`, which checks its argument.
+      // Columns of other virtual tables are safe too, because the `snippet` of FTS3 and FTS4 checks its argument.
       if (!hidden.has(table) || hidden.get(table) === p2) safeRegisters.add(p3)
       else safeRegisters.delete(p3)
     }
@@ -79,7 +79,7 @@ const usesAsValue = (program: Bytecode, sample: Bytecode): boolean => {
   for (const [at, { addr, opcode, p1, p2, p3, p4, p5 }] of program.entries()) {
     if (opcode === "VOpen") tableOfCursor.set(p1, p4)
     if (opcode === "Function" && auxiliary.test(String(p4))) pending.delete(p2)
-    // SQLite calls `match` only where it cannot use the index. That call fails whatever the value is.
+    // Allow the column as an argument of `match`. SQLite calls it only if the index is unusable, and it always fails.
     if (opcode === "Function" && p4 === "match(2)") pending.delete(Number(p2) + 1)
     if (opcode !== "VColumn") continue
     if (pending.has(p3)) return true
@@ -152,7 +152,8 @@ export class SearchState {
     const tokens = tokensOf(sql)
     const text = textOf(sql, tokens)
     if (tokens[0]?.word === "create" && tokens[1]?.word === "trigger") return this.#inspectTrigger(text)
-    // SQLite runs some pragmas while it compiles them. `DROP TABLE` can fire triggers through a foreign key.
+    // Do not explain pragmas, which SQLite may run while compiling, or schema changes that run no query. `DROP TABLE`
+    // is explained, because it can fire triggers through a foreign key.
     if (tokens[0]?.word === "pragma" || kindOf(text) === "schema" && !isTableFromQuery(tokens) && !isDropTable(text)) {
       return callsLocale(sql) ? { denial: localeDenial } : {}
     }
@@ -189,7 +190,7 @@ export class SearchState {
     })
   }
 
-  /** A statement that does not compile has no bytecode, and reports its error when it runs. */
+  /** Returns a statement's bytecode, or none if it does not compile. The statement reports its error when it runs. */
   #explain(sql: string): Bytecode {
     try {
       return this.#database.prepare(`EXPLAIN ${sql}`).all()

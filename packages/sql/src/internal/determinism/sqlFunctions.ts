@@ -38,7 +38,7 @@ const isWord = (value: SQLOutputValue, ...words: ReadonlyArray<string>): boolean
   return typeof text === "string" && words.includes(text.slice(0, 16).toLowerCase().split("\0")[0] ?? "")
 }
 
-/** Version 1 also substitutes `now` in the format of `strftime`. */
+/** Replaces `now` with the statement's time. Unlike version 2, it also does so in the format of `strftime`. */
 const withTimeInVersion1 = (
   name: string,
   args: ReadonlyArray<SQLOutputValue>,

@@ -14,7 +14,7 @@ import { WarnOnce } from "./warnOnce.ts"
 const dependsOnOrder = memoize((sql) => {
   const words = new Set(tokenize(sql))
   if (!words.has("select") || words.has("order")) return false
-  // Row IDs are assigned in insertion order.
+  // Inserts count too, because row IDs are assigned in insertion order.
   return ["insert", "replace", "create", "limit"].some((word) => words.has(word))
 })
 

@@ -7,7 +7,10 @@ import { quote } from "../database/catalog.ts"
 import { tokensOf, unquoted } from "../parsing/scanner.ts"
 import { mayBeLocal } from "./errorClassification.ts"
 
-/** Virtual tables come first, because they create their shadow tables. An upsert needs its table's indexes. */
+/**
+ * Selects the definitions to copy, including indexes, which upserts need. Virtual tables come first, because they
+ * create their shadow tables.
+ */
 const objects = `SELECT tbl_name AS owner, type, sql FROM sqlite_schema WHERE type <> 'trigger' AND sql NOT NULL
   ORDER BY rootpage > 0, type = 'index'`
 
@@ -18,7 +21,7 @@ const dependenciesOf = (database: DatabaseSync, sql: string): ReadonlyArray<stri
     all.filter(({ type }) => type === "view").map((view) => [String(view["owner"]).toLowerCase(), view["sql"]])
   )
   const names = new Set(tokensOf(sql).map(unquoted))
-  // Iteration includes the names that are added meanwhile.
+  // This loop also visits the names that it adds, so it follows nested views.
   for (const name of names) {
     names.add(name.replace(/_(?:data|idx|content|docsize|config)$/, ""))
     for (const token of tokensOf(String(byOwner.get(name) ?? ""))) names.add(unquoted(token))

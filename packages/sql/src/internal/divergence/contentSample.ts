@@ -101,7 +101,7 @@ export class ContentSample {
         this.#connection.iterate(`SELECT rowid, ${this.#columnsOf(name, isShadow)} FROM ${table} ${clauses}`)
       )
     const query = (sql: string) => this.#collect(() => this.#connection.iterate(sql))
-    // `SELECT min(rowid), max(rowid)` would scan the whole table.
+    // Use two subqueries, because `SELECT min(rowid), max(rowid)` would scan the whole table.
     const ends = query(`SELECT (SELECT min(rowid) FROM ${table}), (SELECT max(rowid) FROM ${table})`)
     const [first = 0, last = 0] = "rows" in ends ? Object.values<Value>(ends.rows[0] ?? []).map(Number) : []
     const start = Math.floor(first + hashToUnit(second, name) * Math.max(0, last - first + 1 - inWindow))

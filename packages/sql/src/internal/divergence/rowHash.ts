@@ -41,7 +41,7 @@ const events = [["INSERT", "new."], ["UPDATE", "new."], ["DELETE", "old."]] as c
 
 type Table = Readonly<Record<string, Value>>
 
-/** Some Node versions pass an empty blob as NULL. The column's type is hashed separately. */
+/** Converts an empty blob to NULL, as some Node versions do. The column's type is hashed separately. */
 const normalized = (value: Value): Value => value instanceof Uint8Array && value.length === 0 ? null : value
 
 export class RowHash {
@@ -66,7 +66,7 @@ export class RowHash {
       try {
         this.#addTable(table)
       } catch (error) {
-        // An imported R*Tree can be malformed on every member, which must not stop them all.
+        // Ignore a malformed R*Tree. An import can put one on every member, and throwing would stop them all.
         if (!isDeterministic(error)) throw error
       }
     }
@@ -95,7 +95,7 @@ export class RowHash {
     for (const width of widths) database.exec(`CREATE TEMP TABLE ${bufferOf(width)} (${bufferColumns(width)})`)
     triggers.forEach((definition, at) => database.exec(`CREATE TEMP TRIGGER ${add}_${at} ${definition}`))
     this.#sum = 0n
-    // The FTS5 check caches its analysis of the bytecode, and the triggers change that bytecode.
+    // Clear the cache of the FTS5 check, because the triggers change the bytecode that it has analyzed.
     this.#connection.searchState.clear()
     const result = run()
     this.#connection.searchState.clear()
@@ -128,7 +128,7 @@ export class RowHash {
 
   #addTable(table: Table): void {
     const name = quote(String(table["name"]))
-    // For a WITHOUT ROWID table, SQLite ignores `NOT INDEXED` and may read a covering index instead of the table.
+    // Force the primary key of a WITHOUT ROWID table. SQLite would ignore `NOT INDEXED`, and might read another index.
     const indexes = table["wr"] === 1 ? this.#connection.rowsOf(`PRAGMA main.index_list(${name})`) : []
     const key = indexes.find(({ origin }) => origin === "pk")
     const source = key === undefined ? "NOT INDEXED" : `INDEXED BY ${quote(String(key["name"]))}`

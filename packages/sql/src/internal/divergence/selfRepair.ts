@@ -21,7 +21,7 @@ import * as StartupSample from "./startupSample.ts"
  */
 const withOutcomes = ({ bytes, form }: KeptState, call: Replica["call"]): KeptState => {
   let outcomes = ""
-  // Sent immediately: the database handles calls in order, so the hash covers exactly the commands so far.
+  // Request the hash now. The database handles calls in order, so the hash covers exactly the commands so far.
   const reading = Effect.runFork(Effect.map(call("outcomeHash"), (hash) => outcomes = hash))
   return { form, ready: Fiber.join(reading), bytes: () => [...bytes(), Text.encode(outcomes)] }
 }

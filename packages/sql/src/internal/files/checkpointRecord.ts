@@ -72,7 +72,7 @@ export const isViolated = (requirement: Requirement, file: string, main: number,
   const { index, pending } = requirement
   if (applied > index) return false
   if (applied === index && (pending === undefined || hasCommit(file) || hasPages(main, pending))) return false
-  // A running node may have finished a checkpoint or replaced the database meanwhile.
+  // Report a violation only if the record is unchanged. A running node may have checkpointed or replaced the file.
   return isDeepStrictEqual(requirement, readRequirement(file))
 }
 
@@ -113,7 +113,8 @@ export class CheckpointRecord {
     try {
       writeSync(this.#descriptor, bytes, 0, bytes.length, 0)
     } catch {
-      // A full disk must not prevent the checkpoint. Without the page numbers, the worst case is a needless rebuild.
+      // Write only the header, so that a full disk does not prevent the checkpoint. The worst case is a needless
+      // rebuild.
       writeSync(this.#descriptor, bytes, 0, headerBytes, 0)
     }
   }

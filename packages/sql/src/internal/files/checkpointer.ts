@@ -83,9 +83,10 @@ export class Checkpointer {
   run(): Frames {
     const { wal } = this.#guard
     this.#lastAttempt = wal.readIndex()
-    // A checkpoint would hide a truncation of the main file, because it extends the file with zeros.
+    // Check the file first, because a checkpoint would hide a truncation by extending the file with zeros.
     this.check()
-    // The index in memory is ahead after a failed commit. The query also makes SQLite repair the WAL index's header.
+    // Query the applied index, because the copy in memory is ahead after a failed commit. The query also makes SQLite
+    // repair the WAL index's header.
     const index = readApplied(this.#database)
     const before = wal.readIndex()
     this.#verifyCopied(before)
@@ -98,7 +99,7 @@ export class Checkpointer {
     const rootPage = rootPageOf(this.#database)
     this.#record.save({ index, pending: this.#pages.select((page) => page !== rootPage) })
     const frames = checkpoint(this.#database)
-    // Statements may have read frames that were damaged after an earlier attempt had verified them.
+    // Verify the frames of earlier attempts again. They may have been damaged since, and read by statements.
     this.#verifyFrames(copiedEarlier, { ...before, total: Math.min(scannedEarlier, frames.checkpointed) })
     this.#verifyCopied(wal.readIndex())
     if (frames.checkpointed === frames.total) this.#record.save({ index })
@@ -121,7 +122,7 @@ export class Checkpointer {
     try {
       this.verify()
     } catch {
-      // Damage is recorded before it is thrown.
+      // Ignore the error, because `#onDamage` has already recorded any damage.
     }
   }
 
@@ -143,7 +144,7 @@ export class Checkpointer {
 
   /** See `walBinding.ts`. */
   #bindWal(salt: number): void {
-    // The marker must not describe a main file that another process has overwritten.
+    // Check first, so that the marker never describes a main file that another process has overwritten.
     this.check()
     const header = this.#guard.wal.readHeader()
     if (header === undefined) return
@@ -167,15 +168,15 @@ export class Checkpointer {
     if (checkpointed === this.#copied) return
     const [{ descriptor, wal }, copied] = [this.#guard, this.#copied]
     this.#scan(index)
-    // A wrong page number in the WAL index makes SQLite overwrite a page that the WAL may not contain.
+    // Check the WAL index too. A wrong page number in it makes SQLite overwrite a page that the WAL may not contain.
     const isCopied = checkpointed <= total && wal.isIndexed(copied, this.#pages.numbers.slice(copied, checkpointed)) &&
       hasPages(descriptor, this.#pages.select((_, frame) => frame > copied && frame <= checkpointed))
     if (isCopied) this.#copied = checkpointed
-    // Another process may have committed or reset the WAL meanwhile. During a reset, `total` becomes 0 first.
+    // Report damage unless another process has committed or reset the WAL meanwhile. A reset first sets `total` to 0.
     else if (total > 0 && isDeepStrictEqual(index, wal.readIndex())) throw this.#onDamagedWal()
   }
 
-  /** SQLite resets the WAL once it counts all frames as copied. The main file must then have the last commit. */
+  /** Handles a reset of the WAL: verifies that the main file has the last commit, and starts tracking the new WAL. */
   #onReset(salt: number): void {
     this.check()
     if ((this.#guard.readMainIndex() ?? this.#committed) < this.#committed) throw this.#onDamagedWal()
@@ -198,7 +199,7 @@ export class Checkpointer {
     try {
       this.#record.save(unsatisfiable)
     } catch {
-      // The damage must be reported even if the disk rejects writes.
+      // Ignore the error, so that the damage is reported even if the disk rejects writes.
     }
     return this.#damage = damage
   }

@@ -60,7 +60,7 @@ const [walMode, tableLeaf] = [2, 0x0d] as const
 /** The size in bytes of each of SQLite's serial types 0 to 9. Types 8 and 9 are the constants 0 and 1. */
 const valueBytes = [0, 1, 2, 3, 4, 6, 8, 8, 0, 0]
 
-/** With `auto_vacuum`, the file can shrink, and `DROP TABLE` can move the root page of another table. */
+/** Whether `auto_vacuum` is on. If so, the file can shrink, and `DROP TABLE` can move another table's root page. */
 const hasAutoVacuum = (header: Buffer): boolean => header.readUInt32BE(52) !== 0
 
 interface Binding {
@@ -101,7 +101,7 @@ export class FileGuard {
   constructor(file: string, database: DatabaseSync) {
     this.#file = file
     this.#database = database
-    // The first query creates the WAL and its index.
+    // Run a query first, so that SQLite creates the WAL and its index before `WalFile` opens them.
     this.#findRootPage()
     this.descriptor = openSync(file, "r")
     this.wal = new WalFile(file, Number(database.prepare("PRAGMA main.page_size").get()?.["page_size"]))
@@ -171,7 +171,7 @@ export class FileGuard {
     const [root, size] = [this.#rootPage ?? this.#findRootPage(), Math.max(512, pageSizeIn(header))]
     const binding = root === undefined ? undefined : bindingIn(this.#read((root - 1) * size, size))
     if (binding === undefined || !hasAutoVacuum(header)) return binding
-    // If the root page has moved, the main file still has another table at the new page number until a checkpoint.
+    // Confirm the disk ID. After the root page has moved, the main file has another table there until a checkpoint.
     const isOwn = this.#database.prepare(`SELECT 1 FROM ${ownTable} WHERE abs(log) = ?`).get(binding.log) !== undefined
     return isOwn ? binding : undefined
   }

@@ -30,7 +30,7 @@ const inScratch = <A>(work: (database: DatabaseSync) => A): A | undefined => {
 const constantOf = (expression: string): unknown =>
   inScratch((database) => {
     database.exec("CREATE TABLE t AS SELECT 1")
-    // Unlike `exec`, this runs only one statement. SQLite calls no function for the default of an added column.
+    // The interpolation is safe: `prepare` compiles only one statement, and an added default can call no function.
     database.prepare(`ALTER TABLE t ADD c NUMERIC DEFAULT ${expression}`).run()
     return database.prepare("SELECT c FROM t").get()?.["c"]
   })
@@ -46,7 +46,7 @@ export const addsInexactColumn = (sql: string): boolean => {
   const tokens = tokensOf(sql)
   const add = tokens[0]?.word === "alter" ? tokens.findIndex(({ word }) => word === "add") : -1
   if (add < 0) return false
-  // A `CHECK` may refer to other columns, which the scratch table lacks.
+  // Replace each `CHECK` with `CHECK (1)`, because it may refer to columns that the scratch table lacks.
   let definition = ""
   let start = add + (tokens[add + 1]?.word === "column" ? 3 : 2)
   for (let at = start; at < tokens.length; at++) {

@@ -60,7 +60,7 @@ export const uncheckedTable = "cannot check the table"
 /** `quick_check` examines all pages, but does not compare indexes with their tables. */
 export type Check = "integrity_check" | "quick_check"
 
-/** Compiling fails if a virtual table cannot be opened, or if a generated column uses an unknown function. */
+/** Compiles a check. Returns the error for an unusable virtual table or a generated column's unknown function. */
 const compile = (database: DatabaseSync, check: Check, argument: string): StatementSync | Error => {
   try {
     return database.prepare(`PRAGMA main.${check}(${argument})`)
@@ -92,7 +92,7 @@ const quotedTables = "SELECT quote(name) AS name FROM sqlite_schema WHERE type =
 export function* findingsOf(database: DatabaseSync, check: Check, limit: number): Generator<string, void> {
   const whole = compile(database, check, String(limit))
   if (!(whole instanceof Error) && (yield* run(whole, check))) return
-  // The check of `sqlite_schema` includes the freelist.
+  // Include `sqlite_schema`, because its check also covers the freelist.
   for (const name of ["sqlite_schema", ...database.prepare(quotedTables).all().map(({ name }) => String(name))]) {
     const statement = compile(database, check, name)
     if (!(statement instanceof Error)) yield* run(statement, check)
@@ -127,7 +127,7 @@ export const findCorruption = (database: DatabaseSync, check: Check = "integrity
     return firstFinding(database, check)
   } catch (error) {
     if (isCorruption(error)) return error.message
-    // A virtual table has failed after all pages were checked.
+    // Ignore a virtual table's error: an application can cause it, and all pages have passed by now.
     if (errcodeOf(error) === corruptVirtualTable) return undefined
     throw error
   }

@@ -51,7 +51,7 @@ export const decide = (found: Found, own: OwnLog): Decision => {
     return { action: "reject", found: `something else (it is ${found.what})`, advice }
   }
   const { isAdopted, isCorrupt, log, position } = found
-  // An adopted file had rows before its log began. Other members can get those rows only from a snapshot.
+  // Reject an adopted file without a snapshot. Some of its rows predate the log, so other members cannot get them.
   if (isAdopted && (position.index === 0 || (own.snapshot?.index ?? 0) === 0)) {
     return {
       action: "reject",
@@ -64,7 +64,7 @@ export const decide = (found: Found, own: OwnLog): Decision => {
       LogPosition.epochOf(position.term) === LogPosition.epochOf(own.log.boundary.term)
   if (isCorrupt || log < 0) {
     const reason = isCorrupt ? "it is corrupt" : "it had diverged"
-    // An adopted database may hold the only copy of the rows that predate its log.
+    // Keep an adopted database as `orphaned`, because it may hold the only copy of the rows that predate its log.
     return { action: "setAside", category: isInLog && !isAdopted ? "replaced" : "orphaned", reason }
   }
   // If the log lacks the file's last command, the node waits until the committed log shows whether that entry was lost.

@@ -32,7 +32,7 @@ export const setAside = (source: string, file: string, category: Category): stri
   const target = `${prefix}${(numbers.at(-1) ?? 0) + 1}`
   // The database moves first, so that a crash never leaves it in place without its WAL.
   for (const part of ["", "-wal"]) if (existsSync(source + part)) renameSync(source + part, target + part)
-  // The record may be the only evidence of damage, because SQLite checkpoints and deletes even a damaged WAL at close.
+  // Move the checkpoint record too. It may be the only evidence of damage, because SQLite deletes the WAL at close.
   if (readRequirement(source).index > 0) renameSync(recordPath(source), recordPath(target))
   else rmSync(recordPath(target), { force: true })
   rmSync(`${source}-shm`, { force: true })

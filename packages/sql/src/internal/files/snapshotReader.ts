@@ -98,7 +98,7 @@ export class SnapshotReader {
   check(): string | undefined {
     const { database, descriptors } = this.#state
     const truncation = findTruncation(database, this.#checkpointed)
-    // After a restore or `VACUUM`, the path refers to another file, whose size says nothing about this state.
+    // Ignore an apparent truncation if a restore or `VACUUM` has put another file at this path.
     const isInPlace = fstatSync(descriptors.main).ino === statSync(this.#file, { throwIfNoEntry: false })?.ino
     return (isInPlace ? truncation : undefined) ?? findCorruption(database)
   }
@@ -126,7 +126,7 @@ export class SnapshotReader {
     return this.#opened
   }
 
-  /** A free page that SQLite has never written reads as zeroes. */
+  /** Reads consecutive pages. A free page that SQLite has never written reads as zeroes. */
   #pages(first: number, count: number): Buffer {
     const { descriptors, pageSize } = this.#state
     const bytes = Buffer.alloc(count * pageSize)

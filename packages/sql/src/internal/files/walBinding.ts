@@ -48,7 +48,7 @@ export const writeMarker = (database: DatabaseSync, main: number, header: WalHea
   const marker = Buffer.concat([prefixOf(header), readChecksums(main, rootPageOf(database), header)])
   const values = database.prepare(`PRAGMA main.table_info(${ownTable})`).all()
     .map(({ name }) => name === "sample" ? `x'${marker.toString("hex")}'` : "1")
-  // Some builds of SQLite zero deleted rows by default.
+  // Turn `secure_delete` off temporarily, because it would zero the marker. Some SQLite builds enable it by default.
   const secureDelete = Number(database.prepare("PRAGMA main.secure_delete").get()?.["secure_delete"])
   try {
     database.exec(`
@@ -88,11 +88,11 @@ export const isWalMismatched = (file: string, main: number): boolean =>
     for (const { content, page, pageCount } of validFrames(wal, 0)) {
       hasHeader ||= page === 1 && header === crc32(content.subarray(0, headerBytes))
       hasSector ||= page === rootPage && sector === crc32(content.subarray(-sectorBytes))
-      // With `auto_vacuum`, a commit can move the internal table and truncate the file before its old page.
+      // Accept a blank sector if a commit has truncated its page away, as `auto_vacuum` can after moving the table.
       hasSector ||= isBlank && pageCount > 0 && pageCount < rootPage
       if (hasHeader && hasSector) return false
     }
-    // A running node may have run a checkpoint or reset the WAL meanwhile.
+    // Report a mismatch only if both files are unchanged. A running node may have checkpointed or reset the WAL.
     return checksums.equals(readChecksums(main, rootPage, walHeader)) && readHeader(wal)?.salts === walHeader.salts
   })
 
@@ -100,7 +100,7 @@ export const isWalMismatched = (file: string, main: number): boolean =>
 export const hasMismatchedWal = (file: string): boolean => {
   const main = openSync(file, "r")
   try {
-    // A running node may have replaced both files meanwhile.
+    // Ignore a mismatch if a running node has replaced the files meanwhile.
     return isWalMismatched(file, main) && fstatSync(main).ino === statSync(file, { throwIfNoEntry: false })?.ino
   } finally {
     closeSync(main)

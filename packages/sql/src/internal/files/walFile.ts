@@ -128,7 +128,7 @@ export class WalFile {
   constructor(file: string, pageSize: number) {
     this.pageSize = pageSize
     this.frameBytes = frameHeaderBytes + pageSize
-    // Windows can fsync only a writable descriptor.
+    // Open for writing, because Windows can fsync only a writable descriptor.
     this.#wal = openSync(`${file}-wal`, "r+")
     this.#index = openSync(`${file}-shm`, "r")
     this.readIndex()
@@ -149,7 +149,7 @@ export class WalFile {
   isTruncated(): boolean {
     const lacks = (frames: number) =>
       frames > 0 && fstatSync(this.#wal).size < walHeaderBytes + frames * this.frameBytes
-    // A checkpoint may have emptied the WAL since the index was read.
+    // Confirm with a fresh WAL index, because a checkpoint may have emptied the WAL since the last read.
     return lacks(this.#total) && lacks(this.readIndex().total)
   }
 
@@ -161,7 +161,7 @@ export class WalFile {
       onFrame?.(frame)
       if (skipped + pages.push(frame.page) === total) break
     }
-    // Another process's checkpoint may have reset the WAL meanwhile.
+    // Ignore a failure if the salt has changed, which means that another process has reset the WAL meanwhile.
     return skipped + pages.length === total && this.isIndexed(skipped, pages) || this.readIndex().salt !== salt
   }
 

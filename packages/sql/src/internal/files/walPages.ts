@@ -45,7 +45,7 @@ export class WalPages {
     this.#latest.set(page, { frame: this.numbers.push(page), checksum: crc32(content) })
     this.#highestPage = Math.max(this.#highestPage, page)
     if (pageCount === 0) return
-    // A checkpoint skips the pages beyond the end of the database.
+    // Drop the pages beyond the end of the database, because a checkpoint skips them.
     while (this.#highestPage > pageCount) this.#latest.delete(this.#highestPage--)
   }
 

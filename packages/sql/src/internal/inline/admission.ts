@@ -54,7 +54,7 @@ const treesOf = (database: DatabaseSync, bytecode: ReadonlyArray<Instruction>): 
   const byRootPage = database.prepare(`SELECT name, tbl_name AS owner,
     (SELECT count(*) FROM pragma_index_list(tbl_name) WHERE partial) AS partial FROM sqlite_schema WHERE rootpage = ?`)
   const trees = bytecode.filter(({ opcode }) => opcode === "OpenRead").map(({ target }) => byRootPage.get(target))
-  // With a partial index, SQLite plans the query again for each value of a parameter.
+  // Reject a scan of a table with a partial index, because SQLite replans that query for each parameter value.
   const mayVary = bytecode.some(isLoopEnd) && trees.some((tree) => tree?.["partial"] !== 0)
   const isInternal = trees.some((tree) => tree === undefined || String(tree["owner"]).startsWith(ownTable))
   return mayVary || isInternal || trees.length > maxCursors ? undefined : trees.map((tree) => String(tree?.["name"]))

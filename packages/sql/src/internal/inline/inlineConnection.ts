@@ -51,7 +51,7 @@ export class InlineConnection {
     let iterator: Iterator<Row> | undefined
     try {
       const { database, names, statement } = this.#prepared.get(sql) ?? this.#prepare(sql)
-      // SQLite rejects a larger value or parameter before it copies it.
+      // Limit the size of values and parameters, so that SQLite rejects a large value before copying it.
       database.limits.length = Math.min(maxRowBytes, Math.floor(maxResultRowBytes / names.length))
       statement.setReadBigInts(bigints)
       iterator = statement.iterate(...params)

@@ -141,7 +141,7 @@ export const open = Effect.fnUntraced(function*(
   pool: Pick<Readers, "read"> & Pick<Options, "judge">
 ): Effect.fn.Return<Pick<Readers, "read"> & Pick<InlineReads, "close">, never, Scope> {
   if (!isSupported()) return { read: pool.read, close: () => {} }
-  // The budgets are real time, also under a test clock.
+  // Use the system clock, so that the time budgets also work under a test clock.
   const clock = Clock.Clock.defaultValue()
   const now = () => Monotonic.nowOf(clock)
   const fork = yield* FiberSet.makeRuntime<never, void, never>()

@@ -43,14 +43,14 @@ class Connection implements DatabaseConnection {
     try {
       return resultOf(await Effect.runPromiseWith(this.#services)(raw, { signal }))
     } catch (error) {
-      // Kysely has already rejected the caller's promise. It discards this result, but would print an error.
+      // Hide the error of a cancelled query. Kysely has already rejected the caller's promise, and would print it.
       if (signal.aborted && options?.signal?.aborted === true) return { rows: [] }
       throw error
     }
   }
 
   async *streamQuery<Row>({ parameters, sql }: CompiledQuery): AsyncIterableIterator<QueryResult<Row>> {
-    // Kysely maps column names with its own plugins.
+    // Skip the client's name transforms, because Kysely maps column names with its own plugins.
     const { stream } = Context.get(this.#services, SqlClient.SqlClient).withoutTransforms().unsafe(sql, parameters)
     for await (const rows of Stream.toAsyncIterableWith(Stream.chunks(stream), this.#services)) yield resultOf(rows)
   }

@@ -22,7 +22,7 @@ export const begin = Effect.fnUntraced(function*(purpose: Client.Purpose, scope:
   const fiber = yield* Client.withPurpose(purpose, Effect.andThen(body, Deferred.await(finished))).pipe(
     Effect.forkIn(scope)
   )
-  // An observer also sees a fiber that is interrupted before it starts.
+  // Pass a failure on to `started`. An observer runs even if the fiber is interrupted before it starts.
   fiber.addObserver((exit) => {
     if (exit._tag === "Failure") Deferred.doneUnsafe(started, Effect.failCause(exit.cause))
   })

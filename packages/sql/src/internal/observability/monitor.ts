@@ -78,7 +78,7 @@ const sizesOf = (file: string, clock: Clock.Clock) => {
     try {
       sizes = { fileBytes: sizeOfFile(file), walBytes: sizeOfFile(`${file}-wal`) }
     } catch {
-      // The metrics must stay available. `FileHealth` reports an unreadable file.
+      // Keep the previous sizes, so that the metrics stay available. `FileHealth` reports an unreadable file.
     }
     return sizes
   }

@@ -27,7 +27,7 @@ const unprintable = /[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/gu
 export const printable = (text: string, max: number = maxLength): string =>
   (text.length > max ? `${text.slice(0, max - 1)}${ellipsis}` : text).replaceAll(unprintable, "\ufffd")
 
-/** SQLite stops reading at a NUL. */
+/** The part of the SQL to scan. It ends at the first NUL, where SQLite stops reading. */
 const startOf = (sql: string): string => sql.slice(0, maxScanned).split("\0", 1)[0] ?? ""
 
 /** In these statement types, every name must resolve. If SQLite accepts the statement, no name is a misquoted value. */

@@ -81,7 +81,7 @@ const emit = <E>(request: Request, { rows, written }: ResultSet, onRows: OnRows<
     ? Effect.void
     : onRows({ columns: Object.keys(rows[0] ?? {}), rows: rows.map(valuesOf), isFirst: true, isLast: true })
 
-/** The member sends the column names as the first row. */
+/** Streams a query's rows to `onRows`. The member sends the column names as the first row. */
 const stream = Effect.fnUntraced(function*<E>(view: View, request: Request, onRows: OnRows<E>) {
   let columns: ReadonlyArray<string> = []
   for (let [number, isLast] = [0, request.sql === noOp]; !isLast; number++) {
@@ -139,7 +139,7 @@ export class Session {
       const requests = yield* this.#requestsOf([sql])
       const open = this.#open
       if (open === undefined) {
-        // Outside a transaction, a savepoint would not cover later statements.
+        // Reject a savepoint outside a transaction, because it would not cover later statements.
         if (kindOf(sql) === "savepoint") return yield* Errors.invalid("no transaction is open: run BEGIN first")
         return yield* this.#autocommit(sql, requests, onRows)
       }

@@ -94,7 +94,7 @@ export const make = Effect.fnUntraced(function*({ hashes, member, raft, statemen
         statements: statements.list(maxListed).map((each) => ({ ...each, sql: each.sql.slice(0, maxSqlLength) }))
       })),
     handle(Operations.cancel, (id, by) => Effect.sync(() => statements.cancel(id, by))),
-    // A timeout would make the operator retry, and every member would scan its database again.
+    // Disable the timeout. After a timeout the operator would retry, and every member would scan its database again.
     handle(
       Operations.verify,
       (key) => Effect.provideService(hashes.verify(raft, member.format, key), StatementTimeout, Infinity)

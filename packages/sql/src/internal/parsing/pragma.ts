@@ -30,7 +30,7 @@ export const isOn = (argument: string): boolean => /^(?:on|yes|true|\+?0*[1-9]\d
 
 /** Whether SQLite reads a pragma's argument as true. Of a number, it tests the lowest byte of a 32-bit integer. */
 export const isOnInSqlite = (tokens: ReadonlyArray<Token>): boolean => {
-  // SQLite's parser drops an unquoted plus sign, and reads `==` as `=`.
+  // Drop an unquoted plus sign and read `==` as `=`, as SQLite's parser does.
   const parsed = tokens.filter(({ word }, at) => word !== "+" && !(word === "=" && tokens[at - 1]?.word === "="))
   const argument = pragmaOf(parsed)?.argument ?? ""
   const integer = Number(/^(?:0x[\da-f]+|\d+)/.exec(argument)?.[0] ?? 0)

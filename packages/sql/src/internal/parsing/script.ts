@@ -7,7 +7,7 @@ const triggerPrefix = /^(?:explain (?:query plan )?)?create (?:temp |temporary )
 
 const wordsOf = (tokens: Tokens): string => tokens.map(({ word }) => word).join(" ")
 
-/** A trigger contains statements and ends with `; END`. */
+/** Whether a semicolon after these tokens ends the statement. A trigger ends only after `; END`. */
 const isComplete = (tokens: Tokens): boolean =>
   !triggerPrefix.test(`${wordsOf(tokens.slice(0, 6))} `) || wordsOf(tokens.slice(-2)) === "; end"
 
@@ -34,7 +34,7 @@ export type TransactionControl = typeof controls[number][0]
 
 /** Recognizes a statement that starts or ends a transaction. */
 export const transactionControlOf = (tokens: Tokens): TransactionControl | undefined => {
-  // SQLite ignores a name after `TRANSACTION`.
+  // Ignore a name after `TRANSACTION`, as SQLite does.
   const isNamed = tokens.at(-2)?.word === "transaction" &&
     /^(?!to$)[a-z_'"`[\u0080-\uffff]/.test(tokens.at(-1)?.word ?? "")
   const words = wordsOf(tokens.slice(0, Math.min(4, tokens.length - Number(isNamed))))

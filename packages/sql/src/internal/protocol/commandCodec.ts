@@ -50,7 +50,7 @@ const controls: { readonly [Kind in ControlKind]: ControlCodec<Kind> } = {
       writer.byte(reservationActions.indexOf(action))
       writer.text(name)
       writer.natural(lease)
-      // Older members neither write nor read this byte.
+      // `skipsBarrier` is an optional last byte, which older members neither write nor read.
       if (skipsBarrier === true) writer.byte(1)
     },
     read: (reader) => {
@@ -153,7 +153,7 @@ export const decodeReservation = (bytes: Uint8Array): ControlCommand<"reservatio
     const command = decode(bytes)
     return command !== undefined && "kind" in command && command.kind === "reservation" ? command : undefined
   } catch {
-    // The database reports malformed commands.
+    // Leave a malformed command to the database, which reports it.
     return undefined
   }
 }

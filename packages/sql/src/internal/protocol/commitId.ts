@@ -21,7 +21,7 @@ export const commitIdOf = (last: Step, sequence: number | undefined): string => 
   const bytes = written((writer) => writeStep(writer, { ...last, resultDigest: undefined }))
   const digest = hash("sha256", bytes, "base64url").slice(0, 20)
   if (sequence !== undefined) return `s${sequence} ${digest}`
-  // A seed is the client's ID, a dot and a counter.
+  // Take the client's ID from the seed, which has the form `<client ID>.<counter>`.
   const client = hash("sha256", last.seed.slice(0, last.seed.lastIndexOf(".") + 1), "base64url").slice(0, 10)
   return `t${Math.min(last.at, Number.MAX_SAFE_INTEGER)} ${client} ${digest}`
 }

@@ -5,7 +5,7 @@ import { written as bytesOf } from "./valueCodec.ts"
 
 const shortHash = (data: Uint8Array | string): string => hash("sha256", data, "base64url").slice(0, 22)
 
-/** SQLite numbers the columns of a view or subquery that share a name, and uses random numbers after the fifth. */
+/** Strips the numbers that SQLite appends to duplicate column names, because they are random after the fifth. */
 const withoutNumbers = (text: string): string => text.includes(":") ? text.replaceAll(/:\d+\b/g, ":") : text
 
 /**
@@ -21,7 +21,7 @@ export const digest = (outcome: Outcome, version: FormatVersion = 1): string => 
   const [first] = rows
   if (first === undefined && written === undefined) return ""
   const bytes = bytesOf((writer) => {
-    // All rows of a result set have the same column names.
+    // Hash the column names only once, because all rows share them.
     if (first !== undefined && !Array.isArray(first)) {
       for (const name of Object.keys(first)) writer.text(version === 1 ? name : withoutNumbers(name))
     }

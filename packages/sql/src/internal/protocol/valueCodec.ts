@@ -88,7 +88,7 @@ export class Writer {
   }
 }
 
-/** A writer with a larger buffer is not reused. */
+/** The largest buffer that `written` keeps for reuse. */
 const maxReusedBytes = 64 * 1024
 
 let spare: Writer | undefined

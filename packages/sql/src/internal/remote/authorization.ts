@@ -33,7 +33,7 @@ export const mayWatch = (allowed: Allowed): boolean => typeof allowed === "funct
 /** The keywords that start a valid statement of the kind `schema`. */
 const schemaKeyword = /^(?:alter|analyze|attach|begin|commit|create|detach|drop|end|pragma|reindex|vacuum)$/
 
-/** A misspelled first keyword gives a statement the kind `schema`, so the policy rejects it before SQLite parses it. */
+/** Returns a hint if the first keyword is unknown. A typo makes the policy treat any statement as `schema`. */
 const hintFor = (sql: string): string => {
   if (kindOf(sql) !== "schema") return ""
   for (const { word } of scan(sql)) {
@@ -53,7 +53,7 @@ export const rejectionOf = (
   const isAllowed = ({ sql }: Pick<Step, "sql">): boolean => {
     const kind = kindOf(sql)
     if (kind === "savepoint") return true
-    // An untyped predicate may return a promise, which must not count as true.
+    // Compare with `true`, so that a promise from an untyped predicate does not allow the statement.
     return typeof allowed === "function" ? allowed({ kind, sql }) === true : allowed.includes(kind)
   }
   const rejected = [...ignoresKeys ? [withoutKeys] : [], ...steps].find((step) => !isAllowed(step))

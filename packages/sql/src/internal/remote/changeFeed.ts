@@ -87,7 +87,7 @@ const anyTable = "effect_raft any table"
 const follow = Effect.fnUntraced(function*(members: Failover, reactivity: Reactivity.Reactivity, started: Latch.Latch) {
   let cursor = ""
   while (true) {
-    // Queries wait for the first poll, so it must not need a leader.
+    // Make the first poll a stale read, which needs no leader, because all queries wait for that poll.
     const options = cursor === "" ? { consistency: "stale" as const } : optimisticRead
     const { head } = yield* members.send({ _tag: "CatchUp", options, changesAfter: cursor }, [])
     const isDone = head._tag === "Done" && head.refusal === undefined

@@ -65,7 +65,7 @@ export const serve = Effect.fnUntraced(function*(member: Member, allowed: Allowe
     const timeout = Number(request.slice(0, space))
     return Effect.flatMap(
       timeout > 0 ? Effect.provideService(handled, StatementTimeout, timeout) : handled,
-      // A failure makes the client try another member.
+      // Turn a `Failed` response into an error, which makes the client try another member.
       (reply) =>
         reply.head._tag === "Failed"
           ? Effect.fail(reply.head.error)
@@ -89,7 +89,7 @@ export const failoverOf = (remote: Part.Remote): Failover => ({
     const bytes = requestCodec.encode(head, steps)
     if (bytes.length > maxRequestBytes) return local({ _tag: "Done", refusal: requestTooLarge })
     const request = `${(yield* currentOverride) ?? ""} ${toBase64(bytes)}`
-    // The client sends `Commit` only at format version 1, which cannot deduplicate a retry.
+    // Never retry `Commit`. The client sends it only at format version 1, which cannot deduplicate commits.
     return yield* remote.request(request, { member, isRepeatable: head._tag !== "Commit" }).pipe(
       Effect.match({
         onSuccess: ({ body, isRepeat, member }): MemberResponse => ({

@@ -204,12 +204,12 @@ export const make = (options: HttpClientOptions<Duration.Input>): Failover => {
       const response = { ..."head" in result ? result : failed(member, result, isCommand), isInDoubt }
       const minDelay = retryDelay(response, isCommand)
       if (minDelay === undefined) return response
-      // Another fiber may have failed over already.
+      // Move to the next member, unless another fiber has already done so.
       if (only === undefined && current === at) current++
       if (isDenied(result)) denials++
       if (result === timedOut) canFailOver = false
       if (canExtend && wasAlive && !("head" in result)) {
-        // The member was lost during a long request. Another member can repeat it, or may have a commit's outcome.
+        // The member was lost during a long request. Extend the deadline once, so that another member can respond.
         end = Math.min((yield* Monotonic.now) + requestTimeout, queryEnd)
         canExtend = false
       }

@@ -10,7 +10,7 @@ const [minInterval, maxInterval] = [20, 5000] as const
 
 const keepalive = Uint8Array.of(0)
 
-/** The second header disables response buffering in nginx. */
+/** `x-accel-buffering` stops nginx from buffering the keepalives. */
 const headers = { "content-type": "application/octet-stream", "x-accel-buffering": "no" }
 
 /**

@@ -27,12 +27,12 @@ export const make = (member: Member): (transaction: Transaction) => Effect.Effec
       ["NotLeader", "Busy"],
       Effect.fnUntraced(function*(error) {
         const { id } = transaction
-        // Format version 1 does not deduplicate commits.
+        // Do not retry a commit without an ID, because format version 1 cannot deduplicate it.
         if (id === undefined) return yield* error
         if (!rejected.has(id)) {
           const [oldest = id] = rejected.add(id)
           if (rejected.size > maxRejected) rejected.delete(oldest)
-          // The client would give up immediately if `retryAfter` exceeded its remaining time.
+          // Set `retryAfter` to 0, because the client gives up if that delay exceeds its remaining time.
           return yield* error._tag === "Busy" ? new Busy({ ...error, retryAfter: 0 }) : error
         }
         if ((yield* Monotonic.now) < deadline) {

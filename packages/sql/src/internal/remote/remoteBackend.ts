@@ -22,7 +22,7 @@ interface Done {
   readonly member: string
 }
 
-/** An older member ignores `startsReserved`, but reserves after `conflictsToReserve` conflicts. */
+/** Also encodes `startsReserved` as `conflictsToReserve` conflicts, because older members ignore the flag. */
 const encodeContention = ({ conflicts, name, startsReserved }: Contention): TransactionRef["contention"] =>
   startsReserved === true ? { name, conflicts: conflictsToReserve, startsReserved } : { name, conflicts }
 
@@ -48,7 +48,7 @@ const replyOf = (response: MemberResponse): Effect.Effect<Reply, Failure> => {
     Effect.fail(new Unknown({ position: undefined, reason: `the commit may have happened: ${detail}` }))
   if (isInDoubt && head._tag === "Failed" && head.error._tag !== "Unknown") return unknown(head.error.message)
   const refusal = head._tag === "Done" ? head.refusal : undefined
-  // These rejections bypass the commit table: the request was not authorized, or was too large to send.
+  // An unauthorized or oversized request never reaches the commit table, so an earlier attempt stays in doubt.
   const isUnrecorded = refusal !== undefined && (refusal.errcode === forbidden || response.member === "")
   if (isInDoubt && isUnrecorded) return unknown(refusal.message)
   return Effect.map(
@@ -72,7 +72,7 @@ const makeSender = (members: Failover) => {
     const contention = transaction instanceof Transaction ? transaction.contention : undefined
     const ref = { base, ignoresForeignKeys, contention: contention && encodeContention(contention) }
     const token = known.get(transaction)
-    // If the response is lost, the state of the member's cache is unknown.
+    // Use the token only once, because a lost response leaves the member's cache in an unknown state.
     known.delete(transaction)
     const countUnanswered = (change: number) => {
       if (contention !== undefined) contention.unanswered = (contention.unanswered ?? 0) + change
@@ -104,7 +104,7 @@ const makeSequence = (members: Failover): Effect.Effect<number | undefined, Fail
     )
     const { head: { sequence } } = yield* Effect.mapError(
       doneOf(response),
-      // The commit has not been sent yet.
+      // Report `Busy` instead of an unknown outcome, because the commit has not been sent yet.
       (error) =>
         error._tag === "Unknown" || error._tag === "Fatal"
           ? new Busy({ kind: "Unavailable", retryAfter: 1000, reason: describeFailure(error) })
@@ -142,14 +142,14 @@ export const make = Effect.fnUntraced(function*(members: Failover) {
     check: (transaction, options) =>
       sendInTransaction(transaction, (ref) => ({ _tag: "Check", ...ref, options })).pipe(
         Effect.flatMap(doneOrConflictOf),
-        // A rejected request has not validated the results.
+        // Fail if the request was rejected, because the results have not been validated.
         Effect.flatMap(({ head: { refusal } }) =>
           refusal === undefined
             ? Effect.void
             : Effect.fail(new Busy({ kind: "Unavailable", retryAfter: 1000, reason: refusal.message }))
         )
       ),
-    // Members evict cached transactions themselves.
+    // Send nothing, because members evict cached transactions themselves.
     forget: () => Effect.void,
     release: (contention) =>
       mayHaveReserved(contention) ? fork(members.send({ _tag: "Unreserve", name: contention.name }, [])) : Effect.void,

@@ -86,7 +86,7 @@ const transactionHandler = (member: Member, cache: TransactionCache, name: strin
   /** In a `Next` request, the last step is the new statement. Earlier steps are omitted if they are cached. */
   const handle = (head: TransactionRequest, steps: ReadonlyArray<Step>, transaction: Transaction): Replying => {
     if (head._tag !== "Next") return Effect.ensuring(end(head, transaction), backend.forget(transaction))
-    // The transaction failed over from another member, which may be ahead of this one.
+    // Catch up first if the transaction has failed over, because its previous member may be ahead of this member.
     const hasFailedOver = head.known === undefined && transaction.steps.length > 0
     const ready = hasFailedOver ? backend.catchUp({}) : Effect.void
     return Effect.onError(

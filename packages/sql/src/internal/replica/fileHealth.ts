@@ -139,7 +139,7 @@ export class FileHealth {
   extend(machine: StateMachine["Service"]): StateMachine["Service"] {
     const { file, writer } = this.#options
     const { discard = Effect.void, attach, onRebuilt } = machine.repair ?? {}
-    // The node stops applying entries at this reply, and resumes after the restore.
+    // While the file is damaged, reply with `CommandUnsupported`, which pauses the apply loop until the restore.
     const orBlocked = <A>(otherwise: () => Effect.Effect<A>) =>
       this.#found === undefined
         ? otherwise()
@@ -162,7 +162,7 @@ export class FileHealth {
       restore: (snapshot) => Effect.map(Effect.andThen(discardDamaged, machine.restore(snapshot)), onRestored),
       repair: {
         discard: Effect.suspend(() => this.#found === undefined ? discard : discardDamaged),
-        // A rebuild may skip `restore`: a database that has applied no commands has no section in the snapshot.
+        // Clear the damage here too. A rebuild skips `restore` if the snapshot's database has applied no commands.
         onRebuilt: () => {
           onRestored()
           onRebuilt?.()
@@ -242,9 +242,8 @@ export class FileHealth {
   })
 
   /**
-   * The writer suspends an entry that fails with `SQLITE_CORRUPT`. If other members get past that entry, this node's
-   * file must be at fault, unless an operator has skipped the entry. The node therefore waits one more poll interval
-   * for a skip command.
+   * Treats a suspended entry's `SQLITE_CORRUPT` as a fault of this node's file once other members have passed that
+   * entry. Waits one more poll interval first, because the others may have passed it through a skip command.
    */
   readonly #pollSuspended: Effect.Effect<void> = Effect.sync(() => {
     const [{ stuck }, before] = [this.#options, this.#passed]
@@ -272,7 +271,7 @@ export class FileHealth {
       if (this.#found !== undefined) return yield* Effect.asVoid(this.#isSuspect.close)
       const onCorrupt = this.corruptionReporter()
       const finding = yield* check
-      // Closed before the delay, so that an error during the delay causes another check.
+      // Clear the flag before the delay, so that an error during the delay causes another check.
       this.#isSuspect.closeUnsafe()
       if (finding === undefined) yield* Effect.sleep(checkInterval)
       else onCorrupt(finding)

@@ -44,8 +44,8 @@ export const fixed = (version: 1 | 2): FormatUpgrade => ({ version, ensure: Effe
 type Node = Pick<Raft["Service"], "peers" | "propose" | "read" | "status">
 
 /**
- * The newest version that the other members have announced, and whether all of them have connected. Witnesses apply no
- * commands.
+ * The newest version that the other members have announced, and whether all of them have connected. Witnesses are
+ * ignored, because they apply no commands.
  */
 const supportOf = ({ peers, status }: Node): Effect.Effect<{ version: FormatVersion; isComplete: boolean }> =>
   Effect.zipWith(status, peers, ({ id, members }, peers) => {
@@ -108,12 +108,12 @@ class Upgrader implements FormatUpgrade {
 
   readonly #beforeStatement = Effect.gen({ self: this }, function*() {
     const { isComplete, version } = yield* supportOf(this.#raft)
-    // Only a database at version 1 can be empty.
+    // Until all members have connected, only an empty database may upgrade. Above version 1, none is empty.
     if (version <= this.#stored || !isComplete && this.#stored > 1) return
     const local = yield* this.#refresh
     if (isComplete) return yield* this.#upgradeTo(version)
     if (!local.isEmpty) return
-    // The database may be empty only because this node is behind.
+    // Catch up and check again, because the database may be empty only on this node.
     yield* this.#raft.read(undefined, {})
     if ((yield* this.#refresh).isEmpty) yield* this.#upgradeTo((yield* supportOf(this.#raft)).version)
   })

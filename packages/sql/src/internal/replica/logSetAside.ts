@@ -3,7 +3,7 @@ import * as Effect from "effect/Effect"
 import { existsSync } from "node:fs"
 import { type Category, maxReplaced } from "../files/setAside.ts"
 
-/** If another process has deleted the database, only its WAL was left to move. */
+/** Describes what was moved: the database, or only its WAL if another process had deleted the database. */
 const describeMove = (path: string): string =>
   !existsSync(path) && existsSync(`${path}-wal`)
     ? `the WAL of the missing database was moved to ${path}-wal`

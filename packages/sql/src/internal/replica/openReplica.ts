@@ -64,7 +64,7 @@ const openInMemory: Effect.Effect<Replica, never, Scope> = Effect.gen(function*(
 
 // A file database has one writer process and a pool of reader processes.
 
-/** At least two, so that one slow query does not block all others. */
+/** The number of reader processes. It is at least two, so that one slow query does not block all others. */
 const size = Math.min(4, Math.max(2, availableParallelism()))
 
 const openInFile = Effect.fnUntraced(
@@ -78,7 +78,7 @@ const openInFile = Effect.fnUntraced(
       timeout
     })
     yield* Effect.forkScoped(pipeline.run)
-    // A query must see every command that the node considers applied.
+    // Drain the apply pipeline before each read, so that it sees every command that the node considers applied.
     const readers = {
       flush: () => worker.flush(),
       read: (request: Request) => Effect.andThen(pipeline.drained, pool.read(request)),
@@ -89,7 +89,7 @@ const openInFile = Effect.fnUntraced(
       inline.close()
     }
     const guarded = yield* GuardedFile.make({ file, writer, readers, onReplaced })
-    // An inline query checks the file itself, and is too short to delay a WAL reset.
+    // Inline queries bypass `guarded`. Each checks the file itself, and is too short to delay a WAL reset.
     const inline = yield* InlineReads.open(guarded.health, writer, { read: guarded.readers.read, judge: pool.judge })
     return {
       call,

@@ -121,7 +121,7 @@ export class SlowApply {
         if (yield* isOverdue) break
       }
       if (!this.#wasSlow(timeout)) return yield* error
-      // Raft's error may promise that the command will take effect, but an operator can skip a stuck entry.
+      // Replace Raft's error, which may promise that the command will take effect. An operator can still skip it.
       return yield* new Unknown({ position: error.position, reason: stillApplying })
     })
     return Effect.ensuring(wait, Effect.sync(() => this.#waiters.delete(waiter)))

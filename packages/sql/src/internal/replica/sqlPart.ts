@@ -70,13 +70,13 @@ const open = Effect.fnUntraced(function*(options: Options) {
   const hashes = new RecentHashes()
   const vacuums = new Vacuum.SnapshotAfterVacuum()
   const binding = new LogBinding(options.file, replica)
-  // The node reads the position whenever the database may have changed without a command: at startup, and after a
-  // restore or a reset.
+  // Reload the sample whenever the node reads the position. The node does that whenever the database may have changed
+  // without a command: at startup, and after a restore or a reset.
   const disk = { bind: binding.bind, reset: binding.reset, position: Effect.tap(binding.position, database.loadSample) }
   const repair = new SelfRepair(call)
   const repaired = repair.extend(reservations.intercept(slowApply.observe(vacuums.observe(hashes.observe(database)))))
   const guarded = health?.extend(repaired) ?? repaired
-  // Only a file can change without a command.
+  // Omit `verify` for an in-memory database, which cannot change without a command.
   const verify = health && repair.verify
   const machine: Part.Machine = { ...guarded, disk, repair: guarded.repair && { ...guarded.repair, verify } }
 
@@ -85,7 +85,7 @@ const open = Effect.fnUntraced(function*(options: Options) {
     const format = yield* FormatUpgrade.make(raft, call)
     const config = yield* RaftConfig
     const propose = statements.trackProposals(slowApply.extend(raft.propose, config.requestTimeout, replica.isOverdue))
-    // A scan of all rows may outlast the statement timeout, and a retry would repeat it.
+    // Repair commands ignore the statement timeout. A scan of all rows may outlast it, and a retry would scan again.
     const untimed = { propose: slowApply.extend(raft.propose, config.requestTimeout) }
     yield* Effect.forkScoped(repair.run(untimed, binding.hadContent, () => health?.diskBytes ?? Infinity))
     const { awaitAgreement } = repair

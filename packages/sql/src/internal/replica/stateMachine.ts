@@ -28,8 +28,8 @@ const replyOf = (result: Result): unknown => {
 }
 
 /**
- * After the node abandons a stuck entry, the following commands take effect through a restored snapshot, so their
- * results are lost.
+ * Reports commands as `alreadyApplied` once the node has abandoned a stuck entry. They take effect through a restored
+ * snapshot, so their results are lost.
  */
 const orRestored = (count: number) => (defect: unknown): Effect.Effect<ReadonlyArray<Result>> =>
   defect instanceof Error && defect.message === awaitsRestore
@@ -74,7 +74,7 @@ const storedSample = (call: Replica["call"], position: Position): Effect.Effect<
     ? Effect.undefined
     : call("apply", batchOf([{ position, payload: new Uint8Array(), now: 0 }])).pipe(
       Effect.map(({ sampled }) => sampled),
-      // A writer that is damaged or waits for a restore rejects the call. That must not prevent the restore.
+      // Ignore the error of a writer that is damaged or awaits a restore, so that the restore can proceed.
       Effect.catchDefect(() => Effect.undefined)
     )
 
@@ -124,11 +124,11 @@ export const make = (
           new Pending(Effect.map(applied, ({ results }) => results[offset]), index, batch.indexes[offset - 1] ?? before)
         )
         if (!pipeline.isFull) return Effect.succeed(replies)
-        // Unlike a caller, the node waits for a stuck entry indefinitely.
+        // The pipeline is full, so wait for this batch. Use no timeout, because the node must outlast a stuck entry.
         return Effect.as(Effect.provideService(applied, StatementTimeout, Number.POSITIVE_INFINITY), replies)
       }).pipe(
         Effect.catchDefect(orRestored(commands.length)),
-        // `VACUUM` replaces the file, which a snapshot in flight must open first.
+        // Delay a `VACUUM`, which replaces the file, until any snapshot in flight has opened the file.
         (apply) => commands.some(({ payload }) => isVacuum(payload)) ? Effect.andThen(untilImageOpen, apply) : apply
       ),
     // The divergence check compares the members' latest samples.

@@ -105,7 +105,7 @@ export class SchemaCache {
   /** Returns the names of `tables` and of the views that may depend on them, in both original and lower case. */
   withViews(tables: Iterable<string>): ReadonlyArray<string> {
     const names = new Set(tables)
-    // Iteration includes the names that are added meanwhile.
+    // This loop also visits the names that it adds, so it follows nested views.
     for (const name of names) {
       names.add(foldCase(name))
       for (const view of (this.#views ??= this.#readViews()).get(name.toLowerCase()) ?? []) names.add(view)

@@ -28,7 +28,7 @@ const headerOf = (file: string): Buffer => {
 
 const examine = (path: string): { readonly file: string; readonly isWal: boolean } => {
   try {
-    // The WAL is next to the real file, not next to a symbolic link to it.
+    // Resolve symbolic links, because the WAL is next to the real file.
     const file = realpathSync(path)
     const header = headerOf(file)
     if (header.length === 0) throw new Error("it is empty")

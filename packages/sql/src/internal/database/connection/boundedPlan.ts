@@ -39,11 +39,11 @@ export const hasBoundedPlan = (database: DatabaseSync, sql: string, hasClockGuar
   const bytecode = bytecodeOf(database, sql)
   const scans: Array<{ readonly start: number; readonly end: number }> = []
   for (const [end, { address, opcode, target }] of bytecode.entries()) {
-    // A parameter can determine the number of rows of a virtual table, such as `json_each`.
+    // Treat a virtual table as unbounded, because a parameter can determine its size, as with `json_each`.
     if (opcode === "VFilter") return false
-    // The addresses of each trigger start at 0.
+    // Convert the jump target to an array index, because addresses restart at 0 in each trigger.
     const start = end - address + target
-    // Every program ends with a jump to address 1, after it has started its transaction.
+    // A backward jump is a loop, except for the jump to address 1 that ends every program's setup.
     const isLoop = opcode === "Goto" && target <= address && target !== 1
     const head = isLoop ? bytecode[start]?.opcode : undefined
     if (scanEnds.has(opcode) || head === "RowSetRead") scans.push({ start, end })

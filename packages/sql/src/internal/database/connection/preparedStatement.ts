@@ -6,7 +6,7 @@ import type { RowIdRisk } from "../../semantics/transientRowIds.ts"
 import { maxResultBytes, memoryOf, recordOf, ResultTooLarge } from "./rowChunks.ts"
 import type { StatementAccess } from "./statementAccess.ts"
 
-/** Node up to 24.14 binds an empty blob as NULL if no memory backs it. */
+/** Replaces empty blobs in parameters. Node up to 24.14 binds an empty blob as NULL if no memory backs it. */
 const emptyBlob = new Uint8Array(new ArrayBuffer(1), 0, 0)
 
 const isEmptyBlob = (value: Value): boolean => value instanceof Uint8Array && value.length === 0
@@ -14,7 +14,7 @@ const isEmptyBlob = (value: Value): boolean => value instanceof Uint8Array && va
 const bindable = (params: ReadonlyArray<Value>): ReadonlyArray<Value> =>
   params.some(isEmptyBlob) ? params.map((value) => isEmptyBlob(value) ? emptyBlob : value) : params
 
-/** Node's types declare every row as a record, even after `setReturnArrays`. */
+/** A type guard, needed because Node types every row as a record, even after `setReturnArrays`. */
 export const isArray = (row: Row): row is ReadonlyArray<Value> => Array.isArray(row)
 
 function* withHeader(names: Row, rows: Iterable<Row>): Iterator<Row> {
@@ -58,7 +58,7 @@ export class PreparedStatement {
     }
     const { changes, lastInsertRowid } = statement.run(...bindable(params))
     if (form !== "raw") return { rows: [] }
-    // For a statement that changes no rows, SQLite reports the previous statement's count.
+    // Report 0 changes unless the statement is DML. SQLite would report the previous statement's count.
     return { rows: [], written: { changes: this.kind === "change" ? changes : 0, lastInsertRowid } }
   }
 

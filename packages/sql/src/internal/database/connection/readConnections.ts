@@ -39,7 +39,8 @@ export class ReadConnections {
 
   /** `generation` increases each time a restore replaces the database. */
   read(request: Request, generation: number): Outcome {
-    // FTS5 checks its cached index structure, and so reports a false mismatch after another connection's write.
+    // Run an integrity check on a new connection. FTS5 checks its cached index structure, and would report a false
+    // mismatch after another connection's write.
     if (/(?:\b|pragma_)(?:integrity|quick)_check\b/i.test(request.sql)) this.closeCurrent()
     return this.#withCurrent(generation, (connection) => connection.run(request, "query"))
   }

@@ -120,10 +120,10 @@ export class SqliteConnection {
   #authorize(compiled: Action): number {
     const { action, first, second } = compiled
     const source = this.#source
-    // FTS5 may also store an option during an internal statement, such as a savepoint.
+    // Check this before the early return below: FTS5 may also store an option during an internal savepoint.
     this.#hasSetOption ||= this.#compiling === undefined && storesOption(compiled)
     if (source === "node" || this.#running !== undefined && isModuleProbe(action, first)) return constants.SQLITE_OK
-    // Kept out of `StatementAccess`, which stays cached after the checked command has ended.
+    // Do not record row capture in `StatementAccess`, which stays cached after the checked command has ended.
     if (isRowCapture(compiled)) return constants.SQLITE_OK
     // A virtual table may compile its internal writes during a read, but only once per connection. Denying them would
     // fail the read only on the nodes that have not compiled them yet.
@@ -250,7 +250,7 @@ export class SqliteConnection {
     if (!this.hasChangedPlans) return
     // Reloads the schema, the statistics and the virtual tables.
     this.database.exec("PRAGMA writable_schema = RESET")
-    // The cached table sets may reflect a trigger that was rolled back.
+    // Clear the statement cache, because a cached `StatementAccess` may reflect a trigger that was rolled back.
     this.#forgetSchema()
     this.#logged.endTransaction()
     this.#openedIndexes = new OpenedIndexes()
@@ -277,8 +277,8 @@ export class SqliteConnection {
   /** Commits the SQLite transaction. Returns any error, such as a deferred foreign key violation. */
   commit(): { readonly rejection: Rejection } | undefined {
     try {
-      // A schema change makes other connections reload the statistics. That change may allocate a page, and page
-      // numbers are visible to applications, so this condition must be deterministic.
+      // Make a dummy schema change, so that other connections reload the statistics. That change may allocate a page,
+      // and page numbers are visible to applications, so this condition must be deterministic.
       if (this.#hasChangedPlans && hasStatistics(this.database)) this.database.exec(changeSchema)
       this.control("COMMIT")
       return undefined
@@ -297,7 +297,7 @@ export class SqliteConnection {
       return this.#query(new TimeAndSeed(request), () => this.#start(request, source, true).execute(request, true))
     }
     if (this.#version === 1) return this.#runInVersion1(request)
-    // In autocommit mode, the statement would be stored on this node alone.
+    // Reject the statement if its transaction was rolled back. Autocommit would store it on this node alone.
     if (!this.database.isTransaction) return rolledBack
     const kind = this.kindOf(sql)
     const outcome = this.#during(
@@ -401,7 +401,7 @@ export class SqliteConnection {
     return this.#attempt(source, work)
   }
 
-  /** On first use of an R*Tree table, SQLite compiles write statements, which the authorizer denies for a query. */
+  /** Opens every virtual table. On first use, an R*Tree table compiles writes, which a query may not do. */
   #connectVirtualTables(): void {
     for (const name of virtualTables(this.database)) {
       this.#attempt("node", () => ({ rows: this.rowsOf(`SELECT 1 FROM ${quote(name)} LIMIT 0`) }))
@@ -441,10 +441,11 @@ export class SqliteConnection {
     rejectText(sql, version, source)
     const isExplained = isExplain(sql)
     this.#isExplaining = isExplained && version >= 2
-    // SQLite checks for schema changes when it runs a statement, but not when it explains one.
+    // Refresh the schema with a dummy query, because `EXPLAIN` does not check for schema changes.
     if (isExplained) this.#internal.control("SELECT 1 FROM sqlite_schema LIMIT 1")
     let made = this.#compile(sql, kind)
-    // On first use, an R*Tree table compiles writes of its own. `access` must be the same on every node.
+    // Compile again, so that `access` is the same on every node. The first compilation may include the writes that an
+    // R*Tree table compiles on first use.
     if (version === 3 && [...made.access.inserted].some((name) => name.endsWith("_rowid"))) {
       made = this.#compile(sql, kind)
     }
@@ -473,8 +474,9 @@ export class SqliteConnection {
   }
 
   /**
-   * An FTS5 table with the `content` option does not store the indexed text, so an application can make the index
-   * inconsistent. Which statement then fails depends on what the connection has read before.
+   * Rejects writes to an FTS5 table with the `content` option. That table does not store the indexed text, so an
+   * application can make the index inconsistent. Which statement then fails depends on what the connection has read
+   * before.
    */
   #rejectContentOption(tables: ReadonlySet<string>): void {
     for (const { name, sql } of this.#internal.rows(definitions)) {
