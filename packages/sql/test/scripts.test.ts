@@ -184,3 +184,25 @@ it.live("a migration that adds a foreign key with a default runs as written", ()
       assert.deepStrictEqual(yield* sql`SELECT * FROM t`.values, [[1, 1]])
     })
   ))
+
+it.live.each<[string, Record<string, number>, ...Array<number>]>([
+  ["SELECT 1 + :x AS v UNION SELECT 5 ORDER BY 1 + :x", { x: 1 }],
+  ["SELECT :a AS a, ?1 AS b", { a: 4 }],
+  ["SELECT ? AS a, :x AS b, :x AS c, ? AS d, ?2 AS e, :X AS f", { x: 1, X: 2 }, 3, 4],
+  ["SELECT :a AS a, $1 AS b", { a: 1, $1: 2 }],
+  ["SELECT '?' AS a", {}]
+])("named parameters bind as in SQLite: %s", ([text, named, ...rest]) =>
+  withSql(Effect.fnUntraced(function*(sql) {
+    const expected = new DatabaseSync(":memory:").prepare(text).all(named, ...rest).map((row) => Object.values(row))
+    assert.deepStrictEqual(yield* sql.unsafe(text, [named, ...rest]).values, expected)
+  })))
+
+it.live("a tuning pragma accepts the same numbers as SQLite", () =>
+  withSql(Effect.fnUntraced(function*(sql) {
+    const plain = new DatabaseSync(":memory:")
+    for (const number of "2000. -2e+3 2.e3 2.E-3 .5e+3 1.5e3 0x1e e3 e 2e 2+3 0x1e+3 2.x . 1.2.3".split(" ")) {
+      const text = `PRAGMA cache_size = ${number}`
+      const isValid = yield* Effect.isSuccess(Effect.try(() => plain.exec(text)))
+      assert.strictEqual(yield* Effect.isSuccess(sql.unsafe(text)), isValid, text)
+    }
+  })))

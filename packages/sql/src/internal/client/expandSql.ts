@@ -3,7 +3,7 @@
  *
  * This runs in the client, so it works with members of any version, and a route's policy sees each statement.
  */
-import { bind, Numbering } from "../parsing/parameters.ts"
+import { bind, bindsNothing, Numbering } from "../parsing/parameters.ts"
 import { wellFormedPragmaOf } from "../parsing/pragma.ts"
 import { textOf } from "../parsing/scanner.ts"
 import { statementsOf, transactionControlOf } from "../parsing/script.ts"
@@ -48,6 +48,7 @@ export const expand = (
   params: ReadonlyArray<unknown>,
   enclosing?: Enclosing
 ): ReadonlyArray<Statement> | string => {
+  if (bindsNothing(sql, params)) return expand(sql, [], enclosing)
   const hasParams = params.length > 0
   const parsed = mayChange(sql, hasParams) ? (hasParams ? parseWithParams : parseWithoutParams)(sql) : "unchanged"
   if (parsed === "unchanged") return [{ sql, params }]

@@ -1,4 +1,5 @@
 /** Resolves named and numbered parameters, so that each statement has a plain list of values. */
+import { tokensOf } from "./scanner.ts"
 import type { Tokens } from "./script.ts"
 
 /** A parameter in the SQL. `index` is its number in the whole string, from 0. */
@@ -7,6 +8,8 @@ export interface Slot {
   /** Its name with the prefix, such as `:id`. */
   readonly name: string | undefined
 }
+
+const isParameter = (word: string): boolean => /^(?:\?|[:@$].)/.test(word)
 
 /**
  * Numbers the parameters of a SQL string across its statements, as SQLite does within one statement. `$2` refers to the
@@ -17,15 +20,19 @@ export class Numbering {
   count = 0
 
   /**
-   * Renumbers a statement's parameters from 1. Returns the new SQL, and one slot for each occurrence of a parameter.
+   * Renumbers a statement's parameters from 1. Returns the new SQL, and one slot for each distinct parameter. A
+   * repeated parameter keeps one number, so that SQLite can match equal expressions, as in `ORDER BY`.
    */
   next(sql: string, tokens: Tokens): { readonly sql: string; readonly slots: ReadonlyArray<Slot> } {
     const slots: Array<Slot> = []
+    const numbers = new Map<string | number, number>()
     let [text, from] = ["", tokens[0]?.start ?? 0]
     for (const { end, start, word } of tokens) {
-      if (!/^(?:\?|[:@$].)/.test(word)) continue
-      slots.push(this.#slotOf(sql.slice(start, end)))
-      text += sql.slice(from, start) + (word === "?" ? word : `?${slots.length}`)
+      if (!isParameter(word)) continue
+      const slot = this.#slotOf(sql.slice(start, end))
+      const key = slot.name ?? slot.index
+      if (!numbers.has(key)) numbers.set(key, slots.push(slot))
+      text += sql.slice(from, start) + (word === "?" ? word : `?${numbers.get(key)}`)
       from = end
     }
     return { sql: text + sql.slice(from, tokens.at(-1)?.end), slots }
@@ -44,6 +51,11 @@ export class Numbering {
 const isRecord = (value: unknown): value is Readonly<Record<string, unknown>> =>
   typeof value === "object" && value !== null && [null, Object.prototype].includes(Object.getPrototypeOf(value))
 
+/** Whether the SQL has no parameters, and the only value is an empty object of named parameters. */
+export const bindsNothing = (sql: string, params: ReadonlyArray<unknown>): boolean =>
+  params.length === 1 && isRecord(params[0]) && Object.keys(params[0]).length === 0 &&
+  !tokensOf(sql).some(({ word }) => isParameter(word))
+
 /**
  * Returns the value of each slot, or an error message. As in `node:sqlite`, a leading object supplies the named
  * parameters, with or without their prefix, and a parameter without a value is NULL.
@@ -57,7 +69,9 @@ export const bind = (
   const named = names.size > 0 && isRecord(first) ? first : undefined
   const unknown = Object.keys(named ?? {}).find((key) => !names.has(key))
   if (unknown !== undefined) return `the SQL has no parameter named ${unknown}`
-  const taken = new Set(slots.flatMap(({ index, name }) => named !== undefined && name !== undefined ? [index] : []))
+  const taken = new Map(
+    slots.flatMap(({ index, name }) => named !== undefined && name !== undefined ? [[index, name]] : [])
+  )
   const count = slots.reduce((max, { index }) => Math.max(max, index + 1), 0)
   const positional = new Map<number, unknown>()
   let index = 0
@@ -66,7 +80,8 @@ export const bind = (
     if (index >= count) return `the SQL has ${count} parameters, but got more values`
     positional.set(index++, value)
   }
-  return ({ index, name }) => {
+  // `?1` may refer to a named parameter.
+  return ({ index, name = taken.get(index) }) => {
     if (named === undefined || name === undefined) return positional.has(index) ? positional.get(index) : null
     const key = [name, name.slice(1)].find((each) => Object.hasOwn(named, each))
     return key === undefined ? null : named[key]

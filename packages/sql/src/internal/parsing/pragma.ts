@@ -37,12 +37,18 @@ export const isOnInSqlite = (tokens: ReadonlyArray<Token>): boolean => {
   return ["on", "yes", "true"].includes(argument) || integer < 2 ** 31 && integer % 256 !== 0
 }
 
-/** SQLite's grammar for a pragma, with one character per token: `n` is a number, and `w` is a word or a string. */
-const value = String.raw`(?:w|[+-]?n?\.?n)`
+/**
+ * SQLite's grammar for a pragma, with one character per token: `n` is a number, and `w` is a word or a string. The
+ * scanner splits a number at its point and at its exponent's sign. `e` is the part before that sign.
+ */
+const value = String.raw`(?:w|[+-]?(?:n\.|n?\.?(?:n|e[+-]n)))`
 const grammar = new RegExp(String.raw`^ww(?:\.w)?(?:==?${value}|\(${value}\))?;*$`)
 
-const shapeOf = ({ word }: Token): string =>
-  /^\d/.test(word) ? "n" : /^(?:[a-z_]|(['"`])[^]*\1$|\[[^]*\]$)/.test(word) ? "w" : word
+const shapeOf = ({ word }: Token, at: number, tokens: ReadonlyArray<Token>): string => {
+  const isNumeric = /^\d/.test(word) || tokens[at - 1]?.word === "." && /^e\d*$/.test(word)
+  if (isNumeric) return /^\d*e$/.test(word) ? "e" : "n"
+  return /^(?:[a-z_]|(['"`])[^]*\1$|\[[^]*\]$)/.test(word) ? "w" : word
+}
 
 /**
  * Like `pragmaOf`, but returns undefined for a syntax error. Use it wherever SQLite may never see the statement.
