@@ -89,3 +89,25 @@ it.live("a commit and a replay both run an EXPLAIN that resets changes()", () =>
       }
     }
   }).pipe(Effect.scoped))
+
+it.live.each(["last_insert_rowid()", "[Changes] ( )", "changes(*)"])(
+  "a standalone statement cannot call %s in a CTE",
+  (call) =>
+    Effect.gen(function*() {
+      const member = yield* startMember()
+      const remote = yield* clientOf({ urls: [yield* serve(member)], requestTimeout: 30_000 })
+      const query = `WITH p AS (SELECT ${call}) SELECT * FROM p`
+      const insert = `INSERT INTO changes (n) ${query} RETURNING n`
+      yield* member`CREATE TABLE changes (n)`
+      yield* member.unsafe(`CREATE VIEW v AS ${query}`)
+      for (const sql of [member, remote]) {
+        for (const text of [insert, query, `CREATE TABLE copy AS ${query}`]) {
+          assert.include((yield* Effect.flip(sql.unsafe(text))).message, "only within a transaction")
+        }
+        yield* sql`INSERT INTO changes (n) VALUES ('changes()')`
+        yield* sql.withTransaction(sql.unsafe(insert))
+        const script = `DELETE FROM changes; INSERT INTO changes VALUES (7); ${insert}`
+        assert.deepStrictEqual(yield* sql.unsafe(script), [{ n: 1 }])
+      }
+    }).pipe(Effect.scoped)
+)

@@ -58,3 +58,29 @@ it.live("a write cannot read the node's own table where SQLite skips the authori
     yield* member`DELETE FROM t WHERE log IS DISTINCT FROM 'effect_raft' OR log IN ('effect_raft')`
     yield* member`CREATE VIEW own AS SELECT * FROM effect_raft`
   }).pipe(Effect.scoped))
+
+it.live.each([["effect_raft", "log"], ["dbstat", "pageno"]])(
+  "a write cannot join %s by column name",
+  ([table, column]) =>
+    Effect.gen(function*() {
+      const sql = yield* startMember()
+      yield* sql.unsafe(`CREATE TABLE t (${column})`)
+      // SQLite itself rejects `dbstat` in a view.
+      const denial = /different on each node|unsafe use of virtual table "dbstat"/
+      const assertDenied = (text: string) =>
+        Effect.map(Effect.flip(sql.unsafe(text)), ({ message }) => assert.match(message, denial))
+      for (const name of [table, `'${table}'`, `(main."${table}")`]) {
+        const sources = [name, `t, ${name} USING (${column})`, `t NATURAL JOIN ${name}`]
+        for (const source of [...sources, `(SELECT 1), ${name} NATURAL JOIN t`]) {
+          const insert = `INSERT INTO t SELECT 1 FROM ${source}`
+          yield* assertDenied(insert)
+          yield* assertDenied(`CREATE TRIGGER c AFTER DELETE ON t BEGIN ${insert}; END`)
+          yield* assertDenied(`CREATE VIEW v AS SELECT 1 FROM ${source}; INSERT INTO t SELECT * FROM v`)
+        }
+      }
+      yield* sql.unsafe(`CREATE VIEW v AS SELECT * FROM ${table}`)
+      yield* assertDenied("INSERT INTO t SELECT 1 FROM t NATURAL JOIN v")
+      yield* sql.unsafe(`DELETE FROM t WHERE ${column} IN ('a', '${table}')`)
+      yield* sql.unsafe(`SELECT 1 FROM t NATURAL JOIN ${table}`)
+    }).pipe(Effect.scoped)
+)

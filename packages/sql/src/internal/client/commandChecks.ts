@@ -8,7 +8,7 @@
  */
 import { ownTable, reservedDenial } from "../determinism/authorizer.ts"
 import { denied } from "../determinism/errorClassification.ts"
-import { internalSources, ownTableDenial } from "../determinism/unreportedReads.ts"
+import { internalSources, localReadDenial } from "../determinism/unreportedReads.ts"
 import { addsInexactColumn, inexactDefaultDenial } from "../files/inexactDefault.ts"
 import { isOnInSqlite, pragmaOf } from "../parsing/pragma.ts"
 import { nestingOf } from "../parsing/savepoints.ts"
@@ -18,7 +18,7 @@ import { digest, isDigestOfError } from "../protocol/resultDigest.ts"
 import type { Command, Rejection, Reply, Step } from "../protocol/statement.ts"
 import { forbidden } from "../remote/authorization.ts"
 import { cascades } from "../semantics/foreignKeys.ts"
-import { explainsWrite, isDropTable } from "../semantics/textRules.ts"
+import { counterDenial, counterIn, explainsWrite, isDropTable } from "../semantics/textRules.ts"
 import { foreignKeyFailed } from "./errors.ts"
 import { assignedTo, isKeysOff, isOffFor, KeyPragmas } from "./keyPragmas.ts"
 import { pendingViolation, violationCheck } from "./pendingViolations.ts"
@@ -36,19 +36,30 @@ export const isMisread = (step: Step): boolean =>
   kindOf(step.sql) === "schema" && isKeysOff(step) && !isDigestOfError(step.resultDigest) &&
   isOnInSqlite(tokensOf(step.sql))
 
-/** Rejects a read of the node's own table. A transaction runs this check before each statement. */
+/** Rejects a read of a node-local table. A transaction runs this check before each statement. */
 export const statementRejectionOf = ({ sql }: Step): Rejection | undefined => {
-  const denial = ownTableDenial(sql)
+  const denial = localReadDenial(sql)
   return denial === undefined ? undefined : denied(denial)
+}
+
+/** The counter function that a command calls, if the command is a standalone statement. */
+const standaloneCounter = (steps: ReadonlyArray<Step>): string | undefined => {
+  const [first] = steps
+  return first !== undefined && steps.length === 1 && first.resultDigest === undefined
+    ? counterIn(first.sql)
+    : undefined
 }
 
 /**
  * Rejects two kinds of schema change that could make a later apply fail on every member: using a reserved name (as in a
- * foreign key to an internal table), and adding a default that corrupts indexes. Also rejects a misread pragma.
+ * foreign key to an internal table), and adding a default that corrupts indexes. Also rejects a misread pragma,
+ * and a standalone statement that calls `last_insert_rowid()` or `changes()` in a CTE.
  */
 export const rejectionOf = ({ steps }: Command): Rejection | undefined => {
   const localRead = steps.find(statementRejectionOf)
   if (localRead !== undefined) return statementRejectionOf(localRead)
+  const counter = standaloneCounter(steps)
+  if (counter !== undefined) return { errcode: 1, message: counterDenial(counter) }
   if (steps.some(usesReservedName)) return { errcode: forbidden, message: reservedDenial }
   if (steps.some(isMisread)) return { errcode: forbidden, message: "unsupported syntax: use PRAGMA foreign_keys = ON" }
   const isInexact = steps.some(({ sql }) => kindOf(sql) === "schema" && addsInexactColumn(sql))

@@ -44,7 +44,7 @@ const localFunctions = words(
     "total_changes"
 )
 
-const localTables = words(`${ownTable} dbstat pragma_data_version sqlite_dbpage sqlite_stmt`)
+export const localTables = words(`${ownTable} dbstat pragma_data_version sqlite_dbpage sqlite_stmt`)
 
 const reading = new Set([constants.SQLITE_SELECT, constants.SQLITE_READ, constants.SQLITE_RECURSIVE])
 

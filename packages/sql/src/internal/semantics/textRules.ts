@@ -1,9 +1,10 @@
 /** The rules that reject a statement by its SQL, before SQLite compiles it. */
-import { scan } from "../parsing/scanner.ts"
-import { kindAt, memoize } from "../parsing/statementKind.ts"
+import { scan, tokensOf, unquoted } from "../parsing/scanner.ts"
+import { kindAt, kindOf, memoize } from "../parsing/statementKind.ts"
 import { dependsOnTime } from "../parsing/timeDependentSchema.ts"
 import { isEmpty, tokenize } from "../parsing/tokenizer.ts"
 import type { FormatVersion } from "../protocol/statement.ts"
+import { isTableFromQuery } from "./dateExpressions.ts"
 import { clockDenial, schemaDenial } from "./unsupportedSchema.ts"
 
 /** `EXPLAIN` output includes the schema version and how often the connection has loaded the schema. */
@@ -25,6 +26,21 @@ export const explainsWrite = memoize((sql) => isExplain(sql) && /\b(?:delete|ins
 
 export const isDropTable = (sql: string): boolean => firstWords(sql).join(" ") === "drop table"
 
+export const counterDenial = (name: string): string =>
+  `${name}() works only within a transaction or a batch: use RETURNING or .raw`
+
+/**
+ * Returns `last_insert_rowid` or `changes` if a statement with a CTE calls that function. The authorizer cannot
+ * distinguish a call in a CTE from a call in a trigger, where it is allowed.
+ */
+export const counterIn = (sql: string): string | undefined => {
+  if (!/last_insert_rowid|changes/i.test(sql) || !/\bwith\b/i.test(sql)) return undefined
+  const tokens = tokensOf(sql)
+  if (kindOf(sql) === "schema" && !isTableFromQuery(tokens)) return undefined
+  return tokens.filter((_, at) => tokens[at + 1]?.word === "(" && /^[)*]$/.test(tokens[at + 2]?.word ?? ""))
+    .map(unquoted).find((name) => name === "last_insert_rowid" || name === "changes")
+}
+
 const denialOf = (sql: string, version: FormatVersion, source: "log" | "query"): string | undefined => {
   if (kindAt(version, sql) !== "schema") {
     const [first, second] = firstWords(sql, version)
@@ -38,6 +54,8 @@ const denialOf = (sql: string, version: FormatVersion, source: "log" | "query"):
 
 /** Throws if the SQL breaks a rule of this format version. */
 export const rejectText = (sql: string, version: FormatVersion, source: "log" | "query"): void => {
-  const denial = denialOf(sql, version, source)
+  // Old log entries must replay unchanged, so `client/commandChecks.ts` checks writes for these calls before logging.
+  const counter = source === "query" ? counterIn(sql) : undefined
+  const denial = counter === undefined ? denialOf(sql, version, source) : counterDenial(counter)
   if (denial !== undefined) throw new Error(denial)
 }

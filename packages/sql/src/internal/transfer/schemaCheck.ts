@@ -2,7 +2,7 @@
 import { DatabaseSync } from "node:sqlite"
 import { quote } from "../database/catalog.ts"
 import { ownTable, tableDenial } from "../determinism/authorizer.ts"
-import { ownTableDenial } from "../determinism/unreportedReads.ts"
+import { localReadDenial } from "../determinism/unreportedReads.ts"
 import { inexactColumns, inexactDefaultDenial } from "../files/inexactDefault.ts"
 import { tokensOf, unquoted } from "../parsing/scanner.ts"
 import { schemaDenial } from "../semantics/unsupportedSchema.ts"
@@ -74,7 +74,7 @@ export const contentlessTables = (database: DatabaseSync): ReadonlyArray<string>
 const denialOf = (definition: Definition): string | undefined => {
   const { name, sql } = definition
   if (isInternal(name)) return `names that start with ${ownTable} are reserved`
-  return tableDenial(moduleOf(definition)) ?? schemaDenial(sql) ?? ownTableDenial(sql)
+  return tableDenial(moduleOf(definition)) ?? schemaDenial(sql) ?? localReadDenial(sql)
 }
 
 /** DML for a table. Compiling it also compiles the table's defaults, checks, indexes, triggers and foreign keys. */

@@ -21,7 +21,7 @@ import { keepingCounters } from "../../semantics/counters.ts"
 import { LoggedStatements } from "../../semantics/loggedStatements.ts"
 import { OpenedIndexes } from "../../semantics/openedIndexes.ts"
 import { SchemaCache } from "../../semantics/schemaCache.ts"
-import { isExplain, rejectText } from "../../semantics/textRules.ts"
+import { counterDenial, isExplain, rejectText } from "../../semantics/textRules.ts"
 import { definitions, hasContentOption, hasStatistics, quote, virtualTables } from "../catalog.ts"
 import { storedVersion, upgradeContent } from "../formatVersion.ts"
 import { PreparedStatement } from "./preparedStatement.ts"
@@ -331,11 +331,7 @@ export class SqliteConnection {
   #start(request: Request, source: "log" | "query", isAlone: boolean, isCached = true): PreparedStatement {
     const prepared = this.#prepare(request.sql, source, isCached)
     const { altered, named, previousStatementFunction, tables } = prepared.access
-    if (isAlone && previousStatementFunction !== undefined) {
-      throw new Error(
-        `${previousStatementFunction}() works only within a transaction or a batch: use RETURNING or .raw`
-      )
-    }
+    if (isAlone && previousStatementFunction !== undefined) throw new Error(counterDenial(previousStatementFunction))
     for (const table of tables) this.touched.add(table)
     for (const table of named) this.touched.add(table)
     for (const table of altered) this.touched.add(table)

@@ -26,7 +26,7 @@ export class StatementAccess {
   readonly named = new Set<string>()
   /** The functions that it calls, including those of its triggers and views. */
   readonly functions = new Set<string>()
-  /** `last_insert_rowid` or `changes`, if the statement calls it outside a trigger or view. */
+  /** `last_insert_rowid` or `changes`, if the statement calls it outside a trigger, view or CTE. */
   previousStatementFunction: string | undefined
   /** Whether it updates or deletes rows, or has a trigger that writes. */
   hasOtherWrites = false
