@@ -1,13 +1,18 @@
 /** A log entry that exhausts the writer's heap, as if its table had grown after its trial. */
+import { RetainedLog } from "@effect-raft/storage"
 import { assert, it } from "@effect/vitest"
-import { Effect } from "effect"
+import { Effect, Layer } from "effect"
+import { MemoryNetwork } from "effect-raft"
 import { totalmem } from "node:os"
 import { join } from "node:path"
 import { vi } from "vitest"
 import { encodeV2 } from "../src/internal/protocol/commandCodec.ts"
 import { pack } from "../src/internal/protocol/packedCommands.ts"
 import * as Writer from "../src/internal/workers/writer.ts"
+import * as PointInTime from "../src/PointInTime.ts"
+import { members, start } from "./nodes.ts"
 import { command, request } from "./OneDatabase.ts"
+import { contentOf } from "./plainFiles.ts"
 import { temporaryDirectory } from "./temporaryDirectory.ts"
 
 /** Passes 100 MB of strings to a JavaScript function. */
@@ -38,4 +43,26 @@ it.live.each([
     assert.include(applied, "10000")
     assert.include(String(trial), "out of memory")
     assert.include(next, "10001")
+  }).pipe(Effect.scoped), 60_000)
+
+it.live("point-in-time recovery replays an entry that needs a larger heap", () =>
+  Effect.gen(function*() {
+    const directory = yield* temporaryDirectory
+    const network = Layer.succeedContext(yield* Layer.build(MemoryNetwork.layer()))
+    const [node] = yield* Effect.forEach(
+      members.slice(0, 2),
+      ({ id }) => start(directory, network, id, "files with older snapshots"),
+      { concurrency: 2 }
+    )
+    const { raft, sql, stop } = node!
+    yield* sql`CREATE TABLE t (n)`
+    yield* sql.unsafe(large)
+    const index = (yield* raft.status).commit + 1
+    yield* sql`DELETE FROM t`
+    yield* stop
+    vi.stubEnv("NODE_OPTIONS", "--max-old-space-size=40 --max-semi-space-size=2")
+    yield* Effect.addFinalizer(() => Effect.sync(() => vi.unstubAllEnvs()))
+    const file = join(directory, "before.db")
+    yield* PointInTime.recover(yield* RetainedLog.open(join(directory, "n1")), { file, before: { index } })
+    assert.lengthOf(contentOf(file).rows["t"], 1)
   }).pipe(Effect.scoped), 60_000)

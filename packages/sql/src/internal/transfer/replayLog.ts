@@ -7,6 +7,7 @@ import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { batchOf, type Database } from "../database/database.ts"
+import { largeHeapFor } from "../workers/largeHeap.ts"
 import { commandsBetween, sqlCommandOf } from "./loggedWrites.ts"
 import { newerVersion, SqlFileError } from "./sqlFileError.ts"
 import * as TaskProcess from "./taskProcess.ts"
@@ -46,7 +47,9 @@ export const replayLog = Effect.fnUntraced(function*({ report }: Workspace, opti
   const { base, file, last, replay, retained } = options
   const skipped = [...new Set(yield* skippedIn(options))]
   const reportEntry = (index: number) => index > 0 && report({ step: `applying entry ${index} of ${last}` })
-  const call = yield* TaskProcess.start<Database>({ file, writes: true, skipped }, reportEntry)
+  // Members retry an entry that exhausts their heap. This process is never restarted, so it starts with the large heap.
+  const role = { file, writes: true, skipped, largeHeap: largeHeapFor() }
+  const call = yield* TaskProcess.start<Database>(role, reportEntry)
   const apply = Effect.fnUntraced(function*(commands: ReadonlyArray<Command>) {
     const batch = batchOf(commands)
     reportEntry(batch.indexes[0] ?? 0)

@@ -10,8 +10,8 @@ import { getHeapStatistics } from "node:v8"
 import { defaultLimit } from "../database/replyBudget.ts"
 
 export interface LargeHeap {
-  /** The ID of the `apply` call, after which the process exits. */
-  readonly call: number
+  /** The ID of the `apply` call, after which the process exits. If undefined, the process keeps running. */
+  readonly call: number | undefined
   readonly megabytes: number
   /** The reply budget must not grow with the writer's heap, because the node receives the replies. */
   readonly maxReplyBytes: number
@@ -21,7 +21,7 @@ export interface LargeHeap {
 const [maxGrowth, maxMemoryShare] = [8, 0.5] as const
 
 /** The result is never below the node's own limit. */
-export const largeHeapFor = (call: number): LargeHeap => {
+export const largeHeapFor = (call?: number): LargeHeap => {
   const normal = getHeapStatistics().heap_size_limit
   // `constrainedMemory` returns 0 if the limit is unknown.
   const memory = Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY)
