@@ -168,7 +168,7 @@ const candidates = Effect.fnUntraced(function*(load: Load, prefix: Path) {
   return paths.filter((path) => normalize(path.join("")).startsWith(normalize(prefix.join(""))))
 })
 
-/** Kubernetes and Docker inject variables such as `RAFT_SERVICE_HOST` and `RAFT_PORT` if a service is named `raft`. */
+/** The names that `check` ignores. For a service named `raft`, Kubernetes and Docker inject `RAFT_PORT` and others. */
 const platformSuffixes = ["SERVICE", "PORT", "NAME", "ENV"]
 
 /** The Levenshtein edit distance between two strings. */
@@ -209,11 +209,11 @@ const checkName = Effect.fnUntraced(function*(
   const rest = normalize(path.join("")).slice(normalize(prefix.join("")).length)
   const known = names.find((name) => normalize(name) === rest)
   const found = yield* load(path)
-  // Some providers keep empty strings, and env file loaders may keep an empty pair of quotes.
+  // Treat a blank string or an empty pair of quotes as empty, because some providers and env file loaders keep them.
   const isEmpty = found === undefined || (found._tag === "Value" && clean(found.value) === "")
   if (known !== undefined) {
     if (isEmpty) return yield* fail(`${given} is empty: set a value, or remove it`)
-    // If the provider maps names, both spellings resolve to the same value. That is not a conflict.
+    // Warn about two spellings only if their values differ, because a provider may map both to one variable.
     const preferred = yield* load(pathOf(prefix, known))
     const name = pathOf(prefix, known).join("_")
     if (preferred !== undefined) {

@@ -202,7 +202,7 @@ const mayBeZero: ReadonlyArray<keyof Options> = [
 /** A snapshot threshold that no log reaches. */
 const never = Number.MAX_SAFE_INTEGER
 
-/** About twelve days. Twice this value still fits in a platform timer. */
+/** The maximum `electionTimeout`, about twelve days. Twice this value still fits in a platform timer. */
 const maxTimeout = 1_000_000_000
 
 const messageBytesLimit = 64 * 1024 * 1024

@@ -81,7 +81,7 @@ export const misfit = (recovered: Recovered, write: StorageWrite): string | unde
   return (boundary && validateBoundary(extended(kept, entries), boundary)) ?? validateSnapshot(recovered, write)
 }
 
-/** The snapshot must cover every compacted entry; otherwise there would be a gap before the log. */
+/** Checks that the snapshot never moves backwards, and covers every compacted entry so that no gap precedes the log. */
 const validateSnapshot = ({ log, snapshot: before }: Recovered, write: StorageWrite): string | undefined => {
   const { boundary, snapshot } = write
   if (snapshot !== undefined && before !== undefined && snapshot.index < before.index) {

@@ -88,7 +88,7 @@ export class SnapshotAfterVacuum {
     }
   }
 
-  /** If a snapshot fails, the node itself logs the error and retries. */
+  /** Takes each due snapshot. A failure is ignored, because the node itself logs it and retries. */
   run({ snapshot }: Pick<Raft["Service"], "snapshot">): Effect.Effect<never> {
     return Effect.forever(Effect.all([this.#isDue.await, this.#isDue.close, Effect.ignore(snapshot)]))
   }

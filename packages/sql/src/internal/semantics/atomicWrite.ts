@@ -95,8 +95,8 @@ const isUndone = (run: Attempt<unknown>): boolean => "error" in run && !isResolv
 
 /**
  * Runs a write of format version 2 inside `atomically`. In the rare case that SQLite may have picked a row ID at
- * random, the write runs twice, and is rejected unless both runs agree. For any other write, the second run must leave
- * the same outcome and counters as older releases do.
+ * random, the write runs twice, and is rejected unless both runs agree. If no row ID was random, the second run must
+ * leave the same outcome and counters as in older releases.
  */
 export const guarded = <A>(connection: Connection, write: RowWrite<A>): A => {
   const { functions, rowIds } = write
@@ -105,7 +105,7 @@ export const guarded = <A>(connection: Connection, write: RowWrite<A>): A => {
   const findSuspects = watchRowIds(connection, write)
   const first = attempt(connection, write)
   const suspects = findSuspects()
-  // `last_insert_rowid()` also reports a row that an error has rolled back.
+  // After an error, look for a random row ID in `last_insert_rowid()`, because the row may have been rolled back.
   const { lastRowId } = "error" in first ? readCounters(connection) : before
   if (suspects.length === 0 && (lastRowId === before.lastRowId || lastRowId < largeRowId)) return resultOf(first)
 

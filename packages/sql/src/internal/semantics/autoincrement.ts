@@ -7,7 +7,7 @@ import type { Instruction } from "../database/connection/boundedPlan.ts"
 import { tokensOf } from "../parsing/scanner.ts"
 import type { Request, Value } from "../protocol/statement.ts"
 
-/** No statement inserts enough rows to get from below this row ID to the largest one. */
+/** The lowest row ID that counts as near the limit. No statement inserts enough rows to cover the remaining gap. */
 export const nearLimit = 9_223_372_000_000_000_000n
 const nearLimitInText = /92233720\d{11}|0x7f{7}[\da-f]{8}/i
 
@@ -40,9 +40,9 @@ const computing = /^(?:Add|Subtract|Multiply|Divide|Bit.+|Shift.+|Cast|Concat|Fu
  */
 export const computesKeys = (bytecode: ReadonlyArray<Instruction>): boolean => {
   const opcodes = bytecode.map(({ opcode }) => opcode)
-  // `MemMax` advances the counter, and directly follows the type check of an explicit key.
+  // Look for an explicit key: a type check (`MustBeInt`) directly before the counter update (`MemMax`).
   if (!opcodes.some((opcode, at) => opcode === "MemMax" && opcodes[at - 1] === "MustBeInt")) return false
-  // Every such statement opens `sqlite_sequence` for reading.
+  // Discount one `OpenRead`, because every `AUTOINCREMENT` insert reads `sqlite_sequence`.
   const readsTable = opcodes.filter((opcode) => opcode === "OpenRead").length > 1
   return opcodes.includes("Program") ||
     opcodes.includes("Yield") && (readsTable || opcodes.some((opcode) => computing.test(opcode)))

@@ -34,7 +34,7 @@ export const restoreCounters = (internal: Internal, { changes, lastRowId }: Coun
     else rows(`INSERT INTO ${ownTable} (id, version) VALUES (?, 0)`, lastRowId)
     rows(`DELETE FROM ${ownTable} WHERE id <> 0`)
   }
-  // An upsert that updates a row counts as a change, but not as an insert.
+  // Set `changes()` with upserts that only update, so that `last_insert_rowid()` keeps its value.
   rows(
     `WITH RECURSIVE copies (id) AS (SELECT 0 UNION ALL SELECT 0 FROM copies LIMIT +?)
       INSERT INTO ${ownTable} (id, version) SELECT id, 0 FROM copies WHERE 1 ON CONFLICT DO UPDATE SET term = term`,

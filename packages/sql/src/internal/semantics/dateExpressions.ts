@@ -11,7 +11,7 @@ export interface DateCall {
 
 export const dateCalls = (tokens: Tokens): ReadonlyArray<DateCall> =>
   tokens.flatMap((token, at) => {
-    // A table may be named `date` or `time`.
+    // Exclude table names, as in `CREATE TABLE date (…)`.
     const isTable = /^(?:table|exists|references|into|view|\.)$/.test(tokens[at - 1]?.word ?? "")
     const name = unquoted(token)
     const isCall = dateFunctions.includes(name) && tokens[at + 1]?.word === "(" && !isTable

@@ -38,7 +38,7 @@ class Suppression {
   ignores(action: number, table: string, isInTrigger: boolean): boolean {
     if (table.startsWith("sqlite_")) return false
     const isWrite = action === SQLITE_INSERT || action === SQLITE_UPDATE || action === SQLITE_DELETE
-    // SQLite reports a cascading action without a trigger name, even if a trigger causes it.
+    // Never suppress a trigger's own actions. A cascade that a trigger causes is reported without the trigger's name.
     if (isInTrigger) {
       if (isWrite) this.#triggered.add(table)
       return false
@@ -85,7 +85,7 @@ export class ForeignKeys {
 
   /** Resets the pragmas between SQLite transactions. */
   reset(): void {
-    // `unenforced` may have turned deferral on again after a statement that rolled back the transaction.
+    // Turn deferral off explicitly, because `unenforced` may have turned it on after the transaction was rolled back.
     if (this.#isDeferred) this.#internal.exec("PRAGMA defer_foreign_keys = OFF")
     this.#isOff = this.#wasOff = this.#isDeferred = false
   }
@@ -123,7 +123,7 @@ export class ForeignKeys {
     const suppression = new Suppression(rows(cascades))
     exec("PRAGMA defer_foreign_keys = ON")
     try {
-      // On first use, an R*Tree table compiles writes of its own, which would be mistaken for the statement's write.
+      // Compile once in advance. On first use, an R*Tree table compiles writes that would mislead `Suppression`.
       if (rows(definitions).length > 0) compile()
       this.#suppression = suppression
       const statement = compile()
@@ -133,14 +133,14 @@ export class ForeignKeys {
       }
       throw new Error(`${table} cascades to itself: to change its rows without that, use Sql.withoutForeignKeys`)
     } catch (error) {
-      // SQLite still needs the parent table and its unique index to compile a write to a child table.
+      // Add advice if the parent table or its unique index may be missing. SQLite needs both to compile the write.
       const mayLackParent = error instanceof Error &&
         /^(?:foreign key mismatch|no such table: main\.)/.test(error.message)
       if (mayLackParent) error.message += ". If a foreign key's parent is created later, use Sql.withoutForeignKeys"
       throw error
     } finally {
       this.#suppression = undefined
-      // Turning deferral off discards the violations.
+      // Turn deferral off to discard the violations, then restore the application's setting.
       exec(`PRAGMA defer_foreign_keys = OFF; PRAGMA defer_foreign_keys = ${this.#isDeferred}`)
     }
   }

@@ -29,11 +29,11 @@ export interface LoggedStatement {
   readonly restart: () => TimeAndSeed
 }
 
-/** Statements outside a transaction share no connection, so the pragma could not affect the next statement. */
+/** The error for `PRAGMA foreign_keys = OFF` outside a transaction, where it could not affect the next statement. */
 const lonePragma = "PRAGMA foreign_keys = OFF lasts until the end of its transaction: " +
   "send it in one transaction or SQL string with the statements that need it, or use Sql.withoutForeignKeys"
 
-/** SQLite evaluates a pragma while compiling it, so the authorizer sees a cached pragma only once. */
+/** Whether the SQL is a pragma. Pragmas must not be cached, because SQLite evaluates them while compiling. */
 const isPragma = memoize((sql) => /pragma/i.test(sql) && pragmaOf(tokensOf(sql)) !== undefined)
 
 export class LoggedStatements {
@@ -105,7 +105,7 @@ export class LoggedStatements {
     if (version === 2) return this.#writeInVersion2(statement, prepared)
     const [connection, { access, kind }] = [this.#connection, prepared]
     const changeSchema = () => flushing(connection, () => this.#changeSchema(statement, prepared))
-    // `DROP TABLE` can fire triggers through a foreign key.
+    // Schema changes skip the guards below, except `DROP TABLE`, which can fire triggers through a foreign key.
     if (kind === "schema" && !isDropTable(request.sql)) return changeSchema()
     const tables = [...access.filled].map((name) => this.#schema.table(name))
     const mayBuffer = [...access.tables].some((name) => this.#schema.table(name).module?.startsWith("fts"))
@@ -136,7 +136,7 @@ export class LoggedStatements {
     const pragma = pragmaOf(tokens)
     if (isAlone && pragma?.name === "foreign_keys" && !isOn(pragma.argument ?? "on")) throw new Error(lonePragma)
     if (isTableFromQuery(tokens)) { for (const table of prepared.access.created) this.#inspected.add(table) }
-    // Other schema statements evaluate date functions only for indexes, generated columns and CHECK constraints.
+    // In other DDL, disable the clock, because only indexes, generated columns and CHECKs can call date functions.
     else if (!isDropTable(request.sql)) restart().barredFunctions = dateFunctions
     const result = this.#execute(prepared, request)
     if (pragma !== undefined) this.#foreignKeys.observe(pragma)

@@ -14,7 +14,7 @@ export class OpenedIndexes {
     this.#created.add(table)
   }
 
-  /** `ALTER TABLE` reloads the schema, which reopens every virtual table. */
+  /** Marks all indexes as reopened after `ALTER TABLE`, which reloads the schema. */
   afterSchemaChange(sql: string): void {
     this.#areAllReopened ||= tokensOf(sql)[0]?.word === "alter"
   }

@@ -76,7 +76,7 @@ export class RowIdGuard {
     const triggers = rowIds.flatMap((table) => violationsOf(table, isVolatile))
       .map((violation) => `${violation} BEGIN SELECT ${rowIdObserver}(); SELECT RAISE(ABORT, 'row id'); END`)
     const before = this.#violations
-    // Defensive mode forbids triggers on shadow tables. The write has already compiled in that mode.
+    // Leave defensive mode, which forbids triggers on shadow tables. The write has already passed that mode's checks.
     setDefensive(false)
     try {
       exec(triggers.map((trigger, at) => `CREATE TEMP TRIGGER ${rowIdObserver}_${at} ${trigger}`).join(";"))

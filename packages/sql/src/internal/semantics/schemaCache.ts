@@ -12,7 +12,7 @@ export interface Internal {
   readonly exec: (sql: string) => void
 }
 
-/** Only one random row ID in a billion is below this value. */
+/** The threshold from which a row ID may be random. Only one random row ID in a billion is smaller. */
 export const largeRowId = 2n ** 32n
 
 /** Queries on the row IDs of a table. */
@@ -172,7 +172,7 @@ export class SchemaCache {
   #rowIdsOf(table: string): ReadonlyArray<RowIdQueries> {
     const { rows } = this.#internal
     const isStored = "SELECT 1 FROM sqlite_schema WHERE name = ? AND type = 'table' AND rootpage > 0"
-    // `index_info` accepts the name of a table only if it is WITHOUT ROWID.
+    // Skip a missing table, and a WITHOUT ROWID table, which is the only kind for which `index_info` returns rows.
     if (rows(isStored, table).length === 0 || rows("SELECT 1 FROM pragma_index_info(?)", table).length > 0) return []
     const columns = this.#columnsOf(table)
     const names = columns.map(({ name }) => String(name).toLowerCase())

@@ -38,7 +38,7 @@ export const watchRowIds = (
   }
 }
 
-/** SQLite numbers the columns of a view or subquery that share a name: `id`, `id:1` to `id:4`, and then at random. */
+/** Throws if a column has a random name. SQLite names duplicate columns `id`, `id:1` to `id:4`, and then at random. */
 export const rejectRandomNames = ({ rows }: Internal, table: string): void => {
   const names = rows("SELECT name FROM pragma_table_xinfo(?)", table).map(({ name }) => String(name).toLowerCase())
   const bases = names.map((name) => /^(.*):(?:[5-9]|\d{2,})$/s.exec(name)?.[1])

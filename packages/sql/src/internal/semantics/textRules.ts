@@ -46,7 +46,7 @@ const denialOf = (sql: string, version: FormatVersion, source: "log" | "query"):
     const [first, second] = firstWords(sql, version)
     return source === "log" && first === "explain" && second !== "query" ? explainDenial : undefined
   }
-  // Some Node versions compile this to a statement that fails as if the database were closed.
+  // Reject empty SQL here, because in some Node versions it fails as if the database were closed.
   if (isEmpty(sql)) return "the SQL string has no statement"
   if (version >= 2) return schemaDenial(sql)
   return dependsOnTime(sql) ? clockDenial : undefined

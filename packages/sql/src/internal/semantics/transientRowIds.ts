@@ -67,7 +67,7 @@ const writesBefore = (trigger: Tokens): boolean =>
 
 const rowIdNames = ["rowid", "_rowid_", "oid"]
 
-/** SQLite allows no triggers on its own tables, so the guard cannot check them. */
+/** Throws if a write sets a row ID in one of SQLite's own tables, on which the guard cannot create triggers. */
 const rejectSystemRowIds = (statements: ReadonlyArray<Tokens>, { systemTables, updated }: StatementAccess): void => {
   for (const table of systemTables) {
     const columns = statements.flatMap((tokens) => insertsInto(tokens, table)).flatMap((each) => columnsOf(each) ?? [])
@@ -87,7 +87,7 @@ const keysOf = ({ rows }: Internal, { module, name, rowIds }: TableFacts) => {
   if (rowIds.length === 0) return { keys: [], isPositional: false }
   const columns = rows(allColumns, name)
   const names = columns.map((column) => String(column["name"]).toLowerCase())
-  // R*Tree ignores a value for `rowid`.
+  // Only the first column sets the row ID of an R*Tree table, which ignores a value for `rowid`.
   if (module?.startsWith("rtree") === true) return { keys: names.slice(0, 1), isPositional: true }
   // A primary key without an index is an alias of the row ID.
   const isIndexed = rows(uniqueIndexes, name).some(({ origin }) => origin === "pk")
@@ -115,7 +115,7 @@ const copiesRowId = (insert: Tokens, keys: ReadonlyArray<string>, sourceKeys: Re
 /** Throws if the write sets a row ID in one of SQLite's own tables. */
 export const riskOf = (internal: Internal, schema: SchemaCache, sql: string, access: StatementAccess): RowIdRisk => {
   const { deleted, filled, inserted, triggers, updated } = access
-  // A virtual table can also generate a row ID when an update sets its key to NULL.
+  // Include virtual tables that are only updated, because setting their key to NULL can generate a row ID.
   const tables = [...filled].map((name) => schema.table(name))
     .filter(({ module, name, rowIds }) => rowIds.length > 0 && (inserted.has(name) || module !== undefined))
   const own = tables.length + access.systemTables.size === 0 ? [] : tokensOf(sql)
@@ -144,12 +144,12 @@ export const riskOf = (internal: Internal, schema: SchemaCache, sql: string, acc
       fired.every(({ source, tokens }) =>
         insertsInto(tokens, name).every((insert) => copiesRowId(insert, keys, keysOf(internal, source).keys))
       )
-    // `INSERT INTO t SELECT *` may copy the row IDs of its source.
+    // Treat `INSERT INTO t SELECT *` as setting the key, because it may copy the row IDs of its source.
     const setsKey = (insert: Tokens) =>
       columnsOf(insert)?.some((column) => keys.includes(column)) ??
         (isPositional || insert.some(({ word }) => word === "*"))
     if (copiesAll || !inserts.some(setsKey)) return "none"
-    // An insert into the column that is named after a full-text table is a command, such as 'rebuild'.
+    // An insert can remove rows through `REPLACE`, or as a full-text command: `INSERT INTO t (t) VALUES ('rebuild')`.
     const mayRemove = module === undefined
       ? (mayReplace || has("replace")) && internal.rows(uniqueIndexes, name).length > 0
       : inserts.some((insert) => columnsOf(insert)?.includes(name.toLowerCase()))

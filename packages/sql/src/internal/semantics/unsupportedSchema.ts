@@ -36,6 +36,6 @@ export const schemaDenial = (sql: string): string | undefined => {
   if (rowExpressions(tokens).flatMap(dateCalls).some(readsClock)) return clockDenial
   const zoned = dateCalls(tokens).find(usesTimeZone)
   if (zoned !== undefined) return timeZoneDenial(zoned.name)
-  // A query may read a view that shows node-local values.
+  // Allow node-local values in a view, because queries outside a transaction may read them.
   return object === "view" ? undefined : localUse(tokens)
 }

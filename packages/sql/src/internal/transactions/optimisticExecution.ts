@@ -17,7 +17,10 @@ export const sizeOf = ({ params, sql }: Request): number =>
     sql.length
   )
 
-/** A nested transaction must be able to roll back even at the size limit. The log still bounds the whole command. */
+/**
+ * Whether a statement ends a savepoint. It is exempt from the size limit, so that a nested transaction can always roll
+ * back. The log still bounds the whole command.
+ */
 const endsSavepoint = (sql: string): boolean => /^(?:ROLLBACK TO|RELEASE) (?:SAVEPOINT )?\w{1,40}$/.test(sql)
 
 const conflict = (statement: string) => Effect.fail(new Conflict(statement))
@@ -74,7 +77,7 @@ export class OptimisticExecution {
         if (executed.hasEnded) transaction.end = "rolled back"
         return Effect.succeed(executed.outcome)
       })
-      // The fiber can be interrupted after the database has run the statement, and before `steps` has it.
+      // On interruption, drop the database's copy of the transaction, which may have a statement that `steps` lacks.
       return Effect.onInterrupt(recorded, () => this.forget(transaction))
     })
   }

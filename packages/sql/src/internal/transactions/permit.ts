@@ -18,7 +18,7 @@ export class Permit {
       }
       const granted = Latch.makeUnsafe()
       this.#waiters.add(granted)
-      // A waiter that is still in the queue was interrupted before it got the permit.
+      // Release the permit only if it was granted. A waiter that is still in the queue was interrupted before that.
       const leave = () => this.#waiters.delete(granted) ? undefined : this.#release()
       return Effect.onExitPrimitive(restore(Effect.andThen(granted.await, effect)), leave)
     })
@@ -31,7 +31,7 @@ export class Permit {
       return undefined
     }
     this.#waiters.delete(next)
-    // `openUnsafe` would resume the waiter synchronously, so a long queue would overflow the stack.
+    // Resume the waiter asynchronously. With `openUnsafe`, a long queue would overflow the stack.
     return next.open
   }
 }

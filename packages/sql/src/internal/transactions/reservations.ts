@@ -195,7 +195,7 @@ export class Reservations {
         if (commands.length === entries.length) return machine.apply(entries)
         return Effect.map(commands.length === 0 ? Effect.succeed([]) : machine.apply(commands), (replies) => {
           for (const report of reports) this.#barrier.apply(report)
-          // The replies end early after an unsupported command.
+          // If `machine` stopped at an unsupported command, reply only to the entries up to that command.
           const answered = replies.length < commands.length
             ? entries.slice(0, entries.findIndex((entry) => entry === commands[replies.length - 1]) + 1)
             : entries
@@ -254,7 +254,7 @@ export class Reservations {
           const reserves = contention !== undefined && format.version === 2 && this.#reserves(transaction, contention)
           return reserves ? Effect.andThen(reserver.reserve(contention), execute) : execute
         }),
-      // Release before `afterCommit`, which may write.
+      // Release the reservation now, because a write in an `afterCommit` callback would wait for it.
       check: (transaction, options) => Effect.tap(backend.check(transaction, options), release(transaction.contention)),
       commit: (command) => {
         const contention = command instanceof Transaction ? command.contention : undefined

@@ -101,7 +101,7 @@ export class SpeculativeExecution {
   }
 
   #speculate({ commands }: Group, first: Command): Effect.Effect<Speculation | undefined> | undefined {
-    // The outcome of a single transaction is already known from its last statement.
+    // Skip the execution for a lone transaction whose last statement has shown that its commit will succeed.
     if (commands.length === 1 && first instanceof Transaction && first.isFinal) {
       return Effect.succeed({ base: first.base, replies: [{ resultSets: [] }] })
     }

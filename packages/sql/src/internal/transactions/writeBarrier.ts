@@ -19,7 +19,10 @@ import type { Reservation, ReservationQueue } from "./reservationQueue.ts"
 
 type Command = ControlFields["reservation"]
 
-/** In milliseconds. While a member finishes a slow write, it logs an `alive` report every `aliveInterval`. */
+/**
+ * Both values are in milliseconds. While a member finishes a slow write, it logs an `alive` report every
+ * `aliveInterval`.
+ */
 const [maxSilence, aliveInterval] = [1000, 250] as const
 
 export const isReport = ({ action }: Command): boolean => action === "drained" || action === "alive"
@@ -78,7 +81,7 @@ export class WriteBarrier {
         const [{ head }, position] = [queue, reached()]
         next = Math.max(next, position + 1)
         if (head?.position !== position) {
-          // The reservations ended without this member's report, so other members may have stopped waiting for it.
+          // The reservations ended before this member reported. Send `alive`, so that other members wait for it again.
           yield* alive
           continue
         }
@@ -104,7 +107,7 @@ export class WriteBarrier {
         const interval = Math.min(left, aliveInterval)
         const start = Monotonic.nowOf(this.#clock)
         yield* Effect.onExitPrimitive(Effect.timeoutOption(this.#queue.until(isOver), interval), () => {
-          // A pause of this process must not count as another member's silence.
+          // Cap the measured time, so that a pause of this process does not count as another member's silence.
           const waited = Math.min(Monotonic.nowOf(this.#clock) - start, interval)
           for (const id of missing()) this.#silence.set(id, (this.#silence.get(id) ?? 0) + waited)
           return undefined

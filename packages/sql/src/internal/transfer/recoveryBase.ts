@@ -39,7 +39,7 @@ export const fromBackup = (
     const detail = `the backup is of cluster ${cluster}, but the log is of cluster ${owner.cluster}`
     return new SqlFileError({ reason: "Source", detail })
   }
-  // Two clusters' logs can have the same index and term, so these alone do not prove that the log continues the backup.
+  // Compare the cluster IDs too, because the logs of two clusters can have the same index and term.
   const logOrigin = Log.membership(log).origin
   if (origin !== undefined && logOrigin !== undefined && origin !== logOrigin) {
     const detail = `the backup is of another cluster that is also named ${cluster}. Use a backup of this cluster`

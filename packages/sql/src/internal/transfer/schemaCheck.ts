@@ -97,7 +97,8 @@ const lazyShadowTables = (definition: Definition): ReadonlyArray<string> => {
 const fullTextQueries = (definition: Definition): ReadonlyArray<string> => {
   if (!/^fts[345]$/.test(moduleOf(definition))) return []
   const name = quote(definition.name)
-  // A trigram tokenizer would turn a longer word into a phrase, which needs `detail=full`.
+  // Search for only three letters. A trigram tokenizer would turn a longer word into a phrase, which needs
+  // `detail=full`.
   const search = `SELECT 1 FROM ${name} WHERE ${name} MATCH 'abc' LIMIT 1`
   const tables = [...isContentless(definition) ? [] : [definition.name], ...lazyShadowTables(definition)]
   return [search, ...tables.map((table) => `SELECT * FROM ${quote(table)} LIMIT 1`)]
@@ -127,7 +128,7 @@ const creationErrorsOf = (definitions: ReadonlyArray<Definition>): ReadonlyMap<D
     try {
       empty.prepare(definition.sql).run()
     } catch (error) {
-      // If an index's table is missing, the error is already recorded for that table.
+      // Skip an index whose table could not be created, because that table's error is already recorded.
       if (!messageOf(error).startsWith("no such table")) errors.set(definition, messageOf(error))
     }
   }

@@ -42,7 +42,7 @@ const examine = (path: string): { readonly file: string; readonly isWal: boolean
   }
 }
 
-/** Changes with every write to the database. */
+/** The sizes and modification times of the file and its WAL. The result changes with every write. */
 const fingerprintOf = (file: string): string =>
   [file, `${file}-wal`].map((each) => statSync(each, { bigint: true, throwIfNoEntry: false }))
     .map((stats) => `${stats?.size} ${stats?.mtimeNs}`).join()
@@ -80,7 +80,7 @@ export const withSource = <A>(path: string, read: (database: DatabaseSync) => A)
   const database = new DatabaseSync(url, { readOnly: true, timeout })
   const main = openSync(file, "r")
   try {
-    // In exclusive mode, SQLite keeps the WAL index in private memory.
+    // Use exclusive mode, in which SQLite keeps the WAL index in memory instead of creating a -shm file.
     if (!isLocked) database.exec("PRAGMA locking_mode = EXCLUSIVE")
     if (requirement.index > 0 && isViolated(requirement, file, main, readApplied(database))) {
       throw new Rejection(
@@ -98,7 +98,7 @@ export const withSource = <A>(path: string, read: (database: DatabaseSync) => A)
     throw explanation === undefined ? error : new Rejection("Source", `cannot read ${path}: ${explanation}`)
   } finally {
     database.close()
-    // Closing the descriptor earlier would release SQLite's locks.
+    // Close the descriptor last, because closing it releases SQLite's locks.
     closeSync(main)
   }
 }

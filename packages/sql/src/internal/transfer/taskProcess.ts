@@ -39,7 +39,7 @@ export const start = Effect.fnUntraced(function*<A>(
     (worker) => Effect.andThen(Effect.sync(worker.kill), Deferred.await(exited))
   )
   const crash = Effect.flatMap(Deferred.await(exited), (cause) => failed(`the SQLite process stopped: ${cause}`))
-  // `Call` gives each response its type.
+  // The response is typed `never` here, so that it fits each return type of `Call`.
   const awaitResponse = Effect.suspend(() => Effect.raceFirst(Deferred.await(response), crash))
   const opened: Effect.Effect<void, SqlFileError> = awaitResponse
   yield* opened

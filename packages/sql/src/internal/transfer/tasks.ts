@@ -77,14 +77,14 @@ const reindex = (database: DatabaseSync) =>
 const cannotRebuild = ({ cause, name }: { readonly cause: string; readonly name: string }): Rejection =>
   new Rejection("Schema", `the index ${name} cannot be rebuilt: ${cause}`)
 
-/** Rows that violate a `CHECK` are the application's concern, and are not corruption. */
+/** Returns the findings of an integrity check. It ignores `CHECK` violations, which are not corruption. */
 const problemsIn = (database: DatabaseSync, check: Check): ReadonlyArray<string> => {
   database.exec("PRAGMA ignore_check_constraints = ON")
   const messages = new Set<string>()
   try {
     for (const finding of findingsOf(database, check, maxListed)) messages.add(finding)
   } catch (error) {
-    // SQLite lists the invalid pages first, and then fails when it reads their rows.
+    // Keep the findings so far. SQLite lists the invalid pages first, and then fails when it reads their rows.
     if (!isCorruption(error)) throw error
     messages.add(error.message)
   }
@@ -114,7 +114,7 @@ const isHarmlessIndex = (finding: string, contentless: ReadonlyArray<string>): b
 const assertIntact = (database: DatabaseSync, check: Check): ReadonlyArray<string> => {
   const findings = problemsIn(database, check)
   const problems = findings.filter((finding) => !isWarning(finding))
-  // SQLite stops at its limit of findings, so warnings may hide corruption.
+  // If there were only warnings, check again: they may have used up SQLite's limit of findings and hidden corruption.
   const hidden = problems.length === 0 && findings.length > 0 ? findCorruption(database, check) : undefined
   if (hidden !== undefined) problems.push(hidden)
   const truncation = findTruncation(database)
@@ -177,7 +177,7 @@ export class TransferTasks {
     return attempt(() =>
       using(file, (database) => {
         const warnings = [...checkSchema(database), ...isDiverged(database) ? [divergedWarning] : []]
-        // The application's version of SQLite may have computed different index entries.
+        // Rebuild the computed indexes, because the application's SQLite version may have computed different entries.
         const [broken] = reindex(database)
         if (broken !== undefined) throw cannotRebuild(broken)
         return [...warnings, ...assertImportable(database), ...foreignKeyWarnings(database)]

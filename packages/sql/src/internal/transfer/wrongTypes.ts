@@ -24,7 +24,7 @@ export const findWrongTypes = (database: DatabaseSync): ReadonlyArray<string> =>
     const column = quote(String(name))
     const hasRow = (condition: string) =>
       database.prepare(`SELECT 1 FROM main.${quote(String(owner))} WHERE ${condition}`).get() !== undefined
-    // SQLite optimizes `IS NULL` to false for a `NOT NULL` column.
+    // Use `typeof`, because SQLite optimizes `IS NULL` to false for a `NOT NULL` column.
     if (required === 1 && hasRow(`typeof(${column}) = 'null'`)) return [`NULL value in ${owner}.${name}`]
     return hasRow(isWrong(column, String(type))) ? [`a value of the wrong type in ${owner}.${name}`] : []
   })

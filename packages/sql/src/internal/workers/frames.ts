@@ -7,7 +7,7 @@ export const descriptors = { calls: 3, responses: 4, watchdog: 5 } as const
 
 const lengthBytes = 4
 
-/** Unlike `v8.serialize`, this gives each received blob its own buffer. */
+/** Encodes a message as a frame. It avoids `v8.serialize`, with which the received blobs would share one buffer. */
 export const encode = (message: unknown): Buffer => {
   const serializer = new Serializer()
   serializer.writeRawBytes(new Uint8Array(lengthBytes))

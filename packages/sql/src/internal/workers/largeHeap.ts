@@ -13,11 +13,11 @@ export interface LargeHeap {
   /** The ID of the `apply` call, after which the process exits. If undefined, the process keeps running. */
   readonly call: number | undefined
   readonly megabytes: number
-  /** The reply budget must not grow with the writer's heap, because the node receives the replies. */
+  /** The reply budget. It stays at the node's normal limit, because the replies must fit in the node's heap. */
   readonly maxReplyBytes: number
 }
 
-/** The limit is this multiple of the node's heap limit, but at most this share of the machine or container's memory. */
+/** The large heap is `maxGrowth` times the node's heap limit, but at most `maxMemoryShare` of the available memory. */
 const [maxGrowth, maxMemoryShare] = [8, 0.5] as const
 
 /** The result is never below the node's own limit. */

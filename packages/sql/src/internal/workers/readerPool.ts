@@ -142,7 +142,7 @@ class Pool {
     let isReleased = false
     const reader = yield* Effect.acquireRelease(
       Effect.sync(() => this.#placeView(view)),
-      // Does not wait, because the reader may be running another view's statement.
+      // Release the view without waiting, because the reader may be running another view's statement.
       ({ views, worker }) =>
         Effect.sync(() => {
           isReleased = true
@@ -162,7 +162,7 @@ class Pool {
       )
     yield* Effect.callback<unknown>((resume) => {
       reader.worker.send("openView", [view], (response) => {
-        // If the process was replaced in the meantime, the new process has opened the view.
+        // Register the view again. If the process was replaced meanwhile, `onExit` has cleared `views`.
         if (!("thrown" in response) && !isReleased) reader.views.add(view)
         resume(effectOf(response))
       })
@@ -215,7 +215,7 @@ class Pool {
     const queries = new Set<Query>()
     const worker = new WorkerClient(this.#options.start, {
       onIdle: () => this.#scheduleDispatch(),
-      // The other queries of the batch must not wait for a slow one.
+      // When a query is slow, requeue the rest of its batch, so that other readers can run those queries.
       onProgress: ({ id }) => {
         const others = [...queries].filter(({ sent }) => sent?.id !== id)
         for (const query of others) this.#recall(query)
@@ -235,7 +235,7 @@ class Pool {
     query.sent = undefined
   }
 
-  /** Deferred, so that queries started in the same tick can be batched. */
+  /** Dispatches in a microtask, so that queries started in the same tick can be batched. */
   #scheduleDispatch(): void {
     if (this.#isDispatchScheduled || this.#waiting.length === 0) return
     this.#isDispatchScheduled = true

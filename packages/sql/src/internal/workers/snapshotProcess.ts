@@ -98,7 +98,7 @@ export class SnapshotProcesses {
     const described = yield* writer("describe")
     const onCorrupt = this.#options.corruptionReporter()
     const isFrozen = this.#mayFreeze && (yield* writer("freeze", id))
-    // Set again once a snapshot has succeeded.
+    // Disable freezing until a snapshot succeeds, so that the retry of a failed snapshot does not freeze the file.
     this.#mayFreeze = false
     // The detached fiber cannot leak: it ends when the process exits, if not earlier.
     const opening = yield* Effect.forkDetach(Effect.exit(reader("open", isFrozen)))
@@ -149,7 +149,7 @@ export class SnapshotProcesses {
     return Effect.suspend(() => {
       const id = this.#running.get(worker)
       if (id === undefined) return Effect.void
-      // Not awaited, because a shutdown must not wait behind a stuck entry.
+      // Thaw in the background, because a shutdown must not wait behind a stuck entry.
       const thaw = Effect.forkChild(Effect.exit(this.#options.writer("thaw", id)), { startImmediately: true })
       return Effect.map(Effect.andThen(thaw, worker.end), () => void this.#running.delete(worker))
     })

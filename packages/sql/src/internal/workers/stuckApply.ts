@@ -56,7 +56,7 @@ const decodeOrIgnore = (bytes: Uint8Array | undefined): LogCommand | undefined =
 const statementsOf = (command: LogCommand | undefined): ReadonlyArray<string> =>
   command === undefined || "kind" in command ? [] : [...new Set(command.steps.map(({ sql }) => sql))]
 
-/** Omits the parameters, because alarms are stored and shown to operators. */
+/** Returns a command's SQL for an alarm. Omits the parameters, because alarms are stored and shown to operators. */
 const sqlOf = (command: LogCommand | undefined): string => {
   if (command === undefined || "kind" in command) return `the internal command ${command?.kind}`
   const sql = statementsOf(command).join("; ").replaceAll(/[\s\p{Cc}]+/gu, " ").trim()
@@ -127,7 +127,7 @@ export class StuckApply implements StuckEntries {
 
   /** Records that a call has been applying an entry for this long. */
   onProgress(call: number, index: number, millis: number): void {
-    // After a crash, the new process repeats the earlier entries of the batch. That is not progress.
+    // Ignore the earlier entries of the batch, which a new process repeats after a crash.
     if (this.#last?.call === call && this.#last.crashes > 0 && index < this.#last.position.index) return
     const running = this.#track(call, index)
     if (running !== undefined) running.millis = Math.max(running.millis, millis)

@@ -89,7 +89,7 @@ export class WalLimit {
   }))
 
   readonly #truncate = Effect.gen({ self: this }, function*() {
-    // The writer may be applying a slow or stuck entry, and reads must not wait for that without a limit.
+    // Time out the truncation, so that reads do not wait indefinitely behind a slow or stuck entry.
     const truncate = Effect.tapError(Effect.timeout(this.#options.truncate, baseWait), () => this.#backOff)
     if (!(yield* this.#drain(this.#views, this.#viewWait)) || (yield* truncate)) return
     this.#queries.admission.closeUnsafe()

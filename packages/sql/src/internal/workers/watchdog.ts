@@ -77,7 +77,7 @@ export class Watchdog {
     Atomics.store(this.#state, 2, isReplay ? ++this.#replays : 0n)
   }
 
-  /** Never returns if the watchdog has decided to kill the process, so that no later call is cut short. */
+  /** Ends the current call. Blocks forever if the watchdog is killing the process, so that no later call starts. */
   leave(): void {
     this.setEntry(0)
     this.startStatement(false)

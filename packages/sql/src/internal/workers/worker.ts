@@ -85,7 +85,7 @@ export interface Started {
   readonly corruption?: string
 }
 
-// Ctrl-C and systemd signal every process of a service. The node still needs its database to shut down gracefully.
+// Ignore the signals that Ctrl-C and systemd send to all processes. The node needs its database during shutdown.
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => {})
 
 const watchdog = new Watchdog()
@@ -156,7 +156,7 @@ const executing: ReadonlySet<string> = new Set(["apply", "speculate", "execute",
 
 class Server {
   readonly #target: ReturnType<typeof targetOf>
-  /** After a node-local error in `apply`, such as a full disk, calls fail, so that no command is skipped. */
+  /** A node-local error of `apply`, such as a full disk. Later calls fail with it, so that no command is skipped. */
   #broken: unknown
   /** Set if the file was damaged when this process started. Calls get this response until the file is set aside. */
   #damaged: { readonly thrown: string; readonly damage: Damage } | undefined
@@ -182,7 +182,7 @@ class Server {
       this.#target.assertApplied(applied)
     } catch (error) {
       const damage = damageOf(error)
-      // `FileHealth` adds the path only to the message about a corrupt file.
+      // Add the path for a replaced file. For a corrupt file, `FileHealth` adds it.
       this.#damaged = { thrown: `${damage === "corrupt" ? "" : `${role.file}: `}${messageOf(error)}`, damage }
       return
     }
@@ -206,7 +206,7 @@ class Server {
       if (response !== undefined) responses.push(response)
       if (call.isRepeatable && !call.isSuspect && process.hrtime.bigint() - sentAt < slowNanos) continue
       send(responses.splice(0))
-      // After a failed batch, this process must stay to reject the later batches.
+      // A large-heap process exits after its batch. If the batch failed, the process stays to reject later batches.
       const hasSucceeded = response !== undefined && "value" in response
       if (hasSucceeded && call.id === this.#role.largeHeap?.call) process.kill(process.pid, "SIGKILL")
       sentAt = process.hrtime.bigint()
@@ -258,7 +258,7 @@ class Server {
 
   #onCorruption(id: number, error: Error): CallResponse<never> | Started {
     try {
-      // A file that another process has overwritten can pass the integrity check.
+      // Check the file first, because a file that another process has overwritten can pass the integrity check.
       if (this.#target instanceof Database) this.#target.checkFile()
     } catch {
       return { id, thrown: error.message, damage: "corrupt" }

@@ -39,7 +39,7 @@ const bundled = "@effect-raft/sql cannot be bundled, because it starts child pro
 /** A worker inherits the heap limit and module resolution. Flags such as `--test` or `-e` would run other code. */
 const inheritedFlag = /^--(?:max[-_]old[-_]space[-_]size(?:-percentage)?=|conditions=|preserve-symlinks)/
 
-/** With these in `NODE_OPTIONS`, a worker would compete for the debugger's port or wait for a debugger. */
+/** The flags to remove from `NODE_OPTIONS`. A worker would compete for the debugger's port or wait for a debugger. */
 const debuggerFlags = /(?<=^|\s)--(?:inspect|debug-port)\S*(?:\s+[^-\s]\S*)?/g
 
 /** The environment of a worker. SQLite's temporary files go next to the database, which is writable. */
@@ -50,7 +50,7 @@ export const environmentOf = (file: string, parent: NodeJS.ProcessEnv): NodeJS.P
   [process.platform === "win32" ? "TMP" : "SQLITE_TMPDIR"]: parent["SQLITE_TMPDIR"] ?? dirname(file)
 })
 
-/** This flag overrides `--max-old-space-size`, in any order. */
+/** The flag that a large heap must replace, because it overrides `--max-old-space-size` wherever it appears. */
 const percentageFlag = /--max[-_]old[-_]space[-_]size[-_]percentage[=\s]+[^\s"]+/g
 
 const optionsOf = ({ file, largeHeap }: Role) => {
@@ -70,13 +70,13 @@ const maxErrorOutput = 4096
 /** Returns undefined if the process could not be started, for example at the limit of open files. */
 const socketOf = (child: ChildProcess, descriptor: number): Socket | undefined => {
   const socket: unknown = child.stdio?.at(descriptor)
-  // A write fails if the process has exited, which `onExit` reports.
+  // Ignore socket errors. A write fails if the process has exited, and `onExit` reports that.
   return socket instanceof Socket ? socket.on("error", () => {}).unref() : undefined
 }
 
 /** Decodes a worker's messages, and reassembles the results that arrive in batches. */
 const receive = (socket: Socket, onMessage: Events["onMessage"]): void => {
-  // The socket is real, so it needs the real event loop even in a simulation.
+  // Use the real event loop even in a simulation, because the socket is not simulated.
   const dispatcher = new MixedScheduler().makeDispatcher()
   let rows: Array<Row> | undefined
   const handle = (message: CallResponse<never> | Started | RowBatches.RowBatch): void => {
@@ -100,7 +100,7 @@ export const start = (role: Role, { onExit, onMessage, onProgress }: Events): Wo
   const { env, flags } = optionsOf(role)
   const child = spawn(process.execPath, [...flags, fileURLToPath(workerUrl), JSON.stringify(role)], {
     env,
-    // Its own process group, so that Ctrl-C cannot kill it before it has installed its signal handlers.
+    // Start a new process group, so that Ctrl-C cannot kill the worker before it has installed its signal handlers.
     detached: true,
     windowsHide: true,
     stdio: ["ignore", "ignore", "pipe", "pipe", "pipe", "pipe"]
@@ -116,7 +116,7 @@ export const start = (role: Role, { onExit, onMessage, onProgress }: Events): Wo
     createInterface({ input: watchdog }).on("line", (line) => onProgress(JSON.parse(line))).on("error", () => {})
   }
   child.on("error", (error) => errorOutput = `Error: ${error.message}`)
-  // `close` follows the last response, unlike `exit`.
+  // After `exit`, keep the event loop alive until `close`, which fires once the last response has been read.
   child.on("exit", () => [errors, calls, responses, watchdog].forEach((socket) => socket?.ref()))
   child.on("close", (code, signal) => {
     const [error] = /^.*\b\w*error\b[ :].*$/im.exec(errorOutput) ?? []

@@ -101,14 +101,15 @@ export class Writer {
         this.#onSlowEntry()
       },
       onExit: (cause) => {
-        // The crash may lose the responses of earlier statements. The batch is then the oldest call at the next crash.
+        // Retry with a large heap if the oldest call is a batch that ran out of memory. If earlier statements are still
+        // unanswered, the batch becomes the oldest call at the next crash.
         const { oldest = 0 } = this.worker
         if (cause.includes("out of memory") && this.#batches.has(oldest)) this.#largeHeap = largeHeapFor(oldest)
         if (this.#isClosing) this.worker.stop({ thrown: "the database is closed" })
         if (this.#hasPartialSnapshot) {
           this.worker.stop({ thrown: "the SQLite process exited while it restored a snapshot" })
         }
-        // The new process reports a damaged file in its responses, and an idle node would make no call.
+        // Make a call even if the node is idle, because the new process reports a damaged file only in a response.
         if (this.worker.failure === undefined) this.#enqueue("checkFile", [], () => {})
       },
       onCrash: ({ entry, started }, cause, restart) => {
@@ -218,7 +219,10 @@ export class Writer {
     return id
   }
 
-  /** Runs in the order of the calls, so that a trial cannot prove a statement for a schema that has since changed. */
+  /**
+   * Updates the writer's state from a call's result. It runs in call order, so that a trial cannot prove a statement
+   * for a schema that has since changed.
+   */
   #observe(name: string, result: unknown): void {
     if (name === "beginRestore" || name === "finishRestore") {
       this.#isRestoring = this.#hasPartialSnapshot = name === "beginRestore" && result === true
