@@ -13,12 +13,18 @@ import * as Dialects from "./internal/kysely/dialect.ts"
 import * as Driver from "./internal/kysely/driver.ts"
 
 /**
- * Options for `make`: Kysely's `plugins` and `log`.
+ * Options for `make`, including Kysely's `plugins` and `log`.
  *
  * @category models
  * @since 0.1.0
  */
-export interface Options extends Omit<KyselyConfig, "dialect"> {}
+export interface Options extends Omit<KyselyConfig, "dialect"> {
+  /**
+   * Turns foreign key enforcement off in this instance's transactions, like `Sql.withoutForeignKeys`. Use it for a
+   * `Migrator`. Statements outside a transaction still enforce foreign keys. Default: `false`.
+   */
+  readonly withoutForeignKeys?: boolean | undefined
+}
 
 /**
  * The current services, without any open transaction, because a `Kysely` instance outlives the transaction in which it
@@ -28,6 +34,10 @@ const services: Effect.Effect<Driver.Services, never, SqlClient.SqlClient> = Eff
   const sql = yield* SqlClient.SqlClient
   const context = yield* Effect.context<SqlClient.SqlClient>()
   return Context.add(Context.omit(sql.transactionService)(context), SqlClient.SqlClient, sql)
+})
+
+const dialectFor = Effect.fnUntraced(function*(purpose: Client.Purpose) {
+  return Dialects.make(Driver.make(yield* services, { scope: yield* Effect.scope, purpose }))
 })
 
 /**
@@ -40,9 +50,7 @@ const services: Effect.Effect<Driver.Services, never, SqlClient.SqlClient> = Eff
  * @category constructors
  * @since 0.1.0
  */
-export const dialect: Effect.Effect<Dialect, never, SqlClient.SqlClient | Scope> = Effect.gen(function*() {
-  return Dialects.make(Driver.make(yield* services, yield* Effect.scope))
-})
+export const dialect: Effect.Effect<Dialect, never, SqlClient.SqlClient | Scope> = dialectFor("interactive")
 
 /** Runs a Kysely callback in the current transaction. An exception becomes a defect, which `runPromise` rethrows. */
 const inTransaction = <DB, A>(callback: (transaction: Transaction<DB>) => Promise<A>, options: Options) =>
@@ -56,15 +64,18 @@ const withRetries = <DB>(
   builder: TransactionBuilder<DB>,
   context: Driver.Services,
   options: Options,
-  purpose: Client.Purpose
+  isReadOnly: boolean
 ): TransactionBuilder<DB> => {
+  const writePurpose = options.withoutForeignKeys === true ? "withoutForeignKeys" : "ordinary"
+  const purpose = isReadOnly ? "readOnly" : writePurpose
   const { setAccessMode, setIsolationLevel } = builder
   const overrides: Pick<TransactionBuilder<DB>, "execute" | "setAccessMode" | "setIsolationLevel"> = {
     execute: (callback) =>
-      Effect.runPromiseWith(context)(Client.withPurpose(purpose, inTransaction(callback, options))),
-    setAccessMode: (mode) =>
-      withRetries(setAccessMode.call(builder, mode), context, options, mode === "read only" ? "readOnly" : "ordinary"),
-    setIsolationLevel: (level) => withRetries(setIsolationLevel.call(builder, level), context, options, purpose)
+      Effect.runPromiseWith(context)(
+        Driver.withKyselyAdvice(Client.withPurpose(purpose, inTransaction(callback, options)))
+      ),
+    setAccessMode: (mode) => withRetries(setAccessMode.call(builder, mode), context, options, mode === "read only"),
+    setIsolationLevel: (level) => withRetries(setIsolationLevel.call(builder, level), context, options, isReadOnly)
   }
   return Object.assign(builder, overrides)
 }
@@ -85,8 +96,9 @@ export const make = <DB>(options: Options = {}): Effect.Effect<Kysely<DB>, never
     const context = yield* services
     class ReplicatedKysely extends Kysely<DB> {
       override transaction(): TransactionBuilder<DB> {
-        return withRetries(super.transaction(), context, options, "ordinary")
+        return withRetries(super.transaction(), context, options, false)
       }
     }
-    return new ReplicatedKysely({ ...options, dialect: yield* dialect })
+    const purpose = options.withoutForeignKeys === true ? "interactiveWithoutForeignKeys" : "interactive"
+    return new ReplicatedKysely({ ...options, dialect: yield* dialectFor(purpose) })
   })

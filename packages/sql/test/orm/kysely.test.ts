@@ -137,6 +137,36 @@ describe.each(backends)("Kysely on %s", (_, backend) => {
     expect(await balanceOf(db)).toBe(1)
   })
 
+  test("runs a migration that needs foreign keys off in the way that its error recommends", async (db, client) => {
+    await open(db, "a")
+    const up = async (trx: Kysely<Tables>) => {
+      await sql`PRAGMA foreign_keys = OFF`.execute(trx)
+      await sql`ALTER TABLE accounts ADD parent NOT NULL DEFAULT 1 REFERENCES accounts (id)`.execute(trx)
+      await sql`PRAGMA foreign_keys = ON`.execute(trx)
+    }
+    const provider = { getMigrations: async () => ({ "1": { up } }) }
+    const migrate = async (db: Kysely<Tables>) => (await new Migrator({ db, provider }).migrateToLatest()).error
+    expect(String(await migrate(db))).toContain("Kysely.make({ withoutForeignKeys: true })")
+    const orphan = (db: Kysely<Tables>) => sql`UPDATE accounts SET parent = 7`.execute(db)
+    const check = async (keyless: Kysely<Tables>) => {
+      expect(await times(2, () => migrate(keyless))).toEqual([undefined, undefined])
+      await expect(db.transaction().execute(orphan)).rejects.toThrow("FOREIGN KEY")
+      await expect(orphan(keyless)).rejects.toThrow("FOREIGN KEY")
+      await keyless.transaction().setAccessMode("read write").execute(orphan)
+    }
+    await SqlKysely.make<Tables>({ withoutForeignKeys: true }).pipe(
+      Effect.flatMap((keyless) => Effect.promise(() => check(keyless))),
+      Effect.provideService(SqlClient.SqlClient, client),
+      Effect.scoped,
+      Effect.runPromise
+    )
+  })
+
+  test("omits an insert ID that a number cannot represent", async (db) => {
+    const { insertId } = await sql`INSERT INTO accounts VALUES (${2n ** 60n + 1n}, 'a', 0)`.execute(db)
+    expect(insertId).toBeUndefined()
+  })
+
   test("rolls back the open transactions of a dialect when its scope closes", async (db, client) => {
     const scope = Scope.makeUnsafe()
     const dialect = await Effect.runPromise(

@@ -39,7 +39,19 @@ export interface Options {
  * The mode of the next transaction. Other drivers ignore it. An `interactive` transaction is driven from outside its
  * effect, so it cannot be retried. For `keylessRetry`, see `keylessRetry.ts`.
  */
-export type Purpose = "ordinary" | "readOnly" | "withoutForeignKeys" | "interactive" | "keylessRetry"
+export type Purpose =
+  | "ordinary"
+  | "readOnly"
+  | "withoutForeignKeys"
+  | "interactive"
+  | "interactiveWithoutForeignKeys"
+  | "keylessRetry"
+
+const isInteractive = (purpose: Purpose): boolean =>
+  purpose === "interactive" || purpose === "interactiveWithoutForeignKeys"
+
+const ignoresForeignKeys = (purpose: Purpose): boolean =>
+  purpose === "withoutForeignKeys" || purpose === "interactiveWithoutForeignKeys" || purpose === "keylessRetry"
 
 export const CurrentPurpose = Context.Reference<Purpose>("@effect-raft/sql/CurrentPurpose", {
   defaultValue: () => "ordinary"
@@ -67,7 +79,7 @@ const isLinearizable = ({ consistency = "linearizable" }: ReadOptions): boolean 
 const begin = (backend: Backend): Effect.Effect<void, SqlError.SqlError> =>
   Effect.flatMap(Connections.readOptions, (options) =>
     Effect.flatMap(CurrentPurpose, (purpose) => {
-      const isOptimistic = isLinearizable(options) && purpose !== "interactive"
+      const isOptimistic = isLinearizable(options) && !isInteractive(purpose)
       return Effect.catch(
         backend.catchUp(isOptimistic ? { ...options, ...optimisticRead } : options),
         Errors.unavailable
@@ -128,10 +140,10 @@ export const make = Effect.fnUntraced(function*(backend: Backend, options: Optio
       const options = yield* Connections.readOptions
       return connectTo(yield* Effect.catch(attempt.restore(backend.view(options)), Errors.unavailable))
     }
-    if (purpose === "interactive") ConflictRetry.reserveInstead(attempt)
+    if (isInteractive(purpose)) ConflictRetry.reserveInstead(attempt)
     const transaction = new ClientTransaction(
       backend,
-      new Transaction(purpose === "withoutForeignKeys" || purpose === "keylessRetry", attempt.contention),
+      new Transaction(ignoresForeignKeys(purpose), attempt.contention),
       purpose === "keylessRetry"
     )
     attempt.transaction = transaction

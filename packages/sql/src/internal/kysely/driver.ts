@@ -2,23 +2,45 @@
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
-import { SqlClient } from "effect/sql"
+import { SqlClient, SqlError } from "effect/sql"
 import * as Stream from "effect/Stream"
 import type { CompiledQuery, DatabaseConnection, Driver, QueryResult, TransactionSettings } from "kysely"
+import type { Purpose } from "../client/sqlClient.ts"
 import type { Written } from "../protocol/statement.ts"
 import { begin, type InteractiveTransaction } from "./interactiveTransaction.ts"
 
 /** The services with which statements run. */
 export type Services = Context.Context<SqlClient.SqlClient>
 
-/** The scope in which a driver begins transactions, or `joined` if its services already carry a transaction. */
-export type Transactions = Scope | "joined"
+/** The scope in which a driver begins transactions, and the purpose of those that may write. */
+interface OwnTransactions {
+  readonly scope: Scope
+  readonly purpose: Purpose
+}
+
+/** `joined` means that the driver's services already carry a transaction. */
+export type Transactions = OwnTransactions | "joined"
+
+const keylessAdvice = "a transaction or Migrator on Kysely.make({ withoutForeignKeys: true })"
+
+/** Rewrites an error that recommends `Sql.withoutForeignKeys`, because Kysely does not join that transaction. */
+export const withKyselyAdvice = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+  Effect.mapError(effect, (error) => {
+    if (!SqlError.isSqlError(error) || !error.message.endsWith("Sql.withoutForeignKeys")) return error
+    const message = error.message.replace("Wrap the migrator or the transaction in", "Use")
+    Object.assign(error.reason, { message: message.replace("Sql.withoutForeignKeys", keylessAdvice) })
+    return error
+  })
+
+/** Omits a row ID that may have been rounded, because it could identify another row. */
+const insertIdOf = ({ lastInsertRowid: id }: Written) =>
+  typeof id === "bigint" || Number.isSafeInteger(id) ? { insertId: BigInt(id) } : {}
 
 const isWritten = (raw: unknown): raw is Written => typeof raw === "object" && raw !== null && "changes" in raw
 
 const resultOf = <Row>(raw: unknown): QueryResult<Row> =>
   isWritten(raw)
-    ? { rows: [], numAffectedRows: BigInt(raw.changes), insertId: BigInt(raw.lastInsertRowid) }
+    ? { rows: [], numAffectedRows: BigInt(raw.changes), ...insertIdOf(raw) }
     : { rows: Array.isArray(raw) ? raw : [] }
 
 class Connection implements DatabaseConnection {
@@ -41,7 +63,7 @@ class Connection implements DatabaseConnection {
     const { raw } = Context.get(this.#services, SqlClient.SqlClient).unsafe(sql, parameters)
     const { signal } = this.#running
     try {
-      return resultOf(await Effect.runPromiseWith(this.#services)(raw, { signal }))
+      return resultOf(await Effect.runPromiseWith(this.#services)(withKyselyAdvice(raw), { signal }))
     } catch (error) {
       // Hide the error of a cancelled query. Kysely has already rejected the caller's promise, and would print it.
       if (signal.aborted && options?.signal?.aborted === true) return { rows: [] }
@@ -60,9 +82,9 @@ class Connection implements DatabaseConnection {
     this.#running = new AbortController()
   }
 
-  async begin({ accessMode }: TransactionSettings, scope: Scope): Promise<void> {
-    const purpose = accessMode === "read only" ? "readOnly" : "interactive"
-    this.#transaction = await Effect.runPromiseWith(this.#base)(begin(purpose, scope))
+  async begin({ accessMode }: TransactionSettings, transactions: OwnTransactions): Promise<void> {
+    const purpose = accessMode === "read only" ? "readOnly" : transactions.purpose
+    this.#transaction = await Effect.runPromiseWith(this.#base)(begin(purpose, transactions.scope))
   }
 
   /**
@@ -70,7 +92,7 @@ class Connection implements DatabaseConnection {
    */
   async end(action: "commit" | "rollback"): Promise<void> {
     if (this.#transaction === undefined) return
-    await Effect.runPromiseWith(this.#base)(this.#transaction[action])
+    await Effect.runPromiseWith(this.#base)(withKyselyAdvice(this.#transaction[action]))
     this.#transaction = undefined
   }
 }
