@@ -346,3 +346,34 @@ it.effect.each([7, -7])(
       assert.strictEqual(JSON.stringify(result).includes("may have wrong rows"), log < 0)
     })
 )
+
+it.effect.each(
+  [
+    ["a", 5, "would change row IDs"],
+    ["a TEXT PRIMARY KEY", 5, "would change row IDs"],
+    ["a", 1, "accepted"],
+    ["a INTEGER PRIMARY KEY", 5, "accepted"]
+  ] as const
+)(
+  "a legacy file with a DESC index is rejected only if a row ID would change: %s",
+  ([column, id, expected]) =>
+    Effect.map(files, ({ imported, replica, source }) => {
+      exec(source, `CREATE TABLE t (${column}, b)`)
+      // Set the header's schema format to 1.
+      fs.writeFileSync(source, fs.readFileSync(source).fill(1, 47, 48))
+      exec(source, `CREATE INDEX i ON t (b DESC); INSERT INTO t (rowid) VALUES (${id})`)
+      assert.include(detailOf(imported()), expected)
+      fs.rmSync(replica)
+      exec(source, "DROP INDEX i; CREATE INDEX i ON t (b)")
+      assert.deepStrictEqual(imported(), { warnings: [] })
+      using database = new DatabaseSync(replica)
+      assert.strictEqual(database.prepare("SELECT rowid AS id FROM t").get()?.["id"], id)
+    })
+)
+
+it.effect("an import warns about a view's trigger that calls an unknown function", () =>
+  Effect.map(files, ({ imported, source }) => {
+    exec(source, "CREATE TABLE t (a); CREATE VIEW v AS SELECT a, a, a + 1 FROM t")
+    exec(source, "CREATE TRIGGER g INSTEAD OF INSERT ON v BEGIN SELECT custom(); END")
+    assert.deepStrictEqual(imported(), { warnings: ["a trigger on view v fails: no such function: custom"] })
+  }))

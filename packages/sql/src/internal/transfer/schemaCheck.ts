@@ -119,6 +119,19 @@ const compileErrorOf = (database: DatabaseSync, definition: Definition): string 
   }
 }
 
+/** Compiles the `INSTEAD OF` triggers of a view that can be queried. */
+const triggerWarningsOf = (database: DatabaseSync, view: string): ReadonlyArray<string> =>
+  writesTo(database, view).flatMap((sql) => {
+    try {
+      database.prepare(sql)
+      return []
+    } catch (error) {
+      if (!isCausedByContent(error)) throw error
+      const hasNoTrigger = messageOf(error) === `cannot modify ${view} because it is a view`
+      return hasNoTrigger ? [] : [`a trigger on view ${view} fails: ${messageOf(error)}`]
+    }
+  })
+
 /** Detects legacy syntax that SQLite loads from an existing file but cannot recreate, such as double-quoted strings. */
 const creationErrorsOf = (definitions: ReadonlyArray<Definition>): ReadonlyMap<Definition, string> => {
   const errors = new Map<Definition, string>()
@@ -155,6 +168,7 @@ export const checkSchema = (database: DatabaseSync): ReadonlyArray<string> => {
     if (denial !== undefined) problems.push(`${subject}: ${denial}`)
     else if (error !== undefined && definition.type === "view") warnings.push(`queries on ${subject} fail: ${error}`)
     else if (error !== undefined) problems.push(`${subject}, or an index, trigger or foreign key of it: ${error}`)
+    else if (definition.type === "view") warnings.push(...triggerWarningsOf(database, definition.name))
   }
   if (problems.length === 0) return warnings
   const advice = "the schema cannot be replicated. Change or drop these in a copy of the file, and import the copy"

@@ -11,6 +11,7 @@ import { type Check, findCorruption, findingsOf, isCorruption, uncheckedTable } 
 import { findTruncation } from "../files/truncation.ts"
 import { addInternalTables, isDiverged, markAsReplicated, removeInternalTables } from "./internalTables.ts"
 import { isCausedByContent, listOf, maxListed, messageOf, type Reason, Rejection } from "./rejection.ts"
+import { assertSameRowIds } from "./renumberedRows.ts"
 import { checkSchema, contentlessTables, findUnreadableIndexes } from "./schemaCheck.ts"
 import { withSource } from "./sourceFile.ts"
 import { findWrongTypes } from "./wrongTypes.ts"
@@ -44,7 +45,10 @@ const using = <A>(file: string, work: (database: DatabaseSync) => A): A => {
   }
 }
 
-/** Makes a consistent copy of the database, without free pages. Unlike a plain `VACUUM`, this keeps all row IDs. */
+/**
+ * Makes a consistent copy of the database, without free pages. Unlike a plain `VACUUM`, this keeps row IDs, except as
+ * `renumberedRows.ts` describes.
+ */
 const compactInto = (database: DatabaseSync, target: string): void => void database.prepare("VACUUM INTO ?").run(target)
 
 /**
@@ -167,6 +171,7 @@ export class TransferTasks {
         checkSchema(database)
         assertPagesIntact(database)
         compactInto(database, target)
+        using(target, (copy) => assertSameRowIds(database, copy))
         return []
       })
     )
