@@ -107,6 +107,8 @@ export class Database {
   #replacement: Replacement | undefined
   /** Whether any command has been applied since the database was opened. */
   #hasApplied = false
+  /** The applied index at the last attempt to truncate the WAL. */
+  #truncatedAt: number | undefined
 
   constructor(store: Store, supervision: Supervision = {}) {
     this.#supervision = supervision
@@ -382,8 +384,18 @@ export class Database {
     return this.#store.unpin(id)
   }
 
+  /**
+   * Whether to truncate a WAL file that exceeds `maxBytes`. A truncation makes the open transaction run again, so that
+   * transaction's uncommitted pages do not count, and a failed attempt is repeated only after another commit.
+   */
+  needsWalTruncation(maxBytes: number): boolean {
+    if (this.#opened?.database.isTransaction !== true) return true
+    return this.applied !== this.#truncatedAt && (this.#store.checkpointer?.committedBytes ?? 0) > maxBytes
+  }
+
   /** Empties the WAL. Returns false if a reader has prevented that. */
   truncateWal(): boolean {
+    this.#truncatedAt = this.applied
     const { checkpointed, total } = this.checkpoint()
     // Truncate only after a complete checkpoint, because SQLite would copy the remaining frames unverified.
     const isDone = checkpointed === total && truncateWal(this.#database)

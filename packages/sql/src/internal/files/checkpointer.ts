@@ -60,6 +60,12 @@ export class Checkpointer {
     return this.#damage !== undefined
   }
 
+  /** The size of the WAL's committed frames. */
+  get committedBytes(): number {
+    const { wal } = this.#guard
+    return wal.readIndex().total * wal.frameBytes
+  }
+
   /** Throws `FileReplaced` if the guard, or any earlier check, has found damage. */
   check(): void {
     if (this.#damage !== undefined) throw this.#damage

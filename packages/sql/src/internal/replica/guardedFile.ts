@@ -4,7 +4,7 @@ import * as Effect from "effect/Effect"
 import type { Readers } from "../client/localBackend.ts"
 import { sizeOfFile } from "../files/inspectFile.ts"
 import { SnapshotProcesses } from "../workers/snapshotProcess.ts"
-import { WalLimit } from "../workers/walLimit.ts"
+import { maxWalBytes, WalLimit } from "../workers/walLimit.ts"
 import * as WorkerProcess from "../workers/workerProcess.ts"
 import type { Writer } from "../workers/writer.ts"
 import { FileHealth } from "./fileHealth.ts"
@@ -30,6 +30,7 @@ export const make = Effect.fnUntraced(function*({ file, onReplaced, readers, wri
     clock: yield* Clock.Clock,
     walBytes: () => sizeOfFile(`${file}-wal`),
     isPinned: () => snapshots.isReading,
+    needsTruncation: Effect.suspend(() => writer.call("needsWalTruncation", maxWalBytes)),
     truncate: Effect.suspend(() => writer.call("truncateWal"))
   })
   yield* Effect.forkScoped(wal.run)

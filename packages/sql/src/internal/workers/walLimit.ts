@@ -14,11 +14,11 @@ import type { Scope } from "effect/Scope"
 
 export const maxWalBytes = 32 * 1024 * 1024
 
-/**
- * The maximum waits, in milliseconds. A query waits up to `baseWait`. For a view, the limit is `baseWait` when the WAL
- * has `maxWalBytes`, and grows with the WAL up to `maxWait`.
- */
-const [baseWait, maxWait] = [3000, 30_000] as const
+/** How long reads may wait per `maxWalBytes` of WAL, in milliseconds. */
+const baseWait = 3000
+
+/** The initial caps on that wait, in milliseconds. See `#maxWait`. */
+const [viewCap, queryCap] = [30_000, baseWait] as const
 
 /** The interval at which the end of the running reads is checked, in milliseconds. */
 const pollInterval = 10
@@ -31,6 +31,8 @@ export interface Options {
   readonly walBytes: () => number
   /** Whether a long-lived reader, such as a snapshot, pins the WAL. */
   readonly isPinned: () => boolean
+  /** Whether the writer has more than `maxWalBytes` to reclaim. `walBytes` also counts uncommitted pages. */
+  readonly needsTruncation: Effect.Effect<boolean>
   /** Returns false if a reader has prevented the truncation. */
   readonly truncate: Effect.Effect<boolean>
 }
@@ -39,14 +41,22 @@ export interface Options {
 interface Reads {
   readonly running: Set<{ readonly startedAt: number }>
   readonly admission: Latch.Latch
+  readonly initialCap: number
+  /** The duration of the longest read that has ended since the WAL became too large. */
+  longest: number
 }
 
-const makeReads = (): Reads => ({ running: new Set(), admission: Latch.makeUnsafe(true) })
+const makeReads = (initialCap: number): Reads => ({
+  running: new Set(),
+  admission: Latch.makeUnsafe(true),
+  initialCap,
+  longest: 0
+})
 
 export class WalLimit {
   readonly #options: Options
-  readonly #views = makeReads()
-  readonly #queries = makeReads()
+  readonly #views = makeReads(viewCap)
+  readonly #queries = makeReads(queryCap)
   readonly #isDue = Latch.makeUnsafe()
   #retryAt = Number.NEGATIVE_INFINITY
 
@@ -56,11 +66,13 @@ export class WalLimit {
 
   /** Starts a truncation if the WAL is too large. */
   readonly check = (): void => {
-    const { isPinned, walBytes } = this.#options
-    if (walBytes() <= maxWalBytes || isPinned() || this.#now < this.#retryAt) return
-    if (this.#ageOf(this.#views) >= this.#viewWait || this.#ageOf(this.#queries) >= baseWait) return
-    this.#views.admission.closeUnsafe()
-    this.#isDue.openUnsafe()
+    if (this.#options.walBytes() <= maxWalBytes) this.#views.longest = this.#queries.longest = 0
+    else if (this.#mayTruncate) this.#isDue.openUnsafe()
+  }
+
+  get #mayTruncate(): boolean {
+    return !this.#options.isPinned() && this.#now >= this.#retryAt &&
+      [this.#views, this.#queries].every((reads) => this.#ageOf(reads) < this.#maxWait(reads))
   }
 
   /** Admits a view, which lasts until the scope closes. */
@@ -89,18 +101,21 @@ export class WalLimit {
   }))
 
   readonly #truncate = Effect.gen({ self: this }, function*() {
+    if (!(yield* this.#options.needsTruncation) || !this.#mayTruncate) return
+    this.#views.admission.closeUnsafe()
     // Time out the truncation, so that reads do not wait indefinitely behind a slow or stuck entry.
     const truncate = Effect.tapError(Effect.timeout(this.#options.truncate, baseWait), () => this.#backOff)
-    if (!(yield* this.#drain(this.#views, this.#viewWait)) || (yield* truncate)) return
+    if (!(yield* this.#drain(this.#views)) || (yield* truncate)) return
     this.#queries.admission.closeUnsafe()
-    if (!(yield* this.#drain(this.#queries, baseWait)) || (yield* truncate)) return
+    if (!(yield* this.#drain(this.#queries)) || (yield* truncate)) return
     yield* this.#backOff
   })
 
   readonly #backOff = Effect.sync(() => void (this.#retryAt = this.#now + retryDelay))
 
-  /** Waits until the running reads have ended. Returns false once one of them is `maxAge` old. */
-  readonly #drain = Effect.fnUntraced({ self: this }, function*(reads: Reads, maxAge: number) {
+  /** Waits until the running reads have ended. Returns false once one of them is older than the maximum wait. */
+  readonly #drain = Effect.fnUntraced({ self: this }, function*(reads: Reads) {
+    const maxAge = this.#maxWait(reads)
     while (reads.running.size > 0 && this.#ageOf(reads) < maxAge) yield* Effect.sleep(pollInterval)
     return reads.running.size === 0
   })
@@ -109,17 +124,24 @@ export class WalLimit {
     return Monotonic.nowOf(this.#options.clock)
   }
 
-  get #viewWait(): number {
-    return Math.min(maxWait, baseWait * this.#options.walBytes() / maxWalBytes)
+  /**
+   * The maximum wait grows with the WAL. Its cap rises only after a long read has ended, so that overlapping reads of
+   * any duration are eventually drained, but a read that never ends cannot block new reads for long.
+   */
+  #maxWait({ initialCap, longest }: Reads): number {
+    return Math.min(Math.max(initialCap, 2 * longest), baseWait * this.#options.walBytes() / maxWalBytes)
   }
 
   #ageOf({ running: [oldest] }: Reads): number {
     return oldest === undefined ? 0 : this.#now - oldest.startedAt
   }
 
-  #enter({ running }: Reads): () => void {
+  #enter(reads: Reads): () => void {
     const read = { startedAt: this.#now }
-    running.add(read)
-    return () => void running.delete(read)
+    reads.running.add(read)
+    return () => {
+      reads.running.delete(read)
+      reads.longest = Math.max(reads.longest, this.#now - read.startedAt)
+    }
   }
 }
