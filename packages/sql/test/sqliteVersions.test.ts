@@ -53,7 +53,8 @@ it.effect("members exchange their SQLite versions", () =>
           zone: "a",
           [SqliteVersions.attribute]: SqliteVersions.version,
           "sql-format": "3",
-          "sql-vacuum": "1"
+          "sql-vacuum": "1",
+          "sql-verify-range": "1"
         }
         assert.deepStrictEqual(peers.map((peer) => peer.attributes), [attributes, attributes])
       })

@@ -1,7 +1,7 @@
 /** The size limit for routine runs of `Repair.verify`. */
 
 /**
- * `Repair.verify` hashes the whole state, and all writes wait until it finishes. After a restart, a node therefore
- * runs it only if the state has at most this many bytes.
+ * All writes wait while a command hashes the whole state. After a routine event (a restart or a snapshot install), a
+ * single command may therefore hash at most this many bytes.
  */
 export const maxRoutineBytes = 16 * 1024 * 1024

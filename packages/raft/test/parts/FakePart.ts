@@ -38,6 +38,7 @@ export class FakeDisk {
   discardDelay = 0
   restoreDelay = 0
   verifyDelay = 0
+  plan: "run" | "skip" | "wait" = "run"
   /** What the node has done. */
   readonly batches: Array<number> = []
   /** The capabilities, with the number of items at the time. */
@@ -164,6 +165,7 @@ export const machineOf = (
     verify: isSampled === true
       ? Effect.suspend(() => Effect.isSuccess(disk.access!.propose(`${mark}verify`)))
       : undefined,
+    planVerify: Effect.sync(() => disk.plan),
     attach: (control) => void (disk.control = control),
     discard: Effect.map(after(() => disk.discardDelay, Effect.void), () => {
       disk.onDiscard?.()

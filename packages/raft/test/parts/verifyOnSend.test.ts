@@ -228,3 +228,18 @@ it.effect.each(["the leader", "the receiver"])(
     })),
   60_000
 )
+
+it.effect.each(["skip", "wait"] as const)(
+  "the plan %s prevents the scans after an install",
+  (plan) =>
+    seeded(Effect.gen(function*() {
+      const { behind, leader, start } = yield* withLaggingVoter()
+      leader.disk.plan = behind.disk.plan = plan
+      yield* Effect.andThen(start(behind.id), TestClock.adjust(5000))
+      assert.strictEqual(behind.disk.restores, 1)
+      assert.isUndefined(leader.disk.content.verified)
+      behind.disk.plan = "run"
+      yield* TestClock.adjust(2000)
+      assert.strictEqual(leader.disk.content.verified !== undefined, plan === "wait")
+    }))
+)

@@ -118,6 +118,13 @@ const verifyOf = (queues: Options["queues"]): Repair["verify"] => {
   return all.length === 0 ? undefined : Effect.map(Effect.all(all), (results) => !results.includes(false))
 }
 
+/** Combines the parts' `Repair.planVerify`. The parts are verified together, so all of them must be ready to run. */
+const planVerifyOf = (queues: Options["queues"]): Repair["planVerify"] =>
+  Effect.map(
+    Effect.all(queues.flatMap(({ part }) => part.machine.repair?.planVerify ?? [])),
+    (plans) => plans.includes("wait") ? "wait" : plans.includes("skip") ? "skip" : "run"
+  )
+
 /** Creates the repair hooks. Only diverged parts are discarded; the other parts keep their disks. */
 const repairOf = ({ queues }: Options): Repair | undefined =>
   queues.every(({ part }) => part.machine.repair === undefined) ? undefined : {
@@ -128,6 +135,7 @@ const repairOf = ({ queues }: Options): Repair | undefined =>
           : Effect.scoped(Effect.andThen(queue.acquire, queue.part.call(() => queue.part.discardIfDiverged)))
       ), { discard: true }),
     verify: verifyOf(queues),
+    planVerify: planVerifyOf(queues),
     onRebuilt: () => {
       for (const { part } of queues) part.machine.repair?.onRebuilt?.()
     }

@@ -6,6 +6,7 @@
  */
 import type { Command as CommittedCommand } from "effect-raft/StateMachine"
 import type { DatabaseSync } from "node:sqlite"
+import { type Contents, contentsOf } from "../divergence/rowHash.ts"
 import { CorruptPosition, type Damage, FileReplaced, type Stamp } from "../files/fileGuard.ts"
 import { isAdopted } from "../files/inspectFile.ts"
 import { isCorruption } from "../files/integrity.ts"
@@ -180,6 +181,12 @@ export class Database {
   /** See `divergence/outcomeHash.ts`. */
   outcomeHash(): string {
     return this.#executor.outcomes.value
+  }
+
+  /** What a comparison of all rows has to scan. */
+  contents(): Contents {
+    this.#executor.rollBack()
+    return contentsOf(this.#executor.connection)
   }
 
   /** Whether a checked command has been applied since the last comparison of all rows. */

@@ -126,6 +126,7 @@ export class Executor {
       this.appliedIndex.isUnverified = false
       return { resultSets: [{ rows: [{ hash: this.#rows.ofDatabase() }] }] }
     },
+    verifyRange: (range) => ({ resultSets: [{ rows: this.#rows.ofRange(range) }] }),
     // `Database` has already rewritten the file, or failed to.
     vacuum: ({ failure }, index) => {
       this.#changed = index

@@ -1,5 +1,5 @@
 /**
- * Hashes rows exactly: all rows of the database, or the rows that one command writes.
+ * Hashes rows exactly: all rows of the database, a key range, or the rows that one command writes.
  *
  * The hash is a sum over rows, so it does not depend on the order in which a SQLite version visits them. Written rows
  * are collected by temporary triggers, because SQLite's session extension ignores tables without a primary key.
@@ -9,9 +9,10 @@ import { quote } from "../database/catalog.ts"
 import type { SqliteConnection } from "../database/connection/sqliteConnection.ts"
 import { rowHasher } from "../determinism/authorizer.ts"
 import { isDeterministic } from "../determinism/errorClassification.ts"
-import type { Command, Value } from "../protocol/statement.ts"
+import type { Command, ControlFields, Value } from "../protocol/statement.ts"
 import { written } from "../protocol/valueCodec.ts"
 import { storedColumns, tablesOf } from "./contentSample.ts"
+import { cursorColumns, type KeyColumn, keyOf, queriesAfter, rowIdName } from "./keyRange.ts"
 
 /** The SQL function that adds its arguments to the sum. It returns NULL, so it reveals nothing to applications. */
 const add = rowHasher
@@ -29,7 +30,7 @@ const contentTables = `SELECT name, wr FROM temp.pragma_table_list
   WHERE schema = 'main' AND type = 'shadow' AND name GLOB '*_content'`
 
 /** Selects the R*Tree tables. Each has a shadow table whose name ends in `_rowid`. */
-const treeTables = `SELECT substr(name, 1, length(name) - 6) AS name, wr FROM temp.pragma_table_list
+const treeTables = `SELECT substr(name, 1, length(name) - 6) AS name, wr, name AS shadow FROM temp.pragma_table_list
   WHERE schema = 'main' AND type = 'shadow' AND name GLOB '*_rowid'`
 
 /** The temporary table that stores the arguments for later calls of `add`. Each number of arguments has one. */
@@ -44,33 +45,107 @@ type Table = Readonly<Record<string, Value>>
 /** Converts an empty blob to NULL, as some Node versions do. The column's type is hashed separately. */
 const normalized = (value: Value): Value => value instanceof Uint8Array && value.length === 0 ? null : value
 
+/** The fixed cost of a call of `add`, as the number of bytes that take as long to hash. */
+const callBytes = 256
+
+/** The tables that a comparison of all rows covers. */
+const comparedTables = (connection: SqliteConnection): ReadonlyArray<Table> =>
+  [tablesOf, contentTables, ...connection.version < 3 ? [] : [treeTables]].flatMap((sql) => connection.rowsOf(sql))
+
+export interface Contents {
+  /** The size of the pages in use. */
+  readonly bytes: number
+  /** `id` includes the root page, so it changes when a migration replaces the table with a copy. */
+  readonly tables: ReadonlyArray<{ readonly name: string; readonly id: string }>
+}
+
+export const contentsOf = (connection: SqliteConnection): Contents => {
+  const pragma = (name: string) => Number(connection.rowsOf(`PRAGMA main.${name}`)[0]?.[name])
+  const schema = connection.rowsOf("SELECT name, rootpage FROM sqlite_schema WHERE type = 'table'")
+  const roots = new Map(schema.map(({ name, rootpage }) => [name, rootpage]))
+  return {
+    bytes: (pragma("page_count") - pragma("freelist_count")) * pragma("page_size"),
+    tables: comparedTables(connection).map(({ name, shadow }) => ({
+      name: String(name),
+      id: `${roots.get(shadow ?? name)} ${name}`
+    }))
+  }
+}
+
+/** Ignores the error of a malformed R*Tree. An import can put one on every member, which must not stop them all. */
+const unlessMalformed = <A>({ shadow }: Table, read: () => A): A | undefined => {
+  try {
+    return read()
+  } catch (error) {
+    if (shadow === undefined || !isDeterministic(error)) throw error
+    return undefined
+  }
+}
+
 export class RowHash {
   readonly #connection: SqliteConnection
   #sum = 0n
+  /** The bytes hashed in the current range, plus `callBytes` per call. */
+  #bytes = 0
 
   constructor(connection: SqliteConnection) {
     this.#connection = connection
     connection.database.function(add, { varargs: true, useBigIntArguments: true }, (...values) => {
       const bytes = written((writer) => values.forEach((value) => writer.value(normalized(value))))
       this.#sum = BigInt.asUintN(64, this.#sum + hash("sha256", bytes, "buffer").readBigUInt64LE())
+      this.#bytes += bytes.length + callBytes
       return null
     })
   }
 
   /** The hash of all rows of all application tables. */
   ofDatabase(): string {
-    // Empties the page cache, which would hide corruption that readers and snapshots see in the file.
-    this.#connection.database.exec("PRAGMA shrink_memory")
-    this.#ofTables([...this.#connection.rowsOf(tablesOf), ...this.#connection.rowsOf(contentTables)])
-    for (const table of this.#connection.version < 3 ? [] : this.#connection.rowsOf(treeTables)) {
-      try {
-        this.#addTable(table)
-      } catch (error) {
-        // Ignore a malformed R*Tree. An import can put one on every member, and throwing would stop them all.
-        if (!isDeterministic(error)) throw error
+    this.#emptyCache()
+    return this.#ofTables(comparedTables(this.#connection))
+  }
+
+  /**
+   * Hashes the rows after a cursor, until it has hashed `maxBytes` and reached a key of at most `maxKeyBytes`. Returns
+   * the hashes of the rows and of all table names, and then the next cursor. An empty cursor stands for both the start
+   * and the end of the table.
+   */
+  ofRange(range: ControlFields["verifyRange"]): readonly [readonly [string, string], ReadonlyArray<Value>] {
+    this.#emptyCache()
+    const tables = comparedTables(this.#connection)
+    const table = tables.find(({ name }) => name === range.table)
+    this.#sum = 0n
+    this.#bytes = 0
+    const cursor = table && unlessMalformed(table, () => this.#addRange(table, range))
+    // The names expose a table that the proposer lacks, and therefore never scans.
+    const names = hash("sha256", JSON.stringify(tables.map(({ name }) => String(name)).toSorted()))
+    return [[this.#sum.toString(16), names], cursor ?? []]
+  }
+
+  #addRange(table: Table, { after, maxBytes, maxKeyBytes }: ControlFields["verifyRange"]): ReadonlyArray<Value> {
+    const [source, key] = this.#orderedSource(table)
+    const select = `SELECT ${[this.#selectList(table), ...cursorColumns(key, maxKeyBytes)].join()} FROM ${source}`
+    for (const [clauses, values] of queriesAfter(key, after)) {
+      for (const row of this.#connection.iterate(`${select} ${clauses}`, ...values)) {
+        if (this.#bytes < maxBytes || key.length === 0) continue
+        const cursor = key.map((_, at) => row[`k${at}`] ?? null)
+        if (!cursor.includes(null)) return cursor
       }
     }
-    return this.#sum.toString(16)
+    return []
+  }
+
+  /** A table's `FROM` clause and key. An R*Tree has no key order, so its shadow table supplies the row IDs. */
+  #orderedSource(table: Table): readonly [string, ReadonlyArray<KeyColumn>] {
+    const [name, source] = [String(table["name"]), this.#source(table)]
+    const rowId = table["shadow"] === undefined ? undefined : rowIdName(this.#connection, name)
+    if (rowId === undefined) return [source, keyOf(this.#connection, name, table["wr"] !== 1)]
+    const join = `main.${quote(String(table["shadow"]))} AS ids CROSS JOIN ${source} ON t.${rowId} = ids.rowid`
+    return [join, [{ sql: "ids.rowid", isDescending: true }]]
+  }
+
+  /** The page cache would hide corruption that readers and snapshots see in the file. */
+  #emptyCache(): void {
+    this.#connection.database.exec("PRAGMA shrink_memory")
   }
 
   /** Runs a command inside a SQLite transaction. Returns its result and the hash of the rows that it wrote. */
@@ -122,18 +197,24 @@ export class RowHash {
 
   #ofTables(tables: ReadonlyArray<Table>): string {
     this.#sum = 0n
-    for (const table of tables) this.#addTable(table)
+    for (const table of tables) {
+      unlessMalformed(table, () => this.#scan(`SELECT ${this.#selectList(table)} FROM ${this.#source(table)}`))
+    }
     return this.#sum.toString(16)
   }
 
-  #addTable(table: Table): void {
+  /** The calls that add a row of `#source`. */
+  #selectList(table: Table): string {
+    return this.#calls(table, "", "t.").map((args) => `${add}(${args.join()}) AS x`).join()
+  }
+
+  /** The `FROM` clause that reads a table under the alias `t`. */
+  #source(table: Table): string {
     const name = quote(String(table["name"]))
     // Force the primary key of a WITHOUT ROWID table. SQLite would ignore `NOT INDEXED`, and might read another index.
     const indexes = table["wr"] === 1 ? this.#connection.rowsOf(`PRAGMA main.index_list(${name})`) : []
     const key = indexes.find(({ origin }) => origin === "pk")
-    const source = key === undefined ? "NOT INDEXED" : `INDEXED BY ${quote(String(key["name"]))}`
-    this.#scan(`SELECT ${this.#calls(table, "", "").map((args) => `${add}(${args.join()}) AS x`).join()}
-      FROM main.${name} ${source}`)
+    return `main.${name} AS t ${key === undefined ? "NOT INDEXED" : `INDEXED BY ${quote(String(key["name"]))}`}`
   }
 
   /** Takes one step per row, because Node frees a function's arguments only when the step returns. */

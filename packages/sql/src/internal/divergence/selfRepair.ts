@@ -5,14 +5,14 @@
 import type { Raft } from "effect-raft/Raft"
 import * as Text from "effect-raft/shared/Text"
 import { maxRoutineBytes } from "effect-raft/shared/VerifyLimit"
-import type { KeptState, RepairControl, StateMachine } from "effect-raft/StateMachine"
+import type { KeptState, RepairControl, StateMachine, VerifyPlan } from "effect-raft/StateMachine"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Latch from "effect/Latch"
 import { logSetAside } from "../replica/logSetAside.ts"
 import type { Replica } from "../replica/replica.ts"
-import { verify } from "./mixedVersions.ts"
+import * as RangeVerify from "./rangeVerify.ts"
 import * as StartupSample from "./startupSample.ts"
 
 /**
@@ -29,7 +29,8 @@ const withOutcomes = ({ bytes, form }: KeptState, call: Replica["call"]): KeptSt
 export class SelfRepair {
   readonly #call: Replica["call"]
   readonly #needsSample = Latch.makeUnsafe()
-  readonly #raft = Deferred.makeUnsafe<Pick<Raft["Service"], "propose">>()
+  readonly #node = Deferred.makeUnsafe<RangeVerify.Options>()
+  #restores = 0
   #control: RepairControl | undefined
 
   constructor(call: Replica["call"]) {
@@ -46,9 +47,15 @@ export class SelfRepair {
    * that comparison.
    */
   readonly verify: Effect.Effect<boolean> = Effect.gen({ self: this }, function*() {
-    const raft = yield* Deferred.await(this.#raft)
-    if ((yield* this.#call("format")).version >= 2) yield* verify(raft)
-  }).pipe(Effect.isSuccess)
+    const node = yield* Deferred.await(this.#node)
+    if ((yield* this.#call("format")).version === 1) return true
+    const restores = this.#restores
+    // The cursors of a database that was replaced meanwhile may have skipped rows.
+    return (yield* RangeVerify.verify(node)) && restores === this.#restores
+  })
+
+  /** See `Repair.planVerify`. */
+  readonly planVerify: Effect.Effect<VerifyPlan> = Effect.flatMap(Deferred.await(this.#node), RangeVerify.plan)
 
   /**
    * Wraps `propose` for commands that only start a comparison. A follower with `forwards: false` cannot propose them,
@@ -82,7 +89,10 @@ export class SelfRepair {
         const kept = machine.keep?.()
         return kept && withOutcomes(kept, call)
       },
-      restore: (snapshot) => Effect.andThen(machine.restore(snapshot), report),
+      restore: (snapshot) => Effect.suspend(() => {
+        this.#restores++
+        return Effect.andThen(machine.restore(snapshot), report)
+      }),
       repair: {
         discard: Effect.suspend(() => call("markForDiscard")),
         attach: (control) => void (this.#control = control),
@@ -92,12 +102,12 @@ export class SelfRepair {
   }
 
   /** Triggers a comparison after each rebuild, and at startup if the file `hadContent`. */
-  run(raft: Pick<Raft["Service"], "propose">, hadContent: boolean, diskBytes: () => number): Effect.Effect<never> {
-    Deferred.doneUnsafe(this.#raft, Effect.succeed(raft))
+  run(node: RangeVerify.Options, hadContent: boolean, diskBytes: () => number): Effect.Effect<never> {
+    Deferred.doneUnsafe(this.#node, Effect.succeed(node))
     if (hadContent) this.#needsSample.openUnsafe()
     const next = Effect.andThen(this.#needsSample.await, this.#needsSample.close)
     // If the database is too large to scan, the comparison waits for the next write's sample.
-    const sampler = this.orVerifyOnLeader(raft, () => diskBytes() <= maxRoutineBytes)
+    const sampler = this.orVerifyOnLeader(node.raft, () => diskBytes() <= maxRoutineBytes)
     return Effect.forever(Effect.andThen(next, StartupSample.request(sampler)))
   }
 }

@@ -43,6 +43,21 @@ const controls: { readonly [Kind in ControlKind]: ControlCodec<Kind> } = {
   },
   upgrade: { code: 1, write: () => {}, read: () => ({ kind: "upgrade" }) },
   verify: { code: 25, write: () => {}, read: () => ({ kind: "verify" }) },
+  verifyRange: {
+    code: 26,
+    write: (writer, { after, maxBytes, maxKeyBytes, table }) => {
+      writer.text(table)
+      for (const each of [maxBytes, maxKeyBytes, after.length]) writer.natural(each)
+      for (const value of after) writer.value(value)
+    },
+    read: (reader) => ({
+      kind: "verifyRange",
+      table: reader.text(),
+      maxBytes: reader.natural(),
+      maxKeyBytes: reader.natural(),
+      after: reader.list(readValue)
+    })
+  },
   vacuum: { code: 32, write: () => {}, read: () => ({ kind: "vacuum" }) },
   reservation: {
     code: 16,

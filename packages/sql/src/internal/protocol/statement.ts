@@ -73,6 +73,13 @@ export interface ControlFields {
   readonly upgrade: unknown
   /** Hashes all rows, for the divergence check. The reply is one row with the column `hash`. */
   readonly verify: unknown
+  /** Hashes the rows of one table that follow the cursor `after`. See `RowHash.ofRange`. */
+  readonly verifyRange: {
+    readonly table: string
+    readonly after: ReadonlyArray<Value>
+    readonly maxBytes: number
+    readonly maxKeyBytes: number
+  }
   /**
    * Rewrites the file. See `replica/vacuum.ts`. `failure` is not in the log: a member sets it if its rewrite failed.
    */

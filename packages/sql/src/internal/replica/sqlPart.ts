@@ -14,6 +14,7 @@ import * as LocalBackend from "../client/localBackend.ts"
 import * as Client from "../client/sqlClient.ts"
 import * as SqliteVersions from "../determinism/sqliteVersions.ts"
 import * as MixedVersions from "../divergence/mixedVersions.ts"
+import * as RangeVerify from "../divergence/rangeVerify.ts"
 import { SelfRepair } from "../divergence/selfRepair.ts"
 import * as Monitor from "../observability/monitor.ts"
 import { partId } from "../operator/operations.ts"
@@ -77,8 +78,8 @@ const open = Effect.fnUntraced(function*(options: Options) {
   const repaired = repair.extend(reservations.intercept(slowApply.observe(vacuums.observe(hashes.observe(database)))))
   const guarded = health?.extend(repaired) ?? repaired
   // Omit `verify` for an in-memory database, which cannot change without a command.
-  const verify = health && repair.verify
-  const machine: Part.Machine = { ...guarded, disk, repair: guarded.repair && { ...guarded.repair, verify } }
+  const hooks = health && { verify: repair.verify, planVerify: repair.planVerify }
+  const machine: Part.Machine = { ...guarded, disk, repair: guarded.repair && { ...guarded.repair, ...hooks } }
 
   const connect = Effect.fnUntraced(function*(access: Part.Access) {
     const raft = { ...yield* Raft, ...access }
@@ -86,8 +87,9 @@ const open = Effect.fnUntraced(function*(options: Options) {
     const config = yield* RaftConfig
     const propose = statements.trackProposals(slowApply.extend(raft.propose, config.requestTimeout, replica.isOverdue))
     // Repair commands ignore the statement timeout. A scan of all rows may outlast it, and a retry would scan again.
-    const untimed = { propose: slowApply.extend(raft.propose, config.requestTimeout) }
-    yield* Effect.forkScoped(repair.run(untimed, binding.hadContent, () => health?.diskBytes ?? Infinity))
+    const untimed = { ...raft, propose: slowApply.extend(raft.propose, config.requestTimeout) }
+    const node = { raft: untimed, call, maxCommandBytes: config.maxCommandBytes }
+    yield* Effect.forkScoped(repair.run(node, binding.hadContent, () => health?.diskBytes ?? Infinity))
     const { awaitAgreement } = repair
     const isSuspect = health?.externalWrites.isSuspect
     const mixed = { raft, format, awaitAgreement, isSuspect, timeout: config.requestTimeout }
@@ -117,7 +119,12 @@ const open = Effect.fnUntraced(function*(options: Options) {
 export const definitionOf = (options: Options): Part.Definition<SqlClient.SqlClient, SqlClient.SqlClient> => ({
   id,
   provides: SqlClient.SqlClient,
-  attributes: { ...FormatUpgrade.attributes, ...Vacuum.attributes, [SqliteVersions.attribute]: SqliteVersions.version },
+  attributes: {
+    ...FormatUpgrade.attributes,
+    ...Vacuum.attributes,
+    ...RangeVerify.attributes,
+    [SqliteVersions.attribute]: SqliteVersions.version
+  },
   recognizes: Machine.recognizes,
   open: open(options)
 })

@@ -15,6 +15,7 @@ import { tokensOf, unquoted } from "../parsing/scanner.ts"
 import { encodeV2, isVacuum } from "../protocol/commandCodec.ts"
 import type { Command, Reply } from "../protocol/statement.ts"
 import type { FormatUpgrade } from "./formatUpgrade.ts"
+import { lacking } from "./memberSupport.ts"
 
 const attribute = "sql-vacuum"
 
@@ -36,18 +37,6 @@ const argumentsOf = ({ steps }: Command): ReadonlyArray<string> | undefined => {
 
 const rejected = (message: string): Reply => ({ rejection: { errcode: 1, message } })
 
-/** The other members that apply commands and have not announced support. */
-const lacking = ({ peers, status }: Node): Effect.Effect<ReadonlyArray<string>> =>
-  Effect.zipWith(
-    status,
-    peers,
-    ({ id, members }, peers) =>
-      members.filter((member) =>
-        member.id !== id && member.isWitness !== true &&
-        peers.find((peer) => peer.id === member.id)?.attributes[attribute] === undefined
-      ).map((member) => member.id)
-  )
-
 /**
  * Adds `VACUUM` to a member's backend. A repeat of the command only rewrites the files again, so it is not
  * deduplicated.
@@ -57,7 +46,7 @@ export const extend = (backend: Backend, raft: Node, format: FormatUpgrade): Bac
     if (words.includes("into")) return rejected("VACUUM INTO is not supported: run `effect-raft sql export`")
     if (words.length > 0 && words.join() !== "main") return rejected("only the database main can be vacuumed")
     yield* backend.catchUp({ consistency: "lease" })
-    const older = yield* lacking(raft)
+    const older = (yield* lacking(raft, attribute)).map(({ id }) => id)
     if (older.length > 0) {
       return rejected(`VACUUM needs every member: ${older.join(", ")} has not connected, or runs an older version`)
     }

@@ -150,11 +150,14 @@ export class PeerSnapshots {
     })
   }
 
-  /** Sends a `VerifyRequest`, and waits for its result. Returns undefined if the request has failed. */
+  /**
+   * Sends a `VerifyRequest`, and waits for its result. Returns undefined if the request has failed. The wait lasts
+   * while the member responds, because a retry would restart a long scan.
+   */
   verifyOn(member: NodeId, verifyAfter: Index): Effect.Effect<Index | undefined> {
     return Effect.suspend(() => this.request(member, { id: ++this.lastId, verifyAfter })).pipe(
       Effect.delay(pollInterval),
-      Effect.repeat({ while: (result): boolean => result === "pending", times: maxPolls }),
+      Effect.repeat({ while: (result): boolean => result === "pending" }),
       Effect.map((result) => typeof result === "number" && result >= verifyAfter ? result : undefined),
       Effect.orElseSucceed(() => undefined)
     )

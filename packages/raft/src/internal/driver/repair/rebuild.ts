@@ -11,7 +11,7 @@ import type { Snapshot } from "../../../engine/data/Log.ts"
 import type { Index, LogPosition, NodeId } from "../../../engine/data/LogPosition.ts"
 import type { State } from "../../../engine/data/State.ts"
 import { Backoff } from "../../../shared/Backoff.ts"
-import { type Repair, SnapshotUnsupported } from "../../../StateMachine.ts"
+import { type Repair, SnapshotUnsupported, type VerifyPlan } from "../../../StateMachine.ts"
 import type { Notes } from "../../../Transport.ts"
 import type { ApplyTarget } from "../applyTarget.ts"
 import type { EngineClock } from "../engineClock.ts"
@@ -76,6 +76,10 @@ const verifyDelay = 1000
 /** `Repair.verify`, with a defect reported as a failure. */
 const verifyOf = ({ verify }: Repair) => verify && Effect.catchDefect(verify, () => Effect.succeed(false))
 
+/** `Repair.planVerify`, with its default. A defect postpones the decision. */
+const planOf = ({ planVerify }: Repair): Effect.Effect<VerifyPlan> =>
+  Effect.catchDefect(planVerify ?? Effect.succeed("run" as const), () => Effect.succeed("wait" as const))
+
 export class Rebuild {
   readonly verifyOnSend = new VerifyOnSend()
   private readonly options: Options
@@ -105,6 +109,8 @@ export class Rebuild {
   private readonly hasUncompared = Latch.makeUnsafe()
   /** The index of the last fetched snapshot. A restore that fails halfway leaves some state machines at this index. */
   private fetchedUpTo: Index = 0
+  /** Whether a rebuild has copied an unverified state. `Repair.planVerify` does not apply to that copy. */
+  private mustVerify = false
 
   constructor(options: Options) {
     this.options = options
@@ -200,7 +206,11 @@ export class Rebuild {
   get run(): Effect.Effect<never> {
     return Effect.raceAllFirst([
       this.peers.run,
-      this.verifyOnSend.run(verifyOf(this.options.repair), () => this.options.check.compareSoon()),
+      this.verifyOnSend.run(
+        verifyOf(this.options.repair),
+        planOf(this.options.repair),
+        () => this.options.check.compareSoon()
+      ),
       Effect.forever(this.verifyCopy),
       Effect.forever(this.replaceInstalled),
       Effect.forever(Effect.andThen(this.replaceSnapshot, this.rebuild))
@@ -251,14 +261,18 @@ export class Rebuild {
     if (check.needsVerify && !(isReady && members().includes(current.state.id))) return
     this.hasCopied.closeUnsafe()
     if (!check.needsVerify) return
-    const verifiedAt = yield* this.runVerify()
+    const plan = this.mustVerify ? "run" : yield* planOf(this.options.repair)
+    if (plan === "wait") return void this.hasCopied.openUnsafe()
+    const verifiedAt = plan === "skip" ? applier.lastApplied() : yield* this.runVerify()
     if (verifiedAt === undefined) {
       // Back off, because a timed-out scan keeps running on every member. Frequent retries could starve all commands.
       yield* Effect.timeoutOption(this.hasCopied.await, this.verifyBackoff.failed(clock.now()))
       return void this.hasCopied.openUnsafe()
     }
     this.verifyBackoff.succeeded()
-    if (check.needsVerify && !this.hasCopied.isOpen()) check.onVerified(verifiedAt)
+    if (this.hasCopied.isOpen()) return
+    this.mustVerify = false
+    if (check.needsVerify) check.onVerified(verifiedAt)
   })
 
   /** Whether this node's snapshot may still contain a diverged state. */
@@ -357,6 +371,7 @@ export class Rebuild {
     if (applier.isRestorePending()) return
     yield* this.failIfTied
     this.fetchedUpTo = position.index
+    this.mustVerify ||= !isVerified
     this.markAsCopy(position.index, !isVerified)
     yield* record.flush
     yield* Effect.catchDefect(

@@ -11,6 +11,7 @@ import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import type { Snapshot } from "../../../engine/data/Log.ts"
 import type { Index } from "../../../engine/data/LogPosition.ts"
+import type { VerifyPlan } from "../../../StateMachine.ts"
 
 export class VerifyOnSend {
   private readonly isWanted = Latch.makeUnsafe()
@@ -23,9 +24,16 @@ export class VerifyOnSend {
     this.isWanted.openUnsafe()
   }
 
-  /** Serves the requests. A failed `verify` is not retried, because the receiver retries its own `verify`. */
-  run(verify: Effect.Effect<boolean> | undefined, compare: () => void): Effect.Effect<never> {
+  /**
+   * Serves the requests. A failed or postponed `verify` is not retried, because the receiver retries its own `verify`.
+   */
+  run(
+    verify: Effect.Effect<boolean> | undefined,
+    plan: Effect.Effect<VerifyPlan>,
+    compare: () => void
+  ): Effect.Effect<never> {
     if (verify === undefined) return Effect.never
-    return Effect.forever(Effect.all([this.isWanted.await, this.isWanted.close, verify, Effect.sync(compare)]))
+    const planned = Effect.flatMap(plan, (each) => each === "run" ? verify : Effect.void)
+    return Effect.forever(Effect.all([this.isWanted.await, this.isWanted.close, planned, Effect.sync(compare)]))
   }
 }

@@ -1,0 +1,103 @@
+/**
+ * Compares all rows of a large database incrementally, so that writes continue.
+ *
+ * One member proposes a sequence of `verifyRange` commands. Each command makes every member add one key range of one
+ * table to its outcome hash. The reply contains the cursor for the next command, so members store no progress, and a
+ * repeated command is harmless. A member with extra or missing rows computes a different hash for the range.
+ */
+import type { Raft } from "effect-raft/Raft"
+import { maxRoutineBytes } from "effect-raft/shared/VerifyLimit"
+import type { VerifyPlan } from "effect-raft/StateMachine"
+import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import * as Schedule from "effect/Schedule"
+import { replyOf } from "../client/localBackend.ts"
+import type { Database } from "../database/database.ts"
+import { encodeV2 } from "../protocol/commandCodec.ts"
+import type { ControlFields, Value } from "../protocol/statement.ts"
+import { lacking, type Members } from "../replica/memberSupport.ts"
+import type { Call } from "../workers/calls.ts"
+import * as MixedVersions from "./mixedVersions.ts"
+
+const attribute = "sql-verify-range"
+
+/** The peer metadata that announces support for the command. */
+export const attributes = { [attribute]: "1" }
+
+export interface Options {
+  readonly raft: Members & Pick<Raft["Service"], "propose">
+  readonly call: Call<Database>
+  readonly maxCommandBytes: number
+}
+
+/** The size of a range, as `RowHash.ofRange` counts it. Hashing a range takes about 50 ms. */
+const rangeBytes = 4 * 1024 * 1024
+
+/** A range covers at least about this many bytes of the file, even if its rows are tiny. */
+const minFileBytes = 64 * 1024
+
+/** Each pass after the first scans the tables that were created, renamed or replaced during the previous pass. */
+const maxPasses = 3
+
+/** The maximum delay between two ranges, in milliseconds. */
+const maxDelay = 250
+
+/** The retries of a range, which let a scan continue after a leader change. */
+const [maxRetries, retrySchedule] = [20, Schedule.spaced(500)] as const
+
+/** See `Repair.planVerify`. */
+export const plan = Effect.fnUntraced(function*({ call, raft }: Options): Effect.fn.Return<VerifyPlan> {
+  const others = yield* lacking(raft, attribute)
+  if (others.length === 0 || (yield* call("contents")).bytes <= maxRoutineBytes) return "run"
+  return others.some(({ isOlder }) => isOlder) ? "skip" : "wait"
+})
+
+/** Commits one range. Returns the next cursor, which is empty at the end of the table. */
+const commitRange = Effect.fnUntraced(function*({ raft }: Options, range: ControlFields["verifyRange"]) {
+  if ((yield* lacking(raft, attribute)).length > 0) return yield* Effect.fail("a member lacks the command")
+  const command = encodeV2({ kind: "verifyRange", ...range })
+  const [took, reply] = yield* Effect.timed(Effect.flatMap(raft.propose(command), replyOf))
+  const cursor = "resultSets" in reply ? reply.resultSets[0]?.rows[1] : undefined
+  if (cursor === undefined) return yield* Effect.fail("an operator has skipped the command")
+  // Leaves half of the time to writes, and lets slower members keep up.
+  yield* Effect.sleep(Math.min(maxDelay, Duration.toMillis(took)))
+  return Object.values<Value>(cursor)
+})
+
+const scan = Effect.fnUntraced(function*(options: Options) {
+  // Hex digits double the size of a key.
+  const maxKeyBytes = Math.floor(Math.min(options.maxCommandBytes, rangeBytes) / 4)
+  const scanned = new Set<string>()
+  // The first range is not retried, so that a member that cannot propose commands fails immediately.
+  let times = 0
+  for (let pass = 0; pass < maxPasses; pass++) {
+    const { bytes, tables } = yield* options.call("contents")
+    for (const { id, name: table } of tables.filter(({ id }) => !scanned.has(id))) {
+      let after: ReadonlyArray<Value> = []
+      for (let count = 0; count === 0 || after.length > 0; count++) {
+        // If inserts ahead of the cursor outpace the scan, the ranges grow until the scan ends.
+        const maxBytes = rangeBytes * 2 ** Math.floor(count * minFileBytes / Math.max(bytes, maxRoutineBytes))
+        const range: ControlFields["verifyRange"] = { table, after, maxBytes, maxKeyBytes }
+        after = yield* Effect.retry(commitRange(options, range), { times, schedule: retrySchedule })
+        times = maxRetries
+      }
+      scanned.add(id)
+    }
+  }
+})
+
+/**
+ * Makes every member hash all its rows, and returns whether this member has applied the last command. Uses a single
+ * command if the database is small, or if a member lacks `verifyRange`.
+ */
+export const verify = Effect.fnUntraced(function*(options: Options) {
+  const { call, raft } = options
+  const { bytes, tables } = yield* call("contents")
+  if (bytes <= maxRoutineBytes || tables.length === 0 || (yield* lacking(raft, attribute)).length > 0) {
+    return yield* Effect.isSuccess(MixedVersions.verify(raft))
+  }
+  yield* Effect.logInfo("a background comparison of all rows has started")
+  const isComplete = yield* Effect.isSuccess(scan(options))
+  yield* Effect.logInfo(`the background comparison of all rows ${isComplete ? "has ended" : "was aborted"}`)
+  return isComplete
+})
