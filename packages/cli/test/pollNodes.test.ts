@@ -214,12 +214,14 @@ it("explain omits a member that lacks only entries in flight", () => {
       behind,
       mode: "replicate",
       heardAgo: 20,
+      isAdvancing: id !== "n4",
       refused: undefined,
       snapshot: undefined
     }) as const
-  const members = [view("n2", 8), view("n3", 4000)]
+  const members = [view("n2", 8), view("n3", 4000), view("n4", 8)]
   assert.deepStrictEqual(Explain.print("n1", { state: "", log, reasons: [], members }).split("\n"), [
     "n1 reports:",
-    "  n3 is missing 4000 of 5008 entries. Last response: 20 ms ago"
+    "  n3 is missing 4000 of 5008 entries. Last response: 20 ms ago",
+    "  n4 is missing 8 of 5008 entries. Last response: 20 ms ago"
   ])
 })

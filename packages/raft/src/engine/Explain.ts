@@ -31,6 +31,8 @@ export interface MemberView {
   readonly mode: Progress.Progress["mode"]
   /** The time since the member's last response. */
   readonly heardAgo: number
+  /** Whether the member has the whole log or has recently stored entries. Older versions omit this field. */
+  readonly isAdvancing?: boolean
   /** The last entry that the member rejected, and how long ago. The leader repairs the member's log from there. */
   readonly refused: { readonly index: Index; readonly ago: number } | undefined
   /** Snapshot transfer progress in bytes, or `undefined` while the leader sends entries. */
@@ -65,6 +67,13 @@ export interface Explanation {
 
 const ago = (state: State, at: number): number => Math.round(state.now - at)
 
+/** How many heartbeat rounds a member may acknowledge without storing an entry. Reads also start rounds. */
+const maxRoundsPerWrite = 50
+
+/** A response alone proves no progress, because a member with a stalled disk still responds to heartbeats. */
+const isAdvancing = ({ acknowledged, match, matchedIn, readiness }: Progress.Progress, last: Index): boolean =>
+  match >= last || (acknowledged - matchedIn <= maxRoundsPerWrite && FollowerStatus.obstacleOf(readiness) !== "Work")
+
 const viewOf = (state: State<Leader>, progress: Progress.Progress): MemberView => ({
   id: progress.id,
   isVoter: Membership.isVoter(Log.membership(state.log), progress.id),
@@ -72,6 +81,7 @@ const viewOf = (state: State<Leader>, progress: Progress.Progress): MemberView =
   behind: Progress.lag(progress, state.log.last),
   mode: progress.mode,
   heardAgo: ago(state, progress.heardAt),
+  isAdvancing: isAdvancing(progress, state.log.last),
   refused: progress.refused && { index: progress.refused.index, ago: ago(state, progress.refused.at) },
   snapshot: progress.sending && { stored: progress.sending.stored, size: state.snapshot.size }
 })
@@ -195,13 +205,18 @@ export const whyHandsOver = ({ isBlocked, isStalled }: State): string => {
 }
 
 /**
- * Whether the uncommitted entries are ordinary traffic: an entry of this term is committed, and every voter responds.
+ * Whether the uncommitted entries are ordinary traffic: an entry of this term is committed, and every voter responds
+ * and stores entries.
  */
 const isReplicating = ({ commit, isStalled, log, now, role, settings }: State<Leader>): boolean =>
   commit < log.last && commit >= role.since && !isStalled &&
-  role.progress.every(({ acknowledged, heardAt, id }) =>
-    !Membership.isVoter(Log.membership(log), id) || (acknowledged > 0 && now - heardAt < settings.electionTimeout / 2)
+  role.progress.every((member) =>
+    !Membership.isVoter(Log.membership(log), member.id) ||
+    (Progress.isAnswering(member, now, settings.electionTimeout / 2) && isAdvancing(member, log.last))
   )
+
+const diskStall = ({ id, isStalled }: State): ReadonlyArray<string> =>
+  isStalled ? [`the disk of ${id} is not responding`] : []
 
 const inFlight = ({ commit, log }: State): string =>
   `entry ${commit} is committed, and the entries up to ${log.last} are in flight`
@@ -218,7 +233,7 @@ const asLeader = (state: State<Leader>, index: Index | undefined): ReadonlyArray
       ? [`${state.id} has no recent response from a quorum. Without one, it steps down in ${Math.max(0, left)} ms`]
       : []),
     ...(transfer === undefined ? [] : [`${state.id} is transferring leadership to ${transfer.to}`]),
-    ...(state.isStalled ? [`the disk of ${state.id} is not responding`] : [])
+    ...diskStall(state)
   ]
 }
 
@@ -284,12 +299,19 @@ export const explain = (state: State, index?: Index): Explanation => {
   const commitStatus = (index ?? log.last) <= commit
     ? `entry ${index ?? log.last} is committed`
     : index === undefined
-    ? inFlight(state)
+    ? `${inFlight(state)}. If they do not commit, query the leader, ${state.leader}`
     : `entry ${index} is not known to be committed on ${state.id}. Query the leader, ${state.leader}`
   const repair = state.lost === undefined ? [] : [underRepair(state, state.lost)]
   return {
     ...known,
-    reasons: [leaderStatus, commitStatus, ...repair, ...diskMismatches(state), ...identityProblems(state)],
+    reasons: [
+      leaderStatus,
+      ...diskStall(state),
+      commitStatus,
+      ...repair,
+      ...diskMismatches(state),
+      ...identityProblems(state)
+    ],
     members: []
   }
 }

@@ -1,5 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Explain, Membership } from "effect-raft/engine"
+import * as FollowerStatus from "../../src/engine/data/FollowerStatus.ts"
 import { accepted, described, flushed, leading, node, receiveMessage, snapshotReply, step, timer } from "../Nodes.ts"
 
 describe("the explanation of a missing leader", () => {
@@ -64,6 +65,27 @@ describe("the explanation of an uncommitted entry", () => {
     assert.match(Explain.explain(busy).reasons[1] ?? "", /up to 2 are in flight. All voters respond/)
     assert.match(Explain.explain(busy, 2).reasons[1] ?? "", /not yet durable/)
     assert.match(Explain.explain({ ...busy, now: busy.now + 60_000 }).reasons[1] ?? "", /not yet durable/)
+  })
+
+  it("lists voters that respond to heartbeats but store no entries", () => {
+    const [first] = receiveMessage(leading(), accepted("n2", 1, 1, 1))
+    const [leader] = receiveMessage(first, accepted("n3", 1, 1, 1))
+    const role = leader.role._tag === "Leader" ? leader.role : assert.fail()
+    for (const stuck of [{ acknowledged: 100 }, { readiness: FollowerStatus.make(1, "Work") }]) {
+      const progress = role.progress.map((each) => ({ ...each, ...stuck }))
+      const { members, reasons } = Explain.explain({
+        ...leader,
+        log: { ...leader.log, last: 2 },
+        role: { ...role, progress }
+      })
+      assert.match(reasons.join(), /n2 has entries up to 1.*n3 has entries up to 1/)
+      assert.deepStrictEqual(members.map(({ isAdvancing }) => isAdvancing), [false, false])
+    }
+  })
+
+  it("reports a follower's stalled disk", () => {
+    const { reasons } = Explain.explain({ ...leading(), role: { _tag: "Follower" }, leader: "n2", isStalled: true })
+    assert.include(reasons, "the disk of n1 is not responding")
   })
 
   it("reports that the entry is committed or does not exist", () => {

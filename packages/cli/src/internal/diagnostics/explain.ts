@@ -17,8 +17,8 @@ import * as BlockedMembers from "./blockedMembers.ts"
 const normalLag = { entries: 1000, millis: 250 }
 
 /** Whether the member's lag is normal. In a busy cluster, every follower lacks a few entries that are in flight. */
-const isKeepingUp = ({ behind, heardAgo, mode }: Engine.Explain.MemberView): boolean =>
-  mode === "replicate" && behind <= normalLag.entries && heardAgo <= normalLag.millis
+const isKeepingUp = ({ behind, heardAgo, isAdvancing, mode }: Engine.Explain.MemberView): boolean =>
+  isAdvancing === true && mode === "replicate" && behind <= normalLag.entries && heardAgo <= normalLag.millis
 
 /** Describes a member's replication lag, which is unknown until the member first responds to the leader. */
 const describeLag = (member: Engine.Explain.MemberView, last: Engine.LogPosition.Index): ReadonlyArray<string> => {
