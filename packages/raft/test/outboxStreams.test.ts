@@ -2,7 +2,7 @@
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, it } from "@effect/vitest"
 import { Effect, Logger, Schedule, Schema, Stream } from "effect"
-import { Locks, Outbox, type Raft, Replicated } from "effect-raft"
+import { Locks, Outbox, type Raft, RaftError, Replicated } from "effect-raft"
 
 class Mails extends Replicated.Service<Mails>()("app/Mails", {
   state: Schema.Array(Schema.String),
@@ -138,3 +138,30 @@ it.effect.each([3, 15])(
 
 it.effect("a failing item that changes with each attempt is retried with backoff", () =>
   Effect.map(run(["bad"], { work: failsVisibly }, skipping), ({ length }) => assert.isBelow(length, 10)))
+
+it.effect("no cancelled item is retried, however many precede it", () =>
+  Effect.gen(function*() {
+    const items = ["a", "b", "c", "d", "e"]
+    const work = (item: string) => Effect.andThen(remove(item), Effect.fail("no"))
+    assert.deepStrictEqual(yield* run(items, { work }, skipping), items)
+  }))
+
+it.effect("steady items from another source do not starve a transformed watch", () =>
+  Effect.gen(function*() {
+    const next = Stream.merge(Stream.map(watch, (item) => item && `${item}.`), Stream.map(Stream.tick(1000), () => "x"))
+    assert.strictEqual((yield* run(["a", "a", "b"], { next })).join("").replaceAll("x", ""), "a.a.b.")
+  }))
+
+it.effect("a constant watch that is zipped with the items repeats none of a long backlog", () =>
+  Effect.gen(function*() {
+    const items = Array.from({ length: 40 }, (_, index) => String(index))
+    const enriched = Stream.tap(watch, (item) => item === null ? Effect.void : Effect.sleep(300))
+    assert.deepStrictEqual(yield* run(items, { next: Stream.zipLatestWith(enriched, sender, (item) => item) }), items)
+  }))
+
+it.effect("a `Fatal` error of another node is retried", () =>
+  Effect.gen(function*() {
+    let calls = 0
+    const work = () => calls++ === 0 ? Effect.fail(new RaftError.Fatal({ reason: "Stopped", cause: "" })) : Effect.void
+    assert.deepStrictEqual(yield* run(["a", "b"], { work }), ["a", "a", "b"])
+  }))

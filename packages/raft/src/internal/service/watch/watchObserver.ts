@@ -24,6 +24,8 @@ interface Watch {
   hasEmitted: boolean
   /** Whether the consumer has received a value equal to `last`. If so, `last` is no longer buffered in the stream. */
   isConsumed: boolean
+  /** How long the consumer has waited for elements while this watch emitted nothing, in milliseconds. */
+  silentFor: number
 }
 
 export class WatchObserver {
@@ -31,9 +33,10 @@ export class WatchObserver {
   /** The number of consecutive results that were equal to the previous result of their watch. */
   repeats = 0
 
-  /** Records that the consumer starts to process an element. */
-  mark(element: unknown): void {
+  /** Records that the consumer starts to process an element, after waiting `waited` milliseconds for it. */
+  mark(element: unknown, waited: number): void {
     for (const watch of this.watches) {
+      if (!watch.hasEmitted) watch.silentFor += waited
       watch.hasEmitted = false
       watch.isConsumed ||= Equal.equals(watch.last, element)
     }
@@ -48,6 +51,17 @@ export class WatchObserver {
     for (const { hasEmitted, isConsumed, last, restart } of this.watches) {
       if (!hasEmitted && last !== null && (isConsumed || which === "All")) restart.openUnsafe()
     }
+  }
+
+  /**
+   * Restarts the watches that have a result, once all of them have been silent for `limit` milliseconds. An earlier
+   * restart could make a stream that zips two watches repeat the other watch's result.
+   */
+  restartStarved(limit: number): void {
+    if (![...this.watches].every(({ last, silentFor }) => last === null || silentFor >= limit)) return
+    this.restartSilent("All")
+    // Another restart would interrupt the query that this restart begins.
+    for (const watch of this.watches) watch.silentFor = 0
   }
 
   /**
@@ -68,7 +82,7 @@ export class WatchObserver {
   observe<E>(results: Stream.Stream<unknown, E>): Stream.Stream<unknown, E> {
     return Stream.suspend(() => {
       const [current, restart] = [Stream.runHead(results), Latch.makeUnsafe()]
-      const watch: Watch = { current, restart, last: null, hasEmitted: false, isConsumed: false }
+      const watch: Watch = { current, restart, last: null, hasEmitted: false, isConsumed: false, silentFor: 0 }
       this.watches.add(watch)
       const end = Effect.andThen(restart.await, Cause.done())
       const untilRestart = Stream.transformPull(
@@ -87,6 +101,7 @@ export class WatchObserver {
     watch.last = result
     watch.hasEmitted = true
     watch.isConsumed = false
+    watch.silentFor = 0
     watch.restart.closeUnsafe()
   }
 }
