@@ -1,9 +1,10 @@
 /** Leases and machine IDs have one owner, and fallbacks are used only for older members. */
-import { RunningClock } from "@effect-raft/testing"
+import { RunningClock, TestCluster } from "@effect-raft/testing"
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Fiber, HashMap } from "effect"
 import { RaftError } from "effect-raft"
-import { Runner, RunnerAddress, RunnerStorage } from "effect/cluster"
+import { Runner, RunnerAddress, RunnerStorage, ShardId } from "effect/cluster"
+import * as Stores from "../src/index.ts"
 import * as Batching from "../src/internal/cluster/messages/batching.ts"
 import { initial } from "../src/internal/cluster/service/mailboxesState.ts"
 import * as RunnerHandlers from "../src/internal/cluster/service/runnerHandlers.ts"
@@ -114,3 +115,24 @@ it.effect("a caller that is interrupted at any step does not block later batches
       yield* Effect.sleep(100)
     }
   }).pipe(Effect.scoped, Effect.provide(RunningClock.layer)))
+
+it.effect.each(["release", "releaseAll"] as const)(
+  "a renewal in flight does not restore a shard lock after %s",
+  (release) =>
+    TestCluster.scenario(Stores.layer, (cluster) =>
+      cluster.leader.run(Effect.gen(function*() {
+        yield* cluster.network.change({ delay: [5, 5] })
+        const storage = yield* RunnerStorage.RunnerStorage
+        const [runner, shard, other] = [
+          RunnerAddress.make("a", 1),
+          ShardId.make("default", 1),
+          ShardId.make("default", 2)
+        ]
+        yield* storage.acquire(runner, [shard, other])
+        const renewal = yield* Effect.forkChild(storage.refresh(runner, [shard, other]))
+        yield* Effect.sleep(2)
+        yield* storage[release](runner, shard)
+        yield* Fiber.join(renewal)
+        assert.isEmpty(yield* storage.refresh(runner, [shard]))
+      })))
+)

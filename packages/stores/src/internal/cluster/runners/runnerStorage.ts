@@ -72,9 +72,10 @@ const locking = (mailboxes: Mailboxes["Service"], self: LocalRunner["Service"]) 
       // If a grant arrives too late to use, retry only once: each request renews the locks, which keeps other runners
       // from acquiring them.
       for (let attempt = 0; attempt < 2; attempt++) {
+        const record = locks.begin(runner, shards)
         const { age, sentAt, value: held } = yield* call(send(request))
         if (held.length > 0 && age >= maxAge) continue
-        locks.record(runner, shards, held, sentAt)
+        record(held, sentAt)
         return [...held]
       }
       const cause = new Error(`shard lock requests take over ${Math.floor(maxAge)} ms; increase lockExpiration`)
@@ -82,9 +83,11 @@ const locking = (mailboxes: Mailboxes["Service"], self: LocalRunner["Service"]) 
     })
   const renew = lease("Refresh")
   const release = (address: string, shard: string | null) => {
-    locks.remove(nameOf(address), shard)
+    const remove = Effect.sync(() => locks.remove(nameOf(address), shard))
     // Ignore a failure during shutdown, or Effect would retry and log it for each shard. The locks expire anyway.
-    return bestEffortOnShutdown(call(mailboxes.Release({ address: nameOf(address), shard })))
+    const request = bestEffortOnShutdown(call(mailboxes.Release({ address: nameOf(address), shard })))
+    // Remove the lock again afterwards, because a later renewal can overtake a release that is retried.
+    return Effect.andThen(remove, Effect.ensuring(request, remove))
   }
   return {
     acquire: lease("Acquire"),

@@ -8,15 +8,27 @@ import { elapsedBetween, type ElapsedTime } from "../elapsedTime.ts"
 
 export class ShardLeases {
   private readonly since = new Map<string, ElapsedTime>()
+  /** The number of calls to `remove`. */
+  private removals = 0
+  /** The value of `removals` after each shard's last removal. The key null stands for all shards. */
+  private readonly removedIn = new Map<string | null, number>()
 
-  /** Records that the runner requested these locks at time `at` and was granted those in `held`. */
-  record(runner: string, requested: ReadonlyArray<string>, held: ReadonlyArray<string>, at: ElapsedTime): void {
-    for (const shard of requested) this.since.delete(keyOf(runner, shard))
-    for (const shard of held) this.since.set(keyOf(runner, shard), at)
+  /**
+   * Starts a request for locks. The returned function records that the request, sent at time `at`, was granted the
+   * locks in `held`. It skips locks that were removed in the meantime, because another runner may now hold them.
+   */
+  begin(runner: string, requested: ReadonlyArray<string>): (held: ReadonlyArray<string>, at: ElapsedTime) => void {
+    const { removals } = this
+    const isRemoved = (shard: string | null) => (this.removedIn.get(shard) ?? 0) > removals
+    return (held, at) => {
+      for (const shard of requested) this.since.delete(keyOf(runner, shard))
+      for (const shard of held) if (!isRemoved(shard) && !isRemoved(null)) this.since.set(keyOf(runner, shard), at)
+    }
   }
 
   /** Removes the lock of one shard, or of all shards if `shard` is null. */
   remove(runner: string, shard: string | null): void {
+    this.removedIn.set(shard, ++this.removals)
     if (shard === null) this.since.clear()
     else this.since.delete(keyOf(runner, shard))
   }
