@@ -2,7 +2,7 @@
 import * as ReleaseTest from "@effect-raft/testing/ReleaseTest"
 import { assert, describe, it } from "@effect/vitest"
 import { Cause, Effect, Exit, HashMap, Schema } from "effect"
-import { Replicated } from "effect-raft"
+import { Locks, Replicated } from "effect-raft"
 
 const { Int, optionalKey, Record, String: Text, Struct } = Schema
 
@@ -335,5 +335,31 @@ describe("a payload that the old version rejects", () => {
       const versions = [versionOf(Int), versionOf(optionalKey(Int))] as const
       assert.isFalse((yield* ReleaseTest.rollback(...versions)).isPossible)
       assert.isTrue((yield* ReleaseTest.rollback(...versions, { payloads: { Put: [{ value: 1 }] } })).isPossible)
+    }))
+})
+
+describe("beside other services", () => {
+  class Vault extends Replicated.Service<Vault>()("app/Vault", {
+    state: Int,
+    commands: { Open: Replicated.command({}) },
+    queries: {}
+  }) {}
+  const upTo = (limit: number) => Vault.toLayer(0, { Open: (count) => [Math.min(limit, count + 1), undefined] })
+  const orders = [(limit: number) => [upTo(limit), Locks.layer], (limit: number) => [Locks.layer, upTo(limit)]]
+
+  it.effect.each(orders)("a service gets as many commands as it does alone (%#)", (node) =>
+    Effect.gen(function*() {
+      assert.strictEqual(yield* messageOf(node(25), node(25), { rounds: 1 }), "passes")
+      assert.notStrictEqual(yield* messageOf(node(25), node(26), { rounds: 1 }), "passes")
+      assert.isFalse((yield* ReleaseTest.rollback(node(25), node(26), { rounds: 1 })).isPossible)
+    }))
+
+  it.effect.each(orders)("a service whose state never changes gets no verdict (%#)", (node) =>
+    Effect.gen(function*() {
+      assert.match(yield* messageOf(node(0), node(0), { rounds: 1 }), /nothing was compared.*Open/)
+      assert.include(
+        String(yield* Effect.exit(ReleaseTest.rollback(node(0), node(0), { rounds: 1 }))),
+        "nothing was compared"
+      )
     }))
 })

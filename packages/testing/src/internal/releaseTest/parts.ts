@@ -8,6 +8,8 @@ const isPart = (layer: Layers[number]): layer is Part.PartLayer<never> => "defin
 
 const definitionsOf = (layers: Layers) => layers.filter(isPart).map(({ definition }) => definition)
 
+export const typed = (layers: Layers): Layers => layers.filter((layer) => !isPart(layer))
+
 export const hasTyped = (layers: Layers): boolean => !layers.every(isPart)
 
 /** Returns the IDs of the parts that both versions run. */

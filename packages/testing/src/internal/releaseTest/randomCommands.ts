@@ -127,27 +127,35 @@ const mix = (step: Step, seen: Array<unknown>, random: Random.Random): Step => {
 /** The number of commands during the mixed-version phase, and after it. */
 const [shared, later] = [30, 12]
 
-/** Generates a command sequence: the mixed-version phase first, then commands for the fully upgraded cluster. */
-export const make = Effect.fnUntraced(function*(before: Writer, after: Writer, payloads: Payloads, seed: number) {
-  const random = yield* Random.Random
-  const generate = (writer: Writer) =>
-    Effect.map(
-      Effect.forEach(writer.names, (name, index) => writer.generate(name, { payloads, count: 20, seed: seed + index })),
-      (lists) => lists.filter((steps) => steps.length > 0)
-    )
-  const [ofBefore, ofAfter] = [yield* generate(before), yield* generate(after)]
-  const both = [...ofBefore, ...ofAfter.map((steps) => steps.filter(({ isShared }) => isShared))]
-    .filter((steps) => steps.length > 0)
-  const seen = [...common]
-  const next = (lists: ReadonlyArray<ReadonlyArray<Step>>): ReadonlyArray<Step> => {
-    const generated = pick(pick(lists, random) ?? [], random)
-    if (generated === undefined) return []
-    const step = mix({ ...generated, delay: pick(delays, random) ?? 0 }, seen, random)
-    replaceLeaves(step.json, (leaf) => seen.push(leaf))
-    return [step]
+/**
+ * Generates a sequence of the commands in `names`: the mixed-version phase first, then commands for the fully upgraded
+ * cluster.
+ */
+export const make = Effect.fnUntraced(
+  function*(before: Writer, after: Writer, names: ReadonlyArray<string>, payloads: Payloads, seed: number) {
+    const random = yield* Random.Random
+    const generate = (writer: Writer) =>
+      Effect.map(
+        Effect.forEach(
+          writer.names.filter((name) => names.includes(name)),
+          (name, index) => writer.generate(name, { payloads, count: 20, seed: seed + index })
+        ),
+        (lists) => lists.filter((steps) => steps.length > 0)
+      )
+    const [ofBefore, ofAfter] = [yield* generate(before), yield* generate(after)]
+    const both = [...ofBefore, ...ofAfter.map((steps) => steps.filter(({ isShared }) => isShared))]
+      .filter((steps) => steps.length > 0)
+    const seen = [...common]
+    const next = (lists: ReadonlyArray<ReadonlyArray<Step>>): ReadonlyArray<Step> => {
+      const generated = pick(pick(lists, random) ?? [], random)
+      if (generated === undefined) return []
+      const step = mix({ ...generated, delay: pick(delays, random) ?? 0 }, seen, random)
+      replaceLeaves(step.json, (leaf) => seen.push(leaf))
+      return [step]
+    }
+    return [
+      ...Array.from({ length: shared }, () => next(both)).flat().filter(({ isShared }) => isShared),
+      ...Array.from({ length: later }, () => next(ofAfter)).flat().map((step) => ({ ...step, isShared: false }))
+    ]
   }
-  return [
-    ...Array.from({ length: shared }, () => next(both)).flat().filter(({ isShared }) => isShared),
-    ...Array.from({ length: later }, () => next(ofAfter)).flat().map((step) => ({ ...step, isShared: false }))
-  ]
-})
+)
