@@ -6,11 +6,12 @@
  *
  * @since 0.1.0
  */
-import { describe, it } from "@effect/vitest"
+import { describe } from "@effect/vitest"
 import type { LogPosition } from "effect-raft/engine"
 import * as Effect from "effect/Effect"
 import * as References from "effect/References"
 import type * as Scope from "effect/Scope"
+import { skippableTest } from "./internal/suites/skippableTest.ts"
 import { clusterIdCases } from "./internal/suites/transport/clusterId.ts"
 import type { Declare } from "./internal/suites/transport/declareCase.ts"
 import { dialling } from "./internal/suites/transport/dial.ts"
@@ -40,7 +41,7 @@ export type MakeNetwork<E> = Effect.Effect<
  */
 export const suite = <E>(name: string, makeNetwork: MakeNetwork<E>): void => {
   const on: Declare = (title, body) =>
-    it.live(title, ({ skip }) =>
+    skippableTest(title, (skip) =>
       Effect.orDie(makeNetwork).pipe(
         Effect.flatMap((makeEndpoint) => body(new Stage((node) => Effect.orDie(makeEndpoint(node))), skip)),
         // The cases cause errors deliberately, and a transport may log them.

@@ -8,6 +8,7 @@ import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Stream from "effect/Stream"
+import { skippableTest } from "../skippableTest.ts"
 import {
   allFrom,
   commands,
@@ -120,24 +121,29 @@ export const takingCases = <E>(makeDisk: MakeDisk<E>) =>
         assert.isUndefined((yield* load(layer)).snapshot)
       }))
 
-    it.live("is reflected in `snapshotAge` and `size`, if the storage reports them", ({ skip }) =>
-      Effect.gen(function*() {
-        const layer = yield* filled(makeDisk)
-        const start = yield* Clock.currentTimeMillis
-        const [before, after] = yield* withStorage(layer, (storage) =>
-          Effect.gen(function*() {
-            const sizeBefore = storage.size?.()
-            yield* storage.takeSnapshot(6, inChunks(stateOf(200_000)))
-            yield* storage.write([write({ snapshot: snapshotOf(6, 1, stateOf(200_000)) })])
-            return [sizeBefore, storage.size?.()]
-          }))
-        if (before !== undefined) assert.isAbove(after ?? 0, before)
-        const { snapshotAge } = yield* load(layer)
-        if (snapshotAge === undefined) return skip("the storage does not report `snapshotAge`")
-        // Allow 2 extra seconds, because some file systems round modification times.
-        assert.isAtMost(Math.abs(snapshotAge), (yield* Clock.currentTimeMillis) - start + 2000)
-        if (before === undefined) skip("the storage lacks `size`")
-      }))
+    skippableTest(
+      "is reflected in `snapshotAge` and `size`, if the storage reports them",
+      (skip) =>
+        Effect.gen(function*() {
+          const layer = yield* filled(makeDisk)
+          const start = yield* Clock.currentTimeMillis
+          const [before, after] = yield* withStorage(layer, (storage) =>
+            Effect.gen(function*() {
+              const sizeBefore = storage.size?.()
+              yield* storage.takeSnapshot(6, inChunks(stateOf(200_000)))
+              yield* storage.write([write({ snapshot: snapshotOf(6, 1, stateOf(200_000)) })])
+              return [sizeBefore, storage.size?.()]
+            }))
+          if (before !== undefined) assert.isAbove(after ?? 0, before)
+          const { snapshotAge } = yield* load(layer)
+          if (snapshotAge === undefined) {
+            return skip("the storage does not report `snapshotAge`")
+          }
+          // Allow 2 extra seconds, because some file systems round modification times.
+          assert.isAtMost(Math.abs(snapshotAge), (yield* Clock.currentTimeMillis) - start + 2000)
+          if (before === undefined) skip("the storage lacks `size`")
+        })
+    )
   })
 
 export const stagingCases = <E>(makeDisk: MakeDisk<E>) =>

@@ -3,9 +3,7 @@ import type { TransportError } from "effect-raft/Transport"
 import type * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import type { Stage } from "../../../Stage.ts"
-
-/** Ends the test as skipped, because the transport lacks an optional feature. */
-type Skip = (reason: string) => never
+import type { Skip } from "../skippableTest.ts"
 
 type Case = (stage: Stage, skip: Skip) => Effect.Effect<void, TransportError, Scope.Scope>
 
