@@ -2,7 +2,8 @@
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, it } from "@effect/vitest"
 import { Effect, Logger, Schema } from "effect"
-import { Raft, Replicated } from "effect-raft"
+import { Locks, Raft, Replicated } from "effect-raft"
+import { Transport } from "effect-raft/Transport"
 import { errorOf } from "../src/internal/commands/commandResult.ts"
 
 it.each(["DidNotHappen", "MayHaveHappened"] as const)("a command that timed out on a blocked node: %s", (outcome) => {
@@ -32,4 +33,35 @@ it.effect("a snapshot request on a blocked node fails with the reason why the no
       assert.isNull((yield* explain("n1")).blocked)
       assert.match((yield* explain("n3")).blocked ?? "", /the payload of Add/)
     })).pipe(Effect.provide(Logger.layer([])))
+})
+
+it.effect("locks and remote clients report that nodes cannot restore their snapshots", () => {
+  class Old extends Replicated.Service<Old>()("app/State", { state: Schema.Int, commands: {}, queries: {} }) {}
+  class New extends Replicated.Service<New>()("app/State", { state: Schema.String, commands: {}, queries: {} }) {}
+  let version: Replicated.NodeLayer<never> = New.toLayer(
+    "0",
+    {},
+    { earlier: [Replicated.earlierState(Schema.Int, String)] }
+  )
+  const members = ["n1", "n2", "n3"].map((id) => ({ id, address: id }))
+  const lock = Locks.withLock(Effect.void, "a")
+  return TestCluster.scenario(
+    (options) => Replicated.node([version, Locks.layer], options),
+    (cluster) =>
+      Effect.gen(function*() {
+        yield* cluster.leader.run(Effect.andThen(lock, Effect.sleep(3000)))
+        version = Old.toLayer(0, {})
+        for (const { id } of members) yield* cluster.node(id).run(Raft.Raft.use((raft) => raft.snapshot))
+        for (const { id } of members) yield* Effect.andThen(cluster.node(id).stop, cluster.start(id))
+        yield* Effect.sleep("30 seconds")
+        for (const call of [lock, Effect.asVoid(Locks.withLockIfAvailable(Effect.void, "a", { maxWait: 8000 }))]) {
+          assert.propertyVal(yield* cluster.node("n1").run(Effect.flip(call)), "kind", "Blocked")
+        }
+        const { message } = yield* Effect.flip(lock).pipe(
+          Effect.provide(Replicated.client([Locks.Locks], { members })),
+          Effect.provideService(Transport, { join: cluster.network.join })
+        )
+        assert.include(message, "has stopped applying entries")
+      })
+  ).pipe(Effect.provide(Logger.layer([])))
 })

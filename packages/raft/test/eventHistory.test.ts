@@ -1,6 +1,8 @@
 /** Tests that nodes record member events, and who made each change. */
+import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit } from "effect"
+import * as Locks from "effect-raft/Locks"
 import * as Operator from "effect-raft/Operator"
 import * as Raft from "effect-raft/Raft"
 import { Failed, StorageError } from "effect-raft/Storage"
@@ -217,3 +219,15 @@ it.effect("a node that records more events than the history holds while it has n
     assert.isUndefined((yield* nodes.get("n1").raft.status).stopped)
     assert.lengthOf(yield* reported(nodes, "backup"), 50)
   })))
+
+it.effect("a crash is recorded although other members have filled the history since the node started", () =>
+  TestCluster.scenario(Locks.layer, (cluster) =>
+    Effect.gen(function*() {
+      const restart = (id: string, how: "stop" | "kill") =>
+        Effect.all([Effect.sleep(6000), cluster.node(id)[how], cluster.start(id)])
+      for (let count = 0; count < 28; count++) yield* restart("n2", "stop")
+      yield* restart("n1", "kill")
+      const events = yield* cluster.node("n1").run(Raft.history)
+      assert.isTrue(events.some(({ kind, node }) => kind === "crashed" && node === "n1"))
+      assert.lengthOf(events, 50)
+    })))

@@ -255,3 +255,31 @@ describe("an interrupted holder", () => {
     )
   }
 })
+
+it.effect("work does not start if the lease expires during the renewal of a late grant", () =>
+  TestCluster.scenario(Locks.layer, (cluster) =>
+    cluster.leader.run(Effect.gen(function*() {
+      const [locks, clock] = [yield* Locks.Locks, yield* Clock.Clock]
+      // A pause between a response and its use: time passes, but no timer fires first.
+      let pauses = 0
+      const pause = Effect.sync(() => pauses++)
+      const now = () => clock.monotonicTimeNanosUnsafe() + BigInt(pauses) * 20_000_000_000n
+      const paused: Clock.Clock = Object.create(clock, {
+        monotonicTimeNanosUnsafe: { value: now },
+        monotonicTimeNanos: { value: Effect.sync(now) },
+        sleep: { value: clock.sleep.bind(clock) }
+      })
+      let hasStarted = false
+      const exit = yield* Locks.withLock(Effect.sync(() => hasStarted = true), "mail").pipe(
+        Effect.provideService(Locks.Locks, {
+          ...locks,
+          Acquire: (request) => Effect.tap(locks.Acquire(request), pause),
+          Renew: ({ millis, ...lock }) =>
+            locks.Renew({ ...lock, millis }).pipe(Effect.tap(locks.Release(lock)), Effect.tap(pause))
+        }),
+        Effect.provideService(Clock.Clock, paused),
+        Effect.exit
+      )
+      assert.isFalse(hasStarted)
+      assert.include(String(exit), "Lost")
+    }))))

@@ -22,5 +22,7 @@ export const fail = Effect.fnUntraced(function*(raft: Raft["Service"], summary: 
   // service.
   const { blocked } = yield* raft.explain()
   const reason = blocked ?? (causes.length === 0 ? summary : `${summary}: ${causes.join("; ")}`)
-  return yield* Effect.fail(new Busy({ kind: "ServicePending", retryAfter, reason }))
+  return yield* Effect.fail(
+    new Busy({ kind: typeof blocked === "string" ? "Blocked" : "ServicePending", retryAfter, reason })
+  )
 })

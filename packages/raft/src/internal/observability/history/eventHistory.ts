@@ -73,6 +73,10 @@ const lifecycleKinds: ReadonlyArray<string> = ["started", "stopped", "failed", "
 const isSame = (one: HistoryEvent, other: HistoryEvent): boolean =>
   one.at === other.at && one.node === other.node && one.kind === other.kind && one.message === other.message
 
+/** The last start or stop that a node recorded itself. Ignores a leader's `lost` and `returned` events. */
+const lastRunEvent = (events: ReadonlyArray<HistoryEvent>, id: NodeId): HistoryEvent | undefined =>
+  events.findLast(({ kind, node }) => node === id && ["started", "stopped", "failed"].includes(kind))
+
 export interface Options {
   readonly current: Current
   readonly clock: Clock.Clock
@@ -98,11 +102,7 @@ export class EventHistory {
     this.events = Option.getOrElse(decodeStored(options.record.read("events")), () => [])
     options.notes.listen(this.receive)
     const { id } = options.current.state
-    // Use only the events that this node recorded itself, not a leader's `lost` or `returned` events about it.
-    const last = this.events.findLast(({ kind, node }) =>
-      node === id && ["started", "stopped", "failed"].includes(kind)
-    )
-    if (last?.kind === "started") this.add("crashed", `${id} crashed or was killed`)
+    if (lastRunEvent(this.events, id)?.kind === "started") this.add("crashed", `${id} crashed or was killed`)
     this.add("started", `${id} started with ${options.program}`)
   }
 
@@ -207,6 +207,9 @@ export class EventHistory {
     const all = [...this.events, ...added]
     const requested = all.filter(({ by }) => by !== undefined).slice(-maxEvents)
     const others = all.filter(({ by }) => by === undefined).slice(-maxEvents)
+    // Crash detection needs this node's last start, however old it is.
+    const own = lastRunEvent(all, this.options.current.state.id)
+    if (own !== undefined && !others.includes(own)) others[0] = own
     this.events = all.filter((event) => requested.includes(event) || others.includes(event))
     this.lost = this.events.filter((event) => event.kind === "lost" && this.lastLifecycleEventOf(event.node) === event)
       .map(({ node }) => node)
