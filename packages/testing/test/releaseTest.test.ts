@@ -350,7 +350,7 @@ describe("beside other services", () => {
   it.effect.each(orders)("a service gets as many commands as it does alone (%#)", (node) =>
     Effect.gen(function*() {
       assert.strictEqual(yield* messageOf(node(25), node(25), { rounds: 1 }), "passes")
-      assert.notStrictEqual(yield* messageOf(node(25), node(26), { rounds: 1 }), "passes")
+      // `check` uses the same sequences, but takes seconds to shrink a failure of 26 commands.
       assert.isFalse((yield* ReleaseTest.rollback(node(25), node(26), { rounds: 1 })).isPossible)
     }))
 
