@@ -1,5 +1,6 @@
 /** Queries on the SQLite schema catalog. */
 import type { DatabaseSync } from "node:sqlite"
+import { foldCase } from "../parsing/scanner.ts"
 import { tokenize } from "../parsing/tokenizer.ts"
 
 export const quote = (name: string): string => `"${name.replaceAll("\"", "\"\"")}"`
@@ -8,9 +9,6 @@ export const largestRowId: bigint = 2n ** 63n - 1n
 
 const namesWhere = (database: DatabaseSync, condition: string): ReadonlyArray<string> =>
   database.prepare(`SELECT name FROM sqlite_schema WHERE ${condition}`).all().map(({ name }) => String(name))
-
-/** Converts a name to lower case as SQLite does, which folds only ASCII letters. */
-export const foldCase = (name: string): string => name.replaceAll(/[A-Z]/g, (letter) => letter.toLowerCase())
 
 /** The names of all tables and views, each as it was defined and in lower case. */
 export const allNames = (database: DatabaseSync): ReadonlyArray<string> => [

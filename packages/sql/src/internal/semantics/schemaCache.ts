@@ -1,6 +1,6 @@
 /** A cache of table and view metadata, loaded on demand and cleared when the schema changes. */
-import { foldCase, largestRowId, quote } from "../database/catalog.ts"
-import { textOf, tokensOf, unquoted } from "../parsing/scanner.ts"
+import { largestRowId, quote } from "../database/catalog.ts"
+import { foldCase, textOf, tokensOf, unquoted } from "../parsing/scanner.ts"
 import type { Value } from "../protocol/statement.ts"
 import { limitQueries, nearLimit } from "./autoincrement.ts"
 import { dateCalls, rowExpressions } from "./dateExpressions.ts"

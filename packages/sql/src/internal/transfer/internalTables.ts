@@ -1,9 +1,10 @@
 /** Adds and removes the tables that make a database a member's replica. */
 import type { DatabaseSync } from "node:sqlite"
 import { AppliedIndex, type Position } from "../database/appliedIndex.ts"
-import { foldCase, quote } from "../database/catalog.ts"
+import { quote } from "../database/catalog.ts"
 import { SqliteConnection } from "../database/connection/sqliteConnection.ts"
 import { ownTable } from "../determinism/authorizer.ts"
+import { foldCase } from "../parsing/scanner.ts"
 import { Rejection } from "./rejection.ts"
 
 export const isInternal = (name: string): boolean => foldCase(name).startsWith(ownTable)
