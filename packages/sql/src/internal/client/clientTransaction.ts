@@ -2,8 +2,9 @@
  * The client's side of a transaction, on every backend. A mutex serializes its statements and its commit, so they
  * run in the order in which they were issued, and nothing runs after the transaction has ended.
  *
- * Savepoints end in finalizers, which cannot be interrupted, whereas any statement may wait for a reservation or for
- * the network. `ROLLBACK TO` and `RELEASE` are therefore deferred until the next statement or the commit.
+ * A finalizer ends each savepoint. Finalizers cannot be interrupted, so they must not run statements, which may wait
+ * for a reservation or the network. `ROLLBACK TO` and `RELEASE` are therefore deferred until the next statement or the
+ * commit.
  */
 import type { ReadOptions } from "effect-raft/Raft"
 import type * as Cause from "effect/Cause"
@@ -36,7 +37,9 @@ export class ClientTransaction {
   /** Whether a retry without foreign keys could avoid a statement's error. See `keylessRetry.ts`. */
   needsKeylessRetry = false
   readonly #isKeylessRetry: boolean
-  /** The pragmas after the first `#observed` steps. Tracked only once foreign keys have been turned off. */
+  /**
+   * The pragma settings in effect once `#observed` steps have run. Tracked only once foreign keys have been turned off.
+   */
   #pragmas: KeyPragmas | undefined
   #observed = 0
 

@@ -31,7 +31,8 @@ export class TransactionCache {
   /**
    * Removes and returns a transaction, so that only one request uses it at a time. Returns undefined on a cache miss.
    * Without a token, builds the transaction from `steps`. The client's `base` is ignored, because a disaster recovery
-   * may have lost the entries up to that index. Base 0 makes the member validate all results.
+   * may have lost the entries up to that index. The rebuilt transaction has base 0 instead, so the member validates all
+   * its results.
    */
   take({ ignoresForeignKeys, known }: TransactionRef, steps: ReadonlyArray<Step>): Transaction | undefined {
     if (known !== undefined) return this.#remove(known)

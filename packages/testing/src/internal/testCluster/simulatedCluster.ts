@@ -87,7 +87,7 @@ export class SimulatedCluster<Self> {
   /** The cluster name, which a restore changes. */
   cluster = "raft"
   readonly restorations: Array<Restoration> = []
-  /** Returns an order number between the last event of the client history and the next one. */
+  /** Returns the current position in the client history: after all recorded events, and before the next. */
   historyPosition: () => number = () => 0
   /**
    * Each membership change from an operator has a unique number. `marks` is the next number, and `rejected` holds the

@@ -7,8 +7,8 @@ import type { Alarms } from "./alarms.ts"
 /**
  * Describes the log entries that this node's disk has lost. Undefined if the storage was intact when it was opened.
  *
- * The leader resends the entries, which leaves no trace in the log. But a disk that has lost data once may lose more,
- * so the node raises an alarm with this message.
+ * Once the leader has resent the entries, the log shows no sign of the loss. But a disk that has lost data once may
+ * lose more, so the node raises an alarm with this message.
  */
 export const corruptionMessage = (id: NodeId, { damaged, log }: Loaded): string | undefined => {
   if (damaged === undefined) return undefined
