@@ -13,8 +13,8 @@ export const states: ReadonlyArray<Row> = [
   {
     name: "legacy-state-is-taken-as-normalized",
     file: "raft/stateMachine.ts",
-    find: " || wasRestored) return select",
-    replace: " || wasRestored || this.revision >= 0) return select",
+    find: " || isRestoring) return select",
+    replace: " || isRestoring || this.revision >= 0) return select",
     removes: "normalizes the whole state when the capability is enabled",
     test: "packages/raft/test/normalize.test.ts"
   },

@@ -58,14 +58,15 @@ const start = Effect.fnUntraced(function*(
     assert.strictEqual(hashOf(restored), hashOf(live))
     return yield* Stream.mkString(Stream.decodeText(yield* restored.snapshot))
   })
-  return { add, live, restart }
+  return { add, live, machine, restart }
 })
 
 for (const version of ["legacy", "older", "previous", "current"] as const) {
   it.effect(`an error beside an invalid field survives a restart and an upgrade from the ${version} rule`, () =>
     Effect.gen(function*() {
       const added = [{ error: new Failed({ message: "a", cause: "b" }), count: 0.5 }]
-      for (const error of [Failed, Struct(Failed.fields)]) {
+      // Under the legacy rule, a plain struct does not keep these fields of an error, as in older versions.
+      for (const error of version === "legacy" ? [Failed] : [Failed, Struct(Failed.fields)]) {
         const { add, live, restart } = yield* start(Struct({ error, count: Int }), [], added, version)
         assert.isTrue(yield* add)
         assert.include(yield* restart(version), `"message":"a","cause":"b"`)
@@ -88,6 +89,65 @@ for (const version of ["legacy", "older", "previous", "current"] as const) {
       }
     }))
 }
+
+class User extends Schema.Class<User>("User")({ id: Schema.String, name: Schema.optionalKey(Schema.String) }) {
+  readonly key = this.id.toUpperCase()
+}
+const Contact = Schema.Union([Struct({ email: Int }), Struct({ email: Int, phone: Int })])
+const Row = Struct({ user: User, contact: Contact, tagged: Tagged })
+const row = { user: new User({ id: "a" }), contact: { email: 1, phone: 2 }, tagged: { tag: 1n } }
+
+it("an optional error field needs the capability only in an error class", () => {
+  class Note extends Schema.Class<Note>("Note")(Failed.fields) {}
+  const needs = (state: Codec) => Codecs.make({ commands: {}, state }).needsExactValues
+  assert.deepStrictEqual([Failed, Note, User, Struct(Failed.fields)].map(needs), [true, false, false, false])
+})
+
+it.effect("a union beside a derived property keeps its fields through an upgrade and a rollback", () =>
+  Effect.gen(function*() {
+    for (const tag of [1n, "1"]) {
+      const { add, live, restart } = yield* start(Row, [], [{ ...row, tagged: { tag } }], "previous")
+      assert.isTrue(yield* add)
+      for (const version of ["current", "legacy"] as const) {
+        yield* enable(live, version)
+        assert.include(yield* restart(version), "phone")
+      }
+    }
+  }))
+
+it.effect("a restored member equals a running member after any two changes of the rule", () =>
+  Effect.gen(function*() {
+    const all = ["legacy", "previous", "current"] as const
+    const failed = { error: new Failed({ message: "a" }), count: 0.5 }
+    const errors = [Failed, Struct(Failed.fields)].map((error) => [Struct({ error, count: Int }), failed] as const)
+    for (const [schema, value] of [[Row, row] as const, ...errors]) {
+      for (const path of all.flatMap((a) => all.flatMap((b) => all.map((c) => [a, b, c] as const)))) {
+        const { add, live, machine } = yield* start(schema, [], [value], path[0])
+        assert.isTrue(yield* add)
+        const restored = yield* machine
+        yield* restored.restore(yield* live.snapshot)
+        for (const version of path) {
+          for (const member of [live, restored]) yield* enable(member, version)
+          assert.strictEqual(hashOf(restored), hashOf(live), path.join())
+        }
+      }
+    }
+  }).pipe(Effect.provide(Logger.layer([]))))
+
+it.effect("a migration result with an ambiguous tag equals its restored copy", () =>
+  Effect.gen(function*() {
+    const Tags = Replicated.Service()("test/Tags", { state: Tagged, commands: {}, queries: {} })
+    const earlier = [Replicated.migrateFrom(Int, () => ({ tag: "1" as const }))]
+    const { machine } = Replicated.describe([Tags.toLayer({ tag: 1n }, {}, { earlier })])
+    for (const first of ["legacy", "previous", "current"] as const) {
+      const [live, restored] = [yield* machine, yield* machine]
+      yield* live.restore(Stream.encodeText(Stream.make("0")))
+      for (const version of [first, "current"] as const) yield* enable(live, version)
+      yield* restored.restore(yield* live.snapshot)
+      yield* enable(restored, "current")
+      assert.strictEqual(hashOf(restored), hashOf(live))
+    }
+  }).pipe(Effect.provide(Logger.layer([]))))
 
 it.effect("an ambiguous tag or a deep value fails its command only once the capability is enabled", () =>
   Effect.gen(function*() {

@@ -141,9 +141,7 @@ class States {
     if (this.cells.has(id)) return this
     try {
       const normalized = codecs.rules.normalize(undefined, initial, { invalid: undefined })
-      const value = checksValues && codecs.needsExactValues
-        ? stabilize(codecs, snapshots, normalized, "exact")
-        : normalized
+      const value = checksValues ? stabilize(codecs, snapshots, normalized, "exact") : normalized
       return new States(new Map(this.cells).set(id, { value, revision, isInitial: true }))
     } catch (error) {
       // Leave an invalid initial state unchanged. The node has already warned about it at startup.
@@ -349,6 +347,8 @@ const codecsOf = (parts: HostedServices, replace: Replace): Codecs.Codecs => {
     },
     needsExactTypes: all.some(({ described }) => described.codecs.needsExactTypes),
     needsExactValues: all.some(({ described }) => described.codecs.needsExactValues),
+    hasUnstableValues: all.some(({ described }) => described.codecs.hasUnstableValues),
+    isAmbiguous: all.some(({ described }) => described.codecs.isAmbiguous),
     hasVoidMember: all.some(({ described }) => described.codecs.hasVoidMember),
     hasEncodedTag: all.some(({ described }) => described.codecs.hasEncodedTag),
     hasAmbiguousUnion: all.some(({ described }) => described.codecs.hasAmbiguousUnion)

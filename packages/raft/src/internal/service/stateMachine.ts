@@ -16,6 +16,7 @@ import { type ApplyPacked, applyPacked, PackedCommands } from "../driver/packedC
 import { messageOf } from "../primitives/defects.ts"
 import * as Eager from "../primitives/eager.ts"
 import { type Codecs, Unsupported } from "./codec/codecs.ts"
+import { conversionFor, droppedField, dropsField } from "./determinism/firstRoundTrip.ts"
 import { MutationCheck } from "./determinism/mutationCheck.ts"
 import type { StableRule } from "./determinism/stabilize.ts"
 import {
@@ -123,6 +124,10 @@ class Machine {
   private isStable = false
   /** The revision of the state that was last restored from a snapshot. */
   private restoredRevision: number | undefined
+  /** Whether that snapshot needed a migration. */
+  private isMigrated = false
+  /** Whether the next call of `agree` reports the capabilities of a snapshot, and not those of a log entry. */
+  private isRestoring = false
   private findings = findingsFor([])
   /** The commands that already caused a warning about a failed schema check. Each command warns only once. */
   private readonly logged = new Set<string>()
@@ -137,7 +142,7 @@ class Machine {
     this.options = options
     this.mutationCheck = new MutationCheck(options.snapshots.encode)
     this.handlers = new Map(Object.entries(options.handlers))
-    this.conversion = options.losesInitialField === true ? "exact" : "checked"
+    this.conversion = options.losesInitialField === true ? "tolerant" : "checked"
     this.state = options.initial
   }
 
@@ -241,7 +246,9 @@ class Machine {
   }
 
   snapshot(): Iterable<Uint8Array> {
-    return this.options.snapshots.encode(this.state, this.rule === "legacy" ? "exact" : this.conversion)
+    // A snapshot must drop the same field of the initial state as the first round trip, or members would diverge.
+    const legacy = this.options.losesInitialField === true ? "exact" : "tolerant"
+    return this.options.snapshots.encode(this.state, this.rule === "legacy" ? legacy : this.conversion)
   }
 
   keep(): StateMachine.KeptState {
@@ -249,23 +256,25 @@ class Machine {
   }
 
   restore<E>(chunks: Stream.Stream<Uint8Array, E>, conversion = this.conversion): Effect.Effect<void, E> {
-    return Effect.map(restoreFrom(this.options.id, this.options.snapshots, chunks, conversion), (state) => {
-      this.setState(state)
+    return Effect.map(restoreFrom(this.options.id, this.options.snapshots, chunks, conversion), (restored) => {
+      this.setState(restored.state)
+      this.isMigrated = restored.isMigrated
+      this.isRestoring = true
       this.restoredRevision = this.revision
     })
   }
 
   /**
    * Selects how new states are checked, from the capabilities that the cluster has enabled; see `stateRule.ts`.
-   * Normalization visits only what a command changed. So when normalization or `valueCapability` is first enabled, this
+   * Normalization visits only what a command changed. So when normalization is first enabled, this
    * method encodes and decodes the whole state once.
    */
   agree(agreed: ReadonlyArray<string>): Effect.Effect<void> {
     const [before, rule, findings] = [this.rule, ruleFor(agreed), findingsFor(agreed)]
     const checksValues = findings.checksValues === true
-    const enablesValues = checksValues && this.findings.checksValues !== true
-    const wasRestored = this.restoredRevision === this.revision
-    const isRestored = wasRestored || enablesValues
+    const isRestored = this.restoredRevision === this.revision
+    const isRestoring = isRestored && this.isRestoring
+    const mayHaveUnstableValues = isRestoring ? this.isMigrated : this.findings.checksValues !== true
     const select = Effect.sync(() => {
       const { normalizeOmitted, stabilize } = this.options
       if (rule !== "legacy" && normalizeOmitted !== undefined) this.setState(normalizeOmitted(this.state, checksValues))
@@ -279,30 +288,39 @@ class Machine {
         if (checksTypes && (isRestored || this.findings.checksTypes !== true)) {
           this.setState(stabilize(this.state, "typed"))
         }
+        if (checksValues && mayHaveUnstableValues) this.setState(stabilize(this.state, "exact"))
       }
+      this.isRestoring = false
       this.rule = rule
       this.findings = findings
       this.isStable = isStable
     })
-    if ((before !== "legacy" && !enablesValues) || rule === "legacy" || wasRestored) return select
+    // Older versions skip the round trip for an unchanged migration result, which is already normalized.
+    if (isRestored && this.isMigrated) return select
+    if (before !== "legacy" || rule === "legacy" || isRestoring) return select
     const { codecs, snapshots } = this.options
-    // Without these capabilities, an older version may have written this entry, so replay must use that version's
-    // codec.
-    const older = codecs.hasAmbiguousUnion && !agreed.includes(unionCapability) ? "original" : "frozen"
-    const conversion = checksValues ? "exact" : older
-    return this.restore(Stream.fromIterable(snapshots.encode(this.state, conversion), { chunkSize: 1 }), conversion)
-      .pipe(
-        // If the round trip fails, log the error and continue, because every member fails in the same way. The state is
-        // either the initial state or was accepted by the legacy rule.
-        Effect.catchDefect((defect) =>
-          isExhaustion(defect)
-            ? Effect.die(defect)
-            : Effect.logError(
-              `the state cannot be stored in a snapshot until a command replaces it: ${messageOf(defect)}`
-            )
-        ),
-        Effect.andThen(select)
-      )
+    const conversion = conversionFor(codecs, agreed)
+    const roundTrip = this.restore(
+      Stream.fromIterable(snapshots.encode(this.state, conversion), { chunkSize: 1 }),
+      conversion
+    )
+    return dropsField(codecs, snapshots, this.state, conversion).pipe(
+      Effect.flatMap((drops) => {
+        if (drops) return Effect.andThen(roundTrip, Effect.logWarning(droppedField))
+        // A restored state has already made an equivalent round trip.
+        return isRestored ? Effect.void : roundTrip
+      }),
+      // If the round trip fails, log the error and continue, because every member fails in the same way. The state is
+      // either the initial state or was accepted by the legacy rule.
+      Effect.catchDefect((defect) =>
+        isExhaustion(defect)
+          ? Effect.die(defect)
+          : Effect.logError(
+            `the state cannot be stored in a snapshot until a command replaces it: ${messageOf(defect)}`
+          )
+      ),
+      Effect.andThen(select)
+    )
   }
 
   private setState(state: unknown): void {

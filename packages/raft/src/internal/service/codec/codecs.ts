@@ -22,19 +22,12 @@ import type { Conversion } from "../snapshot/partCodec.ts"
 import { hasAmbiguousUnion, hasVoidMember, isAmbiguous, mayLoseContent } from "./ambiguousUnions.ts"
 import type * as CompiledParsers from "./compiledParsers.ts"
 import { isMisjudged, isTooDeep, tooDeep } from "./depthLimit.ts"
+import { hasOptionalErrorField } from "./errorClasses.ts"
 import * as FastCommandCodec from "./fastCommandCodec.ts"
 import * as LosslessCodec from "./losslessCodec.ts"
 import * as PayloadEncoder from "./payloadEncoder.ts"
 import { fingerprint } from "./schema/fingerprint.ts"
-import {
-  hasOptionalErrorField,
-  isEmptyStruct,
-  isTrusted,
-  isUnbounded,
-  some,
-  someLinked,
-  structOf
-} from "./schema/schemaAst.ts"
+import { isEmptyStruct, isTrusted, isUnbounded, some, someLinked, structOf } from "./schema/schemaAst.ts"
 import { someUnion } from "./schema/shape.ts"
 import * as StrictDecoder from "./strictDecoder.ts"
 
@@ -79,10 +72,14 @@ export interface Codecs {
   readonly hasEncodedTag: boolean
   /** Whether a union in the state has `Schema.Void`, which matches every value. */
   readonly hasVoidMember: boolean
+  /** Whether a union may drop a field while the state is encoded or decoded. */
+  readonly isAmbiguous: boolean
   /** See `typeCapability`. */
   readonly needsExactTypes: boolean
   /** See `valueCapability`. */
   readonly needsExactValues: boolean
+  /** Whether a restore may change a state that was normalized without `valueCapability`. */
+  readonly hasUnstableValues: boolean
   /** Hashes a normalized state in steps. */
   readonly hashState: (state: unknown) => Iterable<Uint8Array>
   /** The chunk plan for writing the state to a snapshot. */
@@ -249,8 +246,7 @@ export const make = ({ commands, nameOf = (tag) => tag, state }: Definition): Co
   }
   const fast = [...byTag.values()].filter((command) => command.fast !== undefined)
   const normalize = Normalize.make(state.ast)
-  const needsExactValues = someUnion(state.ast, "hasBigIntTag")
-    || some(state.ast, (each) => isEmptyStruct(each) || hasOptionalErrorField(each))
+  const hasUnstableValues = someUnion(state.ast, "hasBigIntTag") || some(state.ast, hasOptionalErrorField)
   return {
     encodeCommand: (tag, payload) => encodeCommand(byTag.get(tag), tag, payload),
     decodeCommand: (text, isStrict = false) => {
@@ -292,13 +288,15 @@ export const make = ({ commands, nameOf = (tag) => tag, state }: Definition): Co
       legacy: LegacyCheck.rule(state.ast)
     },
     hasEncodedTag: someUnion(state.ast, "hasEncodedTag"),
-    needsExactValues,
+    hasUnstableValues,
+    needsExactValues: hasUnstableValues || some(state.ast, isEmptyStruct),
     hasAmbiguousUnion: hasAmbiguousUnion(state.ast),
+    isAmbiguous: isAmbiguous(state.ast),
     hasVoidMember: some(state.ast, hasVoidMember),
     needsExactTypes: mayLoseContent(state.ast) || isMisjudged(state.ast)
       || some(state.ast, (each) => structOf(each) !== undefined),
     hashState: StateHash.make(state.ast),
     planFor: ChunkPlan.cached(state.ast),
-    stateFingerprint: `${fingerprint(state)} ${StateHash.layoutOf(state.ast)}${needsExactValues ? " exact" : ""}`
+    stateFingerprint: `${fingerprint(state)} ${StateHash.layoutOf(state.ast)}`
   }
 }

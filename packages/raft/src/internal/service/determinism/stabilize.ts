@@ -6,6 +6,7 @@
  */
 import type { Codecs } from "../codec/codecs.ts"
 import { isExhaustion } from "../resourceErrors.ts"
+import type { Conversion } from "../snapshot/partCodec.ts"
 import { roundTrip, type StateCodec } from "../upgrade/stateMigrations.ts"
 import { Rejection } from "./stateRule.ts"
 
@@ -18,14 +19,14 @@ const maxRoundTrips = 16
 export type StableRule = "normalize" | "tagged" | "typed" | "exact"
 
 /** Returns a state as a snapshot restores it. */
-export const restored = ({ encode, read }: StateCodec, state: unknown): unknown => {
-  const steps = roundTrip(encode(state), read)
+export const restored = ({ encode, read }: StateCodec, state: unknown, conversion?: Conversion): unknown => {
+  const steps = roundTrip(encode(state, conversion), (source) => read(source, conversion))
   for (let step = steps.next();; step = steps.next()) if (step.done === true) return step.value
 }
 
 /** Returns the state unchanged if it cannot be encoded, or if it still changes after `maxRoundTrips`. */
 export const stabilize = (
-  { hasVoidMember, rules }: Pick<Codecs, "hasVoidMember" | "rules">,
+  { hasUnstableValues, hasVoidMember, rules }: Pick<Codecs, "hasUnstableValues" | "hasVoidMember" | "rules">,
   snapshots: StateCodec,
   state: unknown,
   rule: StableRule = "normalize"
@@ -33,6 +34,7 @@ export const stabilize = (
   // Skip the `typed` pass unless a union has `Schema.Void`. Normalization has already converted all other types, and
   // visiting a large state blocks the event loop.
   if (rule === "typed" && !hasVoidMember) return state
+  if (rule === "exact" && !hasUnstableValues) return state
   try {
     for (let count = 0, current = state; count <= maxRoundTrips; count++) {
       try {
@@ -44,7 +46,8 @@ export const stabilize = (
           : rules[rule](undefined, current, { invalid: undefined })
       } catch (error) {
         if (!Rejection.is(error)) throw error
-        current = restored(snapshots, current)
+        // Older versions apply the other rules with the `frozen` codec, and replay must match them.
+        current = restored(snapshots, current, rule === "exact" ? "tolerant" : "frozen")
       }
     }
   } catch (error) {

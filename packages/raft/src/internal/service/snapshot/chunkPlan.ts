@@ -146,7 +146,7 @@ const makeNullable = (ast: SchemaAST.Union, conversion: Conversion): Plan | unde
 export const cached = (ast: SchemaAST.AST): (conversion: Conversion) => Plan => {
   const plans: Partial<Record<Conversion, Plan>> = {}
   return (requested) => {
-    const conversion = requested === "checked" && !isAmbiguous(ast) ? "exact" : requested
+    const conversion = (requested === "checked" || requested === "tolerant") && !isAmbiguous(ast) ? "exact" : requested
     return plans[conversion] ??= make(ast, conversion)
   }
 }

@@ -8,9 +8,9 @@ import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
 import { withoutUndeclared } from "../codec/ambiguousUnions.ts"
 import { classCodecOf } from "../codec/classCodec.ts"
+import { withErrorFields } from "../codec/errorClasses.ts"
 import { checked, LostField } from "../codec/losslessCodec.ts"
 import { isCollection } from "../codec/schema/isCollection.ts"
-import { errorFields } from "../codec/schema/schemaAst.ts"
 import { isObject, type Of, shapeOf } from "../codec/schema/shape.ts"
 import { type Codec, lossless } from "../codec/uncheckedCodec.ts"
 import { findDataChange } from "../determinism/roundTripCheck.ts"
@@ -34,13 +34,14 @@ const schemaOf = (ast: AST) => Schema.make<Schema.Codec<unknown, unknown>>(ast)
  *
  * - `checked` keeps every field of a union, or throws. One undeclared field makes every union in the value select its
  *   first matching member. So before it throws, this variant retries part by part.
+ * - `tolerant` keeps every field that `checked` keeps. Where `checked` throws, it falls back to `exact`.
  * - `exact` is the variant that came with `valueCapability`. It may drop a field of a union.
  * - `frozen` came with `unionCapability`. When it converts part by part, it also drops an error's optional `message`
  *   and `cause`, and may decode a bigint tag as a string.
  * - `original` predates that capability. It never converts part by part, and passes a struct's large fields to the
  *   codec for its small fields.
  */
-export type Conversion = "checked" | "exact" | "frozen" | "original"
+export type Conversion = "checked" | "tolerant" | "exact" | "frozen" | "original"
 
 /** Creates the codec. The converters for the parts are created on first use, because most states are valid. */
 export const make = (ast: AST, conversion: Conversion): Codec => {
@@ -52,7 +53,19 @@ export const make = (ast: AST, conversion: Conversion): Codec => {
     ? undefined
     : { encode: lazily("encode"), decode: lazily("decode") }
   const codec = lossless(schemaOf(ast), parts)
-  return conversion === "checked" ? ignoringCaches(ast, checked(schemaOf(ast), codec, parts)) : codec
+  if (conversion !== "checked" && conversion !== "tolerant") return codec
+  const strict = ignoringCaches(ast, checked(schemaOf(ast), codec, parts))
+  if (conversion === "checked") return strict
+  return { encode: orElse(strict.encode, codec.encode), decode: orElse(strict.decode, codec.decode) }
+}
+
+const orElse = (convert: Convert, fallback: Convert): Convert => (input) => {
+  try {
+    return convert(input)
+  } catch (error) {
+    if (!(error instanceof LostField)) throw error
+    return fallback(input)
+  }
 }
 
 /** A cache in a class instance is an undeclared field. If a union loses a field, this codec retries without caches. */
@@ -79,13 +92,6 @@ const mismatch = (): never => {
 const entriesOf = (input: unknown): ReadonlyMap<string, unknown> =>
   isObject(input) && !isCollection(input) ? new Map(Object.entries(input)) : mismatch()
 
-/** Copies an error to a plain object, including the properties that `Object.entries` skips. */
-const withErrorFields = (fields: unknown): unknown => {
-  if (!(fields instanceof Error)) return fields
-  const names = [...Object.keys(fields), ...errorFields.filter((name) => name in fields)]
-  return Object.fromEntries(names.map((name) => [name, Reflect.get(fields, name)]))
-}
-
 const byParts = (ast: AST, mode: Mode): Convert => {
   const shape = shapeOf(ast)
   switch (shape._tag) {
@@ -105,7 +111,7 @@ const byParts = (ast: AST, mode: Mode): Convert => {
       const [codec, convert] = [classCodecOf(ast), byParts(shape.struct, mode)]
       if (codec === undefined) return whole(ast, mode)
       return mode.direction === "encode"
-        ? (value) => convert(codec.encode(value))
+        ? (value) => convert(mode.isFrozen ? codec.encode(value) : withErrorFields(codec.encode(value)))
         : (json) => codec.decode(convert(json))
     }
     case "Union": {
@@ -122,7 +128,7 @@ const ofStruct = ({ fields }: Of<"Struct">, mode: Mode): Convert => {
   const names = new Set(fields.map(({ name }) => name))
   const converters = fields.map((field) => ofField(field, mode))
   return (input) => {
-    const entries = entriesOf(mode.isFrozen ? input : withErrorFields(input))
+    const entries = entriesOf(input)
     if (mode.direction === "decode" && [...entries.keys()].some((name) => !names.has(name))) return mismatch()
     return Object.fromEntries(converters.flatMap((convert) => convert(entries)))
   }

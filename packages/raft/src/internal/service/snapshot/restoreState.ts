@@ -13,13 +13,18 @@ import type { StateCodec } from "../upgrade/stateMigrations.ts"
 import { JsonScanner } from "./jsonScanner.ts"
 import type { Conversion } from "./partCodec.ts"
 
+interface Restored {
+  readonly state: unknown
+  readonly isMigrated: boolean
+}
+
 /** Dies with `SnapshotUnsupported` if the snapshot is incompatible with the service `id`. */
 export const restoreFrom = <E>(
   id: string,
   snapshots: StateCodec,
   chunks: Stream.Stream<Uint8Array, E>,
   conversion: Conversion
-): Effect.Effect<unknown, E> =>
+): Effect.Effect<Restored, E> =>
   Effect.catchDefect(
     readChunks(id, (source) => snapshots.decode(source, conversion), chunks),
     (defect) => Effect.die(isExhaustion(defect) ? defect : unsupported(id, defect))
@@ -87,6 +92,6 @@ const readChunks = Effect.fnUntraced(
     if (source.loss !== undefined) {
       yield* Effect.logWarning(`${id}: content of the snapshot was dropped: ${source.loss}`)
     }
-    return value
+    return { state: value, isMigrated: source.isMigrated }
   }
 )

@@ -74,13 +74,18 @@ export const make = (
     const what = `the migration for state version ${version} in \`earlier\``
     try {
       const migrated = earlier.migrate(state)
-      try {
-        return codecs.rules.tagged(undefined, migrated, { invalid: undefined, checksTypes: true, keepsFields: true })
-      } catch (error) {
-        if (!Rejection.is(error)) throw error
-        source.loss ??= `in the result of ${what}, ${error.message}`
-        return codecs.rules.tagged(undefined, migrated, { invalid: undefined })
+      source.isMigrated = true
+      // Warn and relax the rule instead of failing, because older versions accept such a result.
+      for (const checksValues of codecs.needsExactValues ? [true, false] : [false]) {
+        try {
+          const findings = { invalid: undefined, checksTypes: true, checksValues, keepsFields: true }
+          return codecs.rules.tagged(undefined, migrated, findings)
+        } catch (error) {
+          if (!Rejection.is(error)) throw error
+          source.loss ??= `in the result of ${what}, ${error.message}`
+        }
       }
+      return codecs.rules.tagged(undefined, migrated, { invalid: undefined })
     } catch (cause) {
       if (Rejection.is(cause)) {
         throw new Unsupported(`${what} returned an invalid state: ${cause.message}. Fix it in a new version`)
@@ -112,8 +117,7 @@ export const make = (
   }
   // Under the legacy rule, a restart can change a healthy member's state. So hash the state after a round trip.
   function* hashRestored(state: unknown): Iterable<Uint8Array> {
-    const conversion = codecs.needsExactValues ? "exact" : "frozen"
-    yield* codecs.hashState(yield* roundTrip(encode(state, conversion), (source) => read(source, conversion)))
+    yield* codecs.hashState(yield* roundTrip(encode(state), read))
   }
   return {
     encode,

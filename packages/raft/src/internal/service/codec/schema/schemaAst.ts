@@ -125,14 +125,6 @@ export const classFieldsOf = (ast: SchemaAST.AST): SchemaAST.Objects | undefined
   return struct?._tag === "Objects" ? struct : undefined
 }
 
-/** The properties of an `Error` that are inherited or not enumerable. */
-export const errorFields: ReadonlyArray<string> = ["name", "message", "cause", "stack"]
-
-/** Whether a struct declares one of `errorFields` as optional. Any such struct may describe an error. */
-export const hasOptionalErrorField = (ast: SchemaAST.AST): boolean =>
-  ast._tag === "Objects" &&
-  ast.propertySignatures.some(({ name, type }) => errorFields.includes(String(name)) && SchemaAST.isOptional(type))
-
 /** Whether a type comes from `Schema.instanceOf` or `Schema.declare`, which do not describe its fields. */
 export const isCustomType = (ast: SchemaAST.AST): boolean => isUserDeclared(ast) && classFieldsOf(ast) === undefined
 
