@@ -1,8 +1,8 @@
 /** Tests an outbox whose `next` is not a plain watch, and items that `done` does not remove. */
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, it } from "@effect/vitest"
-import { Effect, Logger, Schedule, Schema, Stream } from "effect"
-import { Locks, Outbox, type Raft, RaftError, Replicated } from "effect-raft"
+import { Context, Effect, Exit, Layer, Logger, Schedule, Schema, Scope, Stream } from "effect"
+import { Locks, MemoryNetwork, MemoryStorage, Outbox, type Raft, RaftError, Replicated } from "effect-raft"
 
 class Mails extends Replicated.Service<Mails>()("app/Mails", {
   state: Schema.Array(Schema.String),
@@ -14,6 +14,7 @@ class Mails extends Replicated.Service<Mails>()("app/Mails", {
   },
   queries: {
     Next: Replicated.query({ success: Schema.NullOr(Schema.String) }),
+    Batch: Replicated.query({ success: Schema.Array(Schema.String) }),
     Sender: Replicated.query({ success: Schema.String })
   }
 }) {
@@ -22,6 +23,7 @@ class Mails extends Replicated.Service<Mails>()("app/Mails", {
     Sent: (mails, { item }) => [mails[0] === item ? mails.slice(1) : mails, undefined],
     Failed: (mails) => [mails.map((mail, index) => index === 0 ? `${mail}!` : mail), undefined],
     Next: (mails) => mails[0] ?? null,
+    Batch: (mails) => mails.slice(0, 1),
     Sender: () => "shop"
   })
 }
@@ -55,6 +57,7 @@ const run = Effect.fnUntraced(
 
 const fixed = Stream.make("x", "x", "y").pipe(Stream.rechunk(1))
 const sender = Replicated.watch(Mails, "Sender")
+const batches = Stream.flattenIterable(Replicated.watch(Mails, "Batch"))
 const slowly = <E, R>(items: Stream.Stream<string | null, E, R>) => Stream.tap(items, () => Effect.sleep(300))
 
 it.effect.each([
@@ -69,6 +72,12 @@ it.effect.each([
   { name: "a watch with a slow operator", next: slowly(watch), expected: "aab" },
   { name: "two zipped watches", next: Stream.zipLatestWith(slowly(watch), sender, (item) => item), expected: "aab" },
   { name: "a slow watch and another source", next: Stream.merge(slowly(watch), fixed), expected: "xxyaab" },
+  {
+    name: "a zipped watch without nulls",
+    next: Stream.zipLatestWith(Stream.filter(watch, (item) => item !== null), sender, (item) => item),
+    expected: "aab"
+  },
+  { name: "a zipped watch of lists", next: Stream.zipLatestWith(batches, sender, (item) => item), expected: "aab" },
   { name: "a buffered watch", next: Stream.buffer(watch, { capacity: 4 }), expected: "aab" },
   { name: "a merged watch", next: Stream.merge(watch, Stream.tap(fixed, () => Effect.sleep(2000))), expected: "aabxxy" }
 ])(
@@ -165,3 +174,29 @@ it.effect("a `Fatal` error of another node is retried", () =>
     const work = () => calls++ === 0 ? Effect.fail(new RaftError.Fatal({ reason: "Stopped", cause: "" })) : Effect.void
     assert.deepStrictEqual(yield* run(["a", "b"], { work }), ["a", "a", "b"])
   }))
+
+it.live.each(["next", "work", "done"])(
+  "the outbox ends if %s finds that the items' separate node has stopped",
+  (step) =>
+    Effect.gen(function*() {
+      const node = () =>
+        layer({ id: "n1", bootstrap: { members: [{ id: "n1", address: "" }] } }).pipe(
+          Layer.provide([MemoryStorage.layer, MemoryNetwork.layerTransport]),
+          Layer.provide(MemoryNetwork.layer()),
+          Layer.fresh
+        )
+      const scope = yield* Scope.fork(yield* Effect.scope)
+      const mails = Context.get(yield* Layer.buildWithScope(node(), scope), Mails)
+      yield* mails.Add({ items: ["a"] })
+      const callIn = (name: string) => name === step ? remove("a") : Effect.void
+      const work = () => Effect.andThen(Scope.close(scope, Exit.void), callIn("work"))
+      const outbox = Outbox.run("mails", { next: watch, work, done: () => callIn("done") })
+      const error = yield* outbox.pipe(
+        Effect.provideService(Mails, mails),
+        Effect.timeout("10 seconds"),
+        Effect.flip,
+        Effect.provide(node())
+      )
+      assert.strictEqual(error._tag, "Fatal")
+    }).pipe(Effect.scoped, Effect.provide(Logger.layer([])))
+)

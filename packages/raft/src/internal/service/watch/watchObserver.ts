@@ -22,7 +22,7 @@ interface Watch {
   last: unknown
   /** Whether the watch has emitted a result since `mark`. */
   hasEmitted: boolean
-  /** Whether the consumer has received a value equal to `last`. If so, `last` is no longer buffered in the stream. */
+  /** Whether the consumer has received `last`, or the final element if `last` is an array. */
   isConsumed: boolean
   /** How long the consumer has waited for elements while this watch emitted nothing, in milliseconds. */
   silentFor: number
@@ -38,31 +38,36 @@ export class WatchObserver {
     for (const watch of this.watches) {
       if (!watch.hasEmitted) watch.silentFor += waited
       watch.hasEmitted = false
-      watch.isConsumed ||= Equal.equals(watch.last, element)
+      const { last } = watch
+      watch.isConsumed ||= Equal.equals(last, element) || Array.isArray(last) && Equal.equals(last.at(-1), element)
     }
   }
 
-  /**
-   * Restarts each watch that has emitted nothing since `mark`, so that it emits its current result. Skips a watch whose
-   * last result is null. `Consumed` also skips a watch unless `isConsumed` is set. With `All`, the consumer may receive
-   * an in-flight result twice.
-   */
-  restartSilent(which: "Consumed" | "All"): void {
-    for (const { hasEmitted, isConsumed, last, restart } of this.watches) {
-      if (!hasEmitted && last !== null && (isConsumed || which === "All")) restart.openUnsafe()
-    }
+  /** Restarts each watch whose last result the consumer has received, so that the watch emits its current result. */
+  restartConsumed(): void {
+    for (const { isConsumed, restart } of this.watches) if (isConsumed) restart.openUnsafe()
   }
 
   /**
-   * Restarts the watches that have a result, once all of them have been silent for `limit` milliseconds. An earlier
-   * restart could make a stream that zips two watches repeat the other watch's result.
+   * Restarts the stream's only watch, if it has emitted nothing since `mark` and `silentFor` has reached `limit`. This
+   * covers a watch whose results are transformed, so that `mark` does not recognize them.
+   *
+   * With several watches, the source of a transformed element is unknown, so none is restarted. Restarting the wrong
+   * input of `Stream.zipLatest` would repeat an element that was already processed.
    */
-  restartStarved(limit: number): void {
-    if (![...this.watches].every(({ last, silentFor }) => last === null || silentFor >= limit)) return
-    this.restartSilent("All")
-    // Another restart would interrupt the query that this restart begins.
-    for (const watch of this.watches) watch.silentFor = 0
+  restartSilent(limit: number): void {
+    const [watch] = this.watches
+    if (watch === undefined || this.watches.size > 1) return
+    if (watch.hasEmitted || watch.last === null || watch.silentFor < limit) return
+    // Reset the time, because another restart would interrupt the query that this restart begins.
+    watch.silentFor = 0
+    watch.restart.openUnsafe()
   }
+
+  /** Runs the query of each watch, and fails if one of the queries fails. */
+  readonly probe: Effect.Effect<void, unknown> = Effect.suspend(() =>
+    Effect.forEach([...this.watches], ({ current }) => current, { discard: true })
+  )
 
   /**
    * Finds the watch that last emitted `element`, re-runs its query, and returns whether the result has changed. Returns
