@@ -207,6 +207,35 @@ it.live("after an error, the shell reports whether the transaction is still open
     assert.include(yield* errorsOf(corrected), "Committed, 2 rows changed")
   }))
 
+it.live.each(
+  [
+    [
+      "runs ROLLBACK TO while blocked",
+      "BEGIN; SAVEPOINT s; DELETE FROM t; oops; ROLLBACK TO s;\r.continue\rEND;",
+      /Committed, 0 rows/
+    ],
+    [
+      "turns foreign keys on while blocked",
+      "PRAGMA foreign_keys = OFF; oops; PRAGMA foreign_keys = ON; PRAGMA foreign_keys;",
+      /^1$/m
+    ],
+    [
+      "reports an aborted transaction",
+      "BEGIN; DELETE FROM t; INSERT OR ROLLBACK INTO t VALUES (2), (2);",
+      /is aborted/
+    ],
+    ["keeps Unicode line separators", "SELECT hex('\u2028\r\u2029') AS h;", /E280A80AE280A9/]
+  ] as const
+)("the shell %s", ([, typed, expected]) =>
+  Effect.gen(function*() {
+    const { node, runWith } = yield* start(["n1"], [])
+    yield* node(0).sql`CREATE TABLE t (a UNIQUE); INSERT INTO t VALUES (1)`
+    const keys = Object.assign(new PassThrough(), { isTTY: true }).end(`${typed}\r`)
+    const { err, out } = yield* runWith(keys, "sql", "--write", "--csv")
+    assert.match(out + err, expected)
+    assert.deepStrictEqual(yield* node(0).sql`SELECT a FROM t`.values, [[1]])
+  }))
+
 it.live("after an error or Ctrl-C, the shell commits nothing until .continue, however the input is paced", () =>
   Effect.gen(function*() {
     const { node, runWith, screen } = yield* start(["n1"], [])

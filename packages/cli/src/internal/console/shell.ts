@@ -17,7 +17,7 @@ import { describe, isQuit, parseDot, type Runner } from "./runner.ts"
 import { interrupted } from "./script.ts"
 import type { Streams } from "./streams.ts"
 
-type Parser = Pick<typeof SqlOperator, "isComplete" | "isQuery" | "split">
+type Parser = Pick<typeof SqlOperator, "isComplete" | "isHarmless" | "split">
 
 interface Options {
   /** The cluster's name, for the prompt. */
@@ -57,8 +57,13 @@ class Input {
     this.#lines = lines
     this.#options = options
     this.#readline = createInterface({ input, output: prompts, terminal: prompts.isTTY === true, historySize: 1000 })
-    this.#readline.on("line", (line) => Queue.offerUnsafe(lines, line))
+    // Readline also ends a line at U+2028 and U+2029. Keep these characters, because they may be part of a literal.
+    let ending = "\n"
+    const onKey = (key: string | undefined) => void (ending = key === "\u2028" || key === "\u2029" ? key : "\n")
+    input.prependListener("keypress", onKey)
+    this.#readline.on("line", (line) => Queue.offerUnsafe(lines, line + ending))
     this.#readline.on("close", () => {
+      input.off("keypress", onKey)
       this.#isClosed = true
       Queue.offerUnsafe(lines, undefined)
     })
@@ -85,7 +90,7 @@ class Input {
     if (!this.#isClosed) this.#readline.prompt(true)
   }
 
-  /** Returns the next line, or undefined after Ctrl-D. */
+  /** Returns the next line with its ending, or undefined after Ctrl-D. */
   readonly next = Effect.suspend(() => {
     if (Queue.sizeUnsafe(this.#lines) === 0) this.#showPrompt()
     return Queue.take(this.#lines)
@@ -112,7 +117,7 @@ const runUnlessBlocked = Effect.fnUntraced(
     if (item.kind === "commit") {
       yield* runner.session.rollBack
       yield* Output.complain(`Rolled back instead of committed. ${reason}`)
-    } else if (item.kind === "statement" && !parser.isQuery(item.text)) yield* Output.complain(`Not run. ${reason}`)
+    } else if (item.kind === "statement" && !parser.isHarmless(item.text)) yield* Output.complain(`Not run. ${reason}`)
     else yield* runItem(runner, item)
   }
 )
@@ -125,8 +130,10 @@ const runItems = Effect.fnUntraced(
     const report = Effect.fnUntraced(function*(failure: string) {
       yield* Output.complain(failure)
       // Say whether the transaction is still open, because a failed COMMIT ends it here, unlike in SQLite.
-      if (isInTransaction()) yield* Output.complain("The transaction is still open. To start again, run ROLLBACK first")
-      else if (wasInTransaction) yield* Output.complain("The transaction has ended")
+      if (runner.session.isAborted) yield* Output.complain("The transaction is aborted. Run ROLLBACK to end it")
+      else if (isInTransaction()) {
+        yield* Output.complain("The transaction is still open. To start again, run ROLLBACK first")
+      } else if (wasInTransaction) yield* Output.complain("The transaction has ended")
       if (input.blockedBy !== undefined) yield* Output.complain(blocked)
     })
     const fiber = yield* Effect.forkChild(Effect.forEach(items, (item) => {
@@ -156,8 +163,8 @@ export const run = Effect.fnUntraced(function*(runner: Runner, streams: Streams,
     input.isInTransaction = runner.session.uncommitted !== undefined
     const line = yield* input.next
     if (line === undefined) break
-    input.buffer += `${line}\n`
-    if (!parser.isComplete(input.buffer)) continue
+    input.buffer += line
+    if (!line.endsWith("\n") || !parser.isComplete(input.buffer)) continue
     const items = parser.split(input.buffer)
     input.buffer = ""
     const quit = items.findIndex(isQuit)

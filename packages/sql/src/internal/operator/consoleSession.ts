@@ -13,6 +13,7 @@ import { assignedTo } from "../client/keyPragmas.ts"
 import { isAdded } from "../client/scriptTransactions.ts"
 import { isArray } from "../database/connection/preparedStatement.ts"
 import { wellFormedPragmaOf } from "../parsing/pragma.ts"
+import { Savepoints } from "../parsing/savepoints.ts"
 import { scan, tokensOf } from "../parsing/scanner.ts"
 import { kindOf } from "../parsing/statementKind.ts"
 import type { Rejection, Request, ResultSet, Row, Value } from "../protocol/statement.ts"
@@ -63,12 +64,13 @@ const resultsOf = (requests: ReadonlyArray<Request>, resultSets: ReadonlyArray<R
     return resultSet === undefined || isAdded(request) ? [] : [[request, resultSet] as const]
   })
 
-const changesOf = (results: Results): number =>
-  results.reduce(
-    (sum, [{ sql }, { rows, written }]) =>
-      sum + (kindOf(sql) === "change" ? Number(written?.changes ?? rows.length) : 0),
-    0
-  )
+/** Adds the changed rows to the count `before`. `ROLLBACK TO` restores the count that its savepoint has stored. */
+const changesOf = (results: Results, before = 0, savepoints = new Savepoints<number>()): number =>
+  results.reduce((sum, [{ sql }, { rows, written }]) => {
+    const ended = savepoints.observe({ sql }, sum)
+    if (ended?.verb === "rollback") return ended.saved
+    return sum + (kindOf(sql) === "change" ? Number(written?.changes ?? rows.length) : 0)
+  }, before)
 
 /** `SQLITE_CONSTRAINT`. */
 const constraint = 19
@@ -98,7 +100,9 @@ export class Session {
   readonly #backend: Backend
   readonly #makeRequests: MakeRequests
   readonly #readOptions: ReadOptions
-  #open: { readonly transaction: ClientTransaction; changes: number } | undefined
+  #open:
+    | { readonly transaction: ClientTransaction; readonly savepoints: Savepoints<number>; changes: number }
+    | undefined
   /** `PRAGMA foreign_keys = OFF` lasts for the session, as on a SQLite connection. */
   #ignoresForeignKeys = false
   #totals: Totals = { commits: 0, changes: 0 }
@@ -118,6 +122,11 @@ export class Session {
   /** The number of rows that the open transaction has changed, or undefined if there is none. */
   get uncommitted(): number | undefined {
     return this.#open?.changes
+  }
+
+  /** Whether a failure has undone the open transaction. Its statements then fail until `rollBack` ends it. */
+  get isAborted(): boolean {
+    return this.#open !== undefined && this.#open.transaction.state.end !== "open"
   }
 
   /** Whether the last call was interrupted while it committed, so that its write may have happened. */
@@ -146,7 +155,7 @@ export class Session {
       const [{ transaction }, steps] = [open, requests.map(withDistinctNames)]
       const executed = steps.length > 1 ? transaction.executeAtomically(steps) : transaction.executeAll(steps)
       const results = resultsOf(steps, yield* executed)
-      open.changes += changesOf(results)
+      open.changes = changesOf(results, open.changes, open.savepoints)
       for (const each of results) yield* emit(...each, onRows)
     })
   }
@@ -165,7 +174,7 @@ export class Session {
     if (this.#open !== undefined) return yield* Errors.invalid("a transaction is already open")
     // The transaction opens before `catchUp` can fail, so that statements after a failed BEGIN do not autocommit.
     const transaction = new ClientTransaction(this.#backend, new Transaction(this.#ignoresForeignKeys))
-    this.#open = { transaction, changes: 0 }
+    this.#open = { transaction, savepoints: new Savepoints(), changes: 0 }
     yield* Effect.catch(this.#backend.catchUp(this.#readOptions), Errors.unavailable)
   })
 
