@@ -38,6 +38,9 @@ const history = Arbitrary.array(Arbitrary.schema(Change), { maxLength: 200 })
 
 const after = (changes: ReadonlyArray<Change>): Counted => changes.reduce(change, { first: 0, last: 0, sizes: [] })
 
+/** Every two gaps add 16 KiB or 1/16 to the bytes after them, whichever is more. */
+const maxMarks = (bytes: number) => 34 + 2 * Math.log(1 + bytes / (256 * 1024)) / Math.log(17 / 16)
+
 const fairly = (actual: number, expected: number, what: string) =>
   assert.approximately(actual, expected, 1e-6 * Math.max(1, expected), what)
 
@@ -79,9 +82,9 @@ describe("the sizes of a log", () => {
     assert.isAtLeast(Sizes.between(sizes, first, last), 0)
   }, { arbitrary: { runs: 200, seed: 1 } })
 
-  it.prop("use at most 16 marks, in order", [history], ([changes]) => {
+  it.prop("use a logarithmic number of marks, in order", [history], ([changes]) => {
     const { sizes } = after(changes)
-    assert.isAtMost(sizes.length, 16)
+    assert.isAtMost(sizes.length, maxMarks(Sizes.total(sizes)))
     sizes.slice(1).forEach((mark, i) => {
       assert.isAbove(mark.index, sizes[i]?.index ?? Number.NaN)
       assert.isAtLeast(mark.bytes, sizes[i]?.bytes ?? Number.NaN)
@@ -107,6 +110,33 @@ describe("the sizes of a log", () => {
     assert.strictEqual(Sizes.between(Sizes.truncateAfter(sizes, high), high, last), 0)
     assert.strictEqual(Sizes.between(Sizes.dropUpTo(sizes, low), first, low), 0)
   }, { arbitrary: { runs: 200, seed: 4 } })
+})
+
+describe("the retained bytes", () => {
+  /** Equal batches, each with one entry of `2 ** scale` bytes among `small` entries of 1 byte. */
+  const Phase = Schema.Struct({ batches: below(200), scale: below(22), small: below(8), at: below(8) })
+
+  it.prop("reach the limit, and exceed it by at most the documented error", [
+    Arbitrary.array(Arbitrary.schema(Phase), { minLength: 5, maxLength: 20 }),
+    Schema.Struct({ scale: below(29), lag: below(100) })
+  ], ([phases, { lag, scale }]) => {
+    const [limit, exact] = [2 ** scale, [0]]
+    const between = (from: number, to: number) => (exact[to] ?? Number.NaN) - (exact[from] ?? Number.NaN)
+    let [sizes, first, last, batch] = [Sizes.none, 0, 0, 16 * 1024]
+    for (const { at, batches, scale, small } of phases) {
+      for (let n = 0; n < batches; n++, last += small + 1) {
+        for (let i = 0; i <= small; i++) exact.push(between(0, last + i) + (i === at % (small + 1) ? 2 ** scale : 1))
+        sizes = Sizes.add(sizes, last, last + small + 1, 2 ** scale + small)
+        batch = Math.max(batch, 2 ** scale + small)
+      }
+      const snapshot = Math.max(0, last - lag)
+      first = Math.max(first, Sizes.startOfLast(sizes, snapshot, limit))
+      assert.isAtLeast(between(first, snapshot), Math.min(limit, between(0, snapshot)))
+      assert.isAtMost(between(first, snapshot), limit * 17 / 16 + between(snapshot, last) / 7 + 2.1 * batch)
+      assert.isAtMost(sizes.length, maxMarks(Sizes.total(sizes)))
+      sizes = Sizes.dropUpTo(sizes, first)
+    }
+  }, { arbitrary: { runs: 200, seed: 6 } })
 })
 
 describe("the entries that fit in a window", () => {
@@ -156,7 +186,7 @@ describe("a leader's state", () => {
     return state
   }
 
-  it("has the same size for any log length", () => {
+  it("stays below 8 KiB with a million entries", () => {
     const counts = [1_000, 10_000, 100_000, 1_000_000]
     const states: Array<State.State> = []
     for (const count of counts) {
@@ -175,7 +205,7 @@ describe("a leader's state", () => {
     )
     assert.deepStrictEqual(million && [million.log.runs.length, million.log.memberships.length], [1, 0])
     // Allow for longer numbers and the maximum number of size marks.
-    for (const size of sizes) assert.isAtMost(size, (sizes[0] ?? 0) + 16 * 40)
+    for (const size of sizes) assert.isAtMost(size, (sizes[0] ?? 0) + maxMarks(100_000_000) * 40)
     assert.isAtMost(Math.max(...sizes), 8 * 1024)
     assert.strictEqual(Log.lastTerm(states[0]?.log ?? Log.empty()), 1)
   })

@@ -61,7 +61,7 @@ export interface Settings {
    */
   readonly entriesKept: number
   /**
-   * The maximum bytes of the entries kept before a snapshot, even if `entriesKept` allows more. If absent, there is no
+   * The bytes of entries kept before a snapshot, rounded up, even if `entriesKept` allows more. If absent, there is no
    * limit. Default in `RaftConfig`: 64 MiB.
    */
   readonly maxKeptBytes?: number

@@ -1,10 +1,12 @@
 /**
  * Estimates the byte size of log ranges.
  *
- * Some limits are in bytes, but the engine has no payloads. The driver reports their sizes. A few marks store the
- * cumulative size at selected indexes, and sizes between marks are interpolated linearly. Old marks are thinned out, so
- * the list stays short for any log length. After a restart, existing entries count as 0 bytes, so only the entry-count
- * limits apply until new entries arrive.
+ * Some limits are in bytes, but the engine has no payloads. The driver reports the size of each batch of entries. Marks
+ * store the cumulative size at the ends of selected batches, and sizes between marks are interpolated linearly.
+ *
+ * The gap between two marks is at most the largest of one batch, 16 KiB, and 1/16 of the bytes appended after the gap.
+ * The number of marks is therefore logarithmic in the log's size. After a restart, the storage supplies the marks. If
+ * it supplies none, existing entries count as 0 bytes.
  *
  * @stability experimental
  */
@@ -19,7 +21,8 @@ export interface Mark {
 /** Marks ordered by index. Counting starts at the first mark. */
 export type Sizes = ReadonlyArray<Mark>
 
-const maxMarks = 16
+/** The maximum size of a merged gap, as a fraction of the bytes after the gap. */
+const maxRelativeGap = 1 / 16
 
 /** The minimum distance between marks, in bytes. */
 const minMarkDistance = 16 * 1024
@@ -86,6 +89,17 @@ export const within = (sizes: Sizes, from: Index, limit: Index, bytes: number): 
   return low
 }
 
+/**
+ * An index such that the entries after it, up to `to`, have at least `bytes`. Returns 0 if there is no such mark. Both
+ * ends are rounded down to a mark, because interpolation is wrong where entry sizes differ. The range thus exceeds
+ * `bytes` by at most two gaps.
+ */
+export const startOfLast = (sizes: Sizes, to: Index, bytes: number): Index => {
+  if (bytes === 0) return to
+  const end = sizes[findMark(sizes, to)]?.bytes ?? 0
+  return sizes.findLast((mark) => end - mark.bytes >= bytes)?.index ?? 0
+}
+
 /** Adds the entries in (`last`, `to`], with a total size of `bytes`. */
 export const add = (sizes: Sizes, last: Index, to: Index, bytes: number): Sizes => {
   if (bytes === 0) return sizes
@@ -98,14 +112,19 @@ export const add = (sizes: Sizes, last: Index, to: Index, bytes: number): Sizes 
   if (isClose) return base.with(base.length - 1, mark)
   // Entries of unknown size may follow the latest mark. Add a mark, so that the new bytes are not spread over them.
   const start: Sizes = latest !== undefined && latest.index < last ? [{ index: last, bytes: latest.bytes }] : []
-  return thin([...base, ...start, mark])
+  return thin([...base, ...start, mark], mark.bytes)
 }
 
-/** Drops every other mark in the older half once the list exceeds `maxMarks`. */
-const thin = (sizes: Sizes): Sizes =>
-  sizes.length <= maxMarks
-    ? sizes
-    : sizes.filter((_, i) => i === 0 || i >= sizes.length / 2 || i % 2 === 0)
+/** Merges adjacent gaps as far as `maxRelativeGap` allows. `end` is the cumulative size at the last mark. */
+const thin = (sizes: Sizes, end: number): Sizes => {
+  let start = 0
+  return sizes.filter((mark, i) => {
+    const after = sizes[i + 1]
+    const isKept = i === 0 || after === undefined || after.bytes - start > (end - after.bytes) * maxRelativeGap
+    if (isKept) start = mark.bytes
+    return isKept
+  })
+}
 
 /** Removes the entries after `index`. */
 export const truncateAfter = (sizes: Sizes, index: Index): Sizes => {

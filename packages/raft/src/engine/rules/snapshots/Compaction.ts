@@ -141,14 +141,12 @@ const recordSnapshot = (state: State, { checksum, index, size }: Taken): Next =>
 }
 
 /**
- * Where to compact for a snapshot at `index`. At most `factor * entriesKept` entries and `factor * maxKeptBytes` bytes
- * remain before `index`.
+ * Where to compact for a snapshot at `index`. The log keeps `factor * entriesKept` entries up to `index`, or fewer if
+ * fewer entries reach `factor * maxKeptBytes` bytes.
  */
 const boundaryWithin = ({ log, settings }: State, index: Index, factor: number): Index => {
   const { entriesKept, maxKeptBytes = Number.POSITIVE_INFINITY } = settings
-  const byCount = index - factor * entriesKept
-  const excess = Sizes.between(log.sizes, byCount, index) - factor * maxKeptBytes
-  return excess > 0 ? Sizes.within(log.sizes, Math.max(0, byCount), index, excess) : byCount
+  return Math.max(index - factor * entriesKept, Sizes.startOfLast(log.sizes, index, factor * maxKeptBytes))
 }
 
 /** The new log boundary. It keeps up to twice the usual entries if an active follower needs them. */
