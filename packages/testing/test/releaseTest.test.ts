@@ -354,12 +354,19 @@ describe("beside other services", () => {
       assert.isFalse((yield* ReleaseTest.rollback(node(25), node(26), { rounds: 1 })).isPossible)
     }))
 
-  it.effect.each(orders)("a service whose state never changes gets no verdict (%#)", (node) =>
-    Effect.gen(function*() {
-      assert.match(yield* messageOf(node(0), node(0), { rounds: 1 }), /nothing was compared.*Open/)
-      assert.include(
-        String(yield* Effect.exit(ReleaseTest.rollback(node(0), node(0), { rounds: 1 }))),
-        "nothing was compared"
-      )
-    }))
+  class Timer extends Replicated.Service<Timer>()("app/Timer", { state: Schema.Finite, commands: {}, queries: {} }) {}
+  const timer = Timer.toLayer(0, {}, { due: (last) => last + 60_000, onDue: (_, now) => now })
+  const withTimer = orders.map((node) => (limit: number) => [...node(limit), timer])
+
+  it.effect.each([...orders, ...withTimer])(
+    "a service whose state never changes gets no verdict (%#)",
+    (node) =>
+      Effect.gen(function*() {
+        assert.match(yield* messageOf(node(0), node(0), { rounds: 1 }), /nothing was compared.*Open/)
+        assert.include(
+          String(yield* Effect.exit(ReleaseTest.rollback(node(0), node(0), { rounds: 1 }))),
+          "nothing was compared"
+        )
+      })
+  )
 })

@@ -55,13 +55,17 @@ class Node {
     return this.machine.due?.(agreed) ?? Number.POSITIVE_INFINITY
   }
 
-  /** Advances the cluster time to `now`, then applies a command at this position. */
-  apply({ bytes }: Step, steps: number, { agreed, hasPassed, now }: ClusterContext): Effect.Effect<void, Failure> {
+  /** Advances the cluster time to `now`, then applies the step's command, if any, at this position. */
+  apply(
+    step: Step | undefined,
+    steps: number,
+    { agreed, hasPassed, now }: ClusterContext
+  ): Effect.Effect<void, Failure> {
     const { seed, machine } = this
-    const command = { payload: bytes, position: { term: 1, index: 1 + steps }, now }
+    const commands = step === undefined ? [] : [{ payload: step.bytes, position: { term: 1, index: 1 + steps }, now }]
     const applied = Effect.suspend(() => {
       if (hasPassed && this.due(agreed) <= now) machine.wake?.(now, agreed)
-      return machine.apply([command])
+      return machine.apply(commands)
     })
     return Effect.flatMap(
       NondeterministicPlatform.platform(
@@ -132,6 +136,8 @@ export const compare = Effect.fnUntraced(
     })
 
     const initial = yield* reference.state
+    // `onDue` also changes the state, so a command's effect is measured against a node that receives no commands.
+    const idle = new Node(yield* after.machine, 1)
     let hasChanged = false
     let now = 0
     let upgraded = yield* upgrade(older, initial, 0)
@@ -145,7 +151,10 @@ export const compare = Effect.fnUntraced(
       yield* reference.apply(step, position, context)
       yield* upgraded.apply(step, position, context)
       const state = yield* reference.state
-      hasChanged ||= state !== initial
+      if (!hasChanged) {
+        yield* idle.apply(undefined, position, context)
+        hasChanged = state !== (yield* idle.state)
+      }
       yield* expectSame("Alike", state, yield* upgraded.state, position)
       if (step.isShared) yield* older.apply(step, position, context)
       upgraded = yield* upgrade(step.isShared ? older : upgraded, state, position)
