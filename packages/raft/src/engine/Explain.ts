@@ -67,12 +67,12 @@ export interface Explanation {
 
 const ago = (state: State, at: number): number => Math.round(state.now - at)
 
-/** How many heartbeat rounds a member may acknowledge without storing an entry. Reads also start rounds. */
-const maxRoundsPerWrite = 50
-
 /** A response alone proves no progress, because a member with a stalled disk still responds to heartbeats. */
-const isAdvancing = ({ acknowledged, match, matchedIn, readiness }: Progress.Progress, last: Index): boolean =>
-  match >= last || (acknowledged - matchedIn <= maxRoundsPerWrite && FollowerStatus.obstacleOf(readiness) !== "Work")
+const isAdvancing = (
+  { log, now, settings }: State,
+  { advancedAt = now, match, readiness }: Progress.Progress
+): boolean =>
+  match >= log.last || (now - advancedAt < settings.electionTimeout && FollowerStatus.obstacleOf(readiness) !== "Work")
 
 const viewOf = (state: State<Leader>, progress: Progress.Progress): MemberView => ({
   id: progress.id,
@@ -81,7 +81,7 @@ const viewOf = (state: State<Leader>, progress: Progress.Progress): MemberView =
   behind: Progress.lag(progress, state.log.last),
   mode: progress.mode,
   heardAgo: ago(state, progress.heardAt),
-  isAdvancing: isAdvancing(progress, state.log.last),
+  isAdvancing: isAdvancing(state, progress),
   refused: progress.refused && { index: progress.refused.index, ago: ago(state, progress.refused.at) },
   snapshot: progress.sending && { stored: progress.sending.stored, size: state.snapshot.size }
 })
@@ -208,12 +208,14 @@ export const whyHandsOver = ({ isBlocked, isStalled }: State): string => {
  * Whether the uncommitted entries are ordinary traffic: an entry of this term is committed, and every voter responds
  * and stores entries.
  */
-const isReplicating = ({ commit, isStalled, log, now, role, settings }: State<Leader>): boolean =>
-  commit < log.last && commit >= role.since && !isStalled &&
-  role.progress.every((member) =>
-    !Membership.isVoter(Log.membership(log), member.id) ||
-    (Progress.isAnswering(member, now, settings.electionTimeout / 2) && isAdvancing(member, log.last))
-  )
+const isReplicating = (state: State<Leader>): boolean => {
+  const { commit, isStalled, log, now, role, settings } = state
+  return commit < log.last && commit >= role.since && !isStalled &&
+    role.progress.every((member) =>
+      !Membership.isVoter(Log.membership(log), member.id) ||
+      (Progress.isAnswering(member, now, settings.electionTimeout / 2) && isAdvancing(state, member))
+    )
+}
 
 const diskStall = ({ id, isStalled }: State): ReadonlyArray<string> =>
   isStalled ? [`the disk of ${id} is not responding`] : []

@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Explain, Membership } from "effect-raft/engine"
+import { Explain, Membership, type State } from "effect-raft/engine"
 import * as FollowerStatus from "../../src/engine/data/FollowerStatus.ts"
 import { accepted, described, flushed, leading, node, receiveMessage, snapshotReply, step, timer } from "../Nodes.ts"
 
@@ -67,11 +67,24 @@ describe("the explanation of an uncommitted entry", () => {
     assert.match(Explain.explain({ ...busy, now: busy.now + 60_000 }).reasons[1] ?? "", /not yet durable/)
   })
 
+  it.each([
+    { phase: "idle time", last: 1, millis: 60_000, expected: /in flight/ },
+    { phase: "reads during one write", last: 2, millis: 5, expected: /in flight/ },
+    { phase: "a stalled write", last: 2, millis: 60_000, expected: /not yet durable/ }
+  ])("reports $expected after 100 heartbeat rounds of $phase", ({ expected, last, millis }) => {
+    const acknowledge = (state: State.State, round: number) =>
+      ["n2", "n3"].reduce((each, id) => receiveMessage(each, accepted(id, 1, 1, round))[0], state)
+    const leader = acknowledge(leading(), 1)
+    const role = leader.role._tag === "Leader" ? { ...leader.role, sequence: 100 } : assert.fail()
+    const later = acknowledge({ ...leader, role, now: leader.now + millis, log: { ...leader.log, last } }, 100)
+    assert.match(Explain.explain({ ...later, log: { ...later.log, last: 2 } }).reasons[1] ?? "", expected)
+  })
+
   it("lists voters that respond to heartbeats but store no entries", () => {
     const [first] = receiveMessage(leading(), accepted("n2", 1, 1, 1))
     const [leader] = receiveMessage(first, accepted("n3", 1, 1, 1))
     const role = leader.role._tag === "Leader" ? leader.role : assert.fail()
-    for (const stuck of [{ acknowledged: 100 }, { readiness: FollowerStatus.make(1, "Work") }]) {
+    for (const stuck of [{ advancedAt: leader.now - 60_000 }, { readiness: FollowerStatus.make(1, "Work") }]) {
       const progress = role.progress.map((each) => ({ ...each, ...stuck }))
       const { members, reasons } = Explain.explain({
         ...leader,

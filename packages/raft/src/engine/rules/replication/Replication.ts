@@ -60,6 +60,7 @@ export const afterAcceptance = (
     ...Progress.hear(progress, sequence, now),
     match: hasAdvanced ? match : progress.match,
     matchedIn: hasAdvanced ? role.sequence : progress.matchedIn,
+    advancedAt: hasAdvanced || match >= log.last ? now : progress.advancedAt ?? now,
     next: Math.max(progress.next, match + 1),
     mode: isMatchKnown ? "replicate" : progress.mode,
     waiting: !isMatchKnown && progress.waiting,
