@@ -54,7 +54,8 @@ it.effect("locks and remote clients report that nodes cannot restore their snaps
         for (const { id } of members) yield* cluster.node(id).run(Raft.Raft.use((raft) => raft.snapshot))
         for (const { id } of members) yield* Effect.andThen(cluster.node(id).stop, cluster.start(id))
         yield* Effect.sleep("30 seconds")
-        for (const call of [lock, Effect.asVoid(Locks.withLockIfAvailable(Effect.void, "a", { maxWait: 8000 }))]) {
+        const tryLock = (maxWait: number) => Effect.asVoid(Locks.withLockIfAvailable(Effect.void, "a", { maxWait }))
+        for (const call of [lock, ...[0, 1, 1000, 8000].map(tryLock)]) {
           assert.propertyVal(yield* cluster.node("n1").run(Effect.flip(call)), "kind", "Blocked")
         }
         const { message } = yield* Effect.flip(lock).pipe(

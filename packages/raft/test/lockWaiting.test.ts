@@ -3,7 +3,7 @@ import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect, Exit, Fiber, Option } from "effect"
 import * as Locks from "effect-raft/Locks"
-import { Busy } from "effect-raft/RaftError"
+import { Busy, Fatal } from "effect-raft/RaftError"
 
 const config = { electionTimeout: 500, heartbeatInterval: 75 }
 
@@ -110,6 +110,22 @@ describe("withLockIfAvailable", () => {
       const work = Effect.as(Effect.sleep("30 seconds"), "done")
       assert.deepStrictEqual(yield* Locks.withLockIfAvailable(work, "a", { maxWait: "1 second" }), Option.some("done"))
     })))
+
+  it.effect.each([0, 200])(
+    "with maxWait %i, fails if the node stops during the last attempt",
+    (maxWait) =>
+      onLeader(Effect.gen(function*() {
+        const locks = yield* Locks.Locks
+        const fatal = new Fatal({ reason: "Stopped", cause: undefined })
+        const stopping: typeof locks = {
+          ...locks,
+          Acquire: (request) => request.isLast === true ? Effect.fail(fatal) : locks.Acquire(request)
+        }
+        yield* hold(5000)
+        const attempt = Locks.withLockIfAvailable(mustNotRun, "a", { maxWait })
+        assert.strictEqual(yield* Effect.flip(Effect.provideService(attempt, Locks.Locks, stopping)), fatal)
+      }))
+  )
 
   it.effect("releases a lock whose grant is in flight when the wait ends", () =>
     onLeader(Effect.gen(function*() {

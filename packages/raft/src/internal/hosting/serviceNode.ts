@@ -130,15 +130,15 @@ const clientsOf = Effect.fnUntraced(function*(
     const prefix = prefixOf(part, parts)
     const isAgreed = feed === undefined || prefix === ""
       ? Effect.void
-      : Effect.timeoutOrElse(feed.untilAgreed(serviceCapability(id, parts)), {
-        duration: requestTimeout,
-        orElse: () =>
-          PendingService.fail(
-            raft,
-            `${id} is unavailable until all members run it`,
-            diagnoseLater(part.described, parts.first.described)
-          )
-      })
+      : Effect.raceFirst(
+        feed.untilAgreed(serviceCapability(id, parts)),
+        PendingService.failAfter(
+          raft,
+          requestTimeout,
+          `${id} is unavailable until all members run it`,
+          diagnoseLater(part.described, parts.first.described)
+        )
+      )
     const callOf = CallSpans.ofService(id, "internal", CallSpans.attributesOf(node))
     const proposeLater = (command: string, applied?: CallSpans.Applied) =>
       Effect.andThen(isAgreed, propose(command, applied))

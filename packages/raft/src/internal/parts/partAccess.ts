@@ -36,14 +36,15 @@ export const gateOf = ({ feed, raft, requestTimeout, router }: Options, id: stri
   const opened: Effect.Effect<void, Fatal> = Effect.suspend(() =>
     isOpen() ? Effect.void : feed.stopped ?? Effect.andThen(feed.changed(feed.version), opened)
   )
-  const orElse = () => PendingService.fail(raft, pendingReason(id), id === typedId ? diagnoseFirst : undefined)
+  const diagnose = id === typedId ? diagnoseFirst : undefined
+  const timeout = PendingService.failAfter(raft, requestTimeout, pendingReason(id), diagnose)
   // Fail immediately on a witness. It applies no entries, so its gates never open.
   const wait: Gate["wait"] = Effect.flatMap(
     raft.status,
     ({ id: own, leader, members }): Gate["wait"] =>
       members.some((member) => member.id === own && member.isWitness === true)
         ? Effect.fail(new NotLeader({ leader }))
-        : Effect.timeoutOrElse(opened, { duration: requestTimeout, orElse })
+        : Effect.raceFirst(opened, timeout)
   )
   return { isOpen, wait }
 }
