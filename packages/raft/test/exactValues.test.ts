@@ -65,8 +65,7 @@ for (const version of ["legacy", "older", "previous", "current"] as const) {
   it.effect(`an error beside an invalid field survives a restart and an upgrade from the ${version} rule`, () =>
     Effect.gen(function*() {
       const added = [{ error: new Failed({ message: "a", cause: "b" }), count: 0.5 }]
-      // Under the legacy rule, a plain struct does not keep these fields of an error, as in older versions.
-      for (const error of version === "legacy" ? [Failed] : [Failed, Struct(Failed.fields)]) {
+      for (const error of [Failed, Struct(Failed.fields)]) {
         const { add, live, restart } = yield* start(Struct({ error, count: Int }), [], added, version)
         assert.isTrue(yield* add)
         assert.include(yield* restart(version), `"message":"a","cause":"b"`)
@@ -103,14 +102,18 @@ it("an optional error field needs the capability only in an error class", () => 
   assert.deepStrictEqual([Failed, Note, User, Struct(Failed.fields)].map(needs), [true, false, false, false])
 })
 
-it.effect("a union beside a derived property keeps its fields through an upgrade and a rollback", () =>
+it.effect("a union beside a derived property keeps its fields in an upgrade, and a rollback warns of their loss", () =>
   Effect.gen(function*() {
     for (const tag of [1n, "1"]) {
       const { add, live, restart } = yield* start(Row, [], [{ ...row, tagged: { tag } }], "previous")
       assert.isTrue(yield* add)
       for (const version of ["current", "legacy"] as const) {
         yield* enable(live, version)
-        assert.include(yield* restart(version), "phone")
+        const lines: Array<unknown> = []
+        const logger = Logger.layer([Logger.make(({ message }) => lines.push(message))])
+        const text = yield* Effect.provide(restart(version), logger)
+        assert.strictEqual(text.includes("phone"), version === "current")
+        assert.strictEqual(lines.join().includes("a snapshot dropped a field"), version === "legacy")
       }
     }
   }))

@@ -16,7 +16,7 @@ import { type ApplyPacked, applyPacked, PackedCommands } from "../driver/packedC
 import { messageOf } from "../primitives/defects.ts"
 import * as Eager from "../primitives/eager.ts"
 import { type Codecs, Unsupported } from "./codec/codecs.ts"
-import { conversionFor, droppedField, dropsField } from "./determinism/firstRoundTrip.ts"
+import { conversionFor, droppedField, droppedFromSnapshot, dropsField } from "./determinism/firstRoundTrip.ts"
 import { MutationCheck } from "./determinism/mutationCheck.ts"
 import type { StableRule } from "./determinism/stabilize.ts"
 import {
@@ -35,7 +35,7 @@ import {
 import * as HandlerResult from "./handlerResult.ts"
 import { isQueryRequest, noResult, type QueryRequest, type QueryResult, RerunBatch } from "./localQueries.ts"
 import { isExhaustion } from "./resourceErrors.ts"
-import type { Conversion } from "./snapshot/partCodec.ts"
+import { type Conversion, legacyConversion } from "./snapshot/partCodec.ts"
 import { restoreFrom, withoutParts } from "./snapshot/restoreState.ts"
 import type { StateCodec } from "./upgrade/stateMigrations.ts"
 import * as Selector from "./watch/selector.ts"
@@ -246,9 +246,16 @@ class Machine {
   }
 
   snapshot(): Iterable<Uint8Array> {
-    // A snapshot must drop the same field of the initial state as the first round trip, or members would diverge.
-    const legacy = this.options.losesInitialField === true ? "exact" : "tolerant"
-    return this.options.snapshots.encode(this.state, this.rule === "legacy" ? legacy : this.conversion)
+    return this.options.snapshots.encode(this.state, this.rule === "legacy" ? legacyConversion : this.conversion)
+  }
+
+  /** Captures the current state. The returned effect warns if a snapshot of that state drops a declared field. */
+  warnOfLoss(): Effect.Effect<void> {
+    if (this.rule !== "legacy") return Effect.void
+    return Effect.flatMap(
+      dropsField(this.options.codecs, this.options.snapshots, this.state, legacyConversion),
+      (drops) => drops ? Effect.logWarning(droppedFromSnapshot) : Effect.void
+    )
   }
 
   keep(): StateMachine.KeptState {
@@ -295,8 +302,6 @@ class Machine {
       this.findings = findings
       this.isStable = isStable
     })
-    // Older versions skip the round trip for an unchanged migration result, which is already normalized.
-    if (isRestored && this.isMigrated) return select
     if (before !== "legacy" || rule === "legacy" || isRestoring) return select
     const { codecs, snapshots } = this.options
     const conversion = conversionFor(codecs, agreed)
@@ -410,13 +415,15 @@ export const make = (options: Options, normalizes = true): StateMachine.StateMac
   }
   const apply = (commands: ReadonlyArray<StateMachine.Command>) =>
     Effect.contextWith((context: Context.Context<never>) => applyIn(context)(PackedCommands.of(commands)))
+  const base = StateMachine.makeBatched({
+    apply: () => [],
+    read: () => undefined,
+    snapshot: () => machine.snapshot(),
+    restore: () => {}
+  })
   return {
-    ...StateMachine.makeBatched({
-      apply: () => [],
-      read: () => undefined,
-      snapshot: () => machine.snapshot(),
-      restore: () => {}
-    }),
+    ...base,
+    snapshot: Effect.map(base.snapshot, (chunks) => Stream.onEnd(chunks, machine.warnOfLoss())),
     apply: applyPacked.attach(apply, applyIn),
     timeInFunctions: () => machine.timeInFunctions(),
     restore: (chunks) => machine.restore(withoutParts(chunks)),

@@ -18,7 +18,7 @@ import { rejectingLostFields, type Rules } from "../determinism/stateRule.ts"
 import * as LegacyCheck from "../legacy/stateCheck.ts"
 import { isExhaustion } from "../resourceErrors.ts"
 import * as ChunkPlan from "../snapshot/chunkPlan.ts"
-import type { Conversion } from "../snapshot/partCodec.ts"
+import { type Conversion, legacyConversion } from "../snapshot/partCodec.ts"
 import { hasAmbiguousUnion, hasVoidMember, isAmbiguous, mayLoseContent } from "./ambiguousUnions.ts"
 import type * as CompiledParsers from "./compiledParsers.ts"
 import { isMisjudged, isTooDeep, tooDeep } from "./depthLimit.ts"
@@ -246,6 +246,7 @@ export const make = ({ commands, nameOf = (tag) => tag, state }: Definition): Co
   }
   const fast = [...byTag.values()].filter((command) => command.fast !== undefined)
   const normalize = Normalize.make(state.ast)
+  const planFor = ChunkPlan.cached(state.ast)
   const hasUnstableValues = someUnion(state.ast, "hasBigIntTag") || some(state.ast, hasOptionalErrorField)
   return {
     encodeCommand: (tag, payload) => encodeCommand(byTag.get(tag), tag, payload),
@@ -296,7 +297,8 @@ export const make = ({ commands, nameOf = (tag) => tag, state }: Definition): Co
     needsExactTypes: mayLoseContent(state.ast) || isMisjudged(state.ast)
       || some(state.ast, (each) => structOf(each) !== undefined),
     hashState: StateHash.make(state.ast),
-    planFor: ChunkPlan.cached(state.ast),
+    // Without unstable values, the first round trip may use `frozen`, and legacy snapshots must match it.
+    planFor: (conversion) => planFor(conversion === legacyConversion && !hasUnstableValues ? "frozen" : conversion),
     stateFingerprint: `${fingerprint(state)} ${StateHash.layoutOf(state.ast)}`
   }
 }

@@ -7,13 +7,13 @@
 import * as Effect from "effect/Effect"
 import type { Codecs } from "../codec/codecs.ts"
 import { isExhaustion } from "../resourceErrors.ts"
-import type { Conversion } from "../snapshot/partCodec.ts"
+import { type Conversion, legacyConversion } from "../snapshot/partCodec.ts"
 import type { StateCodec } from "../upgrade/stateMigrations.ts"
 import { unionCapability, valueCapability } from "./stateRule.ts"
 
 /** Selects the codec of the oldest version that can apply an entry with these capabilities. */
 export const conversionFor = ({ hasAmbiguousUnion }: Codecs, agreed: ReadonlyArray<string>): Conversion => {
-  if (agreed.includes(valueCapability)) return "exact"
+  if (agreed.includes(valueCapability)) return legacyConversion
   return hasAmbiguousUnion && !agreed.includes(unionCapability) ? "original" : "frozen"
 }
 
@@ -26,7 +26,7 @@ const sizeOf = Effect.fnUntraced(function*(chunks: Iterable<Uint8Array>) {
   return size
 })
 
-/** Whether `conversion` drops a field that a snapshot keeps. */
+/** Whether `conversion` drops a field that snapshots keep once normalization is enabled. */
 export const dropsField = Effect.fnUntraced(
   function*(codecs: Codecs, { encode }: StateCodec, state: unknown, conversion: Conversion) {
     if (!codecs.isAmbiguous && !codecs.hasUnstableValues) return false
@@ -38,3 +38,6 @@ export const dropsField = Effect.fnUntraced(
 
 export const droppedField = "enabling normalization dropped a field from the state, as the snapshots of older " +
   "versions do. Check the values of untagged unions and error classes"
+
+export const droppedFromSnapshot = "a snapshot dropped a field of an untagged union, because normalization is " +
+  "disabled and the state has an undeclared property. A restart loses the field. Add tags to the union's members"

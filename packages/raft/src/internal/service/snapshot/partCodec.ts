@@ -11,7 +11,7 @@ import { classCodecOf } from "../codec/classCodec.ts"
 import { withErrorFields } from "../codec/errorClasses.ts"
 import { checked, LostField } from "../codec/losslessCodec.ts"
 import { isCollection } from "../codec/schema/isCollection.ts"
-import { isObject, type Of, shapeOf } from "../codec/schema/shape.ts"
+import { hasField, isObject, type Of, shapeOf } from "../codec/schema/shape.ts"
 import { type Codec, lossless } from "../codec/uncheckedCodec.ts"
 import { findDataChange } from "../determinism/roundTripCheck.ts"
 import { collect } from "./collectionBuilder.ts"
@@ -36,12 +36,18 @@ const schemaOf = (ast: AST) => Schema.make<Schema.Codec<unknown, unknown>>(ast)
  *   first matching member. So before it throws, this variant retries part by part.
  * - `tolerant` keeps every field that `checked` keeps. Where `checked` throws, it falls back to `exact`.
  * - `exact` is the variant that came with `valueCapability`. It may drop a field of a union.
- * - `frozen` came with `unionCapability`. When it converts part by part, it also drops an error's optional `message`
- *   and `cause`, and may decode a bigint tag as a string.
+ * - `frozen` came with `unionCapability`. When it converts part by part, it also drops an error class's optional
+ *   `message` and `cause`, and may decode a bigint tag as a string.
  * - `original` predates that capability. It never converts part by part, and passes a struct's large fields to the
  *   codec for its small fields.
  */
 export type Conversion = "checked" | "tolerant" | "exact" | "frozen" | "original"
+
+/**
+ * The variant for a state under the legacy rule. Snapshots, state hashes and the first round trip must all use it.
+ * Otherwise a member that restored a snapshot would differ from a member that kept running.
+ */
+export const legacyConversion: Conversion = "exact"
 
 /** Creates the codec. The converters for the parts are created on first use, because most states are valid. */
 export const make = (ast: AST, conversion: Conversion): Codec => {
@@ -89,8 +95,10 @@ const mismatch = (): never => {
   throw new TypeError("the value does not match its schema")
 }
 
-const entriesOf = (input: unknown): ReadonlyMap<string, unknown> =>
+const entriesOf = (input: unknown): Map<string, unknown> =>
   isObject(input) && !isCollection(input) ? new Map(Object.entries(input)) : mismatch()
+
+const enumerableFieldsOf: Convert = (input) => Object.fromEntries(entriesOf(input))
 
 const byParts = (ast: AST, mode: Mode): Convert => {
   const shape = shapeOf(ast)
@@ -111,7 +119,7 @@ const byParts = (ast: AST, mode: Mode): Convert => {
       const [codec, convert] = [classCodecOf(ast), byParts(shape.struct, mode)]
       if (codec === undefined) return whole(ast, mode)
       return mode.direction === "encode"
-        ? (value) => convert(mode.isFrozen ? codec.encode(value) : withErrorFields(codec.encode(value)))
+        ? (value) => convert((mode.isFrozen ? enumerableFieldsOf : withErrorFields)(codec.encode(value)))
         : (json) => codec.decode(convert(json))
     }
     case "Union": {
@@ -127,8 +135,14 @@ const byParts = (ast: AST, mode: Mode): Convert => {
 const ofStruct = ({ fields }: Of<"Struct">, mode: Mode): Convert => {
   const names = new Set(fields.map(({ name }) => name))
   const converters = fields.map((field) => ofField(field, mode))
+  const optional = fields.filter(({ type }) => SchemaAST.isOptional(type)).map(({ name }) => String(name))
   return (input) => {
     const entries = entriesOf(input)
+    // Effect's encoder also reads inherited and non-enumerable fields, such as an error's message. If such a field is
+    // required, the mismatch makes the caller fall back to that encoder.
+    if (mode.direction === "encode" && isObject(input)) {
+      for (const name of optional) if (hasField(input, name)) entries.set(name, Reflect.get(input, name))
+    }
     if (mode.direction === "decode" && [...entries.keys()].some((name) => !names.has(name))) return mismatch()
     return Object.fromEntries(converters.flatMap((convert) => convert(entries)))
   }

@@ -14,7 +14,7 @@ import { Rejection, type Rules } from "../determinism/stateRule.ts"
 import { isExhaustion } from "../resourceErrors.ts"
 import type { Plan } from "../snapshot/chunkPlan.ts"
 import { JsonScanner, type Reading } from "../snapshot/jsonScanner.ts"
-import type { Conversion } from "../snapshot/partCodec.ts"
+import { type Conversion, legacyConversion } from "../snapshot/partCodec.ts"
 import * as StreamingDecoder from "../snapshot/streamingDecoder.ts"
 import * as StreamingEncoder from "../snapshot/streamingEncoder.ts"
 
@@ -56,7 +56,41 @@ function* withoutEnvelope(chunks: Iterable<Uint8Array>): Iterable<Uint8Array> {
 
 interface Service {
   readonly id: string
-  readonly codecs: Pick<Codecs, "hashState" | "needsExactValues" | "planFor" | "rules" | "stateFingerprint">
+  readonly codecs: Pick<
+    Codecs,
+    "hashState" | "hasUnstableValues" | "needsExactValues" | "planFor" | "rules" | "stateFingerprint"
+  >
+}
+
+const migrate = (
+  codecs: Service["codecs"],
+  earlier: Migration,
+  version: number,
+  state: unknown,
+  source: JsonScanner
+): unknown => {
+  const what = `the migration for state version ${version} in \`earlier\``
+  try {
+    const migrated = earlier.migrate(state)
+    source.isMigrated = true
+    // Warn and relax the rule instead of failing, because older versions accept such a result.
+    for (const checksValues of codecs.needsExactValues ? [true, false] : [false]) {
+      try {
+        const findings = { invalid: undefined, checksTypes: true, checksValues, keepsFields: true }
+        return codecs.rules.tagged(undefined, migrated, findings)
+      } catch (error) {
+        if (!Rejection.is(error)) throw error
+        source.loss ??= `in the result of ${what}, ${error.message}`
+      }
+    }
+    return codecs.rules.tagged(undefined, migrated, { invalid: undefined })
+  } catch (cause) {
+    if (Rejection.is(cause)) {
+      throw new Unsupported(`${what} returned an invalid state: ${cause.message}. Fix it in a new version`)
+    }
+    if (cause instanceof Unsupported || isExhaustion(cause)) throw cause
+    throw new Unsupported(`${what} threw: ${messageOf(cause)}. Fix it in a new version`, { cause })
+  }
 }
 
 /** `earlier` has one entry per older version, oldest first. */
@@ -70,30 +104,6 @@ export const make = (
     newest === 1
       ? withoutEnvelope(StreamingEncoder.make(plan)(state))
       : StreamingEncoder.make(plan, `${opening}${newest},"value":`, "}")(state)
-  const migrate = (earlier: Migration, version: number, state: unknown, source: JsonScanner): unknown => {
-    const what = `the migration for state version ${version} in \`earlier\``
-    try {
-      const migrated = earlier.migrate(state)
-      source.isMigrated = true
-      // Warn and relax the rule instead of failing, because older versions accept such a result.
-      for (const checksValues of codecs.needsExactValues ? [true, false] : [false]) {
-        try {
-          const findings = { invalid: undefined, checksTypes: true, checksValues, keepsFields: true }
-          return codecs.rules.tagged(undefined, migrated, findings)
-        } catch (error) {
-          if (!Rejection.is(error)) throw error
-          source.loss ??= `in the result of ${what}, ${error.message}`
-        }
-      }
-      return codecs.rules.tagged(undefined, migrated, { invalid: undefined })
-    } catch (cause) {
-      if (Rejection.is(cause)) {
-        throw new Unsupported(`${what} returned an invalid state: ${cause.message}. Fix it in a new version`)
-      }
-      if (cause instanceof Unsupported || isExhaustion(cause)) throw cause
-      throw new Unsupported(`${what} threw: ${messageOf(cause)}. Fix it in a new version`, { cause })
-    }
-  }
   function* read(source: JsonScanner, conversion: Conversion = "frozen"): Reading<unknown> {
     const isWrapped = yield* source.startsWith(opening)
     const version = isWrapped ? yield* readVersion(source) : 1
@@ -105,7 +115,7 @@ export const make = (
     }
     const state = yield* StreamingDecoder.read(found?.form ?? planFor(conversion), source)
     if (isWrapped) yield* source.expect("}")
-    return found === undefined ? state : migrate(found, version, state, source)
+    return found === undefined ? state : migrate(codecs, found, version, state, source)
   }
   const form = `${StateHash.version}-${Checksum.crc32(Text.encode(`${id} ${newest} ${stateFingerprint}`))}`
   function* encode(state: unknown, conversion: Conversion = "frozen"): Iterable<Uint8Array> {
@@ -117,11 +127,17 @@ export const make = (
   }
   // Under the legacy rule, a restart can change a healthy member's state. So hash the state after a round trip.
   function* hashRestored(state: unknown): Iterable<Uint8Array> {
-    yield* codecs.hashState(yield* roundTrip(encode(state), read))
+    const chunks = encode(state, legacyConversion)
+    yield* codecs.hashState(yield* roundTrip(chunks, (source) => read(source, legacyConversion)))
   }
+  // Older versions hash such a state after a `frozen` round trip, so their hashes are not comparable.
+  const legacyForm = codecs.hasUnstableValues ? `${form}-exact` : form
   return {
     encode,
-    keep: (state, rule) => ({ form, bytes: () => rule === "legacy" ? hashRestored(state) : codecs.hashState(state) }),
+    keep: (state, rule) =>
+      rule === "legacy"
+        ? { form: legacyForm, bytes: () => hashRestored(state) }
+        : { form, bytes: () => codecs.hashState(state) },
     read,
     *decode(source, conversion) {
       const state = yield* read(source, conversion)

@@ -1,0 +1,162 @@
+/**
+ * A member that restores a snapshot at any entry must have the same hash as a running member from then on. Once
+ * normalization is enabled, their states must be equal too.
+ */
+import { assert, it } from "@effect/vitest"
+import { Effect, HashMap, Logger, Option, Schema, Stream } from "effect"
+import * as Replicated from "effect-raft/Replicated"
+import type { StateMachine } from "effect-raft/StateMachine"
+
+type Machine = StateMachine["Service"]
+
+const { Int, Literal, optionalKey, String: Text, Struct, Union } = Schema
+
+const Id = Struct({ id: Text })
+const Contact = Union([Struct({ email: Int }), Struct({ email: Int, phone: Int })])
+class Plain extends Schema.Class<Plain>("Plain")(Id.fields) {}
+class Sub extends Plain {
+  readonly note = 1
+}
+class Derived extends Schema.Class<Derived>("Derived")(Id.fields) {
+  readonly key = this.id.toUpperCase()
+}
+const Details = Struct({ message: Schema.optional(Text), cause: optionalKey(Text), name: optionalKey(Text) })
+class Failed extends Schema.TaggedError<Failed>()("Failed", Details.fields) {}
+class Refused extends Schema.TaggedError<Refused>()("Refused", { message: Text }) {}
+
+interface Case {
+  readonly schema: Schema.Codec<unknown, unknown>
+  /** Every snapshot must keep the string "kept". */
+  readonly value: unknown
+  /** Whether an undeclared property makes legacy snapshots drop `phone`, as they do in older versions. */
+  readonly dropsPhone?: true
+  readonly isDerived?: true
+  /** Whether the value is stable only with `exact-values`. */
+  readonly needsValues?: true
+}
+
+const id = { id: "kept" }
+const extra = { ...id, extra: 1 }
+const besideInvalid = ({ schema, value, ...rest }: Case): Case => ({
+  ...rest,
+  schema: Struct({ value: schema, count: Int }),
+  value: { value, count: 0.5 }
+})
+
+const cases: Record<string, Case> = {
+  "a class": { schema: Plain, value: new Plain(id) },
+  "a subclass": { schema: Plain, value: new Sub(id), dropsPhone: true },
+  "a derived property": { schema: Derived, value: new Derived(id), dropsPhone: true, isDerived: true },
+  "a cache": { schema: Plain, value: Object.assign(new Plain(id), { memo: 1 }), dropsPhone: true },
+  "an undeclared field": { schema: Id, value: extra, dropsPhone: true },
+  "an option": { schema: Schema.Option(Id), value: Option.some(extra), dropsPhone: true },
+  "a map": { schema: Schema.HashMap(Int, Id), value: HashMap.make([1, extra]) },
+  "a record": { schema: Schema.Record(Text, Id), value: { a: extra } },
+  "an empty struct": { schema: Struct({}), value: extra },
+  void: { schema: Struct({ id: Text, none: Union([Schema.Void, Id]) }), value: { ...id, none: undefined } },
+  "an error class": { schema: Failed, value: new Failed({ message: "kept" }), needsValues: true },
+  "an error without a message": { schema: Failed, value: new Failed({ cause: "kept" }), needsValues: true },
+  "an error with a required message": { schema: Refused, value: new Refused({ message: "kept" }) },
+  "an error in a struct": { schema: Details, value: new Error("kept") },
+  "an inherited field": { schema: Struct({ id: optionalKey(Text) }), value: Object.create(id) },
+  "a bigint tag": {
+    schema: Union([Struct({ tag: Literal(1n), id: Text }), Struct({ tag: Literal("1"), id: Text })]),
+    value: { tag: 1n, ...id },
+    needsValues: true
+  }
+}
+
+/** Each rule lacks the capabilities that match its pattern. */
+const rules = { legacy: /effect-raft/, previous: /^-|exact-values/, current: /^-/ }
+type Rule = keyof typeof rules
+type Entry = Rule | "Set" | "Copy"
+const isRule = (entry: Entry): entry is Rule => entry in rules
+
+const hashOf = ({ keep }: Machine) => [...keep?.()?.bytes() ?? assert.fail()].join("")
+const textOf = ({ snapshot }: Machine) => Stream.mkString(Stream.decodeText(Stream.unwrap(snapshot)))
+
+const Other = Replicated.Service()("test/Other", { state: Int, commands: {}, queries: {} })
+const commands = { Set: Replicated.command({}), Copy: Replicated.command({ success: Schema.Unknown }) }
+const contact = { email: 1, phone: 2 }
+
+/** Where the value comes from. */
+const origins = ["command", "initial state", "second service", "migration"] as const
+type Origin = typeof origins[number]
+
+const serviceOf = ({ schema, value }: Case, origin: Origin) => {
+  const state = Struct({ value: Schema.NullOr(schema), contact: Contact })
+  const layer = Replicated.Service()("test/Row", { state, commands, queries: {} }).toLayer(
+    { value: origin === "command" ? null : value, contact: { email: 1 } },
+    { Set: (row) => [{ value: row.value ?? value, contact }, undefined], Copy: (row) => [{ ...row }, row] },
+    { earlier: origin === "migration" ? [Replicated.migrateFrom(Int, () => ({ value, contact }))] : [] }
+  )
+  const isSecond = origin === "second service"
+  const { machine } = isSecond ? Replicated.describe([Other.toLayer(0, {}), layer]) : Replicated.describe([layer])
+  const apply = ({ abilities = [], agree, apply }: Machine, entry: Entry): Effect.Effect<unknown> => {
+    if (isRule(entry)) return agree?.(abilities.filter((name) => !rules[entry].test(name))) ?? Effect.void
+    const payload = new TextEncoder().encode(`["${isSecond ? "test/Row/" : ""}${entry}",{}]`)
+    return Effect.map(apply([{ position: { term: 1, index: 1 }, payload }]), ([reply]) => reply)
+  }
+  return { apply, machine }
+}
+
+/** Applies a log, and adds a restored member after every entry. */
+const check = Effect.fnUntraced(function*(
+  each: Case,
+  origin: Origin,
+  { apply, machine }: ReturnType<typeof serviceOf>,
+  log: ReadonlyArray<Entry>
+) {
+  const live = yield* machine
+  const members: Array<Machine> = []
+  let isSet = false
+  for (const [index, entry] of log.entries()) {
+    const applied = log.slice(0, index + 1)
+    const [rule, where] = [applied.findLast(isRule) ?? "legacy", `${origin}: ${applied.join()}`]
+    // A limit of the legacy rule: a restore or migration removes an undeclared property, unless a constructor derives
+    // it. If that happens before `phone` is stored, only that member's snapshots keep `phone`.
+    const mayDiverge = entry === "Set" && rule === "legacy" && each.dropsPhone && !each.isDerived
+    if (mayDiverge && origin !== "command") members.length = 0
+    const reply = yield* apply(live, entry)
+    for (const member of members) {
+      const own = yield* apply(member, entry)
+      if (entry === "Copy" && rule !== "legacy") {
+        assert.deepStrictEqual(JSON.stringify(own, show), JSON.stringify(reply, show), where)
+      }
+    }
+    isSet ||= entry === "Set" && reply === undefined
+    const text = yield* textOf(live)
+    if (isSet) assert.include(text, "kept", where)
+    if (isSet && !(each.dropsPhone && applied.includes("legacy"))) assert.include(text, "phone", where)
+    for (const snapshot of origin === "migration" && entry === "Set" && isSet && !mayDiverge ? [text, "0"] : [text]) {
+      const member = yield* machine
+      yield* member.restore(Stream.encodeText(Stream.make(snapshot)))
+      yield* apply(member, rule)
+      members.push(member)
+    }
+    const hash = hashOf(live)
+    for (const [at, member] of members.entries()) assert.strictEqual(hashOf(member), hash, `${where}, member ${at}`)
+  }
+})
+
+const show = (_: string, value: unknown) => typeof value === "bigint" ? `${value}n` : value
+
+for (const [name, valid] of Object.entries(cases)) {
+  for (const [title, each] of [[name, valid], [`${name} beside an invalid field`, besideInvalid(valid)]] as const) {
+    it.effect(`a restored member equals a running member: ${title}`, () =>
+      Effect.gen(function*() {
+        const all: ReadonlyArray<Rule> = each.needsValues ? ["legacy", "current"] : ["legacy", "previous", "current"]
+        const logs = all.flatMap((first) =>
+          all.filter((second) => second !== first).map((second) =>
+            [first, "Set", ...new Set<Rule>([second, "current"]), "Copy"] as const
+          )
+        )
+        for (const origin of origins) {
+          // Normalization drops this field from an omitted initial state. The node warns about it at startup.
+          if (name === "an inherited field" && origin === "second service") continue
+          const service = serviceOf(each, origin)
+          for (const log of logs) yield* check(each, origin, service, log)
+        }
+      }).pipe(Effect.provide(Logger.layer([]))))
+  }
+}
