@@ -21,6 +21,7 @@ const twoMembers = (count = 17) => {
   const optionsOf = (afterSecond: Effect.Effect<void, Unknown> = Effect.void): RangeVerify.Options => ({
     call: inThread(own.database),
     maxCommandBytes: 1024,
+    awaitTurn: Effect.void,
     raft: {
       status: Effect.succeed({ id: "n1", members: [{ id: "n1" }, { id: "n2" }] }),
       peers: Effect.succeed(peers),

@@ -28,6 +28,8 @@ export interface Options {
   readonly raft: Members & Pick<Raft["Service"], "propose">
   readonly call: Call<Database>
   readonly maxCommandBytes: number
+  /** See `Reservations.awaitTurn`. */
+  readonly awaitTurn: Effect.Effect<void>
 }
 
 /** The size of a range, as `RowHash.ofRange` counts it. Hashing a range takes about 50 ms. */
@@ -45,15 +47,19 @@ const maxDelay = 250
 /** The retries of a range, which let a scan continue after a leader change. */
 const [maxRetries, retrySchedule] = [20, Schedule.spaced(500)] as const
 
+/** Waits for reservations first, because the call rolls back this member's open transaction. */
+const contentsOf = ({ awaitTurn, call }: Options) => Effect.flatMap(awaitTurn, () => call("contents"))
+
 /** See `Repair.planVerify`. */
-export const plan = Effect.fnUntraced(function*({ call, raft }: Options): Effect.fn.Return<VerifyPlan> {
-  const others = yield* lacking(raft, attribute)
-  if (others.length === 0 || (yield* call("contents")).bytes <= maxRoutineBytes) return "run"
+export const plan = Effect.fnUntraced(function*(options: Options): Effect.fn.Return<VerifyPlan> {
+  const others = yield* lacking(options.raft, attribute)
+  if (others.length === 0 || (yield* contentsOf(options)).bytes <= maxRoutineBytes) return "run"
   return others.some(({ isOlder }) => isOlder) ? "skip" : "wait"
 })
 
 /** Commits one range. Returns the next cursor, which is empty at the end of the table. */
-const commitRange = Effect.fnUntraced(function*({ raft }: Options, range: ControlFields["verifyRange"]) {
+const commitRange = Effect.fnUntraced(function*({ awaitTurn, raft }: Options, range: ControlFields["verifyRange"]) {
+  yield* awaitTurn
   if ((yield* lacking(raft, attribute)).length > 0) return yield* Effect.fail("a member lacks the command")
   const command = encodeV2({ kind: "verifyRange", ...range })
   const [took, reply] = yield* Effect.timed(Effect.flatMap(raft.propose(command), replyOf))
@@ -71,7 +77,7 @@ const scan = Effect.fnUntraced(function*(options: Options) {
   // The first range is not retried, so that a member that cannot propose commands fails immediately.
   let times = 0
   for (let pass = 0; pass < maxPasses; pass++) {
-    const { bytes, tables } = yield* options.call("contents")
+    const { bytes, tables } = yield* contentsOf(options)
     for (const { id, name: table } of tables.filter(({ id }) => !scanned.has(id))) {
       let after: ReadonlyArray<Value> = []
       for (let count = 0; count === 0 || after.length > 0; count++) {
@@ -91,8 +97,8 @@ const scan = Effect.fnUntraced(function*(options: Options) {
  * command if the database is small, or if a member lacks `verifyRange`.
  */
 export const verify = Effect.fnUntraced(function*(options: Options) {
-  const { call, raft } = options
-  const { bytes, tables } = yield* call("contents")
+  const { raft } = options
+  const { bytes, tables } = yield* contentsOf(options)
   if (bytes <= maxRoutineBytes || tables.length === 0 || (yield* lacking(raft, attribute)).length > 0) {
     return yield* Effect.isSuccess(MixedVersions.verify(raft))
   }

@@ -108,6 +108,6 @@ export class SelfRepair {
     const next = Effect.andThen(this.#needsSample.await, this.#needsSample.close)
     // If the database is too large to scan, the comparison waits for the next write's sample.
     const sampler = this.orVerifyOnLeader(node.raft, () => diskBytes() <= maxRoutineBytes)
-    return Effect.forever(Effect.andThen(next, StartupSample.request(sampler)))
+    return Effect.forever(Effect.andThen(next, StartupSample.request(sampler, node.awaitTurn)))
   }
 }

@@ -9,8 +9,11 @@ import { encode } from "../protocol/commandCodec.ts"
 /** The delay before each attempt, in milliseconds. At most one sample is taken per second. */
 const delay = 1000
 
-export const request = ({ propose }: Pick<Raft["Service"], "propose">): Effect.Effect<void> =>
-  Effect.suspend(() => propose(encode({ base: 0, ignoresForeignKeys: false, steps: [] }))).pipe(
+export const request = (
+  { propose }: Pick<Raft["Service"], "propose">,
+  awaitTurn: Effect.Effect<void>
+): Effect.Effect<void> =>
+  Effect.flatMap(awaitTurn, () => propose(encode({ base: 0, ignoresForeignKeys: false, steps: [] }))).pipe(
     Effect.delay(delay),
     Effect.eventually,
     Effect.asVoid

@@ -88,17 +88,19 @@ const open = Effect.fnUntraced(function*(options: Options) {
     const propose = statements.trackProposals(slowApply.extend(raft.propose, config.requestTimeout, replica.isOverdue))
     // Repair commands ignore the statement timeout. A scan of all rows may outlast it, and a retry would scan again.
     const untimed = { ...raft, propose: slowApply.extend(raft.propose, config.requestTimeout) }
-    const node = { raft: untimed, call, maxCommandBytes: config.maxCommandBytes }
+    const { awaitTurn } = reservations
+    const inTurn: typeof propose = (command) => Effect.flatMap(awaitTurn, () => untimed.propose(command))
+    const node = { raft: untimed, call, awaitTurn, maxCommandBytes: config.maxCommandBytes }
     yield* Effect.forkScoped(repair.run(node, binding.hadContent, () => health?.diskBytes ?? Infinity))
     const { awaitAgreement } = repair
     const isSuspect = health?.externalWrites.isSuspect
     const mixed = { raft, format, awaitAgreement, isSuspect, timeout: config.requestTimeout }
     if (health !== undefined) {
-      yield* Effect.forkScoped(health.externalWrites.run(repair.orVerifyOnLeader({ propose }), mixed))
+      yield* Effect.forkScoped(health.externalWrites.run(repair.orVerifyOnLeader({ propose: inTurn }), mixed))
     }
     const unchecked = LocalBackend.make({ ...raft, propose }, call, readers, config, format)
     const local = MixedVersions.checkWrites(unchecked, mixed)
-    yield* Effect.forkScoped(MixedVersions.verifyWhenEqual({ ...raft, propose }, call))
+    yield* Effect.forkScoped(MixedVersions.verifyWhenEqual({ ...raft, propose: inTurn }, call))
     const vacuuming = Vacuum.extend(replica.guard?.(local) ?? local, { ...raft, propose }, format)
     yield* Effect.forkScoped(vacuums.run(raft))
     yield* Effect.forkScoped(monitor.run)

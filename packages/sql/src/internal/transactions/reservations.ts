@@ -178,6 +178,12 @@ export class Reservations {
     this.#lease = lease
   }
 
+  /**
+   * Waits for the reservations that are queued now. Background commands wait like writers, because applying a command
+   * rolls back the open transaction.
+   */
+  readonly awaitTurn: Effect.Effect<void> = Effect.suspend(() => this.#queue.wait(this.#queue.positionOf(undefined)))
+
   /** Wraps a state machine, and takes the reservation commands out of its log. */
   intercept(machine: StateMachine["Service"]): StateMachine["Service"] {
     const apply = (entries: ReadonlyArray<Entry>) =>
