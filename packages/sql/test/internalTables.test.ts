@@ -84,3 +84,13 @@ it.live.each([["effect_raft", "log"], ["dbstat", "pageno"]])(
       yield* sql.unsafe(`SELECT 1 FROM t NATURAL JOIN ${table}`)
     }).pipe(Effect.scoped)
 )
+
+it.live("a vertical tab cannot hide a reserved name", () =>
+  Effect.gen(function*() {
+    const sql = yield* startMember()
+    yield* sql.unsafe("CREATE TABLE t (n DEFAULT '\v' /* \v */)")
+    for (const text of ["CREATE TABLE c (n REFERENCES \veffect_raft)", "ALTER TABLE t RENAME TO \veffect_raft_t"]) {
+      const error = Effect.flip(sql.unsafe(text))
+      for (const each of [error, sql.withTransaction(error)]) assert.include((yield* each).message, "vertical tab")
+    }
+  }).pipe(Effect.scoped))

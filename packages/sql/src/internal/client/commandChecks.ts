@@ -36,8 +36,14 @@ export const isMisread = (step: Step): boolean =>
   kindOf(step.sql) === "schema" && isKeysOff(step) && !isDigestOfError(step.resultDigest) &&
   isOnInSqlite(tokensOf(step.sql))
 
-/** Rejects a read of a node-local table. A transaction runs this check before each statement. */
+/**
+ * Rejects a read of a node-local table. Also rejects a vertical tab between tokens: SQLite can skip it as whitespace
+ * but the scanner does not, so it would defeat the other checks. A transaction runs this check before each statement.
+ */
 export const statementRejectionOf = ({ sql }: Step): Rejection | undefined => {
+  if (sql.includes("\v") && hasWord(sql, "\v")) {
+    return denied("unsupported syntax: replace the vertical tab with a space")
+  }
   const denial = localReadDenial(sql)
   return denial === undefined ? undefined : denied(denial)
 }
@@ -56,8 +62,8 @@ const standaloneCounter = (steps: ReadonlyArray<Step>): string | undefined => {
  * and a standalone statement that calls `last_insert_rowid()` or `changes()` in a CTE.
  */
 export const rejectionOf = ({ steps }: Command): Rejection | undefined => {
-  const localRead = steps.find(statementRejectionOf)
-  if (localRead !== undefined) return statementRejectionOf(localRead)
+  const rejected = steps.find(statementRejectionOf)
+  if (rejected !== undefined) return statementRejectionOf(rejected)
   const counter = standaloneCounter(steps)
   if (counter !== undefined) return { errcode: 1, message: counterDenial(counter) }
   if (steps.some(usesReservedName)) return { errcode: forbidden, message: reservedDenial }
