@@ -78,6 +78,11 @@ it.effect.each([
     expected: "aab"
   },
   { name: "a zipped watch of lists", next: Stream.zipLatestWith(batches, sender, (item) => item), expected: "aab" },
+  {
+    name: "a source that is zipped with a watch",
+    next: Stream.zipLatestWith(Stream.concat(Stream.make("x"), Stream.never), sender, (item) => item),
+    expected: "x"
+  },
   { name: "a buffered watch", next: Stream.buffer(watch, { capacity: 4 }), expected: "aab" },
   { name: "a merged watch", next: Stream.merge(watch, Stream.tap(fixed, () => Effect.sleep(2000))), expected: "aabxxy" }
 ])(
@@ -155,10 +160,11 @@ it.effect("no cancelled item is retried, however many precede it", () =>
     assert.deepStrictEqual(yield* run(items, { work }, skipping), items)
   }))
 
-it.effect("steady items from another source do not starve a transformed watch", () =>
+it.effect("a backlog in another source does not starve a watch", () =>
   Effect.gen(function*() {
-    const next = Stream.merge(Stream.map(watch, (item) => item && `${item}.`), Stream.map(Stream.tick(1000), () => "x"))
-    assert.strictEqual((yield* run(["a", "a", "b"], { next })).join("").replaceAll("x", ""), "a.a.b.")
+    const next = Stream.merge(watch, Stream.forever(Stream.make("x")))
+    const attempts = yield* run(["a", "a", "b"], { next, work: () => Effect.sleep(500) })
+    assert.strictEqual(attempts.join("").replaceAll("x", ""), "aab")
   }))
 
 it.effect("a constant watch that is zipped with the items repeats none of a long backlog", () =>

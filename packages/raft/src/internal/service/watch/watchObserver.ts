@@ -20,48 +20,51 @@ interface Watch {
   readonly restart: Latch.Latch
   /** The last emitted result; null before the first. */
   last: unknown
-  /** Whether the watch has emitted a result since `mark`. */
-  hasEmitted: boolean
-  /** Whether the consumer has received `last`, or the final element if `last` is an array. */
+  /** Whether the consumer's own fiber pulls the watch. Concurrent operators, such as `merge`, use other fibers. */
+  isSequential: boolean
+  /** Whether the consumer has received an element that came from `last`. */
   isConsumed: boolean
-  /** How long the consumer has waited for elements while this watch emitted nothing, in milliseconds. */
-  silentFor: number
+  /** When to restart the watch, unless it emits a result first. */
+  restartAt: number | undefined
 }
 
 export class WatchObserver {
   private readonly watches = new Set<Watch>()
+  private readonly consumer: number
   /** The number of consecutive results that were equal to the previous result of their watch. */
   repeats = 0
 
-  /** Records that the consumer starts to process an element, after waiting `waited` milliseconds for it. */
-  mark(element: unknown, waited: number): void {
-    for (const watch of this.watches) {
-      if (!watch.hasEmitted) watch.silentFor += waited
-      watch.hasEmitted = false
-      const { last } = watch
-      watch.isConsumed ||= Equal.equals(last, element) || Array.isArray(last) && Equal.equals(last.at(-1), element)
-    }
-  }
-
-  /** Restarts each watch whose last result the consumer has received, so that the watch emits its current result. */
-  restartConsumed(): void {
-    for (const { isConsumed, restart } of this.watches) if (isConsumed) restart.openUnsafe()
+  /** `consumer` is the ID of the fiber that runs the stream. */
+  constructor(consumer: number) {
+    this.consumer = consumer
   }
 
   /**
-   * Restarts the stream's only watch, if it has emitted nothing since `mark` and `silentFor` has reached `limit`. This
-   * covers a watch whose results are transformed, so that `mark` does not recognize them.
-   *
-   * With several watches, the source of a transformed element is unknown, so none is restarted. Restarting the wrong
-   * input of `Stream.zipLatest` would repeat an element that was already processed.
+   * Marks the watch that supplied an element. Behind a concurrent operator, a watch is recognized only if its result is
+   * the element, or an array that ends with the element. Guessing is unsafe: restarting the wrong input of
+   * `Stream.zipLatest` would repeat a processed element without end.
    */
-  restartSilent(limit: number): void {
-    const [watch] = this.watches
-    if (watch === undefined || this.watches.size > 1) return
-    if (watch.hasEmitted || watch.last === null || watch.silentFor < limit) return
-    // Reset the time, because another restart would interrupt the query that this restart begins.
-    watch.silentFor = 0
-    watch.restart.openUnsafe()
+  mark(element: unknown): void {
+    for (const watch of this.watches) {
+      const { isSequential, last } = watch
+      watch.isConsumed ||= isSequential && last !== null || Equal.equals(last, element) ||
+        Array.isArray(last) && Equal.equals(last.at(-1), element)
+    }
+  }
+
+  /** Schedules a restart of each marked watch, unless it already has one. */
+  scheduleRestarts(at: number): void {
+    for (const watch of this.watches) if (watch.isConsumed) watch.restartAt ??= at
+  }
+
+  /** Restarts the watches that are due, so that they emit their current results. */
+  restartDue(now: number): void {
+    for (const watch of this.watches) {
+      if (watch.restartAt === undefined || watch.restartAt > now) continue
+      watch.isConsumed = false
+      watch.restartAt = undefined
+      watch.restart.openUnsafe()
+    }
   }
 
   /** Runs the query of each watch, and fails if one of the queries fails. */
@@ -87,7 +90,14 @@ export class WatchObserver {
   observe<E>(results: Stream.Stream<unknown, E>): Stream.Stream<unknown, E> {
     return Stream.suspend(() => {
       const [current, restart] = [Stream.runHead(results), Latch.makeUnsafe()]
-      const watch: Watch = { current, restart, last: null, hasEmitted: false, isConsumed: false, silentFor: 0 }
+      const watch: Watch = {
+        current,
+        restart,
+        last: null,
+        isSequential: false,
+        isConsumed: false,
+        restartAt: undefined
+      }
       this.watches.add(watch)
       const end = Effect.andThen(restart.await, Cause.done())
       const untilRestart = Stream.transformPull(
@@ -95,18 +105,18 @@ export class WatchObserver {
         (pull) => Effect.as(restart.close, Effect.raceFirst(end, pull))
       )
       return Stream.forever(untilRestart).pipe(
-        Stream.tap((result) => Effect.sync(() => this.record(watch, result))),
+        Stream.tap((result) => Effect.map(Effect.fiberId, (fiber) => this.record(watch, result, fiber))),
         Stream.ensuring(Effect.sync(() => this.watches.delete(watch)))
       )
     })
   }
 
-  private record(watch: Watch, result: unknown): void {
+  private record(watch: Watch, result: unknown, fiber: number): void {
     this.repeats = result !== null && Equal.equals(result, watch.last) ? this.repeats + 1 : 0
     watch.last = result
-    watch.hasEmitted = true
+    watch.isSequential = fiber === this.consumer
     watch.isConsumed = false
-    watch.silentFor = 0
+    watch.restartAt = undefined
     watch.restart.closeUnsafe()
   }
 }
