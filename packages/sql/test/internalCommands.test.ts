@@ -51,7 +51,22 @@ it.effect("scans leave a reserved transaction open, and finish although a reserv
       assert.strictEqual(yield* repair.planVerify, "run")
       assert.isTrue(yield* Effect.timeout(Fiber.join(scan), 30_000))
       yield* Effect.sleep(1000)
-      assert.deepStrictEqual([...new Set(counts)], [0])
+      // Only the size check at the start of the scan does not wait.
+      assert.deepStrictEqual(counts.filter((each) => each > 0), [1])
+    }))
+})
+
+it.effect("the comparison of a small database does not wait for a reservation", () => {
+  const repairs = vi.spyOn(SelfRepair.prototype, "run").mock.contexts
+  const endless = withPurpose("interactive", Effect.forever(Effect.delay(increment, 500)))
+  return TestCluster.scenario(node, ({ leader }) =>
+    Effect.gen(function*() {
+      yield* leader.run(run("CREATE TABLE counter AS SELECT 0 AS n"))
+      yield* Effect.forkChild(leader.run(endless))
+      yield* Effect.sleep(2000)
+      const [repair] = repairs
+      assert(repair instanceof SelfRepair)
+      assert.isTrue(yield* Effect.timeout(repair.verify, 1000))
     }))
 })
 

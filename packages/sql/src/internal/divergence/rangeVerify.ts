@@ -97,8 +97,9 @@ const scan = Effect.fnUntraced(function*(options: Options) {
  * command if the database is small, or if a member lacks `verifyRange`.
  */
 export const verify = Effect.fnUntraced(function*(options: Options) {
-  const { raft } = options
-  const { bytes, tables } = yield* contentsOf(options)
+  const { call, raft } = options
+  // Do not wait for reservations yet. Until the start is logged, an operator cannot see that a comparison is pending.
+  const { bytes, tables } = yield* call("contents")
   if (bytes <= maxRoutineBytes || tables.length === 0 || (yield* lacking(raft, attribute)).length > 0) {
     return yield* Effect.isSuccess(MixedVersions.verify(raft))
   }
