@@ -90,7 +90,7 @@ it.live("a commit and a replay both run an EXPLAIN that resets changes()", () =>
     }
   }).pipe(Effect.scoped))
 
-it.live.each(["last_insert_rowid()", "[Changes] ( )", "changes(*)"])(
+it.live.each(["last_insert_rowid()", "[Changes] ( )", "changes(*)", "changes(ALL)"])(
   "a standalone statement cannot call %s in a CTE",
   (call) =>
     Effect.gen(function*() {

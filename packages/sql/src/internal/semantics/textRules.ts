@@ -37,7 +37,9 @@ export const counterIn = (sql: string): string | undefined => {
   if (!/last_insert_rowid|changes/i.test(sql) || !/\bwith\b/i.test(sql)) return undefined
   const tokens = tokensOf(sql)
   if (kindOf(sql) === "schema" && !isTableFromQuery(tokens)) return undefined
-  return tokens.filter((_, at) => tokens[at + 1]?.word === "(" && /^[)*]$/.test(tokens[at + 2]?.word ?? ""))
+  return tokens.filter((_, at) =>
+    tokens[at + 1]?.word === "(" && /^(?:[)*]|all|distinct)$/.test(tokens[at + 2]?.word ?? "")
+  )
     .map(unquoted).find((name) => name === "last_insert_rowid" || name === "changes")
 }
 
