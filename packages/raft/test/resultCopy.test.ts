@@ -1,6 +1,6 @@
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, it } from "@effect/vitest"
-import { Effect, Schema } from "effect"
+import { Effect, Exit, Schema } from "effect"
 import { ReplicatedRef } from "effect-raft"
 import { copyOf } from "../src/internal/service/determinism/resultCopy.ts"
 
@@ -10,6 +10,13 @@ it("copies a cyclic result without unrolling the cycle", () => {
   const copy = Object(copyOf(root))
   assert.isTrue(copy !== root && copy.children.length === 5)
   for (const child of copy.children) assert.isTrue(child.parent === copy)
+})
+
+it("copies the value of a successful Exit", () => {
+  const exit = Exit.succeed([2, 1])
+  assert.deepStrictEqual(copyOf(exit), exit)
+  Object(copyOf(exit)).value.sort()
+  assert.deepStrictEqual(exit, Exit.succeed([2, 1]))
 })
 
 it("copies a class instance without parsing its fields again", () => {
