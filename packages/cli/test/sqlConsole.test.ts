@@ -215,9 +215,9 @@ it.live.each(
       /Committed, 0 rows/
     ],
     [
-      "turns foreign keys on while blocked",
-      "PRAGMA foreign_keys = OFF; oops; PRAGMA foreign_keys = ON; PRAGMA foreign_keys;",
-      /^1$/m
+      "keeps foreign keys off for a resumed script, and says so",
+      "PRAGMA foreign_keys = OFF; oops; PRAGMA foreign_keys = ON;\r.continue\rPRAGMA foreign_keys;",
+      /^0$.*Foreign keys are still off/ms
     ],
     [
       "reports an aborted transaction",

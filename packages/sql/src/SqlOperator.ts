@@ -15,7 +15,6 @@ import * as Schedule from "effect/Schedule"
 import type { Scope } from "effect/Scope"
 import type { Failure } from "./internal/client/backend.ts"
 import * as EncodeRequest from "./internal/client/encodeRequest.ts"
-import { assignedTo } from "./internal/client/keyPragmas.ts"
 import * as ConsoleScript from "./internal/operator/consoleScript.ts"
 import { Session } from "./internal/operator/consoleSession.ts"
 import * as Operations from "./internal/operator/operations.ts"
@@ -85,14 +84,13 @@ export const split: (script: string) => ReadonlyArray<ConsoleScript.Item> = Cons
 export const isComplete: (input: string) => boolean = ConsoleScript.isComplete
 
 /**
- * Returns whether a single statement from `split` is safe while writes are blocked: a query, a savepoint
- * statement, or `PRAGMA foreign_keys = ON`.
+ * Returns whether a single statement from `split` is safe while writes are blocked: a query or a savepoint
+ * statement.
  *
  * @category parsing
  * @since 0.1.0
  */
-export const isHarmless = (statement: string): boolean =>
-  ["read", "savepoint"].includes(kindOf(statement)) || assignedTo("foreign_keys", statement) === true
+export const isHarmless = (statement: string): boolean => ["read", "savepoint"].includes(kindOf(statement))
 
 /**
  * The running statements of a member, oldest first: up to 1,000 of `total`, each with up to 1,000 characters of SQL.

@@ -27,6 +27,8 @@ interface Options {
 
 const blocked = "Writes are blocked until you enter .continue"
 
+const keysOff = "Foreign keys are still off. When you have finished the script, run PRAGMA foreign_keys = ON"
+
 const rowsOf = (count: number): string => FormatUnits.of(count, "row", "rows")
 
 /** Runs an item and reports what it has changed. */
@@ -110,7 +112,11 @@ class Input {
 /** Runs an item. While writes are blocked, skips a write, and turns `COMMIT` into `ROLLBACK`. */
 const runUnlessBlocked = Effect.fnUntraced(
   function*(runner: Runner, input: Input, parser: Parser, item: SqlOperator.Item) {
-    if (item.kind === "dot" && parseDot(item.text).name === "continue") input.blockedBy = undefined
+    if (item.kind === "dot" && parseDot(item.text).name === "continue") {
+      input.blockedBy = undefined
+      // A script's final `ON` was skipped too. Running it would have made a resumed `DROP TABLE` cascade.
+      if (runner.session.ignoresForeignKeys) yield* Output.complain(keysOff)
+    }
     if (input.blockedBy === undefined) return yield* runItem(runner, item)
     // The cause is repeated, because a long paste scrolls the first error off the screen.
     const reason = `${blocked} (earlier failure: ${input.blockedBy})`

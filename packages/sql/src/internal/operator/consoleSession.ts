@@ -119,6 +119,11 @@ export class Session {
     return this.#totals
   }
 
+  /** Whether foreign keys are off for the session. */
+  get ignoresForeignKeys(): boolean {
+    return this.#ignoresForeignKeys
+  }
+
   /** The number of rows that the open transaction has changed, or undefined if there is none. */
   get uncommitted(): number | undefined {
     return this.#open?.changes
