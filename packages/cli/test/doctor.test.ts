@@ -62,9 +62,10 @@ describe("effect-raft doctor", () => {
     Effect.gen(function*() {
       const { out } = yield* runDoctor(["n1"], (directory) => corrupt(directory, ".wal", "entry 7."))
 
-      assert.include(out, "1. Leave the files unchanged and start the node")
+      assert.include(out, "2. Leave the files unchanged and start the node")
       assert.include(out, "lists no other member, but the lost part may.")
-      assert.notInclude(out, "effect-raft backup")
+      assert.match(out, /1\. If .* lists no other voter/)
+      assert.notInclude(out, "saved.backup")
     }))
 
   it.effect("advises replacing a node that cannot start", () =>

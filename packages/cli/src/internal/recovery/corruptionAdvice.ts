@@ -30,7 +30,7 @@ export const of = (report: Report): Advice | undefined => {
   const worst = report.damage.find(({ _tag }) => _tag !== "Lost") ?? report.damage[0]
   if (worst === undefined) return report.olderSnapshotDamage === undefined ? undefined : olderSnapshot
   const others = othersOf(report)
-  if (worst._tag === "Lost") return repairable(worst, others)
+  if (worst._tag === "Lost") return repairable(worst, report, others)
   return others === undefined ? soleVoter(worst, report) : unrepairable(worst, report, others)
 }
 
@@ -55,19 +55,39 @@ const safetyNote = "No acknowledged command is lost as long as a majority of the
 
 const restore = "restore a backup: `effect-raft restore --help`"
 
-const repairable = ({ entries }: Extract<Damage, { _tag: "Lost" }>, others: string | undefined): Advice => {
+/** A running node does not read its log or snapshot, so its state is intact. The write forces a new snapshot. */
+const saveLiveState =
+  "If the node still accepts writes and `effect-raft members` lists no other voter, do only this step. "
+  + "Keep the node running, stop your clients, and send one write. Save the state with `effect-raft backup live.backup`, "
+  + "and run `doctor` again. If the corruption remains, restore that backup into a new cluster."
+
+/** A step for each SQL database, which may contain writes that the log and the snapshot have lost. */
+const saveDatabases = ({ stateFiles = [] }: Report): ReadonlyArray<string> =>
+  stateFiles.map((file) =>
+    "If no other member is intact, this node's SQL database may have the newest rows. Stop the node and save them: "
+    + `\`${commandLine("effect-raft", "sql", "import", file, "database.backup")}\`. Restoring that backup keeps these `
+    + "rows, whereas the next steps may lose some. It does not keep the state of other services."
+  )
+
+const repairable = (
+  { entries }: Extract<Damage, { _tag: "Lost" }>,
+  report: Report,
+  others: string | undefined
+): Advice => {
   const loss = entries === undefined
     ? "The end of the log is lost and has not been repaired yet."
     : `This disk has lost ${FormatUnits.entries(entries)}.`
   return {
     meaning: `${loss} ${safetyNote}`,
     steps: [
+      ...others === undefined ? [saveLiveState] : [],
       "Leave the files unchanged and start the node if it is stopped. The leader will send the missing entries.",
       others === undefined
         ? "It cannot vote until then. Its readable log lists no other member, but the lost part may. Keep all members running."
         : `It cannot vote until then. Keep ${others} running, or enough of them for a quorum.`,
       "Run this command again later. If it still reports corruption, no leader has reached the node; "
       + "run `effect-raft explain` for the reason.",
+      ...saveDatabases(report),
       "If a majority of the members is corrupt, no leader can be elected. Start every node that can start, and recover "
       + "from their remaining data: `effect-raft recover --dry-run`.",
       `Only if no node can start, ${restore}.`,
@@ -95,7 +115,8 @@ const ifDatabase =
   + "node, move away the file with its -wal and -raft-checkpoint files, start the node, and skip the other steps. "
   + "Do not do this for the file of a SqliteStorage, which is the log itself."
 
-const unrepairable = (damage: Unrepairable, { owner }: Report, others: string): Advice => {
+const unrepairable = (damage: Unrepairable, report: Report, others: string): Advice => {
+  const { owner } = report
   const name = owner?.node ?? "this node"
   return {
     meaning: `The node ${consequences[damage._tag]}. ${safetyNote}`,
@@ -107,26 +128,30 @@ const unrepairable = (damage: Unrepairable, { owner }: Report, others: string): 
       `Replace ${name} with it: ${replace(owner?.node)}.`,
       `Do not start ${name} on an empty directory. Its peers would ignore it, because its vote history is lost.`,
       `If too few other nodes remain for a quorum, stop ${name} and recover from them: \`effect-raft recover --dry-run\`.`,
+      ...saveDatabases(report),
       `Only if no other node is left, ${restore}.`
     ]
   }
 }
 
 /** Advice for a node that may be the only voter. Unreadable later entries may have added other voters. */
-const soleVoter = (damage: Unrepairable, { directory, isSnapshotWhole, owner, snapshot }: Report): Advice => {
+const soleVoter = (damage: Unrepairable, report: Report): Advice => {
+  const { directory, isSnapshotWhole, owner, snapshot } = report
   const hasSnapshot = isSnapshotWhole && snapshot !== undefined
   const save = commandLine("effect-raft", "backup", directory, "saved.backup")
   const impact = `The node ${consequences[damage._tag]}. The readable part of its log lists no other voter.`
   const outlook = hasSnapshot
-    ? `its state up to entry ${snapshot.index} can be saved, but later entries are lost`
-    : "its state can be recovered only from a backup"
+    ? `its state up to entry ${snapshot.index} can be saved from this directory, but later entries are lost`
+    : "its state cannot be recovered from this log and snapshot"
   return {
     meaning: `${impact} If there is none, ${outlook}.`,
     steps: [
+      saveLiveState,
       "Stop the node and keep a copy of this directory.",
       "Check for other members: `effect-raft status`.",
       `If one of them is the leader, replace this node with a new one: ${replace(owner?.node)}.`,
       "If only learners remain, one of them can become leader: `effect-raft recover --dry-run`.",
+      ...saveDatabases(report),
       hasSnapshot
         ? `If there is no other member, save the state: ${save}`
         : "If there is no other member, find the latest backup.",

@@ -1,0 +1,43 @@
+/** Follows the advice of `doctor` for a cluster of one member, where no peer can repair a corrupt file. */
+import { assert, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { readdirSync, readFileSync, writeFileSync } from "node:fs"
+import { join } from "node:path"
+import { contentOf } from "../../sql/test/plainFiles.ts"
+import * as SqlNodes from "./SqlNodes.ts"
+
+it.live.each([
+  { text: "in the snapshot", extension: ".snapshot", isRunning: true },
+  { text: "in the snapshot", extension: ".snapshot", isRunning: false },
+  { text: "in the log", extension: ".wal", isRunning: true },
+  { text: "in the log", extension: ".wal", isRunning: false }
+])(
+  "the advice saves every row after corruption $text (running: $isRunning)",
+  ({ extension, isRunning, text }) =>
+    Effect.gen(function*() {
+      const { path, run, start, succeed } = yield* SqlNodes.make
+      const { directory, file, flags, sql, stop } = yield* start("app", { id: "n1", members: [{ id: "n1" }] })
+      yield* sql`CREATE TABLE t AS SELECT 'in the snapshot' AS x`
+      yield* succeed("snapshot", ...flags)
+      for (const value of ["in the log", "later", "last"]) yield* sql`INSERT INTO t VALUES (${value})`
+      if (!isRunning) yield* stop
+      for (const name of readdirSync(directory).filter((each) => each.endsWith(extension))) {
+        const content = readFileSync(join(directory, name), "latin1").replace(text, text.toUpperCase())
+        writeFileSync(join(directory, name), content, { encoding: "latin1", flag: "r+" })
+      }
+
+      const { out } = yield* run("doctor", directory)
+      const saved = path("saved.backup")
+      if (isRunning) {
+        assert.match(out, /1\. .*effect-raft backup live\.backup/)
+        yield* sql`PRAGMA user_version = 1`
+        yield* succeed("backup", saved, ...flags)
+      } else {
+        assert.match(out, /effect-raft sql import .* database\.backup/)
+        yield* succeed("sql", "import", file, saved)
+      }
+      yield* succeed("sql", "export", path("saved.db"), "--backup", saved)
+      assert.lengthOf(contentOf(path("saved.db")).rows["t"], 4)
+    }),
+  120_000
+)
