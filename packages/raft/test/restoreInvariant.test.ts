@@ -160,3 +160,41 @@ for (const [name, valid] of Object.entries(cases)) {
       }).pipe(Effect.provide(Logger.layer([]))))
   }
 }
+
+const Line = Union([Id, Struct({ id: Text, discount: Int })])
+const line = { ...id, discount: 0.5 }
+
+it.effect("an upgrade keeps a union's invalid field beside another invalid field", () =>
+  Effect.gen(function*() {
+    const each = besideInvalid({ schema: Line, value: line })
+    const { apply, machine } = serviceOf(each, "command")
+    const state = { value: each.value, contact }
+    for (const rule of ["previous", "current"] as const) {
+      yield* check(each, "command", { apply, machine }, ["legacy", "Set", rule, "Copy"])
+      const [replayed, restored] = [yield* machine, yield* machine]
+      yield* apply(replayed, "Set")
+      yield* restored.restore(Stream.encodeText(Stream.make(JSON.stringify(state))))
+      for (const member of [replayed, restored]) {
+        yield* apply(member, "legacy")
+        yield* apply(member, rule)
+        assert.deepStrictEqual(yield* apply(member, "Copy"), state)
+      }
+    }
+  }).pipe(Effect.provide(Logger.layer([]))))
+
+it.effect.each<Case>([
+  { schema: Line, value: line },
+  { schema: Union([Schema.NullOr(Id), Struct({ id: Text, extra: Int })]), value: extra }
+])("enabling normalization warns if it drops a union's field: %#", (each) =>
+  Effect.gen(function*() {
+    const { apply } = serviceOf(each, "initial state")
+    // This state has no `Contact`, which would make every union prefer its closest member.
+    const Alone = Replicated.Service()("test/Alone", { state: each.schema, commands: {}, queries: {} })
+    const member = yield* Replicated.describe([Alone.toLayer(each.value, {})]).machine
+    const messages: Array<unknown> = []
+    yield* Effect.provide(
+      apply(member, "current"),
+      Logger.layer([Logger.make(({ message }) => messages.push(message))])
+    )
+    assert.include(messages.join(), "dropped a field")
+  }))

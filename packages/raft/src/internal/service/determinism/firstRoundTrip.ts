@@ -6,6 +6,7 @@
  */
 import * as Effect from "effect/Effect"
 import type { Codecs } from "../codec/codecs.ts"
+import { LostField } from "../codec/losslessCodec.ts"
 import { isExhaustion } from "../resourceErrors.ts"
 import { type Conversion, legacyConversion } from "../snapshot/partCodec.ts"
 import type { StateCodec } from "../upgrade/stateMigrations.ts"
@@ -26,18 +27,21 @@ const sizeOf = Effect.fnUntraced(function*(chunks: Iterable<Uint8Array>) {
   return size
 })
 
-/** Whether `conversion` drops a field that snapshots keep once normalization is enabled. */
+/** The state codec wraps the errors of its encoder. */
+const isLoss = (error: unknown): boolean => error instanceof LostField || error instanceof Error && isLoss(error.cause)
+
+/** Whether `conversion` drops a declared field. The `checked` variant keeps such a field or throws `LostField`. */
 export const dropsField = Effect.fnUntraced(
   function*(codecs: Codecs, { encode }: StateCodec, state: unknown, conversion: Conversion) {
     if (!codecs.isAmbiguous && !codecs.hasUnstableValues) return false
-    return (yield* sizeOf(encode(state, conversion))) < (yield* sizeOf(encode(state, "tolerant")))
+    return (yield* sizeOf(encode(state, conversion))) < (yield* sizeOf(encode(state, "checked")))
   },
   // The round trip itself reports a state that cannot be encoded.
-  Effect.catchDefect((defect) => isExhaustion(defect) ? Effect.die(defect) : Effect.succeed(false))
+  Effect.catchDefect((defect) => isExhaustion(defect) ? Effect.die(defect) : Effect.succeed(isLoss(defect)))
 )
 
 export const droppedField = "enabling normalization dropped a field from the state, as the snapshots of older " +
   "versions do. Check the values of untagged unions and error classes"
 
 export const droppedFromSnapshot = "a snapshot dropped a field of an untagged union, because normalization is " +
-  "disabled and the state has an undeclared property. A restart loses the field. Add tags to the union's members"
+  "disabled. A restart loses the field. Add tags to the union's members"

@@ -160,7 +160,7 @@ const byDeclaredData = (schema: Schema.Codec<unknown, unknown>, codec: Unchecked
   }
 }
 
-const succeeds = (parse: CompiledParsers.Parse, value: unknown, options?: SchemaAST.ParseOptions): boolean => {
+export const succeeds = (parse: CompiledParsers.Parse, value: unknown, options?: SchemaAST.ParseOptions): boolean => {
   try {
     parse(value, options)
     return true

@@ -6,14 +6,15 @@
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
-import { withoutUndeclared } from "../codec/ambiguousUnions.ts"
+import { isAmbiguous, withoutUndeclared } from "../codec/ambiguousUnions.ts"
 import { classCodecOf } from "../codec/classCodec.ts"
+import * as CompiledParsers from "../codec/compiledParsers.ts"
 import { withErrorFields } from "../codec/errorClasses.ts"
 import { checked, LostField } from "../codec/losslessCodec.ts"
 import { isCollection } from "../codec/schema/isCollection.ts"
 import { hasField, isObject, type Of, shapeOf } from "../codec/schema/shape.ts"
-import { type Codec, lossless } from "../codec/uncheckedCodec.ts"
-import { findDataChange } from "../determinism/roundTripCheck.ts"
+import { closestIn, type Codec, lossless } from "../codec/uncheckedCodec.ts"
+import { findDataChange, succeeds } from "../determinism/roundTripCheck.ts"
 import { collect } from "./collectionBuilder.ts"
 
 type AST = SchemaAST.AST
@@ -89,7 +90,21 @@ const ignoringCaches = (ast: AST, { decode, encode }: Codec): Codec => ({
   }
 })
 
-const whole = (ast: AST, mode: Mode): Convert => lossless(schemaOf(ast))[mode.direction]
+/**
+ * Converts a part without splitting it. If a field of a union member fails a check, a member without that field may
+ * still match. Such a part is encoded with checks disabled, so that it keeps the field.
+ */
+const whole = (ast: AST, { direction }: Mode): Convert => {
+  const schema = schemaOf(ast)
+  const convert = lossless(schema)[direction]
+  if (direction === "decode" || !isAmbiguous(ast)) return convert
+  const encode = CompiledParsers.encoder(Schema.toCodecJson(schema))
+  const closest = closestIn(schema, encode)
+  return (value) => {
+    const matches = (disableChecks: boolean) => succeeds(encode, value, { disableChecks, onExcessProperty: "error" })
+    return !matches(false) && matches(true) ? closest(value, { disableChecks: true }) : convert(value)
+  }
+}
 
 const mismatch = (): never => {
   throw new TypeError("the value does not match its schema")
