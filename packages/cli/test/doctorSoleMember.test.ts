@@ -10,7 +10,9 @@ it.live.each([
   { text: "in the snapshot", extension: ".snapshot", isRunning: true },
   { text: "in the snapshot", extension: ".snapshot", isRunning: false },
   { text: "in the log", extension: ".wal", isRunning: true },
-  { text: "in the log", extension: ".wal", isRunning: false }
+  { text: "in the log", extension: ".wal", isRunning: false },
+  { text: "in the header", extension: ".wal", isRunning: true },
+  { text: "in the header", extension: ".wal", isRunning: false }
 ])(
   "the advice saves every row after corruption $text (running: $isRunning)",
   ({ extension, isRunning, text }) =>
@@ -19,11 +21,13 @@ it.live.each([
       const { directory, file, flags, sql, stop } = yield* start("app", { id: "n1", members: [{ id: "n1" }] })
       yield* sql`CREATE TABLE t AS SELECT 'in the snapshot' AS x`
       yield* succeed("snapshot", ...flags)
-      for (const value of ["in the log", "later", "last"]) yield* sql`INSERT INTO t VALUES (${value})`
+      for (const value of ["in the log", "x".repeat(25_000), "last"]) yield* sql`INSERT INTO t VALUES (${value})`
       if (!isRunning) yield* stop
       for (const name of readdirSync(directory).filter((each) => each.endsWith(extension))) {
-        const content = readFileSync(join(directory, name), "latin1").replace(text, text.toUpperCase())
-        writeFileSync(join(directory, name), content, { encoding: "latin1", flag: "r+" })
+        const content = readFileSync(join(directory, name))
+        const offset = text === "in the header" ? 10 : content.indexOf(text)
+        if (offset >= 0) content.writeUInt8(content.readUInt8(offset) ^ 1, offset)
+        writeFileSync(join(directory, name), content, { flag: "r+" })
       }
 
       const { out } = yield* run("doctor", directory)

@@ -61,10 +61,15 @@ const saveLiveState =
   + "Keep the node running, stop your clients, and send one write. Save the state with `effect-raft backup live.backup`, "
   + "and run `doctor` again. If the corruption remains, restore that backup into a new cluster."
 
-/** A step for each SQL database, which may contain writes that the log and the snapshot have lost. */
-const saveDatabases = ({ stateFiles = [] }: Report): ReadonlyArray<string> =>
+/**
+ * A step for each SQL database, which may contain writes that the log and the snapshot have lost. If the storage is
+ * unreadable, the path is a placeholder.
+ */
+const saveDatabases = (
+  { owner, stateFiles = owner === undefined ? ["DATABASE"] : [] }: Report
+): ReadonlyArray<string> =>
   stateFiles.map((file) =>
-    "If no other member is intact, this node's SQL database may have the newest rows. Stop the node and save them: "
+    "If no other member is intact, and this node has an intact SQL database, stop the node and save its rows: "
     + `\`${commandLine("effect-raft", "sql", "import", file, "database.backup")}\`. Restoring that backup keeps these `
     + "rows, whereas the next steps may lose some. It does not keep the state of other services."
   )
@@ -118,11 +123,15 @@ const ifDatabase =
 const unrepairable = (damage: Unrepairable, report: Report, others: string): Advice => {
   const { owner } = report
   const name = owner?.node ?? "this node"
+  const mayBeAlone = report.membership.voters.length === 0
   return {
     meaning: `The node ${consequences[damage._tag]}. ${safetyNote}`,
     steps: [
       ...owner === undefined && existsSync(`${damage.path}-lock`) ? [ifDatabase] : [],
-      `Keep ${others} running. The cluster works without ${name}.`,
+      ...mayBeAlone ? [saveLiveState] : [],
+      `Keep ${others} running${
+        mayBeAlone ? ", if there are any. A quorum of them" : ". The cluster"
+      } works without ${name}.`,
       "Keep a copy of this directory until the cluster is fully recovered.",
       "Start a new node with a new ID and an empty directory.",
       `Replace ${name} with it: ${replace(owner?.node)}.`,

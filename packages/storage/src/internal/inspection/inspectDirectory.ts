@@ -34,9 +34,10 @@ const read = Effect.fnUntraced(function*(directory: string) {
   const startupErrors: Array<StorageError> = []
   const collect = collectDamage(startupErrors)
   const sequences = yield* Segment.sequences(directory)
+  const alarms = yield* readAlarms(directory)
   if (sequences.length === 0) {
     yield* collect(SnapshotNames.assertNone(directory))
-    return startupErrors.length === 0 ? undefined : { ...emptyResult, startupErrors } satisfies InspectionResult
+    return startupErrors.length === 0 ? undefined : { ...emptyResult, alarms, startupErrors } satisfies InspectionResult
   }
   const opened: Array<Segment.Segment | undefined> = []
   for (const sequence of sequences) {
@@ -44,7 +45,7 @@ const read = Effect.fnUntraced(function*(directory: string) {
     opened.push(yield* collect(Segment.open(directory, sequence, owner)))
   }
   const header = opened.find((each) => each !== undefined)?.header
-  if (header === undefined) return { ...emptyResult, startupErrors } satisfies InspectionResult
+  if (header === undefined) return { ...emptyResult, alarms, startupErrors } satisfies InspectionResult
   const { identity: owner, seed } = header
   const firstUnreadable = opened.indexOf(undefined)
   const segments = opened.slice(0, firstUnreadable < 0 ? undefined : firstUnreadable).filter((each) =>
@@ -69,7 +70,7 @@ const read = Effect.fnUntraced(function*(directory: string) {
   return {
     ...emptyResult,
     owner,
-    alarms: yield* readAlarms(directory),
+    alarms,
     files,
     recovered,
     lost,
