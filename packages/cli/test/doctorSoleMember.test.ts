@@ -36,6 +36,12 @@ it.live.each([
         assert.match(out, /1\. .*effect-raft backup live\.backup/)
         yield* sql`PRAGMA user_version = 1`
         yield* succeed("backup", saved, ...flags)
+      } else if (extension === ".snapshot") {
+        // After a crash the database can lag behind the log, so the log comes first.
+        const before = /effect-raft sql recover \S+ recovered\.db --before (\d+).*database\.backup/s.exec(out)?.[1]
+        assert.isDefined(before, out)
+        yield* succeed("sql", "recover", directory, path("recovered.db"), "--before", before)
+        yield* succeed("sql", "import", path("recovered.db"), saved)
       } else {
         assert.match(out, /effect-raft sql import .* database\.backup/)
         yield* succeed("sql", "import", file, saved)

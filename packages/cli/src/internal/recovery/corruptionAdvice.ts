@@ -61,18 +61,39 @@ const saveLiveState =
   + "Keep the node running, stop your clients, and send one write. Save the state with `effect-raft backup live.backup`, "
   + "and run `doctor` again. If the corruption remains, restore that backup into a new cluster."
 
-/**
- * A step for each SQL database, which may contain writes that the log and the snapshot have lost. If the storage is
- * unreadable, the path is a placeholder.
- */
-const saveDatabases = (
-  { owner, stateFiles = owner === undefined ? ["DATABASE"] : [] }: Report
-): ReadonlyArray<string> =>
-  stateFiles.map((file) =>
-    "If no other member is intact, and this node has an intact SQL database, stop the node and save its rows: "
-    + `\`${commandLine("effect-raft", "sql", "import", file, "database.backup")}\`. Restoring that backup keeps these `
-    + "rows, whereas the next steps may lose some. It does not keep the state of other services."
+/** The step that rebuilds the SQL database from an intact log. After a crash, the database file can lag behind it. */
+const replayLog = ({ damage, directory, entries, stateFiles }: Report): ReadonlyArray<string> => {
+  if (stateFiles === undefined || entries === undefined || damage.some(({ _tag }) => _tag !== "Snapshot")) return []
+  const recover = commandLine(
+    "effect-raft",
+    "sql",
+    "recover",
+    directory,
+    "recovered.db",
+    "--before",
+    String(entries.last + 1)
   )
+  return [
+    "If no other member is intact, stop the node and run `doctor` again, because the log may have grown. Then rebuild "
+    + `the SQL database from the log: \`${recover}\`. If the log has been compacted, add --backup with your latest `
+    + "backup. If the command succeeds, import recovered.db instead of the file in the next step."
+  ]
+}
+
+/**
+ * The steps that save the rows of a SQL database, which may include writes that the log and the snapshot have lost. If
+ * the storage is unreadable, the database's path is a placeholder.
+ */
+const saveDatabases = (report: Report): ReadonlyArray<string> => {
+  const { owner, stateFiles = owner === undefined ? ["DATABASE"] : [] } = report
+  const imports = stateFiles.map((file) =>
+    "If no other member is intact, and this node has an intact SQL database, stop the node and save its rows: "
+    + `\`${commandLine("effect-raft", "sql", "import", file, "database.backup")}\`. Restore that backup in preference `
+    + "to the next steps, unless you need the state of other services, which it omits. After a crash, the database file "
+    + "may lack the last writes: list them with `effect-raft sql log`."
+  )
+  return [...replayLog(report), ...imports]
+}
 
 const repairable = (
   { entries }: Extract<Damage, { _tag: "Lost" }>,
@@ -151,7 +172,7 @@ const soleVoter = (damage: Unrepairable, report: Report): Advice => {
   const impact = `The node ${consequences[damage._tag]}. The readable part of its log lists no other voter.`
   const outlook = hasSnapshot
     ? `its state up to entry ${snapshot.index} can be saved from this directory, but later entries are lost`
-    : "its state cannot be recovered from this log and snapshot"
+    : "the node needs one of the steps below to recover its state"
   return {
     meaning: `${impact} If there is none, ${outlook}.`,
     steps: [
