@@ -52,7 +52,8 @@ describe("effect-raft doctor", () => {
         out,
         "This disk has lost entries 7 to 12. No acknowledged command is lost as long as a majority of the members is intact"
       )
-      assert.include(out, "1. Leave the files unchanged and start the node")
+      assert.match(out, /1\. .*before you stop any node: `effect-raft backup live.backup`/)
+      assert.include(out, "2. Leave the files unchanged and start the node")
       assert.include(out, "Keep n2 and n3 running, or enough of them for a quorum.")
       assert.include(out, "recover from their remaining data: `effect-raft recover --dry-run`.")
       assert.include(out, "Only if no node can start, restore a backup")

@@ -34,7 +34,7 @@ it.live.each(["file", "sqlite"] as const)(
       for (const target of [file, path("copy.db")]) {
         const { code, out } = yield* run("doctor", target)
         assert.strictEqual(code, 1)
-        assert.match(out, /CORRUPT database .* file of a SqliteStorage.* 2\. Move/s)
+        assert.match(out, /CORRUPT database .* file of a SqliteStorage.* 2\. Stop the node\. Move/s)
       }
       writeFileSync(path("notes.txt"), "not a database")
       assert.strictEqual((yield* run("doctor", path("notes.txt"))).code, 2)

@@ -4,7 +4,7 @@ import * as Effect from "effect/Effect"
 import * as Connect from "../connection/connect.ts"
 import * as Timeout from "../flags/timeout.ts"
 import { escaped } from "../terminal/escape.ts"
-import { Failure, nothingChanged } from "../terminal/failure.ts"
+import { Failure } from "../terminal/failure.ts"
 import * as Output from "../terminal/output.ts"
 import * as Progress from "../terminal/progress.ts"
 import * as Table from "../terminal/table.ts"
@@ -50,6 +50,8 @@ export const judge = (index: number, members: ReadonlyArray<MemberHash>, unhashe
 
 const passed = "it has passed the entry by a snapshot or a restart. Run the command again"
 
+const notCompared = (reason: string) => new Failure({ code: 2, sentence: `The comparison failed: ${reason}` })
+
 const unfinished = "Not compared: the scan has not finished within --timeout. The members continue it. "
   + "Afterwards, run the command again with a longer --timeout"
 
@@ -73,7 +75,7 @@ const findUnhashed = Effect.fnUntraced(function*(cluster: Connect.Cluster, nodes
       unhashedQuery,
       ({ rows }) => Effect.sync(() => void names.push(...rows.map(([name]) => String(name))))
     ),
-    (error) => nothingChanged(`the comparison failed: ${error.message}`)
+    (error) => notCompared(error.message)
   )
   return names
 }, Effect.scoped)
@@ -84,7 +86,7 @@ const collect = Effect.fnUntraced(function*(cluster: Connect.Cluster, limit: num
   const unhashed = yield* Effect.provideService(findUnhashed(cluster, nodes), StatementTimeout, limit)
   const index = yield* Effect.mapError(
     hashRows(cluster.operator, nodes),
-    (error) => nothingChanged(`the comparison failed: ${DataMembers.describe(error)}`)
+    (error) => notCompared(DataMembers.describe(error))
   ).pipe(Effect.timeoutOrElse({ duration: limit, orElse: () => new Failure({ code: 1, sentence: unfinished }) }))
   // Find the members again, because the node that responded the first time may have had an outdated membership.
   const ids = new Set([...yield* DataMembers.find(cluster)].sort())

@@ -59,41 +59,60 @@ const restore = "restore a backup: `effect-raft restore --help`"
 const saveLiveState =
   "If the node still accepts writes and `effect-raft members` lists no other voter, do only this step. "
   + "Keep the node running, stop your clients, and send one write. Save the state with `effect-raft backup live.backup`, "
-  + "and run `doctor` again. If the corruption remains, restore that backup into a new cluster."
+  + "and run `doctor` again. If the corruption remains, restore that backup into a new cluster. "
+  + "If the backup fails, continue with the next step."
 
-/** The step that rebuilds the SQL database from an intact log. After a crash, the database file can lag behind it. */
-const replayLog = ({ damage, directory, entries, stateFiles }: Report): ReadonlyArray<string> => {
-  if (stateFiles === undefined || entries === undefined || damage.some(({ _tag }) => _tag !== "Snapshot")) return []
-  const recover = commandLine(
-    "effect-raft",
-    "sql",
-    "recover",
-    directory,
-    "recovered.db",
-    "--before",
-    String(entries.last + 1)
-  )
+/** Other members may be corrupt too, so the running processes may have the only complete state. */
+const saveClusterState = "If the cluster still accepts writes, send one write and save the state before you stop any "
+  + "node: `effect-raft backup live.backup`. If the next steps leave no leader, that backup may have writes that the "
+  + "logs have lost."
+
+const quoted = (...words: ReadonlyArray<string>): string => `\`${commandLine("effect-raft", ...words)}\``
+
+/** A new snapshot replaces a corrupt one. A node takes no snapshot unless it has applied a new entry. */
+const renewSnapshot = ({ isSnapshotWhole, owner, snapshot }: Report): ReadonlyArray<string> =>
+  owner === undefined || snapshot === undefined || isSnapshotWhole ? [] : [
+    `If ${owner.node} is running, send one write and replace its snapshot: ${quoted("snapshot", owner.node)}. `
+    + "Run `doctor` again, and continue only if it still prints these steps."
+  ]
+
+/** The log is fsynced before a write is acknowledged, but the database is not. The log can therefore have more rows. */
+const replayLog = ({ directory, entries, snapshot }: Report): ReadonlyArray<string> => {
+  const last = entries?.last ?? snapshot?.index
+  if (last === undefined) return []
+  const recover = quoted("sql", "recover", directory, "recovered.db", "--before", String(last + 1))
   return [
-    "If no other member is intact, stop the node and run `doctor` again, because the log may have grown. Then rebuild "
-    + `the SQL database from the log: \`${recover}\`. If the log has been compacted, add --backup with your latest `
-    + "backup. If the command succeeds, import recovered.db instead of the file in the next step."
+    "If there is no leader, stop the node and run `doctor` again, because the log may have grown. Unless a recovery plan "
+    + `or an intact database reaches entry ${last}, rebuild the SQL database from the log: ${recover}. If that fails, add `
+    + "--backup with your latest backup. If it succeeds, run `effect-raft sql import recovered.db recovered.backup` "
+    + "instead of the next step."
   ]
 }
 
 /**
- * The steps that save the rows of a SQL database, which may include writes that the log and the snapshot have lost. If
- * the storage is unreadable, the database's path is a placeholder.
+ * The steps that save the rows of a SQL node if `condition` holds. Its database may contain writes that the log and the
+ * snapshot have lost. If the storage is unreadable, the path is a placeholder.
  */
-const saveDatabases = (report: Report): ReadonlyArray<string> => {
+const saveRows = (report: Report, condition: string, replay: ReadonlyArray<string> = []): ReadonlyArray<string> => {
   const { owner, stateFiles = owner === undefined ? ["DATABASE"] : [] } = report
-  const imports = stateFiles.map((file) =>
-    "If no other member is intact, and this node has an intact SQL database, stop the node and save its rows: "
-    + `\`${commandLine("effect-raft", "sql", "import", file, "database.backup")}\`. Restore that backup in preference `
-    + "to the next steps, unless you need the state of other services, which it omits. After a crash, the database file "
-    + "may lack the last writes: list them with `effect-raft sql log`."
-  )
-  return [...replayLog(report), ...imports]
+  return stateFiles.length === 0 ? [] : [
+    ...replay,
+    ...stateFiles.map((file) =>
+      `If ${condition}, stop the node and save its SQL rows: ${quoted("sql", "import", file, "database.backup")}. `
+      + "Skip a corrupt database. With several members, use the database that has applied the most entries. After a "
+      + "power failure, a database may lack the newest writes: list them with `effect-raft sql log`."
+    ),
+    "If an import succeeded and you have no backup of a later entry, restore the import into a new cluster "
+    + "(`effect-raft restore --help`) and stop here. An import drops the state of all other services. If you need that "
+    + "state, continue instead, and then copy the missing rows from the import (`effect-raft sql export --help`)."
+  ]
 }
+
+const aheadOfPlan = "a SQL database has applied entries after the plan's last index"
+
+const aloneOrAhead = `no other node is left, or ${aheadOfPlan}`
+
+const applyPlan = "If you have a recovery plan, apply it with its survivors running: `effect-raft recover`."
 
 const repairable = (
   { entries }: Extract<Damage, { _tag: "Lost" }>,
@@ -106,16 +125,18 @@ const repairable = (
   return {
     meaning: `${loss} ${safetyNote}`,
     steps: [
-      ...others === undefined ? [saveLiveState] : [],
-      "Leave the files unchanged and start the node if it is stopped. The leader will send the missing entries.",
+      others === undefined ? saveLiveState : saveClusterState,
+      "Leave the files unchanged and start the node, or restart it if it has not yet reported the corruption. "
+      + "The leader will send the missing entries.",
       others === undefined
         ? "It cannot vote until then. Its readable log lists no other member, but the lost part may. Keep all members running."
         : `It cannot vote until then. Keep ${others} running, or enough of them for a quorum.`,
       "Run this command again later. If it still reports corruption, no leader has reached the node; "
       + "run `effect-raft explain` for the reason.",
-      ...saveDatabases(report),
-      "If a majority of the members is corrupt, no leader can be elected. Start every node that can start, and recover "
-      + "from their remaining data: `effect-raft recover --dry-run`.",
+      "If a majority of the members is corrupt, no leader can be elected. Start every node that can start, and plan to "
+      + "recover from their remaining data: `effect-raft recover --dry-run`.",
+      ...saveRows(report, aheadOfPlan),
+      applyPlan,
       `Only if no node can start, ${restore}.`,
       "Consider replacing the disk. It may lose data again."
     ]
@@ -149,16 +170,16 @@ const unrepairable = (damage: Unrepairable, report: Report, others: string): Adv
     meaning: `The node ${consequences[damage._tag]}. ${safetyNote}`,
     steps: [
       ...owner === undefined && existsSync(`${damage.path}-lock`) ? [ifDatabase] : [],
-      ...mayBeAlone ? [saveLiveState] : [],
-      `Keep ${others} running${
-        mayBeAlone ? ", if there are any. A quorum of them" : ". The cluster"
-      } works without ${name}.`,
+      ...mayBeAlone ? [saveLiveState] : [...renewSnapshot(report), saveClusterState],
+      `Keep ${others} running${mayBeAlone ? ", if there are any" : ""}. Replacing ${name} needs a quorum.`,
       "Keep a copy of this directory until the cluster is fully recovered.",
       "Start a new node with a new ID and an empty directory.",
       `Replace ${name} with it: ${replace(owner?.node)}.`,
       `Do not start ${name} on an empty directory. Its peers would ignore it, because its vote history is lost.`,
-      `If too few other nodes remain for a quorum, stop ${name} and recover from them: \`effect-raft recover --dry-run\`.`,
-      ...saveDatabases(report),
+      `If too few other nodes remain for a quorum, stop ${name} and plan to recover from them: `
+      + "`effect-raft recover --dry-run`.",
+      ...saveRows(report, aloneOrAhead, replayLog(report)),
+      applyPlan,
       `Only if no other node is left, ${restore}.`
     ]
   }
@@ -171,7 +192,7 @@ const soleVoter = (damage: Unrepairable, report: Report): Advice => {
   const save = commandLine("effect-raft", "backup", directory, "saved.backup")
   const impact = `The node ${consequences[damage._tag]}. The readable part of its log lists no other voter.`
   const outlook = hasSnapshot
-    ? `its state up to entry ${snapshot.index} can be saved from this directory, but later entries are lost`
+    ? `its state up to entry ${snapshot.index} can be saved from this directory, but later entries may be lost`
     : "the node needs one of the steps below to recover its state"
   return {
     meaning: `${impact} If there is none, ${outlook}.`,
@@ -180,12 +201,13 @@ const soleVoter = (damage: Unrepairable, report: Report): Advice => {
       "Stop the node and keep a copy of this directory.",
       "Check for other members: `effect-raft status`.",
       `If one of them is the leader, replace this node with a new one: ${replace(owner?.node)}.`,
-      "If only learners remain, one of them can become leader: `effect-raft recover --dry-run`.",
-      ...saveDatabases(report),
+      "If only learners remain, one of them can become leader. Print the recovery plan: `effect-raft recover --dry-run`.",
+      ...saveRows(report, aloneOrAhead, replayLog(report)),
+      applyPlan,
       hasSnapshot
         ? `If there is no other member, save the state: ${save}`
         : "If there is no other member, find the latest backup.",
-      "Restore it into a new cluster: `effect-raft restore --help`. A three-member cluster tolerates one corrupt disk."
+      "Restore that backup into a new cluster: `effect-raft restore --help`. A three-member cluster tolerates one corrupt disk."
     ]
   }
 }

@@ -7,6 +7,8 @@ type Printed = Pick<
   "committed" | "damaged" | "last" | "leader" | "lost" | "mayLose" | "survivors" | "undecided"
 >
 
+const tryDoctor = "If those members have a SQL database, it may have the lost writes. Run `effect-raft doctor` first."
+
 /** Describes the new leader, the members removed by force, and the possible data loss. */
 export const print = (
   { committed, damaged = [], last, leader, lost, mayLose, survivors, undecided }: Printed
@@ -22,6 +24,7 @@ export const print = (
     ...(damaged.length === 0
       ? []
       : [`Members that lost log entries: ${damaged.join(", ")}. The new leader will replicate its log to them.`]),
+    ...(damaged.length > 0 && mayLose ? [tryDoctor] : []),
     committed === 0
       ? "No survivor knows which entries are committed, because nodes do not store the commit index."
       : `Known to be committed: up to entry ${committed}.`,

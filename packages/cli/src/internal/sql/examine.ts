@@ -49,7 +49,7 @@ export const hasLostHeader = (path: string): boolean => {
 }
 
 const unlessLog = "  These steps do not apply to the file of a SqliteStorage, which is the log itself. "
-  + "In that case, replace the member or restore a backup."
+  + "In that case, see \"Data loss or corruption on a disk\" in the troubleshooting guide."
 
 /** Formats the result. Set `mayBeLog` if the file is too corrupt to identify, and could be a `SqliteStorage` log. */
 export const print = ({ detail, path, state }: Examined, mayBeLog = false): ReadonlyArray<string> => {
@@ -67,10 +67,11 @@ export const print = ({ detail, path, state }: Examined, mayBeLog = false): Read
         "",
         "Recovery steps for the database",
         ...mayBeLog ? [unlessLog] : [],
-        "  1. Stop the node, and run `effect-raft doctor` on its data directory. Repair any corruption there first.",
-        "  2. Move the database with its -wal and -raft-checkpoint files to another directory.",
+        "  1. Run `effect-raft doctor` on the node's data directory. Repair a corrupt log or snapshot first.",
+        "  2. Stop the node. Move the database with its -wal and -raft-checkpoint files to another directory.",
         "  3. Start the node. It rebuilds the database from its snapshot and its log.",
-        "  4. If the new file is corrupt too, so is the snapshot: replace this member, or restore a verified backup."
+        "  4. If the new file is corrupt too, so is the snapshot: replace this member. If no member is intact, replay "
+        + "the log on a verified backup (`effect-raft sql recover --help`). Restoring the backup alone loses later writes."
       ]
   }
 }
