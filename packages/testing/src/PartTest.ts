@@ -16,7 +16,7 @@
  *
  * @since 0.1.0
  */
-import { describe, it } from "@effect/vitest"
+import { describe } from "@effect/vitest"
 import type * as Part from "effect-raft/Part"
 import type { StateMachine } from "effect-raft/StateMachine"
 import * as Clock from "effect/Clock"
@@ -28,6 +28,7 @@ import { Scope } from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { diskCases, divergenceCases } from "./internal/suites/part/diskCases.ts"
 import { type DiskCase, Fixture } from "./internal/suites/part/fixture.ts"
+import { skippableTest } from "./internal/suites/skippableTest.ts"
 import * as StateMachineTest from "./StateMachineTest.ts"
 
 /**
@@ -114,11 +115,7 @@ export const cases = (subject: Subject): ReadonlyArray<readonly [title: string, 
 export const suite = (name: string, subject: Subject): void => {
   describe(`${name} as Part`, () => {
     for (const [title, run] of skippableCases(subject)) {
-      // Use plain `it`, because `it.live` would log the exception that `skip` throws as an error.
-      it(
-        `${title}`,
-        ({ signal, skip }) => Effect.runPromise(run, { signal }).then((reason) => skip(reason !== undefined, reason))
-      )
+      skippableTest(title, (skip) => Effect.map(run, (reason) => reason === undefined ? undefined : skip(reason)))
     }
   })
 }
