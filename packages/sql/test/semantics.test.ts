@@ -531,3 +531,12 @@ describe("the upgrade", () => {
     assert.isUndefined(errorOf(one, "DROP INDEX i", "DELETE FROM t"))
   })
 })
+
+it("reports a change to the virtual tables that read a written table", () => {
+  const one = new OneDatabase()
+  one.run(
+    "CREATE VIRTUAL TABLE search USING fts5(body)",
+    "CREATE VIRTUAL TABLE terms USING fts5vocab(search, row)"
+  )
+  assert.include(one.tablesOf("INSERT INTO search (rowid, body) VALUES (1, 'a')"), "terms")
+})

@@ -115,7 +115,9 @@ export class SchemaCache {
 
   #readViews(): Map<string, Array<string>> {
     const views = new Map<string, Array<string>>()
-    for (const { name, sql } of this.#internal.rows("SELECT name, sql FROM sqlite_schema WHERE type = 'view'")) {
+    // A virtual table, such as `fts5vocab`, may read other tables like a view. Neither has a root page.
+    const query = "SELECT name, sql FROM sqlite_schema WHERE type IN ('view', 'table') AND rootpage = 0"
+    for (const { name, sql } of this.#internal.rows(query)) {
       for (const word of new Set(tokensOf(String(sql)).map(unquoted))) {
         const found = views.get(word) ?? []
         views.set(word, found)
