@@ -36,8 +36,8 @@ export const contentOf = (batch: State.Handle, offset: number): string => `#${ba
 const epochOf = ({ state: { log } }: Observed): number => LogPosition.epochOf(Log.lastTerm(log))
 
 /**
- * A forced reconfiguration starts a new epoch and can lose committed entries. When the first log reaches that epoch,
- * the history moves to the epoch too and drops the committed entries that the log lacks.
+ * A forced reconfiguration starts a new epoch and can lose committed entries. As soon as any node's log reaches that
+ * epoch, the history does too. It drops the committed entries that are missing from that log.
  */
 const advanceEpoch = (history: History, node: Observed): void => {
   const epoch = epochOf(node)

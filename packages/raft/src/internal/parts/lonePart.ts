@@ -1,6 +1,6 @@
 /**
- * The state machine of a node that runs one part and nothing else. No other service can be delayed, so the part needs
- * no apply queue, and runs like any other state machine.
+ * The state machine of a node that runs one part and nothing else. There is no other service to delay, so the part
+ * needs no apply queue, and runs like any other state machine.
  */
 import * as Effect from "effect/Effect"
 import * as SnapshotSections from "../../shared/SnapshotSections.ts"

@@ -4,7 +4,7 @@ import type { State } from "../../../engine/data/State.ts"
 import * as Engine from "../../../engine/Engine.ts"
 
 export interface LeaderRouting {
-  /** The known leader, which rejected callers receive as a hint. */
+  /** The known leader. Rejections include it as a hint. */
   readonly leader: NodeId | undefined
   /** Whether no leader is known but one may be elected soon. Requests then wait for it. */
   readonly isAwaited: boolean

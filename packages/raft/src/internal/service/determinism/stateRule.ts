@@ -45,7 +45,7 @@ export const typeCapability = "effect-raft/exact-types"
  *
  * - Normalization keeps inherited fields, such as getters.
  * - A tuple may have an element that a transformation omits from the JSON.
- * - A command fails if a record would drop a template literal key that fails a check.
+ * - A record drops an entry whose template literal key is invalid. A command that stores such an entry fails.
  * - A value and its round trip are compared by their declared data; see `declaredData.ts`.
  * - A command fails if a class's constructor changes a field when the instance is rebuilt.
  * - A command fails if a restore would change the snapshot text of a new value; see `fixedPoint.ts`.
@@ -60,7 +60,7 @@ export const fieldCapability = "effect-raft/exact-fields"
  *
  * - A command fails if a snapshot would restore a union with a bigint tag as another member.
  * - A command fails if a value under an empty struct exceeds the depth limit.
- * - An error has the same own fields as its restored copy, even if no command stored the error.
+ * - Error objects that are already in the state are normalized again, so their own fields match a restored copy's.
  *
  * A node requests the capability only if its state schema is affected.
  */
