@@ -133,10 +133,18 @@ export const sql: ReadonlyArray<Row> = [
   {
     name: "upgrade-keeps-old-indexes",
     file: "sql/formatVersion.ts",
-    find: "callsChangedFunction(String(sql))",
+    find: "callsChangedFunction(tokensOf(String(sql)))",
     replace: "sql === null",
     removes: "rebuilds indexes on changed functions in the format upgrade",
     test: "packages/sql/test/semantics.test.ts"
+  },
+  {
+    name: "upgrade-changes-generated-columns",
+    file: "sql/sqliteConnection.ts",
+    find: "check?.checkAllRows()",
+    replace: "void 0",
+    removes: "rejects a format upgrade that would change a row",
+    test: "packages/sql/test/upgradeCheck.test.ts"
   },
   {
     name: "index-depends-on-the-time",

@@ -1,7 +1,8 @@
 /** SQL data and clusters of the last release with format version 1, upgraded to format version 2. */
+import * as Sql from "@effect-raft/sql"
 import { assert, it } from "@effect/vitest"
 import { Effect, Exit, Fiber, Logger, Schedule } from "effect"
-import type { SqlClient } from "effect/sql"
+import { SqlClient } from "effect/sql"
 import { cpSync, readFileSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { pathToFileURL } from "node:url"
@@ -91,6 +92,33 @@ it.live("an older version's database file, snapshot and log give the same rows, 
     const before = readFileSync(join(root, "file", "n1.db"))
     assert.isTrue(Exit.isFailure(yield* Effect.exit(Effect.scoped(start(Released, "file")))))
     assert.isTrue(before.equals(readFileSync(join(root, "file", "n1.db"))))
+  })))
+
+it.live("a generated column that would change keeps format version 1 until its table is recreated", () =>
+  quietly(Effect.gen(function*() {
+    const [directory, members] = [yield* temporaryDirectory, yield* membersOf(1)]
+    const old = yield* Released.start(directory, members, members[0]!)
+    yield* old.sql`CREATE TABLE t (d, h REAL AS (unixepoch(d) / 3600) STORED)`
+    yield* old.sql`INSERT INTO t VALUES ('1970-01-01 01:30')`
+    yield* old.stop
+
+    const logs: Array<unknown> = []
+    const logger = Logger.layer([Logger.make(({ message }) => logs.push(message))])
+    const start = Effect.provide(Current.start(directory, members, members[0]!), logger)
+    const { sql, stop } = yield* start
+    assert.deepStrictEqual(yield* Effect.provide(sql`UPDATE t SET d = d RETURNING h`, logger), [{ h: 1.5 }])
+    assert.match(JSON.stringify(logs), /keeps version 1.*rowid 1 in the table.*AS REAL/)
+    const { message } = yield* Effect.flip(sql.withTransaction(sql`PRAGMA foreign_keys = OFF`))
+    assert.include(message, "still at format version 1")
+    yield* Sql.withoutForeignKeys(sql.withTransaction(sql`
+      CREATE TABLE copy (d, h REAL AS (CAST(unixepoch(d) AS REAL) / 3600) STORED);
+      INSERT INTO copy SELECT d FROM t; DROP TABLE t; ALTER TABLE copy RENAME TO t`)).pipe(
+      Effect.provideService(SqlClient.SqlClient, sql)
+    )
+    // A restart retries the upgrade immediately.
+    const restarted = yield* Effect.andThen(stop, start)
+    yield* upgraded(restarted.sql)
+    assert.deepStrictEqual(yield* restarted.sql`UPDATE t SET d = d RETURNING h`, [{ h: 1.5 }])
   })))
 
 it.live("a rolling upgrade under load keeps format version 1 until the last node is upgraded", () =>

@@ -61,14 +61,14 @@ it("a content sample matches the golden value", () => {
   assert.deepStrictEqual(samples.at(-1), { second: 3, hash: "YlMkAIf7bNKn5-znDbvQ6E" })
 })
 
-it("the upgrade to version 3 matches the golden value, and is stored", () => {
-  assert.strictEqual(Buffer.from(encodeUpgrade(3)).toString("hex"), "db03000100")
-  const { database } = new OneDatabase(undefined, 3)
+it.each([3, 4] as const)("the upgrade to version %i matches the golden value, and is stored", (version) => {
+  assert.strictEqual(Buffer.from(encodeUpgrade(version)).toString("hex"), `db0${version}000100`)
+  const { database } = new OneDatabase(undefined, version)
   const restored = new Database(new MemoryStore())
   restored.beginRestore(1)
   restored.writeRestore(database.serialize())
   restored.finishRestore()
-  assert.deepStrictEqual(restored.describe(), { term: 1, index: 1, version: 3 })
+  assert.deepStrictEqual(restored.describe(), { term: 1, index: 1, version })
 })
 
 it.each([

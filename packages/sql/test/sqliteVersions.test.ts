@@ -52,7 +52,7 @@ it.effect("members exchange their SQLite versions", () =>
         const attributes = {
           zone: "a",
           [SqliteVersions.attribute]: SqliteVersions.version,
-          "sql-format": "3",
+          "sql-format": "4",
           "sql-vacuum": "1",
           "sql-verify-range": "1"
         }

@@ -7,9 +7,9 @@ import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { Database } from "../src/internal/database/database.ts"
 import { MemoryStore } from "../src/internal/database/memoryStore.ts"
-import { encodeV2 } from "../src/internal/protocol/commandCodec.ts"
+import { encode, encodeV2 } from "../src/internal/protocol/commandCodec.ts"
 import { pack } from "../src/internal/protocol/packedCommands.ts"
-import { request } from "./OneDatabase.ts"
+import { command, request } from "./OneDatabase.ts"
 import { clientOf, serve } from "./route.ts"
 import { cluster, crashing, endlessIf, reasonOf } from "./runaway.ts"
 
@@ -25,8 +25,7 @@ const stuckAlarms = ({ raft }: Node) =>
 
 /** Appends a statement to the log without a trial, and returns the alarm that it causes on every node. */
 const poison = Effect.fnUntraced(function*(nodes: ReadonlyArray<Node>, sql: string, ...params: ReadonlyArray<string>) {
-  const command = encodeV2({ steps: [request(sql, ...params)], base: 0, ignoresForeignKeys: false })
-  yield* Effect.forkScoped(Effect.exit(nodes[0]!.raft.propose(command)))
+  yield* Effect.forkScoped(Effect.exit(nodes[0]!.raft.propose(encodeV2(command(request(sql, ...params))))))
   for (const node of nodes) yield* until(stuckAlarms(node), ({ length }) => length > 0)
   const [alarm] = yield* stuckAlarms(nodes[0]!)
   return { message: alarm!.message, index: Number(alarm!.about.split(" ")[1]) }
@@ -248,6 +247,19 @@ it.live("a rebuild from the log skips an entry again if the log itself breaks th
     const { sql } = yield* nodes.start("n1")
     assert.deepStrictEqual(yield* Effect.retry(sql`SELECT n FROM t`, Schedule.spaced(200)), [{ n: 2 }])
     assert.lengthOf(yield* sql.unsafe(`${deleteRow} RETURNING n`), 1)
+  }).pipe(Effect.scoped), 60_000)
+
+it.live("a skip keeps format version 1 if the upgrade would change a row", () =>
+  Effect.gen(function*() {
+    const nodes = yield* cluster(["n1"], { statementTimeout: "1 second" })
+    const node = yield* nodes.start("n1")
+    const propose = (...all: ReadonlyArray<string>) =>
+      node.raft.propose(encode(command(...all.map((sql) => request(sql)))))
+    yield* propose("CREATE TABLE t (d, h AS (unixepoch(d) / 3600))", "INSERT INTO t VALUES ('1970-01-01 00:30')")
+    yield* Effect.forkScoped(Effect.exit(propose(`INSERT INTO t ${endlessIf("1")}`)))
+    const [alarm] = yield* until(stuckAlarms(node), ({ length }) => length > 0)
+    yield* (yield* connect(nodes)).node("n1").skipEntry!(Number(alarm!.about.split(" ")[1]))
+    assert.deepStrictEqual(yield* Effect.retry(node.sql`SELECT h FROM t`, Schedule.spaced(200)), [{ h: 0.5 }])
   }).pipe(Effect.scoped), 60_000)
 
 it("a format upgrade counts as part of its own entry", () => {

@@ -39,8 +39,11 @@ export const isIntact = (position: Position, row: Readonly<Record<string, unknow
 
 const into = `INSERT OR REPLACE INTO ${ownTable} (id, term, position, log, second, sample`
 const insertInVersion1 = `${into}) VALUES (0, ?, ?, ?, ?, ?)`
-const insertInVersion3 = `${into}, outcomes, unverified, version) VALUES (0, ?, ?, ?, ?, ?, ?, ?, 3)`
-const insertInVersion2 = `${into}, outcomes, unverified) VALUES (0, ?, ?, ?, ?, ?, ?, ?)`
+const insertByVersion = {
+  2: `${into}, outcomes, unverified) VALUES (0, ?, ?, ?, ?, ?, ?, ?)`,
+  3: `${into}, outcomes, unverified, version) VALUES (0, ?, ?, ?, ?, ?, ?, ?, 3)`,
+  4: `${into}, outcomes, unverified, version) VALUES (0, ?, ?, ?, ?, ?, ?, ?, 4)`
+}
 
 export class AppliedIndex {
   readonly #connection: SqliteConnection
@@ -120,7 +123,7 @@ export class AppliedIndex {
     const values = [term, index, this.#log, second, hash]
     const { version } = this.#connection
     if (version === 1) return this.#connection.control(insertInVersion1, ...values)
-    const insert = version === 2 ? insertInVersion2 : insertInVersion3
+    const insert = insertByVersion[version]
     this.#connection.control(insert, ...values, this.outcomes, this.isUnverified ? 1 : checksumOf(this.#now))
   }
 }

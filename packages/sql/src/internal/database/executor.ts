@@ -119,7 +119,7 @@ export class Executor {
     },
     // `#applyAlone` has already upgraded the database, possibly before a restart.
     upgrade: (_, index) => {
-      if (this.version === 3) this.#changed = index
+      if (this.version >= 3) this.#changed = index
       return { resultSets: [] }
     },
     verify: () => {
@@ -284,7 +284,7 @@ export class Executor {
   }
 
   #checkAndRun(transaction: OpenTransaction, request: Request): Executed | Denied {
-    // Skip the FTS5 check at format version 3, where `SqliteConnection.run` performs it.
+    // Skip the FTS5 check since format version 3, where `SqliteConnection.run` performs it.
     const searchState = this.version < 3 ? this.#connection.searchState : undefined
     const denial = searchState?.denialOf(request)
     if (denial !== undefined) return { rejection: denied(denial) }

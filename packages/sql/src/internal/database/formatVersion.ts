@@ -10,19 +10,23 @@
  * content samples include virtual tables. Its row hashes include R*Tree tables, and omit the rows that a command has
  * rolled back.
  *
+ * Version 4 evaluates date expressions on the stored row (`semantics/clockGuard.ts`). An upgrade from version 1 to
+ * version 4 is rejected if it would change or invalidate a row (`upgradeCheck.ts`).
+ *
  * Each version adds a column to the internal table. Older versions of this package then cannot write to that table, so
  * they fail at startup instead of applying commands with older semantics.
  */
 import type { DatabaseSync } from "node:sqlite"
 import { ownTable } from "../determinism/authorizer.ts"
 import { changedFunctions } from "../determinism/sqlFunctions.ts"
-import { tokensOf, unquoted } from "../parsing/scanner.ts"
+import { type Token, tokensOf, unquoted } from "../parsing/scanner.ts"
 import type { FormatVersion } from "../protocol/statement.ts"
 import { quote } from "./catalog.ts"
 import { commitSchema } from "./commitTable.ts"
 
 export const storedVersion = (database: DatabaseSync): FormatVersion => {
   const columns = database.prepare(`PRAGMA table_info(${ownTable})`).all().map(({ name }) => name)
+  if (columns.includes("version4")) return 4
   return columns.includes("version") ? 3 : columns.includes("format") ? 2 : 1
 }
 
@@ -34,8 +38,8 @@ const version2Schema: ReadonlyArray<string> = [
   ...commitSchema
 ]
 
-const callsChangedFunction = (sql: string): boolean =>
-  tokensOf(sql).some((token, at, tokens) => tokens[at + 1]?.word === "(" && changedFunctions.includes(unquoted(token)))
+export const callsChangedFunction = (tokens: ReadonlyArray<Token>): boolean =>
+  tokens.some((token, at) => tokens[at + 1]?.word === "(" && changedFunctions.includes(unquoted(token)))
 
 /**
  * The tables whose indexes may contain the result of one of the `changedFunctions`, directly or through a generated
@@ -44,7 +48,7 @@ const callsChangedFunction = (sql: string): boolean =>
 const tablesToReindex = (database: DatabaseSync): ReadonlySet<string> =>
   new Set(
     database.prepare("SELECT tbl_name, sql FROM sqlite_schema WHERE rootpage > 0 AND sql NOT NULL ORDER BY name").all()
-      .filter(({ sql }) => callsChangedFunction(String(sql))).map(({ tbl_name }) => String(tbl_name))
+      .filter(({ sql }) => callsChangedFunction(tokensOf(String(sql)))).map(({ tbl_name }) => String(tbl_name))
   )
 
 const upgradeTo2 = (database: DatabaseSync): void => {
@@ -66,8 +70,15 @@ const upgradeTo3 = (database: DatabaseSync): void => {
   for (const row of rows) database.prepare(`INSERT INTO ${ownTable} VALUES (${"?, ".repeat(row.length)}3)`).run(...row)
 }
 
+/** The `CHECK` makes version 3 writers fail, because they store 3 in the column `version`. */
+const upgradeTo4 = (database: DatabaseSync): void =>
+  database.exec(`UPDATE ${ownTable} SET version = 4;
+    ALTER TABLE ${ownTable} ADD COLUMN version4 INTEGER CHECK (version <> 3)`)
+
 /** Upgrades an older database. The caller provides the SQLite transaction and the functions of the new version. */
 export const upgradeContent = (database: DatabaseSync, version: FormatVersion): void => {
-  if (storedVersion(database) === 1) upgradeTo2(database)
-  if (version === 3) upgradeTo3(database)
+  const stored = storedVersion(database)
+  if (stored === 1) upgradeTo2(database)
+  if (stored < 3 && version >= 3) upgradeTo3(database)
+  if (version === 4) upgradeTo4(database)
 }

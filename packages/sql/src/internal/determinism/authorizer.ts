@@ -55,13 +55,15 @@ const temporary = new Set([
   constants.SQLITE_CREATE_TEMP_VIEW
 ])
 
+export const keysDenialInVersion1 = "foreign keys are always enforced: see Sql.withoutForeignKeys"
+
 const pragma = (name: string, value: string | null, source: Source): string | undefined => {
   if (deterministicPragmas.has(name) || source === "query" && value === null && localPragmas.has(name)) return undefined
   // Allow reading the page size. No statement can set it, so it is the same on all nodes.
   if (name === "page_size" && value === null) return undefined
   if (name !== "foreign_keys") return `PRAGMA ${name} is a per-node setting, so it could differ between nodes`
   const isOff = value !== null && ["off", "0", "false", "no"].includes(value.toLowerCase())
-  return isOff ? "foreign keys are always enforced: see Sql.withoutForeignKeys" : undefined
+  return isOff ? keysDenialInVersion1 : undefined
 }
 
 /** Returns the reason why a statement in the log may not call this function. */

@@ -4,6 +4,7 @@
  *     version 1: 0xDB · 1 · flags · statements
  *     version 2: 0xDB · 2 · flags · kind · ID · statements, or the fields of a control command
  *     version 3: as version 2, and only for the upgrade command
+ *     version 4: as version 2, and only for the upgrade and skip commands
  *     statements: base · count · per statement: flags · SQL · parameters · time · seed · digest
  *
  * The first two bytes are never the start of valid UTF-8. An empty ID means none.
@@ -112,9 +113,17 @@ export const encodeV2 = (command: LogCommand): Uint8Array<ArrayBuffer> =>
   }).slice()
 
 /** Encodes the command that upgrades a database to this version. Members that lack the version stall on it. */
-export const encodeUpgrade = (version: 2 | 3): Uint8Array<ArrayBuffer> => encodeV2({ kind: "upgrade" }).with(1, version)
+export const encodeUpgrade = (version: 2 | 3 | 4): Uint8Array<ArrayBuffer> =>
+  encodeV2({ kind: "upgrade" }).with(1, version)
 
-const isUpgradeTo3 = (bytes: Uint8Array): boolean => bytes[1] === 3 && bytes[3] === controls.upgrade.code
+const isUpgradeAbove2 = (bytes: Uint8Array): boolean =>
+  (bytes[1] === 3 || bytes[1] === 4) && bytes[3] === controls.upgrade.code
+
+/** Encodes a skip command that keeps the database's version. A version 2 skip upgrades a version 1 database. */
+export const encodeSkipV4 = (command: ControlCommand<"skip">): Uint8Array<ArrayBuffer> => encodeV2(command).with(1, 4)
+
+const isControlAbove2 = (bytes: Uint8Array): boolean =>
+  isUpgradeAbove2(bytes) || bytes[1] === 4 && bytes[3] === controls.skip.code
 
 export const writeStep = (writer: Writer, { at, bigints, form, params, resultDigest, seed, sql }: Step): void => {
   writer.byte(forms.indexOf(form) + (bigints ? hasBigints : 0) + (resultDigest === undefined ? 0 : hasDigest))
@@ -126,8 +135,11 @@ export const writeStep = (writer: Writer, { at, bigints, form, params, resultDig
   if (resultDigest !== undefined) writer.text(resultDigest)
 }
 
-/** The format version of a supported command. */
-export const versionOf = (bytes: Uint8Array): FormatVersion => isUpgradeTo3(bytes) ? 3 : bytes[1] === 2 ? 2 : 1
+/** The format version that a supported command requires of the database. */
+export const versionOf = (bytes: Uint8Array): FormatVersion => {
+  if (isUpgradeAbove2(bytes)) return bytes[1] === 3 ? 3 : 4
+  return bytes[1] === 2 ? 2 : 1
+}
 
 /** Whether the bytes start like a command of any version. */
 export const hasMagic = (bytes: Uint8Array): boolean => bytes[0] === magic
@@ -135,7 +147,7 @@ export const hasMagic = (bytes: Uint8Array): boolean => bytes[0] === magic
 /** Whether the header is that of a command that this version supports. */
 export const isSupported = (bytes: Uint8Array): boolean => {
   if (bytes[0] !== magic || (bytes[2] ?? 255) > ignoresKeys) return false
-  return bytes[1] === 1 || isUpgradeTo3(bytes) ||
+  return bytes[1] === 1 || isControlAbove2(bytes) ||
     bytes[1] === 2 && (hasStatements(bytes[3]) || controlsByCode.has(bytes[3] ?? 255))
 }
 
@@ -144,7 +156,7 @@ export const decode = (bytes: Uint8Array): LogCommand | undefined => {
   const reader = new Reader(bytes)
   if (reader.byte() !== magic) throw new RangeError("the bytes are not an @effect-raft/sql command")
   const version = reader.byte()
-  if (version !== 1 && version !== 2 && !isUpgradeTo3(bytes)) return undefined
+  if (version !== 1 && version !== 2 && !isControlAbove2(bytes)) return undefined
   const flags = reader.byte()
   if (flags > ignoresKeys) return undefined
   if (version === 1) return readStatements(reader, flags)

@@ -14,10 +14,11 @@ import type { FormatVersion } from "../protocol/statement.ts"
 import { orBusy } from "../transactions/optimisticExecution.ts"
 import { Pending } from "../workers/applyPipeline.ts"
 import type { Call } from "../workers/calls.ts"
+import type { StuckApply } from "../workers/stuckApply.ts"
 
 const attribute = "sql-format"
 
-const newest = 3
+const newest = 4
 
 /** The peer metadata that announces the newest format version that this node supports. */
 export const attributes = { [attribute]: `${newest}` }
@@ -27,6 +28,10 @@ export const attributes = { [attribute]: `${newest}` }
  * the node waits for `rejectedDelay` instead.
  */
 const [pollInterval, rejectedDelay] = [1000, 60_000] as const
+
+const advice = "Date and math functions differ after version 1: for example, unixepoch() returns an INTEGER. " +
+  "Correct the rows, or recreate the index or table with CAST(unixepoch(...) AS REAL) to keep its values. " +
+  "Recreate a table inside Sql.withoutForeignKeys. The upgrade is retried each minute"
 
 export interface FormatUpgrade {
   /** The version in which to encode commands. It can lag behind the database, and it never decreases. */
@@ -53,7 +58,7 @@ const supportOf = ({ peers, status }: Node): Effect.Effect<{ version: FormatVers
     const known = peers.filter((peer) => others.some((member) => member.id === peer.id))
     const supports = (version: number) => known.every((peer) => Number(peer.attributes[attribute]) >= version)
     return {
-      version: ([newest, 2] as const).find(supports) ?? 1,
+      version: ([newest, 3, 2] as const).find(supports) ?? 1,
       isComplete: members.length > 0 && others.every((member) => known.some((peer) => peer.id === member.id))
     }
   })
@@ -126,15 +131,30 @@ class Upgrader implements FormatUpgrade {
     this.#isRejected = true
     yield* Effect.logWarning(
       `the database cannot be upgraded to format version ${version}, and keeps version ${this.#stored}`,
-      reply
+      reply,
+      ...this.#stored === 1 ? [advice] : []
     )
   })
 }
 
+/**
+ * Keeps an operator's skip command from upgrading a version 1 database, which would bypass `database/upgradeCheck.ts`.
+ * Peers of versions 2 and 3 support only the skip command that upgrades. This needs its own fiber, because a stuck
+ * entry blocks `Upgrader.run`.
+ */
+const chooseSkipVersion = Effect.fnUntraced(function*({ peers }: Node, format: FormatUpgrade, stuck: StuckApply) {
+  while (format.version === 1) {
+    stuck.mayKeepVersion1 = !(yield* peers).some((peer) => ["2", "3"].includes(peer.attributes[attribute] ?? ""))
+    yield* Effect.sleep(pollInterval)
+  }
+  stuck.mayKeepVersion1 = false
+})
+
 /** Starts checking for the upgrade in the background. */
-export const make = Effect.fnUntraced(function*(raft: Node, call: Call<Database>) {
+export const make = Effect.fnUntraced(function*(raft: Node, call: Call<Database>, stuck?: StuckApply) {
   const upgrader = new Upgrader(raft, call)
   yield* Effect.forkScoped(upgrader.run)
+  if (stuck !== undefined) yield* Effect.forkScoped(chooseSkipVersion(raft, upgrader, stuck))
   const upgrade: FormatUpgrade = upgrader
   return upgrade
 })

@@ -83,7 +83,7 @@ const open = Effect.fnUntraced(function*(options: Options) {
 
   const connect = Effect.fnUntraced(function*(access: Part.Access) {
     const raft = { ...yield* Raft, ...access }
-    const format = yield* FormatUpgrade.make(raft, call)
+    const format = yield* FormatUpgrade.make(raft, call, replica.stuck)
     const config = yield* RaftConfig
     const propose = statements.trackProposals(slowApply.extend(raft.propose, config.requestTimeout, replica.isOverdue))
     // Repair commands ignore the statement timeout. A scan of all rows may outlast it, and a retry would scan again.

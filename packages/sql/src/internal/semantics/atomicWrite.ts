@@ -78,7 +78,7 @@ type Attempt<A> = { readonly value: A } | { readonly error: unknown }
 
 const attempt = <A>(connection: Connection, write: RowWrite<A>): Attempt<A> => {
   try {
-    return { value: withClockGuard(connection, write.tables, write.functions, write.restart(), write.execute) }
+    return { value: withClockGuard(connection, 2, write.tables, write.functions, write.restart(), write.execute) }
   } catch (error) {
     if (mayBeLocal(error) || !connection.isTransaction()) throw error
     return { error }

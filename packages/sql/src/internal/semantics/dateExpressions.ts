@@ -1,6 +1,6 @@
 /** Finds the calls of date functions in a schema definition. */
 import { dateFunctions, timeArguments } from "../determinism/sqlFunctions.ts"
-import { listAt, type Token, unquoted } from "../parsing/scanner.ts"
+import { listAt, textOf, type Token, tokensOf, unquoted } from "../parsing/scanner.ts"
 
 type Tokens = ReadonlyArray<Token>
 
@@ -28,17 +28,20 @@ export const readsClock = ({ args, name }: DateCall): boolean =>
 export const usesTimeZone = ({ args, name }: DateCall): boolean =>
   args.slice(Math.max(...timeArguments(name)) + 1).some((each) => isLiteral(each, /^'(?:localtime|utc)'$/))
 
+/** The terms of an index, followed by its `WHERE` condition, which may be empty. */
 const indexExpressions = (tokens: Tokens): ReadonlyArray<Tokens> => {
   const { close, items } = listAt(tokens, tokens.findIndex(({ word }) => word === "("))
   const terms = items.map((term) => /^(?:asc|desc)$/.test(term.at(-1)?.word ?? "") ? term.slice(0, -1) : term)
   return [...terms, tokens.slice(close + 2)]
 }
 
-const tableExpressions = (tokens: Tokens): ReadonlyArray<Tokens> =>
+const expressionsAfter = (tokens: Tokens, ...keywords: ReadonlyArray<string>): ReadonlyArray<Tokens> =>
   tokens.flatMap(({ word }, at) => {
-    const opens = (word === "as" || word === "check") && tokens[at + 1]?.word === "("
+    const opens = keywords.includes(word) && tokens[at + 1]?.word === "("
     return opens ? listAt(tokens, at + 1).items : []
   })
+
+export const checkExpressions = (tokens: Tokens): ReadonlyArray<Tokens> => expressionsAfter(tokens, "check")
 
 /** Whether the statement is `CREATE TABLE … AS SELECT`. */
 export const isTableFromQuery = (tokens: Tokens): boolean =>
@@ -53,5 +56,24 @@ export const rowExpressions = (tokens: Tokens): ReadonlyArray<Tokens> => {
   const [verb, second, third] = tokens.slice(0, 3).map(({ word }) => word)
   if (verb !== "create" && verb !== "alter") return []
   if (second === "index" || third === "index") return indexExpressions(tokens)
-  return second === "table" && !isTableFromQuery(tokens) ? tableExpressions(tokens) : []
+  return second === "table" && !isTableFromQuery(tokens) ? expressionsAfter(tokens, "as", "check") : []
+}
+
+/**
+ * Builds expressions that make the same date calls as SQLite does when it writes a row to this table or index.
+ * Conditions are wrapped in `CASE WHEN`, because `AND` and `OR` do not short-circuit in a result column.
+ */
+export const dateProbes = (definition: string): ReadonlyArray<string> => {
+  const tokens = tokensOf(definition)
+  const withDateCalls = (expressions: ReadonlyArray<Tokens>) =>
+    expressions.filter((each) => dateCalls(each).length > 0).map((each) => textOf(definition, each))
+  if (tokens[1]?.word === "table") {
+    const checks = withDateCalls(checkExpressions(tokens)).map((check) => `CASE WHEN NOT (${check}) THEN 1 END`)
+    return [...withDateCalls(expressionsAfter(tokens, "as")), ...checks]
+  }
+  const expressions = rowExpressions(tokens)
+  const [terms, condition] = [withDateCalls(expressions.slice(0, -1)), expressions.at(-1) ?? []]
+  if (condition.length === 0) return terms
+  const results = terms.length === 0 && dateCalls(condition).length > 0 ? ["1"] : terms
+  return results.map((result) => `CASE WHEN ${textOf(definition, condition)} THEN ${result} END`)
 }

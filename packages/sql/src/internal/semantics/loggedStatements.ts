@@ -1,4 +1,4 @@
-/** Runs the statements of commands and transactions with the semantics of format versions 2 and 3. */
+/** Runs the statements of commands and transactions with the semantics of format version 2 or later. */
 import { constants } from "node:sqlite"
 import type { PreparedStatement } from "../database/connection/preparedStatement.ts"
 import type { Action } from "../determinism/authorizer.ts"
@@ -115,7 +115,7 @@ export class LoggedStatements {
     return this.rowIds.run(
       risk,
       request.params,
-      () => withClockGuard(connection, tables, access.functions, restart(), write)
+      () => withClockGuard(connection, version, tables, access.functions, restart(), write)
     )
   }
 

@@ -3,7 +3,7 @@ import { largestRowId, quote } from "../database/catalog.ts"
 import { foldCase, textOf, tokensOf, unquoted } from "../parsing/scanner.ts"
 import type { Value } from "../protocol/statement.ts"
 import { limitQueries, nearLimit } from "./autoincrement.ts"
-import { dateCalls, rowExpressions } from "./dateExpressions.ts"
+import { dateCalls, dateProbes, rowExpressions } from "./dateExpressions.ts"
 
 /** Runs internal SQL, which the authorizer does not restrict. */
 export interface Internal {
@@ -41,6 +41,8 @@ export interface TableFacts {
   readonly mayRollBack: boolean
   /** The expressions of its indexes, generated columns and `CHECK` constraints that call date functions. */
   readonly dateExpressions: ReadonlyArray<string>
+  /** The `dateExpressions`, each under the condition on which SQLite evaluates it. */
+  readonly dateProbes: ReadonlyArray<string>
   /** The date functions that `dateExpressions` call. */
   readonly rowFunctions: ReadonlyArray<string>
   /** The date functions that the column defaults call. */
@@ -152,6 +154,7 @@ export class SchemaCache {
       mayReplace: /replace/i.test(definition),
       mayRollBack: /\brollback\b/i.test(definition),
       dateExpressions: expressions.map(({ text }) => text),
+      dateProbes: definitions.flatMap(({ sql }) => dateProbes(String(sql))),
       rowFunctions: expressions.flatMap(({ functions }) => functions),
       defaultFunctions: columns.flatMap(({ dflt_value }) => dateCalls(tokensOf(String(dflt_value))))
         .map((call) => call.name)

@@ -10,7 +10,7 @@
  */
 import type { SlowEntry, StuckEntries } from "effect-raft/StateMachine"
 import type { Batch } from "../database/database.ts"
-import { decode, encodeV2 } from "../protocol/commandCodec.ts"
+import { decode, encodeSkipV4, encodeV2, versionOf } from "../protocol/commandCodec.ts"
 import { unpack } from "../protocol/packedCommands.ts"
 import type { LogCommand } from "../protocol/statement.ts"
 
@@ -33,6 +33,7 @@ interface Running {
   /** The distinct SQL strings of the entry. */
   readonly statements: ReadonlyArray<string>
   readonly sql: string
+  readonly isVersion1: boolean
   millis: number
   crashes: number
   cause?: string
@@ -70,6 +71,8 @@ export class StuckApply implements StuckEntries {
   abandoned = 0
   /** A corruption error in an entry up to this index is known to be local, so the writer does not suspend the entry. */
   suspendsAfter = 0
+  /** Whether a skip may keep format version 1. Set by `replica/formatUpgrade.ts`. */
+  mayKeepVersion1 = false
   /** The duration after which an entry is stuck, in milliseconds. */
   readonly stuckMillis: number
   readonly #worker: Worker
@@ -106,7 +109,10 @@ export class StuckApply implements StuckEntries {
     return { position, description, isStuck: this.millis >= this.stuckMillis }
   }
 
-  readonly skipCommand = ({ index, term }: SlowEntry["position"]): Uint8Array => encodeV2({ kind: "skip", index, term })
+  readonly skipCommand = ({ index, term }: SlowEntry["position"]): Uint8Array => {
+    const encode = this.mayKeepVersion1 && this.#running?.isVersion1 === true ? encodeSkipV4 : encodeV2
+    return encode({ kind: "skip", index, term })
+  }
 
   readonly lookAhead = (payload: Uint8Array): void => {
     const [running, command] = [this.#running, decodeOrIgnore(payload)]
@@ -174,8 +180,18 @@ export class StuckApply implements StuckEntries {
     const offset = batch?.indexes.indexOf(index) ?? -1
     if (batch === undefined || offset < 0 || this.skipped.includes(index)) return undefined
     const position = { term: batch.terms[offset] ?? 0, index }
-    const command = decodeOrIgnore(unpack(batch)[offset])
-    this.#last = { call, position, statements: statementsOf(command), sql: sqlOf(command), millis: 0, crashes: 0 }
+    const bytes = unpack(batch)[offset]
+    const command = decodeOrIgnore(bytes)
+    const isVersion1 = bytes !== undefined && versionOf(bytes) === 1
+    this.#last = {
+      call,
+      position,
+      statements: statementsOf(command),
+      sql: sqlOf(command),
+      isVersion1,
+      millis: 0,
+      crashes: 0
+    }
     return this.#last
   }
 }

@@ -24,6 +24,7 @@ import { SchemaCache } from "../../semantics/schemaCache.ts"
 import { counterDenial, isExplain, rejectText } from "../../semantics/textRules.ts"
 import { definitions, hasContentOption, hasStatistics, quote, virtualTables } from "../catalog.ts"
 import { storedVersion, upgradeContent } from "../formatVersion.ts"
+import { UpgradeCheck } from "../upgradeCheck.ts"
 import { PreparedStatement } from "./preparedStatement.ts"
 import { type Chunk, maxResultBytes, take } from "./rowChunks.ts"
 import { StatementAccess } from "./statementAccess.ts"
@@ -97,11 +98,13 @@ export class SqliteConnection {
   }
   readonly schema = new SchemaCache(this.#internal)
   readonly searchState: SearchState
+  readonly #upgradeCheck: UpgradeCheck
   readonly #logged = new LoggedStatements(this.#internal, this.schema)
 
   constructor(database: DatabaseSync) {
     this.database = database
     this.searchState = new SearchState(database)
+    this.#upgradeCheck = new UpgradeCheck(database)
     this.#version = storedVersion(database)
     this.#setDefensive(true)
     this.#installFunctions(this.#version)
@@ -112,7 +115,7 @@ export class SqliteConnection {
 
   #installFunctions(version: FormatVersion): void {
     install(this.database, version, () => this.#timeAndSeed)
-    if (this.#version === 3) {
+    if (this.#version >= 3) {
       this.database.function(rowIdObserver, this.#logged.rowIds.observe)
     }
   }
@@ -128,7 +131,7 @@ export class SqliteConnection {
     // A virtual table may compile its internal writes during a read, but only once per connection. Denying them would
     // fail the read only on the nodes that have not compiled them yet.
     const isForModule = this.#version >= 2 && source === "transactionRead" && this.#running !== undefined &&
-      (this.#version === 3 || !this.#openedIndexes.has(first))
+      (this.#version >= 3 || !this.#openedIndexes.has(first))
     if (action === constants.SQLITE_CREATE_TABLE && this.#running !== undefined) this.#openedIndexes.add(first)
     if ((this.#isExplaining || isForModule) && rowWrites.has(action)) return constants.SQLITE_OK
     // A query is not in the log, so it gets the current rules at any version.
@@ -198,7 +201,11 @@ export class SqliteConnection {
     try {
       this.#timeAndSeed = new TimeAndSeed(internalRequest)
       this.#installFunctions(version)
+      // Upgrades to versions 2 and 3 skip the check, because old log entries must keep their outcome.
+      const check = this.#version === 1 && version >= 4 ? this.#upgradeCheck : undefined
+      check?.checkLastRow()
       upgradeContent(this.database, version)
+      check?.checkAllRows()
       this.control("COMMIT")
       return undefined
     } catch (error) {
@@ -314,10 +321,10 @@ export class SqliteConnection {
         })
     )
     if (kind === "schema" && "rows" in outcome) this.#openedIndexes.afterSchemaChange(sql)
-    return this.#version === 3 && "rejection" in outcome ? { rejection: withoutCursorId(outcome.rejection) } : outcome
+    return this.#version >= 3 && "rejection" in outcome ? { rejection: withoutCursorId(outcome.rejection) } : outcome
   }
 
-  /** At format version 3, rolls back the transaction if the statement exposes the per-connection state of FTS5. */
+  /** Since format version 3, rolls back the transaction if the statement exposes the per-connection state of FTS5. */
   #checkSearchState(request: Request): Outcome | undefined {
     if (this.#version < 3) return undefined
     const denial = this.#asNode(() =>
@@ -442,7 +449,7 @@ export class SqliteConnection {
     let made = this.#compile(sql, kind)
     // Compile again, so that `access` is the same on every node. The first compilation may include the writes that an
     // R*Tree table compiles on first use.
-    if (version === 3 && [...made.access.inserted].some((name) => name.endsWith("_rowid"))) {
+    if (version >= 3 && [...made.access.inserted].some((name) => name.endsWith("_rowid"))) {
       made = this.#compile(sql, kind)
     }
     if (kind === "change") this.#rejectContentOption(made.access.tables)
