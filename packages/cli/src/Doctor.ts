@@ -10,9 +10,11 @@ import * as Command from "effect/cli/Command"
 import * as Flag from "effect/cli/Flag"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
-import { existsSync, realpathSync, statSync } from "node:fs"
+import { existsSync, readdirSync, realpathSync, statSync } from "node:fs"
 import * as Paths from "./internal/flags/paths.ts"
+import * as AheadOfLog from "./internal/recovery/aheadOfLog.ts"
 import * as CorruptionAdvice from "./internal/recovery/corruptionAdvice.ts"
+import * as RecoverySources from "./internal/recovery/recoverySources.ts"
 import * as Examine from "./internal/sql/examine.ts"
 import { Failure, type OfBackup } from "./internal/terminal/failure.ts"
 import * as FormatUnits from "./internal/terminal/formatUnits.ts"
@@ -32,12 +34,16 @@ export const command = Command.make(
     directory: Paths.argument("directory").pipe(
       Argument.withDescription("Data directory or database file of a node")
     ),
+    listsSources: Flag.Boolean("sources").pipe(
+      Flag.withDescription("List the recovery sources even if nothing is corrupt"),
+      Flag.withDefault(false)
+    ),
     json: Flag.Boolean("json").pipe(
       Flag.withDescription("Print the report as one JSON object"),
       Flag.withDefault(false)
     )
   },
-  Effect.fnUntraced(function*({ directory, json }) {
+  Effect.fnUntraced(function*({ directory, json, listsSources }) {
     const inspected = yield* Progress.during(
       Effect.result(Inspection.inspect(directory)),
       Effect.succeed(`verifying checksums in ${directory}`)
@@ -45,21 +51,29 @@ export const command = Command.make(
     const found = Result.getOrUndefined(inspected)
     const alone = found?.owner === undefined ? yield* databaseInsteadOfLog(directory, inspected) : undefined
     if (alone !== undefined) {
+      const sources = RecoverySources.ofDatabase(alone)
       const text = [
-        ...Examine.print(alone, !alone.isReplica),
-        "The log was not checked: pass the node's data directory for that."
+        ...Examine.printWithRebuild(alone, !alone.isReplica),
+        "The log was not checked: pass the node's data directory for that.",
+        ...listsSources ? ["", ...RecoverySources.print(sources)] : []
       ]
-      yield* Output.print(json, text.join("\n"), { isSound: alone.state === "intact", databases: [alone] })
+      yield* Output.print(json, text.join("\n"), { isSound: alone.state === "intact", databases: [alone], sources })
       return yield* exitFor(true, [alone])
     }
-    const report = yield* Effect.fromResult(inspected)
+    const report = yield* Effect.mapError(Effect.fromResult(inspected), withProcedure)
     const paths = report.stateFiles ?? []
     const databases = yield* Effect.forEach(paths, (path) => examine(path, report.owner?.incarnation))
-    const isSound = isIntact(report) && databases.every(({ state }) => state === "intact" || state === "missing")
-    const advice = CorruptionAdvice.of(report)
-    const value = { ...report, isSound, advice, ...databases.length > 0 && { databases } }
-    yield* Output.print(json, format(report, databases), value)
-    return yield* exitFor(isIntact(report), databases)
+    const aheadOfLog = yield* AheadOfLog.confirm(report, databases)
+    const isLogIntact = isIntact(report) && aheadOfLog.length === 0
+    yield* Output.print(json, format(report, databases, aheadOfLog, listsSources), {
+      ...report,
+      isSound: isLogIntact && databases.every(({ state }) => state === "intact" || state === "missing"),
+      advice: CorruptionAdvice.of(report, aheadOfLog.length > 0),
+      sources: RecoverySources.of(report, databases),
+      ...databases.length > 0 && { databases },
+      ...aheadOfLog.length > 0 && { aheadOfLog }
+    })
+    return yield* exitFor(isLogIntact, databases)
   })
 ).pipe(
   Command.withShortDescription("Check a node's data directory for corruption"),
@@ -97,6 +111,20 @@ const databaseInsteadOfLog = (path: string, inspected: Result.Result<Inspection.
     : Effect.undefined
 }
 
+/** A directory that has a lock file but no log may belong to a node whose files were deleted. */
+const withProcedure = (error: OfBackup): OfBackup => {
+  if (error._tag !== "NotAStorage" || !error.detail.includes("neither a log")) return error
+  const { message, path } = error
+  const wasUsed = isFile(path) ? hasLock(path) : readdirSync(path).some((name) => /(?:^|-)lock$/.test(name))
+  const text = [
+    message,
+    "",
+    "Recovery steps, if a node's log was here",
+    ...numbered(CorruptionAdvice.procedure(undefined))
+  ]
+  return wasUsed ? new Failure({ code: 2, sentence: text.join("\n") }) : error
+}
+
 const exitFor = (isLogIntact: boolean, databases: ReadonlyArray<Examine.Examined>): Effect.Effect<void, Failure> => {
   const states = databases.map(({ state }) => state)
   if (!isLogIntact || states.includes("corrupt")) return Effect.fail(new Failure({ code: 1 }))
@@ -109,21 +137,32 @@ const exitFor = (isLogIntact: boolean, databases: ReadonlyArray<Examine.Examined
  * @category conversions
  * @since 0.1.0
  */
-export const print = (report: Inspection.Report): string => format(report, [])
+export const print = (report: Inspection.Report): string => format(report, [], AheadOfLog.find(report, []), false)
 
-const format = (report: Inspection.Report, databases: ReadonlyArray<Examine.Examined>): string =>
-  [
+const format = (
+  report: Inspection.Report,
+  databases: ReadonlyArray<Examine.Examined>,
+  ahead: ReadonlyArray<AheadOfLog.Ahead>,
+  listsSources: boolean
+): string => {
+  const needsRecovery = report.damage.length > 0 || ahead.length > 0
+  return [
     ...headline(report),
     "",
     ...Table.print(summaryRows(report)),
     "",
     ...Table.print(report.files.map(fileRow)),
     ...(report.files.length === 0 ? [] : [""]),
-    ...isIntact(report) && databases.some(({ state }) => state === "corrupt")
+    ...needsRecovery ? databases.flatMap(Examine.print) : [],
+    ...isIntact(report) && !needsRecovery && databases.some(({ state }) => state === "corrupt")
       ? ["The log and the snapshot have valid checksums."]
-      : verdict(report),
-    ...databases.flatMap((database) => Examine.print(database))
+      : verdict(report, ahead),
+    ...needsRecovery ? [] : databases.flatMap((database) => Examine.printWithRebuild(database)),
+    ...(needsRecovery || listsSources) && report.isRestorationInterrupted !== true
+      ? ["", ...RecoverySources.print(RecoverySources.of(report, databases))]
+      : []
   ].join("\n")
+}
 
 const headline = ({ directory, owner }: Inspection.Report): ReadonlyArray<string> => [
   owner === undefined ? "Unknown node (ID is unreadable)" : `Node ${owner.node} of cluster ${owner.cluster}`,
@@ -165,12 +204,14 @@ const fileRow = ({ bytes, entries, format, name }: Inspection.LogFile): Row => [
   entries === undefined ? "no live entries" : range(entries)
 ]
 
-const verdict = (report: Inspection.Report): ReadonlyArray<string> => {
+const numbered = (steps: ReadonlyArray<string>) => steps.map((step, index) => `  ${index + 1}. ${step}`)
+
+const verdict = (report: Inspection.Report, ahead: ReadonlyArray<AheadOfLog.Ahead>): ReadonlyArray<string> => {
   const { damage, isUnfinished, olderSnapshotDamage = [] } = report
   const tornWrite = "The log ends with a torn write. This is normal after a crash, and no data is lost; "
     + "if there was no crash, check the disk."
-  const warnings = isUnfinished ? [tornWrite] : []
-  const advice = CorruptionAdvice.of(report)
+  const warnings = isUnfinished && ahead.length === 0 ? [tornWrite] : []
+  const advice = CorruptionAdvice.of(report, ahead.length > 0)
   if (report.isRestorationInterrupted) {
     return ["INCOMPLETE: the restore of this node was interrupted. Run `effect-raft restore` again."]
   }
@@ -181,11 +222,14 @@ const verdict = (report: Inspection.Report): ReadonlyArray<string> => {
     ...[...damage, ...olderSnapshotDamage].flatMap((
       { detail, offset, path }
     ) => [`CORRUPT at byte ${offset} of ${path}`, `  ${detail}`]),
+    ...ahead.map(({ index, path }) =>
+      `INCOMPLETE log: it ends at entry ${RecoverySources.endOfLog(report)}, but ${path} includes entry ${index}`
+    ),
     "",
     "Impact",
     `  ${meaning}`,
     "",
     "Recovery steps",
-    ...steps.map((step, index) => `  ${index + 1}. ${step}`)
+    ...numbered(steps)
   ]
 }

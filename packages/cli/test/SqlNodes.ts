@@ -64,5 +64,5 @@ export const make = Effect.gen(function*() {
       assert.strictEqual(code, 2, err)
     })
 
-  return { root, path, start, run, succeed, reject }
+  return { root, path, transport, start, run, succeed, reject }
 })

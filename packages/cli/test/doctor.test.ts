@@ -50,23 +50,18 @@ describe("effect-raft doctor", () => {
       assert.match(out, /CORRUPT at byte \d+ of \S+\.wal\n {2}a record has a checksum mismatch/)
       assert.include(
         out,
-        "This disk has lost entries 7 to 12. No acknowledged command is lost as long as a majority of the members is intact"
+        "This disk has lost entries 7 to 12. No acknowledged command is lost if the other intact voters are a quorum"
       )
-      assert.match(out, /1\. .*before you stop any node: `effect-raft backup live.backup`/)
-      assert.include(out, "2. Leave the files unchanged and start the node")
-      assert.include(out, "Keep n2 and n3 running, or enough of them for a quorum.")
-      assert.include(out, "recover from their remaining data: `effect-raft recover --dry-run`.")
-      assert.include(out, "Only if no node can start, restore a backup")
+      assert.match(out, /1\. Do not stop any node yet.*`effect-raft backup live.backup`/)
+      assert.include(out, "that takes 2 of n2, n3. If they are, run them and restart this node")
+      assert.match(out, /log +6 +2 +all services +effect-raft recover\n +snapshot +4 /)
     }))
 
   it.effect("does not assume a single-member cluster, because lost entries may have added members", () =>
     Effect.gen(function*() {
       const { out } = yield* runDoctor(["n1"], (directory) => corrupt(directory, ".wal", "entry 7."))
 
-      assert.include(out, "2. Leave the files unchanged and start the node")
-      assert.include(out, "lists no other member, but the lost part may.")
-      assert.match(out, /1\. If .* lists no other voter/)
-      assert.notInclude(out, "saved.backup")
+      assert.include(out, "Unless the voters have changed (the readable log lists n1), they are NOT: a quorum is 1.")
     }))
 
   it.effect("advises replacing a node that cannot start", () =>
@@ -88,10 +83,10 @@ describe("effect-raft doctor", () => {
         assert.strictEqual(code, 1)
         assert.match(out, detail)
         assert.include(out, "The node cannot start.")
-        assert.match(out, /Start a new node with a new ID and an empty directory/)
+        assert.match(out, /start a node with a new ID and an empty directory/)
         assert.match(out, /`effect-raft replace (n1|OLD) NEW HOST:PORT`/)
-        assert.match(out, /recover from them: `effect-raft recover --dry-run`/)
-        assert.match(out, /Do not start \S.* on an empty directory/)
+        assert.notMatch(out, /all services +effect-raft recover/)
+        assert.include(out, "Never start a member on an empty directory")
       }
     }))
 
@@ -114,14 +109,23 @@ describe("effect-raft doctor", () => {
         (directory) => corrupt(directory, filesOf(directory, ".wal")[2] ?? "", 4100)
       )
 
-      assert.include(
-        out,
-        "The readable part of its log lists no other voter. If there is none, its state up to entry 4 can"
-      )
-      assert.include(out, "Check for other members: `effect-raft status`.")
+      assert.match(out, /snapshot +4 +- +all services/)
       const advice = /effect-raft (backup .*) saved.backup/.exec(out)?.[1] ?? assert.fail(out)
       const saved = yield* effectRaft(...advice.split(" "), join(yield* temporary, "saved"))
       assert.strictEqual(saved.code, 0, saved.err)
+    }))
+
+  it.effect("neither lists nor backs up a corrupt snapshot file whose log is lost", () =>
+    Effect.gen(function*() {
+      const { directory, out } = yield* runDoctor(three, (directory) => {
+        remove(directory, ".wal")
+        corrupt(directory, ".snapshot", 5000)
+      })
+
+      assert.include(out, "Recovery sources, best first\n  none")
+      const target = yield* temporary
+      const saved = yield* effectRaft("backup", join(directory, ...filesOf(directory, ".snapshot")), join(target, "a"))
+      assert.deepStrictEqual([saved.code, readdirSync(target)], [1, []])
     }))
 
   it.effect("prints the same report for SQLite, with advice for the most severe corruption", () =>
@@ -148,7 +152,7 @@ describe("effect-raft doctor", () => {
       change("UPDATE blocks SET checksum = 1")
       const worse = yield* effectRaft("doctor", join(database, "node.db"))
       assert.match(worse.out, /The node will stop when it reads the corrupt data/)
-      assert.notInclude(worse.out, "Leave the files unchanged")
+      assert.include(worse.out, "Recovery sources, best first\n  none")
     }))
 
   it.effect("prints the report as JSON with --json", () =>

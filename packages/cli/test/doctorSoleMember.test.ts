@@ -38,12 +38,12 @@ it.live.each([
         yield* succeed("backup", saved, ...flags)
       } else if (extension === ".snapshot") {
         // After a crash the database can lag behind the log, so the log comes first.
-        const before = /effect-raft sql recover \S+ recovered\.db --before (\d+).*database\.backup/s.exec(out)?.[1]
+        const before = /effect-raft sql recover \S+ recovered\.db --before (\d+).*\n +database /s.exec(out)?.[1]
         assert.isDefined(before, out)
         yield* succeed("sql", "recover", directory, path("recovered.db"), "--before", before)
         yield* succeed("sql", "import", path("recovered.db"), saved)
       } else {
-        assert.match(out, /effect-raft sql import .* database\.backup/)
+        assert.match(out, /effect-raft sql import \S+\.replica saved\.backup/)
         yield* succeed("sql", "import", file, saved)
       }
       yield* succeed("sql", "export", path("saved.db"), "--backup", saved)

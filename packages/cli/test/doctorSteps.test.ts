@@ -21,7 +21,7 @@ const corruptSnapshot = (directory: string, storage: "file" | "sqlite", offset =
 
 /** The arguments of the printed command that starts with `prefix`. `path` resolves the names of new files. */
 const printed = (out: string, prefix: string, path: (name: string) => string) =>
-  (new RegExp(`\`effect-raft (${prefix}[^\`]*)\``).exec(out)?.[1] ?? assert.fail(out))
+  (new RegExp(`effect-raft (${prefix}.*?)(?:\`| &&|$)`, "m").exec(out)?.[1] ?? assert.fail(out))
     .split(" ").map((word) => /^\w+\.\w+$/.test(word) ? path(word) : word)
 
 describe.each(["file", "sqlite"] as const)("a corrupt snapshot in %s storage", (storage) => {
@@ -44,7 +44,7 @@ describe.each(["file", "sqlite"] as const)("a corrupt snapshot in %s storage", (
       const { out } = yield* run("doctor", directory)
       yield* succeed(...printed(out, "sql recover /", path))
       yield* succeed(...printed(out, "sql import recovered", path))
-      yield* succeed("restore", path("recovered.backup"), path("new"), "--cluster", "new", "--members", "n1=n1:1")
+      yield* succeed("restore", path("saved.backup"), path("new"), "--cluster", "new", "--members", "n1=n1:1")
       assert.deepStrictEqual(yield* (yield* start("new")).sql`SELECT x FROM t`, [{ x: 1 }, { x: 2 }])
     }), 120_000)
 

@@ -9,19 +9,19 @@
  * @since 0.1.0
  */
 import type { Log } from "effect-raft/engine"
-import { type Identity, snapshotBytes, type StorageError } from "effect-raft/Storage"
+import type { Identity, StorageError } from "effect-raft/Storage"
 import * as DateTime from "effect/DateTime"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { resolve } from "node:path"
 import { crc32 } from "node:zlib"
-import { NotAStorage } from "./Inspection.ts"
+import type { NotAStorage } from "./Inspection.ts"
 import * as BackupFormat from "./internal/backup/backupFormat.ts"
+import * as BackupSource from "./internal/backup/backupSource.ts"
 import * as Divergence from "./internal/backup/divergence.ts"
 import { Disk } from "./internal/disk/disk.ts"
 import { failed, writeAll } from "./internal/disk/file.ts"
-import * as Inspect from "./internal/inspection/inspect.ts"
 import * as NewFile from "./NewFile.ts"
 
 /**
@@ -61,7 +61,7 @@ export type Description = typeof BackupFormat.Description.Type
  * @since 0.1.0
  */
 export interface Options {
-  /** The node's data directory, or its SQLite file. */
+  /** The node's data directory, a snapshot file in that directory, or the node's SQLite file. */
   readonly directory: string
   /** The file to write. It appears under this name only when it is complete and durable. */
   readonly file: string
@@ -123,18 +123,16 @@ export interface Reading<E = StorageError> extends Made {
 export const read = Effect.fnUntraced(
   function*({ allowsDiverged = false, atLeast = 0, directory }: Omit<Options, "file">) {
     const path = resolve(directory)
-    const { alarms, owner, recovered: { log, snapshot }, startupErrors, snapshots } = yield* Inspect.inspect(path)
-    if (owner === undefined || snapshots === undefined) {
-      return yield* startupErrors.at(-1) ?? new NotAStorage({ path, detail: "cannot determine which node owns it" })
-    }
-    if (snapshot === undefined) return yield* backupError("NoSnapshot", path, "the node has not taken a snapshot yet")
+    const source = yield* BackupSource.open(path)
+    if (source === undefined) return yield* backupError("NoSnapshot", path, "the node has not taken a snapshot yet")
+    const { alarms, log, owner, snapshot } = source
     const reason = allowsDiverged ? undefined : Divergence.whySuspect(owner.node, alarms, log, snapshot.index)
     if (reason !== undefined) return yield* backupError("Damaged", path, `its snapshot may be wrong, because ${reason}`)
     if (snapshot.index < atLeast) {
       const detail = `its latest snapshot ends at entry ${snapshot.index}, but the backup must include entry ${atLeast}`
       return yield* backupError("TooOld", path, detail)
     }
-    const { bytes, description } = yield* withHeader(path, owner, snapshot, snapshotBytes(snapshots, snapshot))
+    const { bytes, description } = yield* withHeader(path, owner, snapshot, source.bytes)
     const backup: Reading = { description, entriesBehind: Math.max(0, log.last - snapshot.index), bytes }
     return backup
   }

@@ -19,6 +19,7 @@ import { resolve } from "node:path"
 import * as InterruptedRestore from "./internal/backup/interruptedRestore.ts"
 import * as Inspect from "./internal/inspection/inspect.ts"
 import { type InspectionResult, isDamage, type NotAStorage } from "./internal/inspection/inspectionResult.ts"
+import * as SnapshotFiles from "./internal/inspection/snapshotFiles.ts"
 
 export { NotAStorage } from "./internal/inspection/inspectionResult.ts"
 
@@ -111,6 +112,11 @@ export interface Report {
    * point-in-time recovery reads these snapshots.
    */
   readonly olderSnapshotDamage?: ReadonlyArray<Pick<Damage, "path" | "offset" | "detail">>
+  /**
+   * The snapshot files with intact contents, oldest first, even if the log does not reference them. Excludes the
+   * current snapshot if `isSnapshotWhole` is true. `Backup.make` accepts these paths. Absent if there are none.
+   */
+  readonly otherSnapshots?: ReadonlyArray<{ readonly path: string; readonly index: number }>
   /** The corruption that affects the node. Empty if the log and the current snapshot are intact. */
   readonly damage: ReadonlyArray<Damage>
 }
@@ -134,6 +140,8 @@ export const inspect = (directory: string): Effect.Effect<Report, NotAStorage | 
     const inSnapshot = yield* snapshotDamage(found)
     const olderSnapshotDamage = (yield* found.verifyOlderSnapshots).map(locationOf)
     const stateFiles = StateFiles.pathsIn(found.alarms)
+    const isSnapshotWhole = snapshot !== undefined && snapshots !== undefined && inSnapshot.length === 0
+    const otherSnapshots = yield* intactSnapshots(path, found.seed, isSnapshotWhole ? snapshot.index : undefined)
     const report: Report = {
       directory: path,
       owner,
@@ -145,11 +153,12 @@ export const inspect = (directory: string): Effect.Effect<Report, NotAStorage | 
       hardState: recovered.hardState,
       membership: Log.membership(log),
       snapshot,
-      isSnapshotWhole: snapshot !== undefined && snapshots !== undefined && inSnapshot.length === 0,
+      isSnapshotWhole,
       isUnfinished,
       isRestorationInterrupted: InterruptedRestore.matches(recovered),
       ...stateFiles.length > 0 && { stateFiles },
       ...olderSnapshotDamage.length > 0 && { olderSnapshotDamage },
+      ...otherSnapshots.length > 0 && { otherSnapshots },
       damage: [
         ...logDamage(found),
         ...inSnapshot,
@@ -158,6 +167,13 @@ export const inspect = (directory: string): Effect.Effect<Report, NotAStorage | 
     }
     return report
   }))
+
+const intactSnapshots = Effect.fnUntraced(function*(directory: string, seed: number | undefined, except?: number) {
+  if ((yield* Inspect.databaseAt(directory)) !== undefined) return []
+  const files = (yield* SnapshotFiles.list(directory)).filter(({ index }) => index !== except)
+  const intact = yield* Effect.filter(files, (file) => SnapshotFiles.isIntact(file, seed))
+  return intact.map(({ index, path }) => ({ path, index }))
+})
 
 const rangeOf = (log: Log.Log, first: number, last: number): Range | undefined => {
   const runs = Log.runsBetween(log, first, last)

@@ -41,7 +41,7 @@ export const summarize = Effect.fnUntraced(function*(
   if (owner === undefined || damage.length > 0 || isRestorationInterrupted === true) {
     return yield* new NotAStorage({
       path,
-      detail: "it is corrupt, so it cannot be used for offline disaster recovery"
+      detail: "it is corrupt, so it cannot be used for offline disaster recovery. Run `effect-raft doctor` on it"
     })
   }
   return {

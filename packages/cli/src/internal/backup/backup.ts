@@ -23,7 +23,7 @@ export const file = Paths.argument("file").pipe(
 export const parameters = {
   directory: Paths.argument("directory").pipe(
     Argument.withDescription(
-      "Data directory or database file of a node. If omitted, backs up the running cluster over the network"
+      "Data directory, snapshot file or database file of a node. If omitted, backs up the running cluster over the network"
     )
   ),
   file: Argument.optional(file),

@@ -51,5 +51,6 @@ export const outageOf = ({ leader, responses }: PollNodes, blocked: Blocked): st
   if (damaged.length === 0) return headline
   const condition = healthy.length === 0 ? "No voter can supply a snapshot, so" : "If the rebuild does not finish,"
   return `${headline} ${condition} restart ${damaged.join(", ")}. `
-    + "At startup, a node rebuilds a damaged database from its own snapshot and log."
+    + "At startup, a node rebuilds a damaged database from its own snapshot and log. "
+    + "Check those first with `effect-raft doctor`."
 }

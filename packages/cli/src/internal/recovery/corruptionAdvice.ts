@@ -1,5 +1,8 @@
 /**
- * Describes the impact of storage corruption on the cluster, and the steps to recover.
+ * Describes the impact of storage corruption, and the recovery procedure.
+ *
+ * One directory cannot show the state of the other nodes, or even the current membership. The procedure is therefore
+ * the same for every cluster and every kind of corruption, and the operator evaluates its conditions.
  *
  * @since 0.1.0
  */
@@ -21,17 +24,20 @@ export interface Advice {
 }
 
 /**
- * Returns advice for the most severe corruption in the report, or undefined if the storage is intact.
+ * Returns the advice, or undefined if the storage is intact. Set `isLogBehind` if a snapshot or database is ahead of
+ * the log.
  *
  * @category conversions
  * @since 0.1.0
  */
-export const of = (report: Report): Advice | undefined => {
+export const of = (report: Report, isLogBehind: boolean): Advice | undefined => {
   const worst = report.damage.find(({ _tag }) => _tag !== "Lost") ?? report.damage[0]
-  if (worst === undefined) return report.olderSnapshotDamage === undefined ? undefined : olderSnapshot
-  const others = othersOf(report)
-  if (worst._tag === "Lost") return repairable(worst, report, others)
-  return others === undefined ? soleVoter(worst, report) : unrepairable(worst, report, others)
+  if (worst === undefined && !isLogBehind) return report.olderSnapshotDamage === undefined ? undefined : olderSnapshot
+  const mayBeDatabase = report.owner === undefined && worst !== undefined && existsSync(`${worst.path}-lock`)
+  return {
+    meaning: `${impactOf(worst)} No acknowledged command is lost if the other intact voters are a quorum.`,
+    steps: [...mayBeDatabase ? [ifDatabase] : [], ...procedure(report)]
+  }
 }
 
 const olderSnapshot: Advice = {
@@ -44,117 +50,21 @@ const olderSnapshot: Advice = {
   ]
 }
 
-/** Names the other voters, as in "n2 and n3". Undefined if the readable log lists this node as the only voter. */
-const othersOf = ({ membership: { voters }, owner }: Report): string | undefined => {
-  const others = voters.filter((id) => id !== owner?.node)
-  if (others.length > 0) return others.join(" and ").replace(/ and (?=.* and )/g, ", ")
-  return voters.length > 0 ? undefined : "the other nodes"
-}
-
-const safetyNote = "No acknowledged command is lost as long as a majority of the members is intact."
-
-const restore = "restore a backup: `effect-raft restore --help`"
-
-/** A running node does not read its log or snapshot, so its state is intact. The write forces a new snapshot. */
-const saveLiveState =
-  "If the node still accepts writes and `effect-raft members` lists no other voter, do only this step. "
-  + "Keep the node running, stop your clients, and send one write. Save the state with `effect-raft backup live.backup`, "
-  + "and run `doctor` again. If the corruption remains, restore that backup into a new cluster. "
-  + "If the backup fails, continue with the next step."
-
-/** Other members may be corrupt too, so the running processes may have the only complete state. */
-const saveClusterState = "If the cluster still accepts writes, send one write and save the state before you stop any "
-  + "node: `effect-raft backup live.backup`. If the next steps leave no leader, that backup may have writes that the "
-  + "logs have lost."
-
-const quoted = (...words: ReadonlyArray<string>): string => `\`${commandLine("effect-raft", ...words)}\``
-
-/** A new snapshot replaces a corrupt one. A node takes no snapshot unless it has applied a new entry. */
-const renewSnapshot = ({ isSnapshotWhole, owner, snapshot }: Report): ReadonlyArray<string> =>
-  owner === undefined || snapshot === undefined || isSnapshotWhole ? [] : [
-    `If ${owner.node} is running, send one write and replace its snapshot: ${quoted("snapshot", owner.node)}. `
-    + "Run `doctor` again, and continue only if it still prints these steps."
-  ]
-
-/** The log is fsynced before a write is acknowledged, but the database is not. The log can therefore have more rows. */
-const replayLog = ({ directory, entries, snapshot }: Report): ReadonlyArray<string> => {
-  const last = entries?.last ?? snapshot?.index
-  if (last === undefined) return []
-  const recover = quoted("sql", "recover", directory, "recovered.db", "--before", String(last + 1))
-  return [
-    "If there is no leader, stop the node and run `doctor` again, because the log may have grown. Unless a recovery plan "
-    + `or an intact database reaches entry ${last}, rebuild the SQL database from the log: ${recover}. If that fails, add `
-    + "--backup with your latest backup. If it succeeds, run `effect-raft sql import recovered.db recovered.backup` "
-    + "instead of the next step."
-  ]
-}
-
-/**
- * The steps that save the rows of a SQL node if `condition` holds. Its database may contain writes that the log and the
- * snapshot have lost. If the storage is unreadable, the path is a placeholder.
- */
-const saveRows = (report: Report, condition: string, replay: ReadonlyArray<string> = []): ReadonlyArray<string> => {
-  const { owner, stateFiles = owner === undefined ? ["DATABASE"] : [] } = report
-  return stateFiles.length === 0 ? [] : [
-    ...replay,
-    ...stateFiles.map((file) =>
-      `If ${condition}, stop the node and save its SQL rows: ${quoted("sql", "import", file, "database.backup")}. `
-      + "Skip a corrupt database. With several members, use the database that has applied the most entries. After a "
-      + "power failure, a database may lack the newest writes: list them with `effect-raft sql log`."
-    ),
-    "If an import succeeded and you have no backup of a later entry, restore the import into a new cluster "
-    + "(`effect-raft restore --help`) and stop here. An import drops the state of all other services. If you need that "
-    + "state, continue instead, and then copy the missing rows from the import (`effect-raft sql export --help`)."
-  ]
-}
-
-const aheadOfPlan = "a SQL database has applied entries after the plan's last index"
-
-const aloneOrAhead = `no other node is left, or ${aheadOfPlan}`
-
-const applyPlan = "If you have a recovery plan, apply it with its survivors running: `effect-raft recover`."
-
-const repairable = (
-  { entries }: Extract<Damage, { _tag: "Lost" }>,
-  report: Report,
-  others: string | undefined
-): Advice => {
-  const loss = entries === undefined
-    ? "The end of the log is lost and has not been repaired yet."
-    : `This disk has lost ${FormatUnits.entries(entries)}.`
-  return {
-    meaning: `${loss} ${safetyNote}`,
-    steps: [
-      others === undefined ? saveLiveState : saveClusterState,
-      "Leave the files unchanged and start the node, or restart it if it has not yet reported the corruption. "
-      + "The leader will send the missing entries.",
-      others === undefined
-        ? "It cannot vote until then. Its readable log lists no other member, but the lost part may. Keep all members running."
-        : `It cannot vote until then. Keep ${others} running, or enough of them for a quorum.`,
-      "Run this command again later. If it still reports corruption, no leader has reached the node; "
-      + "run `effect-raft explain` for the reason.",
-      "If a majority of the members is corrupt, no leader can be elected. Start every node that can start, and plan to "
-      + "recover from their remaining data: `effect-raft recover --dry-run`.",
-      ...saveRows(report, aheadOfPlan),
-      applyPlan,
-      `Only if no node can start, ${restore}.`,
-      "Consider replacing the disk. It may lose data again."
-    ]
+const impactOf = (damage: Damage | undefined): string => {
+  if (damage === undefined) return "The log lacks entries that were committed."
+  switch (damage._tag) {
+    case "Lost":
+      return damage.entries === undefined
+        ? "The end of the log is lost and has not been repaired yet."
+        : `This disk has lost ${FormatUnits.entries(damage.entries)}.`
+    case "Refused":
+      return "The node cannot start."
+    case "Snapshot":
+      return "The node will stop when it reads the corrupt data, at the latest on its next start."
+    case "Hidden":
+      return "The node may start, but will stop when it reads the corrupt data."
   }
 }
-
-/** The effect of each kind of corruption on the node. */
-const consequences = {
-  Refused: "cannot start",
-  Snapshot: "will stop when it reads the corrupt data, at the latest on its next start",
-  Hidden: "may start, but will stop when it reads the corrupt data"
-} as const
-
-type Unrepairable = Exclude<Damage, { _tag: "Lost" }>
-
-/** The command that replaces this node with a new one. */
-const replace = (name: string | undefined): string =>
-  `\`${name === undefined ? "effect-raft replace OLD" : commandLine("effect-raft", "replace", name)} NEW HOST:PORT\``
 
 /** Advice for a file without a readable node ID. The file could be a SQL database or a `SqliteStorage`. */
 const ifDatabase =
@@ -162,52 +72,63 @@ const ifDatabase =
   + "node, move away the file with its -wal and -raft-checkpoint files, start the node, and skip the other steps. "
   + "Do not do this for the file of a SqliteStorage, which is the log itself."
 
-const unrepairable = (damage: Unrepairable, report: Report, others: string): Advice => {
-  const { owner } = report
-  const name = owner?.node ?? "this node"
-  const mayBeAlone = report.membership.voters.length === 0
-  return {
-    meaning: `The node ${consequences[damage._tag]}. ${safetyNote}`,
-    steps: [
-      ...owner === undefined && existsSync(`${damage.path}-lock`) ? [ifDatabase] : [],
-      ...mayBeAlone ? [saveLiveState] : [...renewSnapshot(report), saveClusterState],
-      `Keep ${others} running${mayBeAlone ? ", if there are any" : ""}. Replacing ${name} needs a quorum.`,
-      "Keep a copy of this directory until the cluster is fully recovered.",
-      "Start a new node with a new ID and an empty directory.",
-      `Replace ${name} with it: ${replace(owner?.node)}.`,
-      `Do not start ${name} on an empty directory. Its peers would ignore it, because its vote history is lost.`,
-      `If too few other nodes remain for a quorum, stop ${name} and plan to recover from them: `
-      + "`effect-raft recover --dry-run`.",
-      ...saveRows(report, aloneOrAhead, replayLog(report)),
-      applyPlan,
-      `Only if no other node is left, ${restore}.`
-    ]
-  }
+const quoted = (...words: ReadonlyArray<string>): string => `\`${commandLine("effect-raft", ...words)}\``
+
+/** States how many other voters a repair needs. A node with a corrupt log does not vote. */
+const quorumOf = (report: Report | undefined): string => {
+  const voters = report?.membership.voters ?? []
+  if (voters.length === 0) return "A quorum is more than half of all voters, so with 1 or 2 voters they are not."
+  const others = voters.filter((id) => id !== report?.owner?.node)
+  const needed = Math.floor(voters.length / 2) + 1
+  return `Unless the voters have changed (the readable log lists ${voters.join(", ")}), ${
+    others.length < needed ? `they are NOT: a quorum is ${needed}` : `that takes ${needed} of ${others.join(", ")}`
+  }.`
 }
 
-/** Advice for a node that may be the only voter. Unreadable later entries may have added other voters. */
-const soleVoter = (damage: Unrepairable, report: Report): Advice => {
-  const { directory, isSnapshotWhole, owner, snapshot } = report
-  const hasSnapshot = isSnapshotWhole && snapshot !== undefined
-  const save = commandLine("effect-raft", "backup", directory, "saved.backup")
-  const impact = `The node ${consequences[damage._tag]}. The readable part of its log lists no other voter.`
-  const outlook = hasSnapshot
-    ? `its state up to entry ${snapshot.index} can be saved from this directory, but later entries may be lost`
-    : "the node needs one of the steps below to recover its state"
-  return {
-    meaning: `${impact} If there is none, ${outlook}.`,
-    steps: [
-      saveLiveState,
-      "Stop the node and keep a copy of this directory.",
-      "Check for other members: `effect-raft status`.",
-      `If one of them is the leader, replace this node with a new one: ${replace(owner?.node)}.`,
-      "If only learners remain, one of them can become leader. Print the recovery plan: `effect-raft recover --dry-run`.",
-      ...saveRows(report, aloneOrAhead, replayLog(report)),
-      applyPlan,
-      hasSnapshot
-        ? `If there is no other member, save the state: ${save}`
-        : "If there is no other member, find the latest backup.",
-      "Restore that backup into a new cluster: `effect-raft restore --help`. A three-member cluster tolerates one corrupt disk."
-    ]
-  }
-}
+/** A new snapshot replaces a corrupt one. */
+const renewSnapshot = (report: Report | undefined): string =>
+  report?.owner === undefined || report.snapshot === undefined || report.isSnapshotWhole
+    ? ""
+    : ` Then run ${quoted("snapshot", report.owner.node)}. If \`doctor\` now prints OK, you are done.`
+
+/**
+ * The recovery procedure. `report` is undefined if nothing is left of the storage.
+ *
+ * The write in the first step forces a new snapshot. Sources are compared while all nodes are stopped, because a start
+ * changes the files. Only the chosen log and intact nodes are started, so that shorter logs cannot outvote that log.
+ *
+ * @category conversions
+ * @since 0.1.0
+ */
+export const procedure = (report: Report | undefined): ReadonlyArray<string> => [
+  "Do not stop any node yet: a running node may have the only complete state. If the cluster accepts writes, send one "
+  + `write and run \`effect-raft backup live.backup\`.${renewSnapshot(report)}`,
+
+  "Before you start any node in the steps below, keep a copy of its data directory and SQL database. If that database "
+  + "is corrupt, move it away with its -wal and -raft-checkpoint files. Never start a member on an empty directory.",
+
+  `Check whether the OTHER voters with an intact log and snapshot are a quorum: run \`doctor\` on each. ${
+    quorumOf(report)
+  } `
+  + "If they are, run them and restart this node, which the leader then repairs. If it cannot start or stays corrupt, "
+  + "start a node with a new ID and an empty directory, and run "
+  + `${quoted("replace", report?.owner?.node ?? "OLD", "NEW", "HOST:PORT")}. `
+  + "You are done, unless no leader is elected.",
+
+  "Otherwise stop your clients, and run `effect-raft backup final.backup`. If that succeeds, it has every acknowledged "
+  + "write: restore it in the last step. If it fails, run `effect-raft snapshot ID` for each running node.",
+
+  "Stop all nodes. Run `effect-raft doctor --sources PATH` on each data directory, and on any SQL database that it does "
+  + "not list. Run `effect-raft verify BACKUP` on your latest backups. Choose the source with the highest last entry; "
+  + "on a tie, one that keeps all services, as backups do. Ignore a log or replay with a lower term than another, and "
+  + "backups of other clusters. An import shows entry 1, but counts as its source.",
+
+  "If you chose a log, start only its node and the intact nodes. Unless they elect a leader, run `effect-raft recover`. "
+  + "Replace the remaining nodes with new ones, and you are done. For another source, run its command, which writes "
+  + "saved.backup. If a source is unusable, take the next best. \"SQL only\" drops all other services: if you need "
+  + "them, take the best source that keeps them, and copy the missing rows afterwards.",
+
+  "Stop all nodes, and restore the chosen backup into a new cluster: "
+  + "`effect-raft restore BACKUP DIRECTORY --cluster NAME --members ID=HOST:PORT,…`. For SqliteStorage, add "
+  + "--storage sqlite."
+]

@@ -7,7 +7,9 @@ type Printed = Pick<
   "committed" | "damaged" | "last" | "leader" | "lost" | "mayLose" | "survivors" | "undecided"
 >
 
-const tryDoctor = "If those members have a SQL database, it may have the lost writes. Run `effect-raft doctor` first."
+const laterSources = (last: number): string =>
+  `A backup, snapshot or SQL database may reach past entry ${last}. Before you apply this plan, check with `
+  + "`effect-raft verify BACKUP`, and with `effect-raft doctor --sources DIRECTORY` on each node."
 
 /** Describes the new leader, the members removed by force, and the possible data loss. */
 export const print = (
@@ -24,7 +26,7 @@ export const print = (
     ...(damaged.length === 0
       ? []
       : [`Members that lost log entries: ${damaged.join(", ")}. The new leader will replicate its log to them.`]),
-    ...(damaged.length > 0 && mayLose ? [tryDoctor] : []),
+    ...(mayLose ? [laterSources(last.index)] : []),
     committed === 0
       ? "No survivor knows which entries are committed, because nodes do not store the commit index."
       : `Known to be committed: up to entry ${committed}.`,

@@ -12,6 +12,8 @@ export interface Examined {
   readonly detail: string
   /** Whether the file stores a disk ID, which identifies it as a member's database. */
   readonly isReplica: boolean
+  /** The last log entry that the database has applied. Undefined if it is unreadable or belongs to another log. */
+  readonly index?: number | undefined
 }
 
 /** Checks a database file. `disk` is the disk ID of the node's log. A database with another ID counts as corrupt. */
@@ -29,7 +31,14 @@ export const examine = (path: string, disk: number | undefined): Effect.Effect<E
         ? "but EMPTY. If the cluster has SQL data, this node has yet to rebuild its database"
         : `applied up to entry ${report.index}`
       const detail = problem ?? `${FormatUnits.bytes(report.bytes)}, ${content}`
-      return { path, state: problem === undefined ? "intact" : "corrupt", detail, isReplica: report.disk !== undefined }
+      const state = problem === undefined ? "intact" : "corrupt"
+      return {
+        path,
+        state,
+        detail,
+        isReplica: report.disk !== undefined,
+        index: isOfOtherLog ? undefined : report.index
+      }
     }),
     Effect.catch(({ message }) => other("unchecked", message))
   )
@@ -51,27 +60,35 @@ export const hasLostHeader = (path: string): boolean => {
 const unlessLog = "  These steps do not apply to the file of a SqliteStorage, which is the log itself. "
   + "In that case, see \"Data loss or corruption on a disk\" in the troubleshooting guide."
 
-/** Formats the result. Set `mayBeLog` if the file is too corrupt to identify, and could be a `SqliteStorage` log. */
-export const print = ({ detail, path, state }: Examined, mayBeLog = false): ReadonlyArray<string> => {
+/** Formats the result. */
+export const print = ({ detail, path, state }: Examined): ReadonlyArray<string> => {
   switch (state) {
     case "intact":
       return [`Database ${path} is intact: ${detail}.`]
     case "missing":
-      return [`Database ${path} is missing. The node rebuilds it when it starts. If it has moved, pass its path.`]
+      return [`Database ${path} is missing. If it has moved, pass its path.`]
     case "unchecked":
       return [`Database ${path} was NOT CHECKED: ${detail}`]
     case "corrupt":
-      return [
-        `CORRUPT database ${path}`,
-        `  ${detail}`,
-        "",
-        "Recovery steps for the database",
-        ...mayBeLog ? [unlessLog] : [],
-        "  1. Run `effect-raft doctor` on the node's data directory. Repair a corrupt log or snapshot first.",
-        "  2. Stop the node. Move the database with its -wal and -raft-checkpoint files to another directory.",
-        "  3. Start the node. It rebuilds the database from its snapshot and its log.",
-        "  4. If the new file is corrupt too, so is the snapshot: replace this member. If no member is intact, replay "
-        + "the log on a verified backup (`effect-raft sql recover --help`). Restoring the backup alone loses later writes."
-      ]
+      return [`CORRUPT database ${path}`, `  ${detail}`]
   }
 }
+
+/**
+ * Formats the result, and how to rebuild the database from an intact log. Set `mayBeLog` if the file is too corrupt to
+ * identify, and could be a `SqliteStorage` log.
+ */
+export const printWithRebuild = (database: Examined, mayBeLog = false): ReadonlyArray<string> => [
+  ...print(database),
+  ...database.state === "missing" ? ["The node rebuilds a missing database when it starts."] : [],
+  ...database.state !== "corrupt" ? [] : [
+    "",
+    "Recovery steps for the database",
+    ...mayBeLog ? [unlessLog] : [],
+    "  1. Run `effect-raft doctor` on the node's data directory. If the log or snapshot is corrupt, follow those steps instead.",
+    "  2. Stop the node. Move the database with its -wal and -raft-checkpoint files to another directory.",
+    "  3. Start the node. It rebuilds the database from its snapshot and its log.",
+    "  4. If the new file is corrupt too, so is the snapshot: replace this member. If no member is intact, replay "
+    + "the log on a verified backup (`effect-raft sql recover --help`). Restoring the backup alone loses later writes."
+  ]
+]

@@ -14,6 +14,7 @@ import { statSync } from "node:fs"
 import { join } from "node:path"
 import { Disk } from "../disk/disk.ts"
 import { failed } from "../disk/file.ts"
+import * as SnapshotNames from "../snapshots/snapshotNames.ts"
 import { lockOf } from "../sqlite/databaseFiles.ts"
 import * as Segment from "../wal/segment.ts"
 import * as InspectDatabase from "./inspectDatabase.ts"
@@ -48,6 +49,8 @@ export const databaseAt = Effect.fnUntraced(function*(path: string) {
   if (statSync(path, { throwIfNoEntry: false })?.isFile() === true) return path
   if ((yield* Segment.sequences(path)).length > 0) return undefined
   const names = yield* (yield* Disk).list(path)
+  // Only `FileStorage` has snapshot files. Its log is lost, and a database next to them belongs to the state machine.
+  if (names.some((name) => SnapshotNames.parse(name) !== undefined)) return undefined
   const found = names.filter((name) => name.endsWith(".db") || names.includes(lockOf(name))).sort()
   const [only, ...others] = found
   if (only === undefined) return undefined

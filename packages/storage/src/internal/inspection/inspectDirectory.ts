@@ -70,6 +70,7 @@ const read = Effect.fnUntraced(function*(directory: string) {
   return {
     ...emptyResult,
     owner,
+    seed,
     alarms,
     files,
     recovered,

@@ -57,6 +57,8 @@ export interface InspectionResult {
   readonly olderSnapshots: Effect.Effect<ReadonlyArray<OlderSnapshot>, StorageError, Scope>
   /** Reads the older snapshots, and returns the first corruption in each. */
   readonly verifyOlderSnapshots: Effect.Effect<ReadonlyArray<StorageError>, StorageError>
+  /** The checksum seed of a `FileStorage`. Undefined if no segment header is readable. */
+  readonly seed?: number
   /** Reads entries from the intact part of the log. Undefined if no part could be recovered. */
   readonly read: Storage["Service"]["read"] | undefined
   /** The number of snapshot bytes that one checksum covers. Corruption invalidates a whole block. */

@@ -127,10 +127,13 @@ export const verify = Effect.fnUntraced(function*(
   }
 })
 
-/** Reads `length` bytes starting at `offset`. `size` is the size of the whole snapshot. */
+/**
+ * Reads `length` bytes starting at `offset`. `size` is the size of the whole snapshot. Without a `seed`, blocks are not
+ * verified, so the caller must verify the snapshot's checksum.
+ */
 export const read = Effect.fnUntraced(function*(
   file: File,
-  seed: number,
+  seed: number | undefined,
   size: number,
   offset: number,
   length: number
@@ -143,7 +146,10 @@ export const read = Effect.fnUntraced(function*(
     const position = headerSize + blockIndex * stride
     const bytesRead = yield* readAll(file, block.subarray(0, filled + 4), position)
     const bytes = block.subarray(0, filled)
-    if (bytesRead < filled + 4 || blockChecksum(seed, blockIndex, bytes) !== block.readUInt32LE(filled)) {
+    if (
+      bytesRead < filled + 4 ||
+      seed !== undefined && blockChecksum(seed, blockIndex, bytes) !== block.readUInt32LE(filled)
+    ) {
       return yield* corrupt(file.path, position, "a snapshot block is corrupt")
     }
     const from = offset + done - blockIndex * blockSize

@@ -1,0 +1,81 @@
+/** Lists the data of one node from which a cluster can be recovered. */
+import type { Report } from "@effect-raft/storage/Inspection"
+import { Membership } from "effect-raft/engine"
+import type { Examined } from "../sql/examine.ts"
+import { commandLine } from "../terminal/shellQuote.ts"
+import * as Table from "../terminal/table.ts"
+
+export interface Source {
+  readonly name: string
+  /** The index of the last entry that the source includes. */
+  readonly last: number
+  /** The term of that entry. Only sources that read the log have one, because their entries may be uncommitted. */
+  readonly term?: number | undefined
+  readonly keeps: "all services" | "SQL only"
+  readonly command: string
+}
+
+/** The index of the last readable log entry, or of the snapshot that the log references. */
+export const endOfLog = ({ entries, snapshot }: Report): number => Math.max(entries?.last ?? 0, snapshot?.index ?? 0)
+
+const saved = "saved.backup"
+
+const run = (...words: ReadonlyArray<string>): string => commandLine("effect-raft", ...words)
+
+/** The log is a source only if the node can start on it. */
+const ofLog = (report: Report): ReadonlyArray<Source> => {
+  const { damage, entries, membership, snapshot } = report
+  const term = entries?.lastTerm ?? snapshot?.term
+  return damage.every(({ _tag }) => _tag === "Lost") && membership.members.length > 0
+    ? [{ name: "log", last: endOfLog(report), term, keeps: "all services", command: run("recover") }]
+    : []
+}
+
+const ofSnapshots = ({ directory, isSnapshotWhole, otherSnapshots = [], snapshot }: Report): ReadonlyArray<Source> =>
+  [...isSnapshotWhole && snapshot !== undefined ? [{ path: directory, index: snapshot.index }] : [], ...otherSnapshots]
+    .map(({ index, path }) => ({
+      name: "snapshot",
+      last: index,
+      keeps: "all services",
+      command: run("backup", path, saved)
+    }))
+
+/** An intact SQL database is a source. */
+export const ofDatabase = ({ index = 0, path, state }: Examined): ReadonlyArray<Source> =>
+  state === "intact"
+    ? [{ name: "database", last: index, keeps: "SQL only", command: run("sql", "import", path, saved) }]
+    : []
+
+/** A replay starts at the first entry, or from a snapshot or backup that the log continues. */
+const ofReplay = (report: Report): ReadonlyArray<Source> => {
+  const { directory, entries, otherSnapshots = [], stateFiles } = report
+  if (entries === undefined || stateFiles === undefined) return []
+  const { first, last, lastTerm: term } = entries
+  const hasBase = first === 1 || report.isSnapshotWhole
+  const base = hasBase ? undefined : otherSnapshots.findLast(({ index }) => index >= first - 1 && index <= last)
+  const backup = hasBase ? [] : ["--backup", base === undefined ? "BACKUP" : "base.backup"]
+  const command = [
+    ...base === undefined ? [] : [run("backup", base.path, "base.backup")],
+    run("sql", "recover", directory, "recovered.db", "--before", String(last + 1), ...backup),
+    run("sql", "import", "recovered.db", saved)
+  ].join(" && ")
+  const name = hasBase || base !== undefined ? "replay" : `replay on a BACKUP at entry ${first - 1} or later`
+  return [{ name, last, term, keeps: "SQL only", command }]
+}
+
+/** Returns the sources, best first: by last entry, and then those that keep all services. A witness has none. */
+export const of = (report: Report, databases: ReadonlyArray<Examined>): ReadonlyArray<Source> =>
+  report.owner !== undefined && Membership.isWitness(report.membership, report.owner.node)
+    ? []
+    : [...ofLog(report), ...ofSnapshots(report), ...ofReplay(report), ...databases.flatMap(ofDatabase)]
+      .filter(({ last }) => last > 0)
+      .toSorted((one, other) => other.last - one.last)
+
+/** Formats the sources as a table. */
+export const print = (sources: ReadonlyArray<Source>): ReadonlyArray<string> => [
+  "Recovery sources, best first",
+  ...sources.length === 0 ? ["  none"] : Table.print([
+    ["source", "last entry", "term", "keeps", "command"],
+    ...sources.map(({ command, keeps, last, name, term }) => [name, `${last}`, `${term ?? "-"}`, keeps, command])
+  ])
+]

@@ -1,0 +1,40 @@
+/** Finds the snapshot that a local backup copies. */
+import { Log } from "effect-raft/engine"
+import { snapshotBytes } from "effect-raft/Storage"
+import * as Effect from "effect/Effect"
+import { basename, dirname } from "node:path"
+import * as Inspect from "../inspection/inspect.ts"
+import { NotAStorage } from "../inspection/inspectionResult.ts"
+import * as SnapshotFiles from "../inspection/snapshotFiles.ts"
+import * as SnapshotNames from "../snapshots/snapshotNames.ts"
+
+const currentIn = Effect.fnUntraced(function*(path: string) {
+  const { alarms, owner, recovered: { log, snapshot }, snapshots, startupErrors } = yield* Inspect.inspect(path)
+  if (owner === undefined || snapshots === undefined) {
+    return yield* startupErrors.at(-1) ?? new NotAStorage({ path, detail: "cannot determine which node owns it" })
+  }
+  return snapshot && { alarms, owner, log, snapshot, bytes: snapshotBytes(snapshots, snapshot) }
+})
+
+const unknownOwner = { cluster: "unknown", node: "unknown" }
+
+/**
+ * A snapshot file has no term or membership. If the log lacks the snapshot's entry, the latest known term is used. A
+ * restore replaces the members, and needs log format 1 in case the snapshot has a session table.
+ */
+const inFile = Effect.fnUntraced(function*(file: SnapshotFiles.Named) {
+  const { alarms, owner = unknownOwner, recovered: { hardState, log }, seed } = yield* Inspect.inspect(
+    dirname(file.path)
+  )
+  const { checksum, index, size } = file
+  const logged = Log.termAt(log, index)
+  const term = typeof logged === "number" ? logged : Math.max(1, hardState.term)
+  const snapshot: Log.Snapshot = { index, term, size, checksum, membership: { format: 1, ...Log.membership(log) } }
+  return { alarms, owner, log, snapshot, bytes: SnapshotFiles.bytesOf(file, seed) }
+})
+
+/** Opens the snapshot file at `path`, or the current snapshot of the storage at `path`. Undefined if it has none. */
+export const open = Effect.fnUntraced(function*(path: string) {
+  const named = SnapshotNames.parse(basename(path))
+  return named === undefined ? yield* currentIn(path) : yield* inFile({ ...named, path })
+})

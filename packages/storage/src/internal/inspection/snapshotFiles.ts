@@ -1,0 +1,56 @@
+/**
+ * Reads snapshot files without the log, which may have lost the records that reference them. A file's name has the
+ * snapshot's index, size and checksum.
+ */
+import type { SnapshotTaken } from "effect-raft/Storage"
+import * as Effect from "effect/Effect"
+import * as Stream from "effect/Stream"
+import { join } from "node:path"
+import { crc32 } from "node:zlib"
+import { Disk } from "../disk/disk.ts"
+import { codeOf } from "../disk/file.ts"
+import * as SnapshotFile from "../snapshots/snapshotFile.ts"
+import * as SnapshotNames from "../snapshots/snapshotNames.ts"
+import { corrupt } from "../wal/logScan.ts"
+import { isDamage } from "./inspectionResult.ts"
+
+export interface Named extends SnapshotTaken {
+  readonly path: string
+  readonly index: number
+}
+
+/** Lists the snapshot files of a directory, oldest first. */
+export const list = Effect.fnUntraced(function*(directory: string) {
+  return (yield* (yield* Disk).list(directory)).toSorted().flatMap((name): ReadonlyArray<Named> => {
+    const parsed = SnapshotNames.parse(name)
+    return parsed === undefined || parsed.size === 0 ? [] : [{ ...parsed, path: join(directory, name) }]
+  })
+})
+
+/**
+ * Streams a snapshot, and fails at the end if the checksum differs from the file name. `seed` is the log's checksum
+ * seed, if it is readable. It rules out the files of other nodes.
+ */
+export const bytesOf = ({ checksum, path, size }: Named, seed: number | undefined) =>
+  Stream.unwrap(Effect.gen(function*() {
+    const { blockSize, read } = SnapshotFile
+    const file = yield* (yield* Disk).open(path, "read")
+    let sum = 0
+    return Stream.range(0, Math.ceil(size / blockSize) - 1).pipe(
+      Stream.map((block) => block * blockSize),
+      Stream.mapEffect((offset) => read(file, seed, size, offset, Math.min(blockSize, size - offset))),
+      Stream.tap((bytes) => Effect.sync(() => void (sum = crc32(bytes, sum)))),
+      Stream.concat(
+        Stream.suspend(() =>
+          sum === checksum ? Stream.empty : Stream.fail(corrupt(path, 0, "the snapshot has a checksum mismatch"))
+        )
+      )
+    )
+  }))
+
+/** Whether the whole snapshot is readable. False if the node has just deleted the file. */
+export const isIntact = (file: Named, seed: number | undefined) =>
+  Stream.runDrain(bytesOf(file, seed)).pipe(
+    Effect.as(true),
+    Effect.catchIf((error) => isDamage(error) || codeOf(error) === "ENOENT", () => Effect.succeed(false))
+  )
