@@ -58,6 +58,10 @@ const services = {
     })
 }
 
+const removeDatabase = (file: string) => {
+  for (const suffix of ["", "-wal", "-raft-checkpoint"]) rmSync(file + suffix, { force: true })
+}
+
 const makeCluster = Effect.fnUntraced(function*({ service, voters }: Case) {
   const { path, run, transport } = yield* SqlNodes.make
   const ids = Array.from({ length: voters }, (_, index) => `n${index + 1}`)
@@ -103,9 +107,7 @@ const makeCluster = Effect.fnUntraced(function*({ service, voters }: Case) {
   /** Starts a node, without its database if that is corrupt. */
   const restart = Effect.fnUntraced(function*(id: string) {
     yield* stop(id)
-    if ((yield* doctor(path("app", id))).includes("CORRUPT database")) {
-      for (const suffix of ["", "-wal", "-raft-checkpoint"]) rmSync(path(`${id}.db${suffix}`), { force: true })
-    }
+    if ((yield* doctor(path("app", id))).includes("CORRUPT database")) removeDatabase(path(`${id}.db`))
     yield* start(id)
   })
   const node = (id: string) => running.get(id) ?? assert.fail(`${id} is not running`)
@@ -147,6 +149,7 @@ const restore = Effect.fnUntraced(function*(cluster: Cluster, out: string, backu
   const command = required(out, "restore").replace("BACKUP", backup).replace("NAME", "new")
     .replace("ID=HOST:PORT,…", "n1=n1:1").replace("DIRECTORY", path("new"))
   assert.isTrue(yield* shell(command))
+  removeDatabase(path("n1.db"))
   // The restored node must also survive a restart before its first write.
   yield* start("n1", "new")
   yield* node("n1").count
@@ -220,6 +223,8 @@ export const run = Effect.fnUntraced(function*(options: Case) {
   let acknowledged = 0
   while (acknowledged < 20) {
     yield* node("n1").write
+    // Restarts raise the term, which a snapshot file does not store.
+    if (options.endsWithSnapshot === true && acknowledged < 3) yield* Effect.andThen(stop("n1"), start("n1"))
     if (++acknowledged % 10 !== 0) continue
     for (const id of ids) {
       yield* node(id).count

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { readdirSync, readFileSync, rmSync } from "node:fs"
+import { readdirSync, readFileSync, renameSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { corrupt, effectRaft, filesOf, fill, fillDatabase, temporary } from "./Directory.ts"
@@ -113,6 +113,17 @@ describe("effect-raft doctor", () => {
       const advice = /effect-raft (backup .*) saved.backup/.exec(out)?.[1] ?? assert.fail(out)
       const saved = yield* effectRaft(...advice.split(" "), join(yield* temporary, "saved"))
       assert.strictEqual(saved.code, 0, saved.err)
+    }))
+
+  it.effect("lists an orphaned snapshot, with a command that saves it", () =>
+    Effect.gen(function*() {
+      const { out } = yield* runDoctor(three, (directory) => {
+        const path = join(directory, ...filesOf(directory, ".snapshot"))
+        renameSync(path, `${path}.orphaned`)
+      })
+
+      const path = /effect-raft backup (\S+\.orphaned) saved/.exec(out)?.[1] ?? assert.fail(out)
+      assert.include((yield* effectRaft("backup", path, join(yield* temporary, "saved"))).out, "(entry 4, term 2,")
     }))
 
   it.effect("neither lists nor backs up a corrupt snapshot file whose log is lost", () =>

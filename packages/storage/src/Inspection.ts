@@ -116,7 +116,12 @@ export interface Report {
    * The snapshot files with intact contents, oldest first, even if the log does not reference them. Excludes the
    * current snapshot if `isSnapshotWhole` is true. `Backup.make` accepts these paths. Absent if there are none.
    */
-  readonly otherSnapshots?: ReadonlyArray<{ readonly path: string; readonly index: number }>
+  readonly otherSnapshots?: ReadonlyArray<{
+    readonly path: string
+    readonly index: number
+    /** Whether the node has set the file aside. A disaster recovery may have dropped its entries since. */
+    readonly isOrphaned: boolean
+  }>
   /** The corruption that affects the node. Empty if the log and the current snapshot are intact. */
   readonly damage: ReadonlyArray<Damage>
 }
@@ -172,7 +177,7 @@ const intactSnapshots = Effect.fnUntraced(function*(directory: string, seed: num
   if ((yield* Inspect.databaseAt(directory)) !== undefined) return []
   const files = (yield* SnapshotFiles.list(directory)).filter(({ index }) => index !== except)
   const intact = yield* Effect.filter(files, (file) => SnapshotFiles.isIntact(file, seed))
-  return intact.map(({ index, path }) => ({ path, index }))
+  return intact.map(({ index, isOrphaned, path }) => ({ path, index, isOrphaned }))
 })
 
 const rangeOf = (log: Log.Log, first: number, last: number): Range | undefined => {

@@ -12,7 +12,7 @@ export interface Ahead {
 
 /** Returns the files that are ahead of the log in `report`. */
 export const find = (report: Inspection.Report, databases: ReadonlyArray<Examined>): ReadonlyArray<Ahead> =>
-  [...report.otherSnapshots ?? [], ...databases]
+  [...(report.otherSnapshots ?? []).filter(({ isOrphaned }) => !isOrphaned), ...databases]
     .flatMap(({ index = 0, path }) => index > endOfLog(report) ? [{ path, index }] : [])
 
 /** The delay before each new read of the log, in milliseconds. */

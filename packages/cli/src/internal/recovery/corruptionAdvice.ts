@@ -89,7 +89,7 @@ const quorumOf = (report: Report | undefined): string => {
 const renewSnapshot = (report: Report | undefined): string =>
   report?.owner === undefined || report.snapshot === undefined || report.isSnapshotWhole
     ? ""
-    : ` Then run ${quoted("snapshot", report.owner.node)}. If \`doctor\` now prints OK, you are done.`
+    : ` Then run ${quoted("snapshot", report.owner.node)}. If \`doctor\` now prints OK on every node, you are done.`
 
 /**
  * The recovery procedure. `report` is undefined if nothing is left of the storage.
@@ -120,8 +120,9 @@ export const procedure = (report: Report | undefined): ReadonlyArray<string> => 
 
   "Stop all nodes. Run `effect-raft doctor --sources PATH` on each data directory, and on any SQL database that it does "
   + "not list. Run `effect-raft verify BACKUP` on your latest backups. Choose the source with the highest last entry; "
-  + "on a tie, one that keeps all services, as backups do. Ignore a log or replay with a lower term than another, and "
-  + "backups of other clusters. An import shows entry 1, but counts as its source.",
+  + "on a tie, one that keeps all services, as backups do. Ignore a log or replay with a lower term than another, "
+  + "backups of other clusters, and backups or orphaned files from before an earlier `recover`. "
+  + "An import shows entry 1, but counts as its source.",
 
   "If you chose a log, start only its node and the intact nodes. Unless they elect a leader, run `effect-raft recover`. "
   + "Replace the remaining nodes with new ones, and you are done. For another source, run its command, which writes "
@@ -130,5 +131,5 @@ export const procedure = (report: Report | undefined): ReadonlyArray<string> => 
 
   "Stop all nodes, and restore the chosen backup into a new cluster: "
   + "`effect-raft restore BACKUP DIRECTORY --cluster NAME --members ID=HOST:PORT,…`. For SqliteStorage, add "
-  + "--storage sqlite."
+  + "--storage sqlite. Move the old SQL databases away before you start the new nodes."
 ]

@@ -52,7 +52,9 @@ const ofReplay = (report: Report): ReadonlyArray<Source> => {
   if (entries === undefined || stateFiles === undefined) return []
   const { first, last, lastTerm: term } = entries
   const hasBase = first === 1 || report.isSnapshotWhole
-  const base = hasBase ? undefined : otherSnapshots.findLast(({ index }) => index >= first - 1 && index <= last)
+  const base = hasBase
+    ? undefined
+    : otherSnapshots.findLast(({ index, isOrphaned }) => !isOrphaned && index >= first - 1 && index <= last)
   const backup = hasBase ? [] : ["--backup", base === undefined ? "BACKUP" : "base.backup"]
   const command = [
     ...base === undefined ? [] : [run("backup", base.path, "base.backup")],

@@ -27,5 +27,12 @@ export const open = (
       Effect.retry(storage.open(identity), {
         while: isLocked,
         schedule: Schedule.upTo(Schedule.spaced(lockRetry.interval), { duration: lockRetry.duration })
-      }))
+      })),
+    Effect.tapError(({ reason }) =>
+      reason._tag === "Corrupt"
+        ? Effect.logError(
+          `the storage of ${identity.node} is corrupt. Run \`effect-raft doctor\` on it for the recovery steps`
+        )
+        : Effect.void
+    )
   )

@@ -2,11 +2,10 @@
 import { Log } from "effect-raft/engine"
 import { snapshotBytes } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
-import { basename, dirname } from "node:path"
+import { dirname } from "node:path"
 import * as Inspect from "../inspection/inspect.ts"
 import { NotAStorage } from "../inspection/inspectionResult.ts"
 import * as SnapshotFiles from "../inspection/snapshotFiles.ts"
-import * as SnapshotNames from "../snapshots/snapshotNames.ts"
 
 const currentIn = Effect.fnUntraced(function*(path: string) {
   const { alarms, owner, recovered: { log, snapshot }, snapshots, startupErrors } = yield* Inspect.inspect(path)
@@ -35,6 +34,6 @@ const inFile = Effect.fnUntraced(function*(file: SnapshotFiles.Named) {
 
 /** Opens the snapshot file at `path`, or the current snapshot of the storage at `path`. Undefined if it has none. */
 export const open = Effect.fnUntraced(function*(path: string) {
-  const named = SnapshotNames.parse(basename(path))
-  return named === undefined ? yield* currentIn(path) : yield* inFile({ ...named, path })
+  const named = SnapshotFiles.parse(path)
+  return named === undefined ? yield* currentIn(path) : yield* inFile(named)
 })

@@ -5,7 +5,7 @@
 import type { SnapshotTaken } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
-import { join } from "node:path"
+import { basename, join } from "node:path"
 import { crc32 } from "node:zlib"
 import { Disk } from "../disk/disk.ts"
 import { codeOf } from "../disk/file.ts"
@@ -17,14 +17,22 @@ import { isDamage } from "./inspectionResult.ts"
 export interface Named extends SnapshotTaken {
   readonly path: string
   readonly index: number
+  /** Whether the node has set the file aside. */
+  readonly isOrphaned: boolean
+}
+
+/** Parses the path of a snapshot file. Undefined for any other file. */
+export const parse = (path: string): Named | undefined => {
+  const name = basename(path, ".orphaned")
+  const parsed = SnapshotNames.parse(name)
+  return parsed === undefined || parsed.size === 0
+    ? undefined
+    : { ...parsed, path, isOrphaned: name !== basename(path) }
 }
 
 /** Lists the snapshot files of a directory, oldest first. */
 export const list = Effect.fnUntraced(function*(directory: string) {
-  return (yield* (yield* Disk).list(directory)).toSorted().flatMap((name): ReadonlyArray<Named> => {
-    const parsed = SnapshotNames.parse(name)
-    return parsed === undefined || parsed.size === 0 ? [] : [{ ...parsed, path: join(directory, name) }]
-  })
+  return (yield* (yield* Disk).list(directory)).toSorted().flatMap((name) => parse(join(directory, name)) ?? [])
 })
 
 /**
