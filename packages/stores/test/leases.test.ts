@@ -132,7 +132,7 @@ it.effect.each(["release", "releaseAll"] as const)(
         const renewal = yield* Effect.forkChild(storage.refresh(runner, [shard, other]))
         yield* Effect.sleep(2)
         yield* storage[release](runner, shard)
-        yield* Fiber.join(renewal)
+        assert.notDeepInclude(yield* Fiber.join(renewal), shard)
         assert.isEmpty(yield* storage.refresh(runner, [shard]))
       })))
 )

@@ -180,7 +180,7 @@ it.effect("an unresponsive runner that returns keeps the locks that it then acqu
       mailboxes.Acquire({ address: name, shards, millis: 35_000 })
     )
     yield* back
-    yield* Effect.sleep("20 seconds")
+    yield* Effect.sleep("36 seconds")
     const affected = Context.get(yield* withLostResponse("Evict", back), RunnerStorage.RunnerStorage)
     yield* affected.register(Runner.Runner.make({ address, groups: ["default"], weight: 1 }), true)
     assert.deepStrictEqual(yield* affected.acquire(address, [ShardId.make("default", 1)]), [])

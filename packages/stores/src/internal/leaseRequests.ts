@@ -18,7 +18,8 @@ export interface Grant<A> {
   readonly age: number
 }
 
-const isOutcomeUnknown = (cause: Cause.Cause<unknown>): boolean =>
+/** Whether a failed command may have been applied, or may still be applied. */
+export const isOutcomeUnknown = (cause: Cause.Cause<unknown>): boolean =>
   Cause.hasInterrupts(cause) || Cause.squash(cause) instanceof Unknown
 
 /**

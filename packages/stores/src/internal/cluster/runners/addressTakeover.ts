@@ -1,8 +1,8 @@
 /**
  * Evicts dead processes that are registered under the local runner's address.
  *
- * A crashed runner keeps its locks until they expire, and its replacement should not have to wait for that. But two
- * live runners may also share an address through misconfiguration, and each shard must still have only one owner.
+ * A restarted member takes over its previous process's locks immediately. Any other process keeps its locks until they
+ * expire: it may be a partitioned runner that shares the address through misconfiguration, and still uses its locks.
  */
 import type { PersistenceError } from "effect/cluster/ClusterError"
 import * as Effect from "effect/Effect"
@@ -13,7 +13,7 @@ import { hasExited } from "../service/processNames.ts"
 import type { LocalRunner } from "./localRunner.ts"
 
 export const make = (mailboxes: Mailboxes["Service"], self: LocalRunner["Service"]) => {
-  const { requests: { call }, memberStart, lockExpiration, nameOf } = self
+  const { requests: { call }, memberStart, nameOf } = self
   /** The first lock expiry observed for each of the other processes; infinity once the conflict has been logged. */
   const seen = new Map<string, number>()
   const warnIfAlive = Effect.fnUntraced(function*(address: string, name: string, until: number) {
@@ -28,18 +28,14 @@ export const make = (mailboxes: Mailboxes["Service"], self: LocalRunner["Service
   return Effect.fnUntraced(function*(address: string): Effect.fn.Return<void, PersistenceError> {
     for (const { left, name, until } of yield* call(mailboxes.Processes({ address }, leaseRead))) {
       if (name === nameOf(address)) continue
-      // Evict a process after half of the expiration time, because a live runner renews its locks after a third. If
-      // this runner has seen the process renew, wait for the full time: it may be partitioned and still using its
-      // locks.
-      const wasAlive = seen.get(name) === Number.POSITIVE_INFINITY
-      const isOverdue = left < (wasAlive ? 0 : lockExpiration / 2)
-      if (!isOverdue && (memberStart === undefined || !hasExited(name, memberStart))) {
+      const isDead = memberStart !== undefined && hasExited(name, memberStart)
+      if (left >= 0 && !isDead) {
         yield* warnIfAlive(address, name, until)
         continue
       }
       // The other process may renew its locks before a retried `Evict` arrives. `until` makes such a retry a no-op.
       const fallback = Effect.andThen(
-        mailboxes.Release({ address: name, shard: null }),
+        isDead ? mailboxes.Release({ address: name, shard: null }) : Effect.void,
         mailboxes.Unregister({ address: name })
       )
       yield* call(orFallback(mailboxes.Evict({ address: name, until }), fallback))

@@ -13,6 +13,7 @@ import { leaseRead } from "../mailboxRequests.ts"
 import { Mailboxes } from "../service/mailboxesService.ts"
 import * as AddressTakeover from "./addressTakeover.ts"
 import { holdsLocks, LocalRunner } from "./localRunner.ts"
+import * as LockCommands from "./lockCommands.ts"
 
 /**
  * How long to wait for the other runners of a new cluster, in milliseconds. They all register as soon as the first
@@ -60,45 +61,38 @@ const fromMemory = Effect.fnUntraced(
 
 /** Acquires, renews and releases shard locks. */
 const locking = (mailboxes: Mailboxes["Service"], self: LocalRunner["Service"]) => {
-  const { requests: { call, bestEffortOnShutdown }, lockExpiration: millis, locks, nameOf } = self
+  const { requests: { call }, lockExpiration: millis, locks, nameOf } = self
   // Effect uses a lock until the next renewal times out, which takes up to two thirds of the expiration time. The
   // response that grants the lock must therefore arrive within the first third.
   const maxAge = millis / 3
   const send = LeaseRequests.make(mailboxes.Runners(undefined, leaseRead))
-  const lease = (command: "Acquire" | "Refresh"): Lease =>
+  const { acquire, release } = LockCommands.make(mailboxes, self)
+  const lease = (command: typeof acquire): Lease =>
     Effect.fnUntraced(function*(address, shards) {
       const runner = nameOf(address)
-      const request = mailboxes[command]({ address: runner, shards, millis })
+      const { record, remaining } = locks.begin(runner, shards)
+      const request = Effect.suspend(() => command(runner, remaining(shards)))
       // If a grant arrives too late to use, retry only once: each request renews the locks, which keeps other runners
       // from acquiring them.
       for (let attempt = 0; attempt < 2; attempt++) {
-        const record = locks.begin(runner, shards)
         const { age, sentAt, value: held } = yield* call(send(request))
         if (held.length > 0 && age >= maxAge) continue
-        record(held, sentAt)
-        return [...held]
+        return record(held, sentAt)
       }
       const cause = new Error(`shard lock requests take over ${Math.floor(maxAge)} ms; increase lockExpiration`)
       return yield* new PersistenceError({ cause })
     })
-  const renew = lease("Refresh")
-  const release = (address: string, shard: string | null) => {
-    const remove = Effect.sync(() => locks.remove(nameOf(address), shard))
-    // Ignore a failure during shutdown, or Effect would retry and log it for each shard. The locks expire anyway.
-    const request = bestEffortOnShutdown(call(mailboxes.Release({ address: nameOf(address), shard })))
-    // Remove the lock again afterwards, because a later renewal can overtake a release that is retried.
-    return Effect.andThen(remove, Effect.ensuring(request, remove))
-  }
+  const renew = lease((address, shards) => mailboxes.Refresh({ address, shards, millis }))
   return {
-    acquire: lease("Acquire"),
+    acquire: lease(acquire),
     // Effect checks a shard's lock before each reply. The cluster rejects the reply anyway if the lock is lost,
     // so the check is served locally until the lock is due for renewal.
     refresh: Effect.fnUntraced(function*(address, shards) {
       if (shards.length === 1 && (yield* holdsLocks(self, nameOf(address), shards))) return shards
       return yield* Effect.raceFirst(renew(address, shards), fromMemory(self, address, shards))
     }),
-    release,
-    releaseAll: (address) => release(address, null)
+    release: (address, shard) => release(nameOf(address), shard),
+    releaseAll: (address) => release(nameOf(address), null)
   } satisfies Partial<RunnerStorage.Encoded>
 }
 

@@ -10,25 +10,28 @@ export class ShardLeases {
   private readonly since = new Map<string, ElapsedTime>()
   /** The number of calls to `remove`. */
   private removals = 0
-  /** The value of `removals` after each shard's last removal. The key null stands for all shards. */
-  private readonly removedIn = new Map<string | null, number>()
+  /** The value of `removals` after each shard's last removal. */
+  private readonly removedIn = new Map<string, number>()
 
-  /**
-   * Starts a request for locks. The returned function records that the request, sent at time `at`, was granted the
-   * locks in `held`. It skips locks that were removed in the meantime, because another runner may now hold them.
-   */
-  begin(runner: string, requested: ReadonlyArray<string>): (held: ReadonlyArray<string>, at: ElapsedTime) => void {
+  /** Starts a request for locks. */
+  begin(runner: string, requested: ReadonlyArray<string>) {
     const { removals } = this
-    const isRemoved = (shard: string | null) => (this.removedIn.get(shard) ?? 0) > removals
-    return (held, at) => {
+    const isRemoved = (shard: string | null) => (this.removedIn.get(keyOf(runner, shard)) ?? 0) > removals
+    /** Omits the locks that were removed since the request started, because another runner may now hold them. */
+    const remaining = (shards: ReadonlyArray<string>) => shards.filter((shard) => !isRemoved(shard) && !isRemoved(null))
+    /** Records that the request, sent at time `at`, was granted the locks in `held`. Returns those that remain. */
+    const record = (held: ReadonlyArray<string>, at: ElapsedTime) => {
+      const kept = remaining(held)
       for (const shard of requested) this.since.delete(keyOf(runner, shard))
-      for (const shard of held) if (!isRemoved(shard) && !isRemoved(null)) this.since.set(keyOf(runner, shard), at)
+      for (const shard of kept) this.since.set(keyOf(runner, shard), at)
+      return kept
     }
+    return { remaining, record }
   }
 
   /** Removes the lock of one shard, or of all shards if `shard` is null. */
   remove(runner: string, shard: string | null): void {
-    this.removedIn.set(shard, ++this.removals)
+    this.removedIn.set(keyOf(runner, shard), ++this.removals)
     if (shard === null) this.since.clear()
     else this.since.delete(keyOf(runner, shard))
   }
@@ -48,4 +51,5 @@ export class ShardLeases {
   }
 }
 
-const keyOf = (runner: string, shard: string): string => `${runner} ${shard}`
+/** Identifies a runner's lock, or all its locks if `shard` is null. */
+export const keyOf = (runner: string, shard: string | null): string => `${runner} ${shard ?? "*"}`

@@ -52,6 +52,8 @@ const Address = Struct({ shard: Text, type: Text, entity: Text })
 /** After a request is deleted, the service ignores retries of its `Save` for this many milliseconds. */
 const millis = optionalKey(Finite)
 const once = optionalKey(Deduplication.Once)
+/** Fences off late releases: see `lockCommands.ts`. Default: 0. Older versions do not support this field. */
+const generation = optionalKey(Int)
 const Shards = { address: Text, shards: List(Text), millis: Finite }
 
 const NewRequest = {
@@ -125,11 +127,11 @@ export const commands = {
   Evict: Replicated.command({ payload: { address: Text, until: Finite }, success: Void }),
   SetHealth: Replicated.command({ payload: { address: Text, isHealthy: Flag, once }, success: Void }),
   /** Acquires the locks that are free. Returns the requested locks that the runner now holds. */
-  Acquire: Replicated.command({ payload: Shards, success: List(Text) }),
+  Acquire: Replicated.command({ payload: { ...Shards, generation }, success: List(Text) }),
   /** Renews the locks that the runner still holds, and returns them. */
   Refresh: Replicated.command({ payload: Shards, success: List(Text) }),
-  /** Releases one lock, or all locks if `shard` is null. */
-  Release: Replicated.command({ payload: { address: Text, shard: NullOr(Text) }, success: Void })
+  /** Releases one lock, or all locks if `shard` is null. Keeps locks of a higher generation. */
+  Release: Replicated.command({ payload: { address: Text, shard: NullOr(Text), generation }, success: Void })
 }
 
 const Unread = { shards: List(Text), now: Finite, limit: NullOr(Finite), addresses: NullOr(List(Address)) }

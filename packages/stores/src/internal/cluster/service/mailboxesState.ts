@@ -64,7 +64,12 @@ const Runner = Schema.Struct({
 })
 
 /** Only the runner that holds a shard's lock runs that shard's entities. */
-const Lock = Schema.Struct({ owner: Schema.String, until: Schema.Finite })
+const Lock = Schema.Struct({
+  owner: Schema.String,
+  until: Schema.Finite,
+  /** The highest generation with which the owner has acquired the lock. */
+  generation: Schema.optionalKey(Schema.Int)
+})
 
 const { Finite, HashMap: Hashed, Null, String: Text, Tuple } = Schema
 

@@ -73,7 +73,7 @@ export const unregister = (state: MailboxesState, address: string): MailboxesSta
 /** Evicts an unresponsive runner. If its expiry time no longer equals `until`, the runner has renewed and is kept. */
 export const evict = (state: MailboxesState, { address, until }: Payload<"Evict">): MailboxesState =>
   Option.exists(HashMap.get(state.runners, address), (runner) => runner.until === until)
-    ? unregister(release(state, { address, shard: null }), address)
+    ? unregister(release(state, { address, shard: null, generation: Number.POSITIVE_INFINITY }), address)
     : state
 
 export const setHealth = (
@@ -102,13 +102,17 @@ export const processes = ({ runners }: MailboxesState, { address }: Payload<"Pro
 /** Grants the runner the locks that pass `isAllowed`, for the duration of the lease. */
 const lease = (
   state: MailboxesState,
-  { address, millis, shards }: Payload<"Acquire">,
+  { address, generation: requested = 0, millis, shards }: Payload<"Acquire">,
   now: number,
   isAllowed: Allowed
 ) => {
   const until = now + millis
   const held = shards.filter((shard) => isAllowed(ownerOf(state, shard, now)))
-  const locks = held.reduce((locks, shard) => HashMap.set(locks, shard, { owner: address, until }), state.locks)
+  const locks = held.reduce((locks, shard) => {
+    const before = Option.getOrUndefined(HashMap.get(locks, shard))
+    const generation = Math.max(requested, before?.owner === address ? before.generation ?? 0 : 0)
+    return HashMap.set(locks, shard, { owner: address, until, ...(generation > 0 && { generation }) })
+  }, state.locks)
   const runners = HashMap.modify(state.runners, address, (runner) => ({ ...runner, until }))
   return [{ ...state, locks, runners }, held] as const
 }
@@ -121,9 +125,15 @@ export const acquire = (state: MailboxesState, request: Payload<"Acquire">, now:
 export const refresh = (state: MailboxesState, request: Payload<"Refresh">, now: number) =>
   lease(state, request, now, (owner) => owner === request.address)
 
-export const release = (state: MailboxesState, { address, shard }: Payload<"Release">): MailboxesState => {
+export const release = (
+  state: MailboxesState,
+  { address, generation = 0, shard }: Payload<"Release">
+): MailboxesState => {
   const { locks } = state
-  if (shard === null) return { ...state, locks: HashMap.filter(locks, ({ owner }) => owner !== address) }
-  const isOwn = Option.exists(HashMap.get(locks, shard), ({ owner }) => owner === address)
-  return isOwn ? { ...state, locks: HashMap.remove(locks, shard) } : state
+  const isReleased = (lock: HashMap.HashMap.Value<typeof locks>) =>
+    lock.owner === address && (lock.generation ?? 0) <= generation
+  if (shard === null) return { ...state, locks: HashMap.filter(locks, (lock) => !isReleased(lock)) }
+  return Option.exists(HashMap.get(locks, shard), isReleased)
+    ? { ...state, locks: HashMap.remove(locks, shard) }
+    : state
 }
