@@ -292,7 +292,20 @@ describe("a payload that the old version rejects", () => {
     }).toLayer(0, { Put: (count: number) => [count + 1, undefined] })
   const [a, ab] = [Struct({ a: Int }), Struct({ a: Int, b: optionalKey(Int) })]
   const options = { rounds: 1 }
+  const added = Object.fromEntries(Array.from({ length: 20 }, (_, index) => [`new${index}`, optionalKey(Int)]))
+  const [short, long] = [Text.check(Schema.isMaxLength(100)), Text.check(Schema.isMaxLength(200))]
   const values: Array<[string, Codec, Codec]> = [
+    ["a longer string beside new fields", Struct({ v: short }), Struct({ v: long, ...added })],
+    [
+      "null beside new fields",
+      Struct({ v: optionalKey(Int) }),
+      Struct({ v: optionalKey(Schema.NullOr(Int)), ...added })
+    ],
+    [
+      "a longer string beside new fields whose names exist elsewhere",
+      Struct({ v: optionalKey(short), other: Struct(added) }),
+      Struct({ v: optionalKey(long), other: Struct(added), ...added })
+    ],
     ["a new literal", Schema.Literal("a"), Schema.Literals(["a", "b"])],
     ["a longer string", Text.check(Schema.isMaxLength(5000)), Text.check(Schema.isMaxLength(5001))],
     ["a longer array", Schema.Array(a).check(Schema.isMaxLength(100)), Schema.Array(a)],

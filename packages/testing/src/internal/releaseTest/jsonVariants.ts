@@ -10,6 +10,14 @@ export const replaceLeaves = (json: unknown, replace: (leaf: unknown) => unknown
   return Object.fromEntries(Object.entries(json).map(([name, member]) => [name, replaceLeaves(member, replace)]))
 }
 
+/** Removes the fields with these names, at any depth. */
+export const omitFields = (json: unknown, names: ReadonlyArray<PropertyKey>): unknown => {
+  if (Array.isArray(json)) return json.map((member) => omitFields(member, names))
+  if (!isObject(json)) return json
+  const kept = Object.entries(json).filter(([name]) => !names.includes(name))
+  return Object.fromEntries(kept.map(([name, member]) => [name, omitFields(member, names)]))
+}
+
 /** Returns simpler values, changing only the top level. */
 const simplerWhole = (json: unknown): ReadonlyArray<unknown> => {
   if (typeof json === "string") return ["", "a", json.slice(0, json.length / 2)]

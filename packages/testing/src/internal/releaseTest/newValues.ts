@@ -11,6 +11,7 @@ import { CommandUnsupported, type Obstacle } from "effect-raft/StateMachine"
 import * as Effect from "effect/Effect"
 import type * as SchemaAST from "effect/SchemaAST"
 import { type Boundaries, boundariesOf, boundaryValues } from "./boundaryValues.ts"
+import { omitFields } from "./jsonVariants.ts"
 import { type Payloads, type Step, Writer } from "./randomCommands.ts"
 import type { Versions } from "./upgrade.ts"
 
@@ -31,6 +32,16 @@ const maxShown = 500
 interface Options {
   readonly payloads?: Payloads
   readonly seed?: number
+}
+
+const fieldsIn = (root: SchemaAST.AST): ReadonlyArray<PropertyKey> =>
+  [...schemasIn(root)].flatMap((ast) => ast._tag === "Objects" ? ast.propertySignatures.map(({ name }) => name) : [])
+
+/** Returns the samples without the fields that only the schema `source` declares, if they are still valid. */
+const withoutNewFields = (samples: ReadonlyArray<Step>, source: SchemaAST.AST, reader: SchemaAST.AST) => {
+  const known = new Set(fieldsIn(reader))
+  const added = fieldsIn(source).filter((name) => !known.has(name))
+  return samples.flatMap((step) => step.writer.rewrite(step, omitFields(step.json, added)) ?? [])
 }
 
 /** Yields the samples, and their valid variants with a value at one of the boundaries. */
@@ -61,12 +72,26 @@ const findRejected = Effect.fnUntraced(function*(
 ) {
   const admission = (yield* reader.machine).checkFor?.([])
   const writer = new Writer(source)
+  const isAccepted = ({ bytes }: Step) => admission?.obstacle(bytes) === undefined
   for (const [name, { ast }] of Object.entries(source.payloads)) {
     const other = reader.payloads[name]?.ast
     // Optimization: skip a schema that both versions import from the same library, such as the stores.
     if (other === ast) continue
-    const samples = yield* writer.generate(name, { count: countFor(ast), payloads, seed })
-    const boundaries = Object.hasOwn(payloads, name) || other === undefined ? [] : boundariesOf(ast, other)
+    const options = { count: countFor(ast), payloads, seed }
+    let samples = yield* writer.generate(name, options)
+    const isVaried = !Object.hasOwn(payloads, name) && other !== undefined
+    if (isVaried && !samples.every(isAccepted)) {
+      // A rejection for a new field hides any other reason, so add samples without new fields. Accepted samples go
+      // first, because only the first few samples are moved to the boundaries.
+      const ofReader = yield* Effect.catchDefect(new Writer(reader).generate(name, options), () => Effect.succeed([]))
+      const all = [
+        ...samples,
+        ...withoutNewFields(samples, ast, other),
+        ...ofReader.flatMap((step) => writer.rewrite(step, step.json) ?? [])
+      ]
+      samples = [...all.filter(isAccepted), ...all.filter((step) => !isAccepted(step))]
+    }
+    const boundaries = isVaried ? boundariesOf(ast, other) : []
     for (const { bytes, json } of withBoundaries(samples, boundaries)) {
       const obstacle = admission?.obstacle(bytes)
       if (obstacle === undefined || !(yield* isRelevant(bytes, obstacle))) continue
