@@ -73,6 +73,27 @@ describe("the event history", () => {
       )
     })))
 
+  it.effect("records the loss of a member whose last start was not received", () =>
+    seeded(Effect.gen(function*() {
+      const nodes = yield* TestNodes.make()
+      const leader = yield* nodes.awaitLeader
+      const { id } = nodes.running().find((node) => node.id !== leader.id) ?? assert.fail("there is no follower")
+      yield* TestClock.adjust(2000)
+      yield* result(nodes.stop(id))
+      yield* TestClock.adjust(1000)
+      yield* nodes.network.isolate(leader.id)
+      yield* nodes.start(id)
+      yield* TestClock.adjust(8000)
+      yield* nodes.network.heal
+      yield* TestClock.adjust(3000)
+      yield* result((yield* nodes.awaitLeader).raft.transfer(leader.id))
+      yield* TestClock.adjust(8000)
+      yield* nodes.network.isolate(id)
+      yield* TestClock.adjust(8000)
+      const kinds = (yield* eventsOf(nodes, leader.id)).filter(({ node }) => node === id).map(({ kind }) => kind)
+      assert.strictEqual(kinds.filter((kind) => kind !== "changed").join(), "started,stopped,returned,lost")
+    })))
+
   it.effect("distinguishes a stop, a crash and a lost connection", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()

@@ -33,7 +33,7 @@ export interface HistoryEvent {
    * - `failed`: a node stopped with a fatal error.
    * - `crashed`: a node restarted, and its previous run had recorded no stop.
    * - `lost`: a node no longer responds to the leader, and has not reported a stop.
-   * - `returned`: a lost node responds again.
+   * - `returned`: a lost node responds again, or a node responds whose restart the leader missed.
    * - `changed`: an operator or an application changed the cluster.
    * - `backup`: a backup was taken.
    */
@@ -53,6 +53,9 @@ const maxLength = { message: 300, by: 100 }
 /** A member on a busy machine may be briefly unresponsive. Outages under this many milliseconds are not recorded. */
 const minOutageMillis = 5000
 
+/** How long the leader waits for the `started` event of a stopped member that responds again, in milliseconds. */
+const startedTimeout = 5000
+
 const Name = Schema.String.check(Schema.isMaxLength(255))
 
 /** The JSON codec of an event, for storage, peers and the operator API. */
@@ -69,6 +72,9 @@ const decodeStored = Schema.decodeUnknownOption(Schema.Array(Json))
 
 /** The event kinds that indicate whether a node is running. */
 const lifecycleKinds: ReadonlyArray<string> = ["started", "stopped", "failed", "crashed", "lost", "returned"]
+
+/** The event kinds that indicate that a node is down. */
+const downKinds: ReadonlyArray<string> = ["stopped", "failed", "lost"]
 
 const isSame = (one: HistoryEvent, other: HistoryEvent): boolean =>
   one.at === other.at && one.node === other.node && one.kind === other.kind && one.message === other.message
@@ -93,8 +99,10 @@ export class EventHistory {
   private unsent: ReadonlyArray<HistoryEvent> = []
   /** When each unresponsive member was first noticed, on this leader's clock. */
   private readonly silentSince = new Map<NodeId, number>()
-  /** The nodes whose last lifecycle event is `lost`. Cached, because the leader checks them in every iteration. */
-  private lost: ReadonlyArray<NodeId> = []
+  /** The last lifecycle event of each node that is down. Cached, because the leader checks them in every iteration. */
+  private down: ReadonlyArray<HistoryEvent> = []
+  /** For each event in `down`, when this leader last found the member unresponsive. */
+  private readonly lastSilentAt = new WeakMap<HistoryEvent, number>()
   private hasEnded = false
 
   constructor(options: Options) {
@@ -136,19 +144,24 @@ export class EventHistory {
       // Infinity marks a long outage as handled, so that later iterations do not report it again.
       this.silentSince.set(node, isLong ? Number.POSITIVE_INFINITY : since)
       // Do not report a node as lost if the history already shows that it is down.
-      if (!isLong || ["stopped", "failed", "lost"].includes(this.lastLifecycleEventOf(node)?.kind ?? "")) continue
+      if (!isLong || this.down.some((event) => event.node === node)) continue
       const message = `${node} does not respond to ${id}. It has crashed or is partitioned`
       this.publish({ node, kind: "lost", message }, now - since)
     }
     for (const node of this.silentSince.keys()) if (!silent.includes(node)) this.silentSince.delete(node)
   }
 
-  /** Records `returned` for each lost member that responds again, even if an earlier leader recorded it as `lost`. */
-  private checkLost({ id, now, role, settings }: State<Leader>): void {
+  /**
+   * Records `returned` for each member that responds although the history shows that it is down. A stopped member must
+   * have been unresponsive first, because a member still responds during its graceful shutdown.
+   */
+  private checkDown({ id, now, role, settings }: State<Leader>): void {
     for (const progress of role.progress) {
-      const { id: node, servedUntil } = progress
-      const isLostMember = servedUntil === undefined && this.lost.includes(node)
-      if (isLostMember && isAnswering(progress, now, settings.electionTimeout)) {
+      const { heardAt, id: node, servedUntil } = progress
+      const event = this.down.find((each) => each.node === node)
+      if (event === undefined || servedUntil !== undefined) continue
+      if (!isAnswering(progress, now, settings.electionTimeout)) this.lastSilentAt.set(event, now)
+      else if (event.kind === "lost" || heardAt - (this.lastSilentAt.get(event) ?? now) >= startedTimeout) {
         this.publish({ node, kind: "returned", message: `${node} responds to ${id} again` })
       }
     }
@@ -173,7 +186,7 @@ export class EventHistory {
   onIteration(state: State, silent: ReadonlyArray<NodeId>): void {
     if (!isLeader(state)) this.silentSince.clear()
     else if (silent.length + this.silentSince.size > 0) this.checkMembers(state.now, silent)
-    if (this.lost.length > 0 && isLeader(state)) this.checkLost(state)
+    if (this.down.length > 0 && isLeader(state)) this.checkDown(state)
     this.flush(state)
   }
 
@@ -211,8 +224,9 @@ export class EventHistory {
     const own = lastRunEvent(all, this.options.current.state.id)
     if (own !== undefined && !others.includes(own)) others[0] = own
     this.events = all.filter((event) => requested.includes(event) || others.includes(event))
-    this.lost = this.events.filter((event) => event.kind === "lost" && this.lastLifecycleEventOf(event.node) === event)
-      .map(({ node }) => node)
+    this.down = this.events.filter((event) =>
+      downKinds.includes(event.kind) && this.lastLifecycleEventOf(event.node) === event
+    )
     this.options.record.writeLater({ events: this.events })
   }
 
