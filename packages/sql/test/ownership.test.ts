@@ -1,9 +1,11 @@
 /** What a starting node does with the file that it finds: it opens it, rejects it untouched, or sets it aside. */
 import { FileStorage } from "@effect-raft/storage"
+import * as SqliteStorage from "@effect-raft/storage/SqliteStorage"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Layer } from "effect"
 import { MemoryNetwork, Raft } from "effect-raft"
-import { LastResort, Log } from "effect-raft/engine"
+import { LastResort, Log, LogPosition, Membership } from "effect-raft/engine"
+import { Corrupt } from "effect-raft/Storage"
 import { SqlClient } from "effect/sql"
 import * as fs from "node:fs"
 import { join } from "node:path"
@@ -15,10 +17,21 @@ import { memberLayer } from "./memberLayer.ts"
 import { OneDatabase } from "./OneDatabase.ts"
 import { temporaryDirectory } from "./temporaryDirectory.ts"
 
-const run = <A, E>(directory: string, program: Effect.Effect<A, E, SqlClient.SqlClient | Raft.Raft>) => {
+const storages = {
+  file: (directory: string) => FileStorage.layer({ directory }),
+  sqlite: (directory: string) => SqliteStorage.layer({ file: join(directory, "node.db") })
+}
+
+type Kind = keyof typeof storages
+
+const run = <A, E>(
+  directory: string,
+  program: Effect.Effect<A, E, SqlClient.SqlClient | Raft.Raft>,
+  kind: Kind = "file"
+) => {
   const members = [{ id: "n1", address: "" }]
   const node = memberLayer({ id: "n1", bootstrap: { members }, file: join(directory, "app.db") }).pipe(
-    Layer.provide([FileStorage.layer({ directory: join(directory, "raft") }), MemoryNetwork.layerTransport]),
+    Layer.provide([storages[kind](join(directory, "raft")), MemoryNetwork.layerTransport]),
     Layer.provide(MemoryNetwork.layer())
   )
   return Effect.provide(program, Layer.fresh(node))
@@ -41,9 +54,9 @@ const filesIn = (directory: string) =>
   fs.readdirSync(directory).filter((name) => name.startsWith("app.db") && !name.includes("-lock"))
     .map((name) => [name, fs.readFileSync(join(directory, name)).toString("base64")])
 
-const assertRejected = Effect.fnUntraced(function*(directory: string, message: string) {
+const assertRejected = Effect.fnUntraced(function*(directory: string, message: string, kind?: Kind) {
   const before = filesIn(directory)
-  const error = yield* Effect.flip(run(directory, Effect.void))
+  const error = yield* Effect.flip(run(directory, Effect.void, kind))
   assert.strictEqual(error._tag === "StorageError" && error.reason._tag, "Foreign")
   assert.include(error.message, message)
   assert.deepStrictEqual(filesIn(directory), before)
@@ -86,6 +99,23 @@ it.live("a database is rejected while its log is missing, and opens once the log
     fs.renameSync(unmounted, log)
     assert.deepStrictEqual(yield* run(directory, count), [{ n: 1 }])
   }))
+
+it.live.each<Kind>(["file", "sqlite"])(
+  "a sole voter whose %s log has lost its end starts only without its database",
+  (kind) =>
+    Effect.gen(function*() {
+      const directory = yield* temporaryDirectory
+      const [log, shorter] = [join(directory, "raft"), join(directory, "shorter")]
+      yield* run(directory, fill, kind)
+      fs.cpSync(log, shorter, { recursive: true })
+      yield* run(directory, query("INSERT INTO notes VALUES (1)"), kind)
+      fs.rmSync(log, { recursive: true })
+      fs.renameSync(shorter, log)
+      for (let n = 0; n < 2; n++) yield* assertRejected(directory, "To accept the loss", kind)
+      for (const part of ["", "-wal", "-raft-checkpoint"]) fs.rmSync(join(directory, `app.db${part}`), { force: true })
+      assert.deepStrictEqual(yield* run(directory, count, kind), [{ n: 1 }])
+    })
+)
 
 it.live("a truncated database behind a symbolic link is set aside and rebuilt, and the link stays", () =>
   Effect.gen(function*() {
@@ -189,7 +219,25 @@ describe("the decision for a database", () => {
     isCorrupt: false
   }
 
-  it.each<[string, Partial<OwnDatabase>, typeof used, string]>([
+  const withVoters = (...ids: ReadonlyArray<string>) => {
+    const membership = Membership.make(ids.map((id) => ({ id, address: "" })))
+    return { ...used, log: { ...used.log, boundary: { ...boundary, membership } } }
+  }
+  const sole = withVoters("n1")
+  const recovered = { ...sole, hardState: { term: LogPosition.nextEpoch(3), votedFor: "n1" } }
+  const corruption = new Corrupt({ path: "", offset: 0, detail: "" })
+  const lostUpTo = (last: number) => ({ ...sole, damaged: { term: 3, lastTerm: 3, last, found: corruption } })
+  const ahead = { position: { term: 3, index: 21 } }
+
+  it.each<[string, Partial<OwnDatabase>, Parameters<typeof decide>[1], string]>([
+    ["at the end of a sole voter's log", { position: { term: 3, index: 20 } }, sole, "open"],
+    ["ahead of a sole voter's log", ahead, sole, "reject"],
+    ["corrupt and ahead of a sole voter's log", { ...ahead, isCorrupt: true }, sole, "reject"],
+    ["ahead of the log of one of two voters", ahead, withVoters("n1", "n2"), "open"],
+    ["ahead of a learner's log", ahead, withVoters("n2"), "open"],
+    ["ahead of the log after a disaster recovery", ahead, recovered, "open"],
+    ["ahead of a log that awaits repair", ahead, lostUpTo(21), "open"],
+    ["ahead of a corrupt log that needs no repair", ahead, lostUpTo(20), "reject"],
     ["in the log", {}, used, "open"],
     ["behind the snapshot", { position: { term: 1, index: 5 } }, used, "open"],
     ["ahead of the log", { position: { term: 3, index: 21 } }, used, "open"],
@@ -203,7 +251,7 @@ describe("the decision for a database", () => {
     ["adopted and diverged", { isAdopted: true, log: -7 }, used, "orphaned"],
     ["corrupt and ahead of the log", { isCorrupt: true, position: { term: 3, index: 21 } }, used, "orphaned"]
   ])("%s", (_, found, log, expected) => {
-    const decision = decide({ ...own, ...found }, log)
+    const decision = decide({ ...own, ...found }, log, "n1")
     assert.strictEqual(decision.action === "setAside" ? decision.category : decision.action, expected)
   })
 })

@@ -2,7 +2,7 @@
  * Decides at startup what to do with the database file, given the node's log. A file that cannot be proven to belong to
  * the log is rejected.
  */
-import { Log, LogPosition } from "effect-raft/engine"
+import { Log, LogPosition, Membership } from "effect-raft/engine"
 import type { Loaded } from "effect-raft/Storage"
 import type { Found, OwnDatabase } from "./inspectFile.ts"
 import type { Category } from "./setAside.ts"
@@ -12,7 +12,7 @@ export type Decision =
   | { readonly action: "setAside"; readonly category: Category; readonly reason: string }
   | { readonly action: "reject"; readonly found: string; readonly advice: string }
 
-type OwnLog = Pick<Loaded, "hardState" | "incarnation" | "log" | "snapshot">
+type OwnLog = Pick<Loaded, "damaged" | "hardState" | "incarnation" | "log" | "snapshot">
 
 /** The disk ID with which older versions marked a diverged database. It does not identify the log. */
 const unknownDisk = -1
@@ -44,7 +44,33 @@ const forOtherLog = (found: OwnDatabase, own: OwnLog): Decision => {
   }
 }
 
-export const decide = (found: Found, own: OwnLog): Decision => {
+/**
+ * Whether the node would elect itself although its log has lost the applied entry at `position`. A crash cannot cause
+ * this, because a sole voter commits only entries that are durable in its own log.
+ */
+const wouldLoseWrites = (
+  position: LogPosition.LogPosition,
+  { damaged, hardState, log }: OwnLog,
+  node: string
+): boolean => {
+  // A node that awaits repair starts no election, and must run so that an operator can recover it.
+  const awaitsRepair = damaged !== undefined &&
+    !LogPosition.isUpToDate(Log.lastPosition(log), { term: damaged.lastTerm, index: damaged.last })
+  // A later epoch means that an operator has accepted the loss in a disaster recovery.
+  const isAccepted = LogPosition.epochOf(hardState.term) > LogPosition.epochOf(position.term)
+  return position.index > log.last && Membership.isSoleVoter(Log.membership(log), node) && !awaitsRepair && !isAccepted
+}
+
+const forShortLog = ({ position }: OwnDatabase, { log }: OwnLog): Decision => ({
+  action: "reject",
+  found: `a longer log (applied up to entry ${position.index})`,
+  advice: `This node's log has lost the committed entries after ${log.last}, and lists no other voter that could ` +
+    "resend them. If voters were added since that entry, replace this node. Otherwise put the missing log files " +
+    "back, or keep the rows by running `effect-raft sql import` on the file and restoring the result into a new " +
+    `cluster. To accept the loss instead, ${moveAway}`
+})
+
+export const decide = (found: Found, own: OwnLog, node: string): Decision => {
   if (found.kind === "nothing") return { action: "open" }
   if (found.kind === "foreign") {
     const advice = `Set \`file\` to a new path, or ${moveAway}. ${importRows}`
@@ -60,6 +86,7 @@ export const decide = (found: Found, own: OwnLog): Decision => {
     }
   }
   if (log === null || Math.abs(log) !== own.incarnation) return forOtherLog(found, own)
+  if (wouldLoseWrites(position, own, node)) return forShortLog(found, own)
   const isInLog = Log.holds(own.log, position) || position.index < own.log.boundary.index &&
       LogPosition.epochOf(position.term) === LogPosition.epochOf(own.log.boundary.term)
   if (isCorrupt || log < 0) {

@@ -46,7 +46,9 @@ export class LogBinding implements Part.Disk {
     const { call, health } = this.#replica
     const { found, hasStrayJournal } = yield* call("inspect")
     const wasOwn = health !== undefined && StateFiles.pathsIn(loaded.alarms).includes(health.file)
-    const decision = wasOwn && found.kind === "foreign" && found.isUnreadable ? forUnreadable : decide(found, loaded)
+    const decision = wasOwn && found.kind === "foreign" && found.isUnreadable
+      ? forUnreadable
+      : decide(found, loaded, node)
     const isCorrupt = decision === forUnreadable || found.kind === "replica" && found.isCorrupt
     // A missing file raises no alarm, because operators move a file away to have it rebuilt.
     const isTruncated = wasOwn && statSync(health.file, { throwIfNoEntry: false })?.size === 0
