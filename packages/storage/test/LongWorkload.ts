@@ -11,7 +11,8 @@ import { crc32 } from "effect-raft/shared/Checksum"
 import type { Storage, StorageError, StorageWrite } from "effect-raft/Storage"
 import { commands, write } from "./workload.ts"
 
-const membership = Membership.make([{ id: "n1", address: "host:1" }])
+/** There are two voters, because the node receives snapshots. */
+const membership = Membership.make([{ id: "n1", address: "host:1" }, { id: "n2", address: "host:2" }])
 
 export const stateOf = (size: number, seed: number): Uint8Array =>
   Uint8Array.from({ length: size }, (_, at) => (at * 31 + (at >> 8) * 7 + seed * 101) & 0xff)

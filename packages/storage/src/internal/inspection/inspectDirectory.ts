@@ -52,14 +52,14 @@ const read = Effect.fnUntraced(function*(directory: string) {
     each !== undefined
   )
 
+  const marker = yield* collect(CorruptionMarker.read(directory, seed))
   let log: LogRecovery.RecoveredLog | undefined
   for (let candidates = segments; log === undefined && candidates.length > 0;) {
-    log = yield* collect(LogRecovery.recover(options, candidates))
+    log = yield* collect(LogRecovery.recover(options, candidates, marker))
     // If recovery failed, retry with only the segments before the corrupt segment.
     const broken = startupErrors.at(-1)?.reason.path
     if (log === undefined) candidates = candidates.slice(0, candidates.findIndex(({ file }) => file.path === broken))
   }
-  const marker = yield* collect(CorruptionMarker.read(directory, seed))
   const lost = log && (yield* collect(LogRecovery.damageIn(log, marker, options)))
   const intact = log?.recovered ?? Recovery.fresh
   const recovered = lost === undefined ? intact : Recovery.damaged(intact, lost)

@@ -4,7 +4,7 @@
  * A snapshot is taken or received into a temporary file, which is renamed once it is complete and durable. It becomes
  * current when a WAL record references it. The previous snapshot is then deleted, unless `snapshotsKept` retains it.
  * While that record is being written, the store keeps the candidate even if the node takes a newer snapshot. After a
- * crash, `open` deletes all snapshots that never became current.
+ * crash, `open` deletes all snapshots that never became current, unless they may contain lost entries.
  */
 import { Log, type LogPosition } from "effect-raft/engine"
 import type { RetainedSnapshot, SnapshotChunk, SnapshotTaken, Storage, StorageError } from "effect-raft/Storage"
@@ -17,6 +17,7 @@ import { failed } from "../disk/file.ts"
 import * as FileStats from "../disk/fileStats.ts"
 import { corrupt } from "../wal/logScan.ts"
 import { CurrentSnapshot } from "./currentSnapshot.ts"
+import * as OrphanedSnapshots from "./orphanedSnapshots.ts"
 import { ReceivedSnapshot } from "./receivedSnapshot.ts"
 import { SnapshotWriter } from "./snapshotFile.ts"
 import { indexIn, isName, nameOf, receivedTempName, takenTempName } from "./snapshotNames.ts"
@@ -36,6 +37,8 @@ export interface SnapshotStore {
   readonly readSnapshot: Storage["Service"]["readSnapshot"]
   /** The older snapshots and the current one. */
   readonly retained: () => ReadonlyArray<RetainedSnapshot>
+  /** Sets aside the newest snapshot that contains lost entries, if any. Runs only once. */
+  readonly setAsideOrphan: Effect.Effect<void, StorageError>
   /** Deletes the files that a crash left in the directory. */
   readonly removeLeftovers: Effect.Effect<void>
 }
@@ -55,37 +58,54 @@ export interface Options {
   readonly snapshotsKept: number
 }
 
-/** Opens the current snapshot, which is the one that the log references. Changes nothing. */
-export const open = Effect.fnUntraced(function*(options: Options, seed: number, current: Log.Snapshot | undefined) {
-  const { directory } = options
-  const disk = yield* Disk
-  const store = new Store(disk, options, seed, yield* Effect.scope)
-  const name = current !== undefined && current.size > 0 ? nameOf(current.index, current) : undefined
-  const names = yield* disk.list(directory)
-  if (current !== undefined) {
-    if (name !== undefined && !names.includes(name)) {
-      return yield* corrupt(join(directory, name), 0, `the snapshot at ${current.index} is missing`)
+/**
+ * Opens the current snapshot, which is the one that the log references. Changes nothing. `lostAfter` is the last index
+ * of a log that may have lost later entries.
+ */
+export const open = Effect.fnUntraced(
+  function*(
+    options: Options,
+    seed: number,
+    current: Log.Snapshot | undefined,
+    lostAfter: LogPosition.Index = Number.POSITIVE_INFINITY
+  ) {
+    const { directory } = options
+    const disk = yield* Disk
+    const store = new Store(disk, options, seed, yield* Effect.scope)
+    const name = current !== undefined && current.size > 0 ? nameOf(current.index, current) : undefined
+    const names = yield* disk.list(directory)
+    if (current !== undefined) {
+      if (name !== undefined && !names.includes(name)) {
+        return yield* corrupt(join(directory, name), 0, `the snapshot at ${current.index} is missing`)
+      }
+      yield* store.makeCurrent(current)
     }
-    yield* store.makeCurrent(current)
+    const tempFiles = names.filter((each) => each === takenTempName || each === receivedTempName)
+    const others = names.filter((each) => isName(each) && each !== name).sort()
+    // Retain only snapshots older than the current snapshot. No record references a newer snapshot.
+    const older = others.filter((each) => current !== undefined && indexIn(each) < current.index)
+    const orphan = others.findLast((each) => indexIn(each) > lostAfter)
+    const newer = others.slice(older.length).filter((each) => each !== orphan)
+    const leftovers = [...tempFiles, ...newer, ...store.addOlder(older)]
+    const setAsideOrphan = orphan === undefined
+      ? Effect.void
+      : Effect.uninterruptible(yield* Effect.cached(OrphanedSnapshots.setAside(disk, directory, orphan)))
+    const snapshots: SnapshotStore = {
+      setAsideOrphan,
+      // Set the orphan aside first, because the new snapshot may get the same file name.
+      take: (index, bytes) => Effect.andThen(setAsideOrphan, store.take(index, bytes)),
+      receive: (chunk) => store.receive(chunk),
+      prepare: (snapshot) => store.prepare(snapshot),
+      makeCurrent: (snapshot) => store.makeCurrent(snapshot),
+      retained: () => store.retained(),
+      readSnapshot: (snapshot, offset, length) => store.read(snapshot, offset, length),
+      removeLeftovers: Effect.forEach(leftovers, (each) => Effect.ignore(disk.remove(join(directory, each))), {
+        discard: true
+      })
+    }
+    return snapshots
   }
-  const tempFiles = names.filter((each) => each === takenTempName || each === receivedTempName)
-  const others = names.filter((each) => isName(each) && each !== name).sort()
-  // Retain only snapshots older than the current snapshot. Newer snapshots never became current, so they are leftovers.
-  const older = others.filter((each) => current !== undefined && indexIn(each) < current.index)
-  const leftovers = [...tempFiles, ...others.slice(older.length), ...store.addOlder(older)]
-  const snapshots: SnapshotStore = {
-    take: (index, bytes) => store.take(index, bytes),
-    receive: (chunk) => store.receive(chunk),
-    prepare: (snapshot) => store.prepare(snapshot),
-    makeCurrent: (snapshot) => store.makeCurrent(snapshot),
-    retained: () => store.retained(),
-    readSnapshot: (snapshot, offset, length) => store.read(snapshot, offset, length),
-    removeLeftovers: Effect.forEach(leftovers, (each) => Effect.ignore(disk.remove(join(directory, each))), {
-      discard: true
-    })
-  }
-  return snapshots
-})
+)
 
 class Store {
   readonly #disk: Disk

@@ -1,10 +1,11 @@
 /** WAL recovery: replays the segments up to the end of the log or the first corruption. Changes nothing. */
 import { Log, type State } from "effect-raft/engine"
 import * as Recovery from "effect-raft/Recovery"
-import { Corrupt, type Damaged } from "effect-raft/Storage"
+import { Corrupt, type Damaged, type StorageWrite } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import { BufferedReader } from "../disk/bufferedReader.ts"
 import { failed } from "../disk/file.ts"
+import type { Marker } from "./corruptionMarker.ts"
 import { LogIndex } from "./logIndex.ts"
 import * as LogScan from "./logScan.ts"
 import * as Segment from "./segment.ts"
@@ -17,7 +18,12 @@ export interface Options {
 
 export interface RecoveredLog {
   readonly index: LogIndex
+  /** The state after the intact records and `snapshotWrite`. */
   readonly recovered: State.Recovered
+  /** The state after the intact records only. */
+  readonly stored: State.Recovered
+  /** Replaces a snapshot's record that follows the corruption. It must be appended before any other write. */
+  readonly snapshotWrite: StorageWrite | undefined
   /** The last segment that was read, and its intact part. */
   readonly segment: Segment.Segment
   readonly intact: LogScan.Scanned
@@ -32,39 +38,94 @@ interface Replay {
 }
 
 /** Replays all segments. `segments` must be sorted oldest first. */
-export const recover = Effect.fnUntraced(function*(options: Options, segments: ReadonlyArray<Segment.Segment>) {
-  yield* assertOneDisk(segments)
-  const replay: Replay = { index: new LogIndex(), recovered: Recovery.fresh }
-  let scanned: LogScan.Scanned | undefined
-  let last = 0
-  for (const [position, segment] of segments.entries()) {
-    const { file, sequence } = segment
-    if (scanned !== undefined && scanned.nextSequence !== sequence) {
-      const detail =
-        `the segment starts at record ${sequence} instead of record ${scanned.nextSequence}: a segment is missing`
-      return yield* LogScan.corrupt(file.path, 0, detail)
+export const recover = Effect.fnUntraced(
+  function*(options: Options, segments: ReadonlyArray<Segment.Segment>, marker?: Marker) {
+    yield* assertOneDisk(segments)
+    const replay: Replay = { index: new LogIndex(), recovered: Recovery.fresh }
+    let scanned: LogScan.Scanned | undefined
+    let last = 0
+    for (const [position, segment] of segments.entries()) {
+      const { file, sequence } = segment
+      if (scanned !== undefined && scanned.nextSequence !== sequence) {
+        const detail =
+          `the segment starts at record ${sequence} instead of record ${scanned.nextSequence}: a segment is missing`
+        return yield* LogScan.corrupt(file.path, 0, detail)
+      }
+      last = position
+      scanned = yield* LogScan.scan({
+        ...(yield* scanOptions(segment, options)),
+        isLast: position === segments.length - 1,
+        visit: (body, offset, size) => visit(replay, segment, position === 0, body, offset, size)
+      })
+      if (scanned.damage !== undefined) break
     }
-    last = position
-    scanned = yield* LogScan.scan({
-      ...(yield* scanOptions(segment, options)),
-      isLast: position === segments.length - 1,
-      visit: (body, offset, size) => visit(replay, segment, position === 0, body, offset, size)
-    })
-    if (scanned.damage !== undefined) break
+    const path = segments[0]?.file.path ?? ""
+    const segment = segments[last]
+    if (segment === undefined || scanned === undefined) {
+      return yield* failed("open", path, new Error("the log has no segments"))
+    }
+    const { index, recovered: stored } = replay
+    const snapshot = marker?.snapshot ??
+      (scanned.damage && ((yield* snapshotAfter(scanned, segments.slice(last), options)) ?? stored.snapshot))
+    const snapshotWrite = snapshot && resumeFrom(snapshot, replay)
+    if (snapshotWrite !== undefined) {
+      replay.recovered = Recovery.after(stored, snapshotWrite)
+      index.apply(snapshotWrite, segment.sequence, scanned.end, 0)
+    }
+    if (hasGap(replay)) {
+      const { log } = replay.recovered
+      const missing = `entries ${log.boundary.index + 1} to ${Math.min(index.first - 1, log.last)}`
+      return yield* LogScan.corrupt(path, 0, `${missing} are not in any segment: an earlier segment is missing`)
+    }
+    const found: RecoveredLog = {
+      ...replay,
+      stored,
+      snapshotWrite,
+      segment,
+      intact: scanned,
+      laterSegments: segments.slice(last + 1)
+    }
+    return found
   }
-  const { index, recovered: { log } } = replay
-  const path = segments[0]?.file.path ?? ""
-  if (log.last > log.boundary.index && index.first > log.boundary.index + 1) {
-    const missing = `entries ${log.boundary.index + 1} to ${Math.min(index.first - 1, log.last)}`
-    return yield* LogScan.corrupt(path, 0, `${missing} are not in any segment: an earlier segment is missing`)
+)
+
+/** Whether the log's first entries are in no segment. */
+const hasGap = ({ index, recovered: { log } }: Replay): boolean =>
+  log.last > log.boundary.index && index.first > log.boundary.index + 1
+
+/** Returns the last snapshot that is referenced after the corruption. `segments` starts with the corrupt segment. */
+const snapshotAfter = Effect.fnUntraced(function*(
+  { end, nextSequence }: LogScan.Scanned,
+  segments: ReadonlyArray<Segment.Segment>,
+  options: Options
+) {
+  for (const segment of segments.toReversed()) {
+    const scan = { ...(yield* scanOptions(segment, options)), sequence: Math.max(segment.sequence, nextSequence) }
+    const snapshot = yield* LogScan.lastSnapshot(scan, segment === segments[0] ? end : scan.start)
+    if (snapshot !== undefined) return snapshot
   }
-  const segment = segments[last]
-  if (segment === undefined || scanned === undefined) {
-    return yield* failed("open", path, new Error("the log has no segments"))
-  }
-  const found: RecoveredLog = { ...replay, segment, intact: scanned, laterSegments: segments.slice(last + 1) }
-  return found
+  return undefined
 })
+
+/**
+ * Returns the write that makes a corrupt log resume from the node's latest snapshot, if such a write is needed. The
+ * node may already have deleted the previous snapshot and the oldest segments. As when a follower installs a snapshot,
+ * the entries after the snapshot are kept only if the log has the snapshot's last entry.
+ */
+const resumeFrom = (snapshot: Log.Snapshot, replay: Replay): StorageWrite | undefined => {
+  const { log, snapshot: previous } = replay.recovered
+  if (previous !== undefined && Log.isSameSnapshot(previous, snapshot) && !hasGap(replay)) return undefined
+  const { index, membership, term } = snapshot
+  const isInLog = Log.holds(log, snapshot)
+  const write: StorageWrite = {
+    hardState: undefined,
+    truncateAfter: isInLog ? undefined : log.boundary.index,
+    entries: undefined,
+    boundary: isInLog && !hasGap(replay) ? undefined : Log.keepOrigin(log, { index, term, membership }),
+    snapshot
+  }
+  return Recovery.misfit(replay.recovered, write) === undefined ? write : undefined
+}
 
 const scanOptions = Effect.fnUntraced(function*(
   { file, header, sequence }: Segment.Segment,
@@ -134,7 +195,9 @@ export const damageIn = Effect.fnUntraced(function*(
   marker: Damaged | undefined,
   options: Options
 ) {
-  if (damage === undefined) return marker
+  if (damage === undefined) {
+    return marker && { term: marker.term, last: marker.last, lastTerm: marker.lastTerm, found: marker.found }
+  }
   let { reach } = damage
   for (const each of laterSegments) reach = (yield* LogScan.lastReach(yield* scanOptions(each, options))) ?? reach
   // Fail if the extent of the loss is unknown: the records after the corruption are missing or from an older term.

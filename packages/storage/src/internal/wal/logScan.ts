@@ -21,6 +21,7 @@
  *
  * `TornWrite` decides whether an invalid last batch is corrupt or torn. Ambiguous cases count as torn.
  */
+import type { Log } from "effect-raft/engine"
 import * as Recovery from "effect-raft/Recovery"
 import { Corrupt, StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
@@ -209,6 +210,22 @@ const noBody = Buffer.alloc(0)
 /** Returns the term and log position at the last intact record of a segment that follows a corrupt one. */
 export const lastReach = Effect.fnUntraced(function*(options: Options) {
   return (yield* scanAhead(options, options.start, options.sequence)).reach
+})
+
+/** Returns the last snapshot that an intact record references. Ignores records numbered below `options.sequence`. */
+export const lastSnapshot = Effect.fnUntraced(function*(options: Options, offset: number) {
+  let snapshot: Log.Snapshot | undefined
+  let { sequence } = options
+  let next = yield* intactRecord(options, offset)
+  while (next !== undefined) {
+    if (next.header.sequence >= sequence) {
+      sequence = next.header.sequence
+      const body = WalRecord.decodeBody(next.body)
+      snapshot = (body?._tag === "Checkpoint" ? body.recovered : body?.write)?.snapshot ?? snapshot
+    }
+    next = yield* intactRecord(options, next.offset + next.size)
+  }
+  return snapshot
 })
 
 const reachIn = ({ body }: IntactRecord): Recovery.Reach | undefined => {

@@ -189,7 +189,7 @@ const fieldsSize = ({ boundary, snapshot, write }: PreparedWrite): number => {
   if (hardState?.votedFor !== undefined) size += stringSize(hardState.votedFor)
   if (truncateAfter !== undefined) size += 8
   if (write.boundary !== undefined) size += 16 + 4 + boundary.length
-  if (write.snapshot !== undefined) size += 16 + 4 + snapshot.length + 8 + 4
+  if (write.snapshot !== undefined) size += snapshotSize(snapshot)
   if (entries !== undefined) size += 8 + 4 + entries.runs.length * 16 + 4 + entries.ends.length * 4
   return size
 }
@@ -216,6 +216,16 @@ const writeBoundary = (writer: Writer, { index, term }: Log.Boundary, membership
   writer.uint32(membership.length)
   writer.raw(membership)
 }
+
+/** Encodes a snapshot's metadata for `readSnapshot`. */
+export const encodeSnapshot = (snapshot: Log.Snapshot): Uint8Array => {
+  const membership = MembershipCodec.encode(snapshot.membership)
+  const writer = new Writer(snapshotSize(membership))
+  writeSnapshot(writer, snapshot, membership)
+  return writer.bytes
+}
+
+const snapshotSize = (membership: Uint8Array): number => 16 + 4 + membership.length + 8 + 4
 
 const writeSnapshot = (writer: Writer, snapshot: Log.Snapshot, membership: Uint8Array): void => {
   writeBoundary(writer, snapshot, membership)
@@ -320,7 +330,7 @@ const readBoundary = (reader: Reader): Log.Boundary => {
   return { index, term, membership: membership ?? Membership.none }
 }
 
-const readSnapshot = (reader: Reader): Log.Snapshot => {
+export const readSnapshot = (reader: Reader): Log.Snapshot => {
   const boundary = readBoundary(reader)
   return { ...boundary, size: reader.integer(), checksum: reader.uint32() }
 }

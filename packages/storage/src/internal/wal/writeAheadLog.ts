@@ -4,7 +4,7 @@
  * The in-memory state changes only after a write is durable; until then, readers see the old state. Records are never
  * overwritten, so concurrent reads are safe.
  */
-import type { LogPosition, State } from "effect-raft/engine"
+import { Log, type LogPosition, Membership, type State } from "effect-raft/engine"
 import * as Recovery from "effect-raft/Recovery"
 import {
   type Damaged,
@@ -65,12 +65,16 @@ export const open = Effect.fnUntraced(function*(options: Options, identity: Iden
   for (const sequence of found.length === 0 ? [1] : found) {
     segments.push(yield* Segment.open(directory, sequence, identity))
   }
-  const recovery = yield* LogRecovery.recover(options, segments)
+  const marker = segments[0] && (yield* CorruptionMarker.read(directory, segments[0].header.seed))
+  const recovery = yield* LogRecovery.recover(options, segments, marker)
   const { laterSegments, index, segment, intact } = recovery
   const { header: { identity: owner, seed } } = segment
-  const damaged = yield* LogRecovery.damageIn(recovery, yield* CorruptionMarker.read(directory, seed), options)
+  const damaged = yield* LogRecovery.damageIn(recovery, marker, options)
   const recovered = damaged === undefined ? recovery.recovered : Recovery.damaged(recovery.recovered, damaged)
-  const snapshots = yield* SnapshotStore.open(options, seed, recovered.snapshot)
+  // A crash can leave a follower with a received snapshot that is ahead of its log. A sole voter receives no snapshots.
+  const mayHaveLost = damaged !== undefined || Membership.isSoleVoter(Log.membership(recovered.log), owner.node)
+  const lostAfter = mayHaveLost ? recovered.log.last : undefined
+  const snapshots = yield* SnapshotStore.open(options, seed, recovered.snapshot, lostAfter)
   const wal: WriteAheadLog = {
     options,
     disk,
@@ -92,10 +96,11 @@ export const open = Effect.fnUntraced(function*(options: Options, identity: Iden
   yield* Segment.makeDurable(segment, intact, options.scanBytes)
   // Fsync the directory, in case the last process crashed before a new segment's directory entry was durable.
   yield* disk.syncDirectory(directory)
+  yield* snapshots.setAsideOrphan
   yield* snapshots.removeLeftovers
   yield* removeCompactedSegments(wal)
   yield* Segment.removeTempFiles(directory)
-  yield* prepareForWrites(wal, recovery.recovered)
+  yield* prepareForWrites(wal, recovery)
   return wal
 })
 
@@ -105,22 +110,36 @@ export const loaded = ({ damaged, identity: { incarnation }, recovered }: WriteA
   ...(damaged && { damaged })
 })
 
-/** Records after a corruption may have a higher term than the intact log. If so, persists that term. */
-const prepareForWrites = Effect.fnUntraced(function*(wal: WriteAheadLog, stored: State.Recovered) {
-  const { hardState } = wal.recovered
-  if (stored.hardState.term >= hardState.term) return
-  yield* appendBatch(wal, [{ hardState, truncateAfter: undefined, entries: undefined, boundary: undefined }])
-})
+/** Records after a corruption may have a higher term or a newer snapshot than the intact log. Persists both. */
+const prepareForWrites = Effect.fnUntraced(
+  function*(wal: WriteAheadLog, { segment, snapshotWrite, stored }: LogRecovery.RecoveredLog) {
+    const { damaged, options: { directory }, recovered: { hardState } } = wal
+    if (damaged === undefined) return
+    if (snapshotWrite !== undefined || stored.hardState.term < hardState.term) {
+      // The record must be consistent with the records that precede it on disk.
+      wal.recovered = stored
+      const write = snapshotWrite ?? { truncateAfter: undefined, entries: undefined, boundary: undefined }
+      yield* appendBatch(wal, [{ ...write, hardState }])
+    }
+    // Remove the snapshot from the marker, where it would override a later snapshot with the same index.
+    const { seed } = segment.header
+    const marker = yield* CorruptionMarker.read(directory, seed)
+    if (marker?.snapshot !== undefined) yield* CorruptionMarker.write(directory, seed, damaged)
+  }
+)
 
 /**
  * Truncates the log at the corruption. Writes the corruption marker first, so that the extent of the loss is still
  * known after a crash.
  */
 const truncateCorruption = Effect.fnUntraced(function*(wal: WriteAheadLog, lost: LogRecovery.RecoveredLog) {
-  const { laterSegments, recovered: stored, segment, intact } = lost
+  const { laterSegments, segment, intact, snapshotWrite } = lost
   const { damaged, options: { directory, scanBytes } } = wal
   const disk = yield* Disk
-  if (damaged !== undefined) yield* CorruptionMarker.write(directory, segment.header.seed, damaged)
+  yield* wal.snapshots.setAsideOrphan
+  if (damaged !== undefined) {
+    yield* CorruptionMarker.write(directory, segment.header.seed, { ...damaged, snapshot: snapshotWrite?.snapshot })
+  }
   for (const each of laterSegments) {
     yield* disk.remove(each.file.path)
     yield* disk.syncDirectory(directory)
@@ -128,7 +147,7 @@ const truncateCorruption = Effect.fnUntraced(function*(wal: WriteAheadLog, lost:
   }
   yield* Segment.makeDurable(segment, { ...intact, torn: true }, scanBytes)
   wal.damagedLog = undefined
-  yield* prepareForWrites(wal, stored)
+  yield* prepareForWrites(wal, lost)
 })
 
 /** Whether to start a new segment. A segment that contains only its header and checkpoint is never full. */

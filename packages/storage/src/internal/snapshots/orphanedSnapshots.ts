@@ -1,0 +1,23 @@
+/** Orphaned snapshots: files that no record references, but that may be the only copy of entries that the log lost. */
+import * as Effect from "effect/Effect"
+import { join } from "node:path"
+import type { Disk } from "../disk/disk.ts"
+import { parse } from "./snapshotNames.ts"
+
+const suffix = ".orphaned"
+
+const isOrphaned = (name: string): boolean =>
+  name.endsWith(suffix) && parse(name.slice(0, -suffix.length)) !== undefined
+
+/** Renames a snapshot file. Of the files that were set aside earlier, keeps only the file with the highest index. */
+export const setAside = Effect.fnUntraced(function*(disk: Disk, directory: string, name: string) {
+  const names = yield* disk.list(directory)
+  // An operator may have moved the file away since startup.
+  if (!names.includes(name)) return
+  const path = join(directory, name + suffix)
+  yield* disk.rename(join(directory, name), path)
+  yield* disk.syncDirectory(directory)
+  yield* Effect.logWarning(`a snapshot contains entries that the log has lost, and was set aside as ${path}`)
+  const earlier = names.filter((each) => isOrphaned(each) && each !== name + suffix).sort()
+  for (const each of earlier.slice(0, -1)) yield* Effect.ignore(disk.remove(join(directory, each)))
+})
