@@ -189,8 +189,8 @@ export const sql: ReadonlyArray<Row> = [
   {
     name: "diverged-database-is-not-marked",
     file: "sql/selfRepair.ts",
-    find: "discard: Effect.suspend(() => call(\"markForDiscard\")),",
-    replace: "discard: Effect.void,",
+    find: "return call(\"markForDiscard\")",
+    replace: "return Effect.void",
     removes: "sets a diverged database aside before it is rebuilt",
     test: "packages/sql/test/divergence.test.ts"
   },

@@ -1,5 +1,5 @@
 import { assert, it } from "@effect/vitest"
-import { Effect, Fiber } from "effect"
+import { Effect, Fiber, Logger } from "effect"
 import { Unknown } from "effect-raft/RaftError"
 import { TestClock } from "effect/testing"
 import * as RangeVerify from "../src/internal/divergence/rangeVerify.ts"
@@ -93,3 +93,20 @@ it.effect("a small database is verified by one command, which every member suppo
     peers.pop()
     assert.strictEqual(yield* RangeVerify.plan(optionsOf()), "run")
   }))
+
+it.effect.each([1, 17])("a comparison that waits for a reservation or a member is logged once: %s MiB", (size) => {
+  const lines: Array<unknown> = []
+  return Effect.gen(function*() {
+    const { optionsOf, peers } = twoMembers(size)
+    const plan = RangeVerify.logPostponed(
+      RangeVerify.plan({ ...optionsOf(), awaitTurn: size === 1 ? Effect.never : Effect.void })
+    )
+    yield* plan
+    yield* TestClock.adjust(5000)
+    assert.isEmpty(lines)
+    peers.pop()
+    yield* Effect.forkChild(Effect.all([plan, plan]))
+    yield* TestClock.adjust(5000)
+    assert.lengthOf(lines, 1)
+  }).pipe(Effect.provide(Logger.layer([Logger.make(({ message }) => lines.push(message))])))
+})

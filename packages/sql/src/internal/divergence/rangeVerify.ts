@@ -57,6 +57,25 @@ export const plan = Effect.fnUntraced(function*(options: Options): Effect.fn.Ret
   return others.some(({ isOlder }) => isOlder) ? "skip" : "wait"
 })
 
+/** A plan that takes this many milliseconds is logged as postponed. */
+const slowPlan = 1000
+
+const postponed = "a comparison of all rows is waiting for a member to connect, or for a transaction to end"
+
+/** Logs once that a comparison is postponed, although the node repeats `planning` until the comparison can start. */
+export const logPostponed = (planning: Effect.Effect<VerifyPlan>): Effect.Effect<VerifyPlan> => {
+  let isLogged = false
+  const logOnce = Effect.suspend(() => {
+    if (isLogged) return Effect.void
+    isLogged = true
+    return Effect.logInfo(postponed)
+  })
+  return Effect.tap(
+    Effect.raceFirst(planning, Effect.andThen(Effect.delay(logOnce, slowPlan), Effect.never)),
+    (result) => result === "wait" ? logOnce : Effect.sync(() => isLogged = false)
+  )
+}
+
 /** Commits one range. Returns the next cursor, which is empty at the end of the table. */
 const commitRange = Effect.fnUntraced(function*({ awaitTurn, raft }: Options, range: ControlFields["verifyRange"]) {
   yield* awaitTurn

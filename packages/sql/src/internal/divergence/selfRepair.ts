@@ -10,9 +10,11 @@ import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Latch from "effect/Latch"
+import * as Stream from "effect/Stream"
 import { logSetAside } from "../replica/logSetAside.ts"
 import type { Replica } from "../replica/replica.ts"
 import * as RangeVerify from "./rangeVerify.ts"
+import { leaderCommitsAlone } from "./soleSource.ts"
 import * as StartupSample from "./startupSample.ts"
 
 /**
@@ -55,7 +57,19 @@ export class SelfRepair {
   })
 
   /** See `Repair.planVerify`. */
-  readonly planVerify: Effect.Effect<VerifyPlan> = Effect.flatMap(Deferred.await(this.#node), RangeVerify.plan)
+  readonly planVerify: Effect.Effect<VerifyPlan> = RangeVerify.logPostponed(
+    Effect.flatMap(Deferred.await(this.#node), RangeVerify.plan)
+  )
+
+  /**
+   * Makes the current restore set the database aside, if it may be the last one that is independent of the leader's.
+   * During startup the members are unknown, so the database is kept too.
+   */
+  readonly #keepIfLast: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
+    if ((yield* this.#call("position")).index === 0) return
+    const node = Deferred.isDoneUnsafe(this.#node) ? yield* Deferred.await(this.#node) : undefined
+    if (node === undefined || leaderCommitsAlone((yield* node.raft.status).members)) yield* this.#call("markForDiscard")
+  })
 
   /**
    * Wraps `propose` for commands that only start a comparison. A follower with `forwards: false` cannot propose them,
@@ -79,9 +93,14 @@ export class SelfRepair {
 
   extend(machine: StateMachine["Service"]): StateMachine["Service"] {
     const call = this.#call
+    let hasDiverged = false
     const report = Effect.flatMap(
       Effect.suspend(() => call("takeSetAside")),
-      (moved) => moved === undefined ? Effect.void : logSetAside(moved.path, moved.category, "it had diverged")
+      (moved) => {
+        const reason = hasDiverged ? "it had diverged" : "a snapshot has replaced it"
+        hasDiverged = false
+        return moved === undefined ? Effect.void : logSetAside(moved.path, moved.category, reason)
+      }
     )
     return {
       ...machine,
@@ -91,10 +110,14 @@ export class SelfRepair {
       },
       restore: (snapshot) => Effect.suspend(() => {
         this.#restores++
-        return Effect.andThen(machine.restore(snapshot), report)
+        // `restore` reads the stream to its end only if it replaces the database.
+        return Effect.andThen(machine.restore(Stream.onEnd(snapshot, this.#keepIfLast)), report)
       }),
       repair: {
-        discard: Effect.suspend(() => call("markForDiscard")),
+        discard: Effect.suspend(() => {
+          hasDiverged = true
+          return call("markForDiscard")
+        }),
         attach: (control) => void (this.#control = control),
         onRebuilt: () => void this.#needsSample.openUnsafe()
       }
