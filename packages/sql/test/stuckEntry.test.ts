@@ -254,7 +254,9 @@ it.live("a skip keeps format version 1 if the upgrade would change a row", () =>
     const nodes = yield* cluster(["n1"], { statementTimeout: "1 second" })
     const node = yield* nodes.start("n1")
     const propose = (...all: ReadonlyArray<string>) =>
-      node.raft.propose(encode(command(...all.map((sql) => request(sql)))))
+      node.raft.propose(encode(command(...all.map((sql) => request(sql))))).pipe(
+        Effect.retry({ while: ({ _tag }) => _tag === "Busy", schedule: Schedule.spaced(10) })
+      )
     yield* propose("CREATE TABLE t (d, h AS (unixepoch(d) / 3600))", "INSERT INTO t VALUES ('1970-01-01 00:30')")
     yield* Effect.forkScoped(Effect.exit(propose(`INSERT INTO t ${endlessIf("1")}`)))
     const [alarm] = yield* until(stuckAlarms(node), ({ length }) => length > 0)
