@@ -131,9 +131,11 @@ const besideInvalid = ({ next, schema }: Generated): Generated => ({
 
 const deep: unknown = JSON.parse(`${"[".repeat(3000)}${"]".repeat(3000)}`)
 
+const errors = besideInvalid(leaf(Failed, () => [new Failed({}), new Failed({ message: "a", cause: "b" })]))
+
 const leaves = [
   ...keys,
-  besideInvalid(leaf(Failed, () => [new Failed({}), new Failed({ message: "a", cause: "b" })])),
+  errors,
   besideInvalid(leaf(
     Schema.Union([Schema.Struct({ tag: Schema.Literal(1n) }), Schema.Struct({ tag: Schema.Literal("1") })]),
     () => [{ tag: 1n }, { tag: 1n }, { tag: "1" }]
@@ -151,6 +153,28 @@ const leaves = [
     () => [{ x: 1 }, { cents: 1, x: 1 }, { x: 1, cents: 2, more: 1 }, { x: 2, more: 1 }]
   )
 ] as const
+
+class Derived extends Schema.Class<Derived>("Derived")({ x: Schema.Int }) {
+  readonly twice = 2 * this.x
+}
+
+/** Picks a leaf whose values can all be stored. An initial state and the legacy rule need such values. */
+export const storableLeaf = (random: Random): Generated =>
+  pick(random, [
+    ...keys,
+    errors,
+    leaf(Schema.Number, () => [0, -0, Number.NaN]),
+    leaf(Schema.Date, () => [new Date(0), new Date(1)]),
+    leaf(Schema.Struct({ x: Schema.optionalKey(Schema.Int) }), () => [{}, { x: 1 }, Object.create({ x: 2 })]),
+    leaf(Schema.Union([Plain, Paid]), () => [{ x: 1 }, { cents: 1, x: 1 }]),
+    leaf(
+      Schema.Struct({ derived: Derived, order: Schema.Union([Plain, Paid]) }),
+      () => [
+        { derived: new Derived({ x: 1 }), order: { x: 1 } },
+        { derived: new Derived({ x: 2 }), order: { x: 1, cents: 1 } }
+      ]
+    )
+  ])
 
 /** Keeps the old value, updates it, or replaces it. */
 const vary = ({ next }: Generated, random: Random, old: unknown): unknown =>

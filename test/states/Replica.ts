@@ -1,12 +1,13 @@
 /**
  * Applies generated commands to the states of generated schemas, and prints what it observes as JSON.
  *
- * Arguments: the seed, the number of schemas, and the interval at which it restarts from a snapshot (0 for never).
+ * Arguments: the seed, the number of schemas, and the interval at which it restarts from a snapshot (0 for never). A
+ * fourth argument of 1 selects `runSwitching`.
  */
 import { Effect, Logger, Schema } from "effect"
 import * as Replicated from "effect-raft/Replicated"
 import type { StateMachine } from "effect-raft/StateMachine"
-import { generate, observe, randomOf } from "./Generated.ts"
+import { generate, observe, randomOf, storableLeaf } from "./Generated.ts"
 
 /** The outcome of a command, and the state after it. */
 export interface Step {
@@ -15,7 +16,7 @@ export interface Step {
   readonly hash: string
 }
 
-const [seed = 1, schemas = 1, interval = 0] = process.argv.slice(2).map(Number)
+const [seed = 1, schemas = 1, interval = 0, switches = 0] = process.argv.slice(2).map(Number)
 
 const commandsPerSchema = 10
 
@@ -56,5 +57,52 @@ const run = Effect.fnUntraced(function*(round: number) {
   return steps
 })
 
-const rounds = Effect.forEach(Array.from({ length: schemas }, (_, round) => round), run)
+const First = Replicated.Service()("test/First", { state: Schema.Int, commands: {}, queries: {} })
+
+/**
+ * Enables and disables normalization between commands. The initial state is generated too, and snapshots may omit it.
+ */
+const runSwitching = Effect.fnUntraced(function*(round: number) {
+  const random = randomOf(seed * 10_007 + round)
+  const { next, schema } = generate(random, round % 4, storableLeaf(random))
+  const Any = Replicated.Service()("test/Any", {
+    state: Schema.Struct({ all: schema }),
+    commands: { Next: Replicated.command({ payload: { seed: Schema.Int } }) },
+    queries: { Observe: Replicated.query({ success: Schema.String }) }
+  })
+  let isEnabled = false
+  const layer = Any.toLayer(
+    { all: next(random) },
+    {
+      // `next` reads undeclared fields of the old value. Only normalization makes that deterministic.
+      Next: ({ all }, payload) => [{ all: next(randomOf(payload.seed), isEnabled ? all : undefined) }, undefined],
+      Observe: (state) => observe(state)
+    }
+  )
+  const prefix = random(2) === 0 ? "" : "test/Any/"
+  const node = prefix === "" ? Replicated.describe([layer]) : Replicated.describe([First.toLayer(0, {}), layer])
+  const steps: Array<Step> = []
+  let machine = yield* node.machine
+  const agree = () => machine.agree?.(isEnabled ? machine.abilities ?? [] : []) ?? Effect.void
+  for (let index = 1; index <= commandsPerSchema; index++) {
+    const payload = Buffer.from(JSON.stringify([`${prefix}Next`, { seed: random(2 ** 30) }]))
+    const isSwitch = random(2) === 0
+    if (isSwitch) isEnabled = !isEnabled
+    const replies = yield* isSwitch
+      ? Effect.as(agree(), [])
+      : machine.apply([{ position: { term: 1, index }, payload }])
+    if (interval > 0 && index % interval === 0) {
+      const snapshot = yield* machine.snapshot
+      machine = yield* node.machine
+      yield* machine.restore(snapshot)
+      yield* agree()
+    }
+    // Without normalization, a restore may change what a handler observes, such as the order of fields.
+    const observed = isEnabled ? String(yield* machine.read({ tag: `${prefix}Observe`, payload: {} }, index)) : ""
+    steps.push({ isKept: replies[0] === undefined, observed, hash: hashOf(machine) })
+  }
+  return steps
+})
+
+const rounds = Effect.forEach(Array.from({ length: schemas }, (_, round) => round), switches === 1 ? runSwitching : run)
 console.log(JSON.stringify(await Effect.runPromise(Effect.provide(rounds, Logger.layer([])))))

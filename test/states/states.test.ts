@@ -16,8 +16,8 @@ const program = join(release === undefined ? import.meta.dirname : copyPrograms(
 
 const schemas = Seeds.amount(120, 600)
 
-const replica = async (seed: number, interval: number): Promise<ReadonlyArray<ReadonlyArray<Step>>> => {
-  const args = [program, ...[seed, schemas, interval].map(String)]
+const replica = async (seed: number, interval: number, switches = 0): Promise<ReadonlyArray<ReadonlyArray<Step>>> => {
+  const args = [program, ...[seed, schemas, interval, switches].map(String)]
   return JSON.parse((await promisify(execFile)(process.execPath, args, { maxBuffer: 2 ** 28 })).stdout)
 }
 
@@ -36,6 +36,17 @@ it.each(Seeds.several(1, 5))(
     }
     const share = live.flat().filter(({ isKept }) => isKept).length / live.flat().length
     assert.isTrue(share > 0.8 && share < 1, `${share} of the commands succeeded`)
+  },
+  120_000
+)
+
+it.each(Seeds.several(1, 5))(
+  "processes agree with and without snapshots while normalization is enabled and disabled, seed %i",
+  async (seed) => {
+    const [live, ...restarted] = await Promise.all([replica(seed, 0, 1), replica(seed, 1, 1), replica(seed, 3, 1)])
+    for (const [round, steps] of live.entries()) {
+      for (const other of restarted) assert.deepStrictEqual(other[round], steps, `schema ${round}`)
+    }
   },
   120_000
 )

@@ -102,7 +102,7 @@ it("an optional error field needs the capability only in an error class", () => 
   assert.deepStrictEqual([Failed, Note, User, Struct(Failed.fields)].map(needs), [true, false, false, false])
 })
 
-it.effect("a union beside a derived property keeps its fields in an upgrade, and a rollback warns of their loss", () =>
+it.effect("a union beside a derived property keeps its fields in an upgrade and in the snapshot for a rollback", () =>
   Effect.gen(function*() {
     for (const tag of [1n, "1"]) {
       const { add, live, restart } = yield* start(Row, [], [{ ...row, tagged: { tag } }], "previous")
@@ -112,8 +112,8 @@ it.effect("a union beside a derived property keeps its fields in an upgrade, and
         const lines: Array<unknown> = []
         const logger = Logger.layer([Logger.make(({ message }) => lines.push(message))])
         const text = yield* Effect.provide(restart(version), logger)
-        assert.strictEqual(text.includes("phone"), version === "current")
-        assert.strictEqual(lines.join().includes("a snapshot dropped a field"), version === "legacy")
+        assert.include(text, "phone")
+        assert.strictEqual(lines.join().includes("will be lost when"), version === "legacy")
       }
     }
   }))

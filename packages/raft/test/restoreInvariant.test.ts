@@ -3,7 +3,7 @@
  * normalization is enabled, their states must be equal too.
  */
 import { assert, it } from "@effect/vitest"
-import { Effect, HashMap, Logger, Option, Schema, Stream } from "effect"
+import { Effect, HashMap, Logger, Option, Result, Schema, Stream } from "effect"
 import * as Replicated from "effect-raft/Replicated"
 import type { StateMachine } from "effect-raft/StateMachine"
 
@@ -127,7 +127,8 @@ const check = Effect.fnUntraced(function*(
     isSet ||= entry === "Set" && reply === undefined
     const text = yield* textOf(live)
     if (isSet) assert.include(text, "kept", where)
-    if (isSet && !(each.dropsPhone && applied.includes("legacy"))) assert.include(text, "phone", where)
+    const mayDropPhone = each.dropsPhone && applied.includes("legacy") && !(each.isDerived && rule === "legacy")
+    if (isSet && !mayDropPhone) assert.include(text, "phone", where)
     for (const snapshot of origin === "migration" && entry === "Set" && isSet && !mayDiverge ? [text, "0"] : [text]) {
       const member = yield* machine
       yield* member.restore(Stream.encodeText(Stream.make(snapshot)))
@@ -145,17 +146,18 @@ for (const [name, valid] of Object.entries(cases)) {
   for (const [title, each] of [[name, valid], [`${name} beside an invalid field`, besideInvalid(valid)]] as const) {
     it.effect(`a restored member equals a running member: ${title}`, () =>
       Effect.gen(function*() {
-        const all: ReadonlyArray<Rule> = each.needsValues ? ["legacy", "current"] : ["legacy", "previous", "current"]
+        const all: ReadonlyArray<Rule> = ["legacy", "previous", "current"]
         const logs = all.flatMap((first) =>
           all.filter((second) => second !== first).map((second) =>
             [first, "Set", ...new Set<Rule>([second, "current"]), "Copy"] as const
           )
         )
         for (const origin of origins) {
-          // Normalization drops this field from an omitted initial state. The node warns about it at startup.
-          if (name === "an inherited field" && origin === "second service") continue
           const service = serviceOf(each, origin)
-          for (const log of logs) yield* check(each, origin, service, log)
+          // Without `exact-values`, such an initial or invalid state must replay with the faults of older versions.
+          const isFrozen = each.needsValues && (origin !== "command" || each !== valid)
+          for (const log of logs) if (!(isFrozen && log.includes("previous"))) yield* check(each, origin, service, log)
+          yield* check(each, origin, service, ["current", "legacy", "Copy", "Set", "current", "Copy"])
         }
       }).pipe(Effect.provide(Logger.layer([]))))
   }
@@ -198,3 +200,70 @@ it.effect.each<Case>([
     )
     assert.include(messages.join(), "dropped a field")
   }))
+
+it.effect("a command warns if the legacy rule drops a union's field", () =>
+  Effect.gen(function*() {
+    const schema = Schema.Array(Union([Schema.NullOr(Id), Struct({ id: Text, extra: Int })]))
+    const { apply, machine } = serviceOf({ schema, value: [extra] }, "command")
+    const member = yield* machine
+    const messages: Array<unknown> = []
+    yield* Effect.provide(apply(member, "Set"), Logger.layer([Logger.make(({ message }) => messages.push(message))]))
+    assert.match(messages.join(), /Set dropped a field in entry 1: .* extra/)
+  }))
+
+it.effect("entries without declared-data replay with the initial state that older versions derived", () =>
+  Effect.gen(function*() {
+    const { apply, machine } = serviceOf(cases["an inherited field"] ?? assert.fail(), "second service")
+    const member = yield* machine
+    yield* member.agree?.(["effect-raft/normalized-states", "effect-raft/exact-fields"]) ?? Effect.void
+    yield* apply(member, "legacy")
+    assert.isUndefined(Object(yield* apply(member, "Copy")).value.id)
+  }).pipe(Effect.provide(Logger.layer([]))))
+
+it.effect("a cache beside a record in a union changes no hash, snapshot or outcome", () =>
+  Effect.gen(function*() {
+    const Item = Union([Plain, Schema.Record(Text, Text)])
+    for (const schema of [Item, Schema.suspend(() => Item)]) {
+      const state = Struct({ open: Schema.Array(schema), done: Schema.Array(schema) })
+      const queries = { Fill: Replicated.query({ success: Text }) }
+      const Items = Replicated.Service()("test/Items", { state, commands, queries })
+      const { machine } = Items.toLayer(
+        { open: [], done: [] },
+        {
+          Set: () => [{ open: [new Plain(id), { ...id, note: "data" }], done: [] }, undefined],
+          Copy: ({ open }) => [{ open: [], done: open }, undefined],
+          Fill: ({ open }) => Object.assign(open[0] ?? {}, { memo: "cache" }).memo
+        }
+      )
+      const { apply } = serviceOf({ schema, value: null }, "command")
+      const [queried, other] = [yield* machine, yield* machine]
+      for (const entry of ["current", "Set", "Copy"] as const) {
+        for (const member of [queried, other]) assert.isUndefined(yield* apply(member, entry))
+        yield* queried.read({ tag: "Fill", payload: {} }, 1)
+        assert.strictEqual(hashOf(queried), hashOf(other))
+        assert.strictEqual(yield* textOf(queried), yield* textOf(other))
+      }
+      assert.include(yield* textOf(queried), "data")
+    }
+  }).pipe(Effect.provide(Logger.layer([]))))
+
+it.effect("stabilizing keeps a union's field beside a derived property, in a restore and in an upgrade", () =>
+  Effect.gen(function*() {
+    const { apply, machine } = serviceOf({
+      schema: Struct({
+        none: Union([Schema.Void, Id]),
+        row: Schema.Result(Struct({ own: Derived, line: Line }), Text)
+      }),
+      value: { none: undefined, row: Result.succeed({ own: new Derived(id), line: { ...id, discount: 1 } }) }
+    }, "command")
+    const [live, restored, upgraded] = [yield* machine, yield* machine, yield* machine]
+    const without = ({ abilities = [], agree }: Machine, pattern: RegExp) =>
+      agree?.(abilities.filter((name) => !pattern.test(name))) ?? Effect.void
+    yield* without(live, /declared-data/)
+    yield* without(upgraded, /declared-data|exact-types/)
+    for (const member of [live, upgraded]) assert.isUndefined(yield* apply(member, "Set"))
+    yield* restored.restore(yield* live.snapshot)
+    yield* without(restored, /declared-data/)
+    yield* apply(upgraded, "current")
+    for (const member of [restored, upgraded]) assert.include(yield* textOf(member), "discount")
+  }).pipe(Effect.provide(Logger.layer([]))))

@@ -64,6 +64,7 @@ export class DueHandlers {
       if (findings.invalid !== undefined) {
         this.logOnce("onDue", `returned a state that fails a check: ${findings.invalid}. The state is kept anyway`)
       }
+      if (findings.lostField !== undefined) this.logOnce("onDue", `dropped a field: a snapshot ${findings.lostField}`)
       return accepted
     } catch (defect) {
       if (Rejection.is(defect)) {

@@ -10,9 +10,9 @@ import * as Schema from "effect/Schema"
 import * as Text from "../../shared/Text.ts"
 import { lineOf } from "../primitives/defects.ts"
 import * as Codecs from "./codec/codecs.ts"
-import { findToleratedLoss } from "./determinism/initialState.ts"
+import { changesInitial, findToleratedLoss, normalizeInitial } from "./determinism/initialState.ts"
 import { stabilize, type StableRule } from "./determinism/stabilize.ts"
-import { type Accept, Rejection, type Rules } from "./determinism/stateRule.ts"
+import type { Accept, Findings, Rules } from "./determinism/stateRule.ts"
 import { DueHandlers } from "./dueHandlers.ts"
 import * as HandlerResult from "./handlerResult.ts"
 import type { Described } from "./registry.ts"
@@ -91,7 +91,7 @@ const singleService = (part: HostedService, log: Log): Options => {
     snapshots,
     initial,
     handlers,
-    stabilize: (state, rule) => stabilize(codecs, part.snapshots, state, rule),
+    stabilize: (...args) => stabilize(codecs, part.snapshots, ...args),
     ...(due !== undefined && {
       abilities: [dueCapability(id)],
       due: (state, agreed) => agreed.includes(dueCapability(id)) ? timed.dueOf(state) : never,
@@ -133,26 +133,27 @@ class States {
   }
 
   /** Normalizes the initial state of a service that has no other state yet. */
-  normalizeInitial(
-    { described: { codecs, id }, initial, snapshots }: HostedService,
-    revision: number,
-    checksValues: boolean
-  ): States {
-    if (this.cells.has(id)) return this
-    try {
-      const normalized = codecs.rules.normalize(undefined, initial, { invalid: undefined })
-      const value = checksValues ? stabilize(codecs, snapshots, normalized, "exact") : normalized
-      return new States(new Map(this.cells).set(id, { value, revision, isInitial: true }))
-    } catch (error) {
-      // Leave an invalid initial state unchanged. The node has already warned about it at startup.
-      if (Rejection.is(error)) return this
-      throw error
-    }
+  normalizeInitial(part: HostedService, revision: number, findings: Findings): States {
+    const { described: { id }, initial } = part
+    const value = this.cells.has(id) ? initial : normalizeInitial(part, findings)
+    if (Object.is(value, initial)) return this
+    return new States(new Map(this.cells).set(id, { value, revision, isInitial: true }))
+  }
+
+  /** Reverts `normalizeInitial`, as a snapshot and a restore do. */
+  resetInitial(part: HostedService): States {
+    return this.isInitial(part) ? new States(new Map([...this.cells].filter(([id]) => id !== part.described.id))) : this
   }
 
   /** See `stabilize.ts`. Snapshots still omit an initial state, because every member derives the same value from it. */
-  stabilize(part: HostedService, revision: number, rule: StableRule): States {
-    const value = stabilize(part.described.codecs, part.snapshots, this.of(part), rule)
+  stabilize(part: HostedService, revision: number, rule: StableRule, keepsFields: boolean): States {
+    const value = stabilize(
+      part.described.codecs,
+      part.snapshots,
+      this.of(part),
+      rule,
+      keepsFields && !this.isInitial(part)
+    )
     const cell: Cell = { value, revision, ...(this.isInitial(part) && { isInitial: true }) }
     return new States(new Map(this.cells).set(part.described.id, cell))
   }
@@ -235,9 +236,11 @@ const multipleServices = (parts: HostedServices, log: Log): Options => {
     snapshots: snapshotsOf(parts, replace),
     initial: new States(new Map()),
     handlers: handlersOf(parts, replace),
-    normalizeOmitted: (state, checksValues) =>
-      others.reduce((states, part) => states.normalizeInitial(part, ++revision, checksValues), statesOf(state)),
-    stabilize: (state, rule) => all.reduce((states, part) => states.stabilize(part, ++revision, rule), statesOf(state)),
+    normalizeOmitted: (state, findings) =>
+      others.reduce((states, part) => states.normalizeInitial(part, ++revision, findings), statesOf(state)),
+    resetOmitted: (state) => others.reduce((states, part) => states.resetInitial(part), statesOf(state)),
+    stabilize: (state, ...args) =>
+      all.reduce((states, part) => states.stabilize(part, ++revision, ...args), statesOf(state)),
     abilities: [
       ...others.map(({ described: { id } }) => serviceCapability(id, parts)),
       ...all.filter(({ due }) => due !== undefined).map(({ described: { id } }) => dueCapability(id)),
@@ -347,6 +350,8 @@ const codecsOf = (parts: HostedServices, replace: Replace): Codecs.Codecs => {
     },
     needsExactTypes: all.some(({ described }) => described.codecs.needsExactTypes),
     needsExactValues: all.some(({ described }) => described.codecs.needsExactValues),
+    needsDeclaredData: all.some(({ described }) => described.codecs.needsDeclaredData)
+      || parts.others.some(changesInitial),
     hasUnstableValues: all.some(({ described }) => described.codecs.hasUnstableValues),
     isAmbiguous: all.some(({ described }) => described.codecs.isAmbiguous),
     hasVoidMember: all.some(({ described }) => described.codecs.hasVoidMember),

@@ -16,12 +16,14 @@ import { type ApplyPacked, applyPacked, PackedCommands } from "../driver/packedC
 import { messageOf } from "../primitives/defects.ts"
 import * as Eager from "../primitives/eager.ts"
 import { type Codecs, Unsupported } from "./codec/codecs.ts"
-import { conversionFor, droppedField, droppedFromSnapshot, dropsField } from "./determinism/firstRoundTrip.ts"
+import { conversionFor, droppedField, dropsField, legacySnapshotConversion } from "./determinism/firstRoundTrip.ts"
 import { MutationCheck } from "./determinism/mutationCheck.ts"
 import type { StableRule } from "./determinism/stabilize.ts"
 import {
   capability,
+  declaredCapability,
   fieldCapability,
+  type Findings,
   findingsFor,
   Rejection,
   ruleFor,
@@ -35,7 +37,7 @@ import {
 import * as HandlerResult from "./handlerResult.ts"
 import { isQueryRequest, noResult, type QueryRequest, type QueryResult, RerunBatch } from "./localQueries.ts"
 import { isExhaustion } from "./resourceErrors.ts"
-import { type Conversion, legacyConversion } from "./snapshot/partCodec.ts"
+import type { Conversion } from "./snapshot/partCodec.ts"
 import { restoreFrom, withoutParts } from "./snapshot/restoreState.ts"
 import type { StateCodec } from "./upgrade/stateMigrations.ts"
 import * as Selector from "./watch/selector.ts"
@@ -82,9 +84,11 @@ export interface Options {
   readonly initial: unknown
   readonly handlers: object
   /** For a node with several services: normalizes the initial state of each service that the snapshot lacks. */
-  readonly normalizeOmitted?: (state: unknown, checksValues: boolean) => unknown
+  readonly normalizeOmitted?: (state: unknown, findings: Findings) => unknown
+  /** Reverts `normalizeOmitted`. */
+  readonly resetOmitted?: (state: unknown) => unknown
   /** See `stabilize.ts`. */
-  readonly stabilize?: (state: unknown, rule: StableRule) => unknown
+  readonly stabilize?: (state: unknown, rule: StableRule, keepsFields: boolean) => unknown
   /** Whether some service's initial state fails to round-trip through a snapshot. */
   readonly hasLossyInitial?: boolean
   /**
@@ -129,7 +133,7 @@ class Machine {
   /** Whether the next call of `agree` reports the capabilities of a snapshot, and not those of a log entry. */
   private isRestoring = false
   private findings = findingsFor([])
-  /** The commands that already caused a warning about a failed schema check. Each command warns only once. */
+  /** The keys of the warnings that were already logged. Each command logs each kind of warning only once. */
   private readonly logged = new Set<string>()
   private warnings: Array<Effect.Effect<void>> = []
   private readonly mutationCheck: MutationCheck
@@ -245,17 +249,14 @@ class Machine {
     return result?.parts
   }
 
-  snapshot(): Iterable<Uint8Array> {
-    return this.options.snapshots.encode(this.state, this.rule === "legacy" ? legacyConversion : this.conversion)
-  }
-
-  /** Captures the current state. The returned effect warns if a snapshot of that state drops a declared field. */
-  warnOfLoss(): Effect.Effect<void> {
-    if (this.rule !== "legacy") return Effect.void
-    return Effect.flatMap(
-      dropsField(this.options.codecs, this.options.snapshots, this.state, legacyConversion),
-      (drops) => drops ? Effect.logWarning(droppedFromSnapshot) : Effect.void
-    )
+  /** Captures the current state. The stream encodes it lazily, and yields to other fibers after each chunk. */
+  snapshot(): Stream.Stream<Uint8Array> {
+    const { options: { codecs, snapshots }, state } = this
+    const encode = (conversion: Conversion) =>
+      Stream.tap(Stream.fromIterable(snapshots.encode(state, conversion), { chunkSize: 1 }), () => Effect.yieldNow)
+    return this.rule === "legacy"
+      ? Stream.unwrap(Effect.map(legacySnapshotConversion(codecs, snapshots, state), encode))
+      : encode(this.conversion)
   }
 
   keep(): StateMachine.KeptState {
@@ -283,19 +284,25 @@ class Machine {
     const isRestoring = isRestored && this.isRestoring
     const mayHaveUnstableValues = isRestoring ? this.isMigrated : this.findings.checksValues !== true
     const select = Effect.sync(() => {
-      const { normalizeOmitted, stabilize } = this.options
-      if (rule !== "legacy" && normalizeOmitted !== undefined) this.setState(normalizeOmitted(this.state, checksValues))
+      const { normalizeOmitted, resetOmitted, stabilize } = this.options
+      const resets = resetOmitted !== undefined &&
+        (findings.usesDeclared === true || this.findings.usesDeclared === true)
+      if (resets) this.setState(resetOmitted(this.state))
+      if (rule !== "legacy" && normalizeOmitted !== undefined) this.setState(normalizeOmitted(this.state, findings))
       const isStable = rule !== "legacy" && agreed.includes(stableCapability)
       const checksTypes = rule !== "legacy" && agreed.includes(typeCapability)
       if (stabilize !== undefined) {
-        if (isStable && (isRestored || !this.isStable)) this.setState(stabilize(this.state, "normalize"))
-        // Stabilize the existing state under `tagged`, or a snapshot could restore a value as another union member.
-        if (rule === "tagged" && (isRestored || before !== rule)) this.setState(stabilize(this.state, rule))
-        // Stabilize it under `typed` too, because it may have a value that `Schema.Void` drops from snapshots.
-        if (checksTypes && (isRestored || this.findings.checksTypes !== true)) {
-          this.setState(stabilize(this.state, "typed"))
+        const pass = (stableRule: StableRule, isNew: boolean) => {
+          // Without `declaredCapability`, the entry that enables a rule must replay as it does in older versions.
+          const keepsFields = findings.keepsFields === true && (isRestoring || !isNew || findings.usesDeclared === true)
+          if (isNew || isRestored || resets) this.setState(stabilize(this.state, stableRule, keepsFields))
         }
-        if (checksValues && mayHaveUnstableValues) this.setState(stabilize(this.state, "exact"))
+        if (isStable) pass("normalize", !this.isStable)
+        // Stabilize the existing state under `tagged`, or a snapshot could restore a value as another union member.
+        if (rule === "tagged") pass(rule, before !== rule)
+        // Stabilize it under `typed` too, because it may have a value that `Schema.Void` drops from snapshots.
+        if (checksTypes) pass("typed", this.findings.checksTypes !== true)
+        if (checksValues && mayHaveUnstableValues) pass("exact", true)
       }
       this.isRestoring = false
       this.rule = rule
@@ -378,7 +385,7 @@ class Machine {
   /** Returns the state to keep. Throws if the new state is rejected. */
   private accept(after: unknown, tag: string, index: Index): unknown {
     const { findings } = this
-    findings.invalid = undefined
+    findings.invalid = findings.lostField = undefined
     let accepted: unknown
     try {
       accepted = this.options.codecs.rules[this.rule](this.state, after, findings)
@@ -387,12 +394,22 @@ class Machine {
       const message = `${this.label(tag)} returned a state that cannot be stored in a snapshot: ${error.message}`
       throw new TypeError(message, { cause: error })
     }
+    if (findings.lostField !== undefined) {
+      this.warnOnce(
+        `lost ${tag}`,
+        `${this.label(tag)} dropped a field in entry ${index}: a snapshot ${findings.lostField}`
+      )
+    }
     if (findings.invalid === undefined) return accepted
     const reason = `the state that ${this.label(tag)} returned in entry ${index} fails a check: ${findings.invalid}`
     if (this.isStrict) throw new TypeError(reason)
-    if (!this.logged.has(tag)) this.warnings.push(Effect.logWarning(`${reason}. The state is kept anyway`))
-    this.logged.add(tag)
+    this.warnOnce(`invalid ${tag}`, `${reason}. The state is kept anyway`)
     return accepted
+  }
+
+  private warnOnce(key: string, message: string): void {
+    if (!this.logged.has(key)) this.warnings.push(Effect.logWarning(message))
+    this.logged.add(key)
   }
 }
 
@@ -408,6 +425,8 @@ const whyUnsupported = (defect: unknown): string | undefined => {
 /** If `normalizes` is false, the node asks the cluster to disable normalization; see `Replicated.NormalizesStates`. */
 export const make = (options: Options, normalizes = true): StateMachine.StateMachine["Service"] => {
   const machine = new Machine(options)
+  const { codecs, hasLossyInitial = false } = options
+  const stabilizes = hasLossyInitial || codecs.hasEncodedTag || codecs.hasVoidMember
   const applyIn = (context: Context.Context<never>): ApplyPacked => {
     const isStrict = Context.get(context, RefusesInvalidStates)
     const clock = Context.get(context, Clock.Clock)
@@ -415,15 +434,8 @@ export const make = (options: Options, normalizes = true): StateMachine.StateMac
   }
   const apply = (commands: ReadonlyArray<StateMachine.Command>) =>
     Effect.contextWith((context: Context.Context<never>) => applyIn(context)(PackedCommands.of(commands)))
-  const base = StateMachine.makeBatched({
-    apply: () => [],
-    read: () => undefined,
-    snapshot: () => machine.snapshot(),
-    restore: () => {}
-  })
   return {
-    ...base,
-    snapshot: Effect.map(base.snapshot, (chunks) => Stream.onEnd(chunks, machine.warnOfLoss())),
+    snapshot: Effect.sync(() => machine.snapshot()),
     apply: applyPacked.attach(apply, applyIn),
     timeInFunctions: () => machine.timeInFunctions(),
     restore: (chunks) => machine.restore(withoutParts(chunks)),
@@ -441,13 +453,16 @@ export const make = (options: Options, normalizes = true): StateMachine.StateMac
     keep: () => machine.keep(),
     abilities: [
       ...options.abilities ?? [],
-      normalizes ? capability : `-${capability}`,
-      normalizes ? fieldCapability : `-${fieldCapability}`,
-      normalizes && options.hasLossyInitial === true ? stableCapability : `-${stableCapability}`,
-      normalizes && options.codecs.hasAmbiguousUnion ? unionCapability : `-${unionCapability}`,
-      normalizes && options.codecs.hasEncodedTag ? tagCapability : `-${tagCapability}`,
-      normalizes && options.codecs.needsExactTypes ? typeCapability : `-${typeCapability}`,
-      normalizes && options.codecs.needsExactValues ? valueCapability : `-${valueCapability}`
+      ...Object.entries({
+        [capability]: true,
+        [fieldCapability]: true,
+        [stableCapability]: hasLossyInitial,
+        [unionCapability]: codecs.hasAmbiguousUnion,
+        [tagCapability]: codecs.hasEncodedTag,
+        [typeCapability]: codecs.needsExactTypes,
+        [valueCapability]: codecs.needsExactValues,
+        [declaredCapability]: codecs.needsDeclaredData || (stabilizes && codecs.isAmbiguous)
+      }).map(([name, isNeeded]) => normalizes && isNeeded ? name : `-${name}`)
     ],
     agree: (agreed) => Effect.suspend(() => machine.agree(agreed)),
     ...(options.due !== undefined && {

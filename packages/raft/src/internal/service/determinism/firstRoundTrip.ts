@@ -9,7 +9,7 @@ import type { Codecs } from "../codec/codecs.ts"
 import { LostField } from "../codec/losslessCodec.ts"
 import { isExhaustion } from "../resourceErrors.ts"
 import { type Conversion, legacyConversion } from "../snapshot/partCodec.ts"
-import type { StateCodec } from "../upgrade/stateMigrations.ts"
+import { roundTrip, type StateCodec } from "../upgrade/stateMigrations.ts"
 import { unionCapability, valueCapability } from "./stateRule.ts"
 
 /** Selects the codec of the oldest version that can apply an entry with these capabilities. */
@@ -18,14 +18,19 @@ export const conversionFor = ({ hasAmbiguousUnion }: Codecs, agreed: ReadonlyArr
   return hasAmbiguousUnion && !agreed.includes(unionCapability) ? "original" : "frozen"
 }
 
-const sizeOf = Effect.fnUntraced(function*(chunks: Iterable<Uint8Array>) {
-  let size = 0
-  for (const chunk of chunks) {
-    size += chunk.length
-    yield* Effect.yieldNow
+/** Consumes chunks, and yields to other fibers after each one. */
+const reduce = Effect.fnUntraced(
+  function*<A>(chunks: Iterable<Uint8Array>, zero: A, add: (sum: A, chunk: Uint8Array) => A) {
+    let sum = zero
+    for (const chunk of chunks) {
+      sum = add(sum, chunk)
+      yield* Effect.yieldNow
+    }
+    return sum
   }
-  return size
-})
+)
+
+const sizeOf = (chunks: Iterable<Uint8Array>) => reduce(chunks, 0, (size, { length }) => size + length)
 
 /** The state codec wraps the errors of its encoder. */
 const isLoss = (error: unknown): boolean => error instanceof LostField || error instanceof Error && isLoss(error.cause)
@@ -43,5 +48,30 @@ export const dropsField = Effect.fnUntraced(
 export const droppedField = "enabling normalization dropped a field from the state, as the snapshots of older " +
   "versions do. Check the values of untagged unions and error classes"
 
-export const droppedFromSnapshot = "a snapshot dropped a field of an untagged union, because normalization is " +
-  "disabled. A restart loses the field. Add tags to the union's members"
+/** Whether a state has the same hash under the legacy rule after a restore from a `checked` snapshot. */
+const keepsHash = Effect.fnUntraced(
+  function*({ encode, keep, read }: StateCodec, state: unknown) {
+    function* hashRestored() {
+      yield* keep(yield* roundTrip(encode(state, "checked"), (source) => read(source, "checked")), "legacy").bytes()
+    }
+    const textOf = (hash: Iterable<Uint8Array>) => reduce(hash, "", (text, chunk) => text + chunk.join())
+    return (yield* textOf(hashRestored())) === (yield* textOf(keep(state, "legacy").bytes()))
+  },
+  Effect.catchDefect((defect) => isExhaustion(defect) ? Effect.die(defect) : Effect.succeed(false))
+)
+
+/**
+ * Selects the codec for a snapshot under the legacy rule, and warns if a field is at risk. The snapshot keeps every
+ * field, unless the restored member would then differ from a running member in its hash and its first round trip.
+ */
+export const legacySnapshotConversion = Effect.fnUntraced(
+  function*(codecs: Codecs, snapshots: StateCodec, state: unknown): Effect.fn.Return<Conversion> {
+    if (!(yield* dropsField(codecs, snapshots, state, legacyConversion))) return legacyConversion
+    const keepsField = yield* keepsHash(snapshots, state)
+    const risk = keepsField
+      ? "a field of an untagged union will be lost when normalization starts or an older version takes a snapshot"
+      : "a snapshot dropped a field of an untagged union, because normalization is disabled. A restart loses the field"
+    yield* Effect.logWarning(`${risk}. Add tags to the union's members`)
+    return keepsField ? "checked" : legacyConversion
+  }
+)

@@ -1,4 +1,4 @@
-/** Detects content of an initial state that normalization drops. */
+/** Normalizes an initial state, and detects content that normalization drops. */
 import { messageOf } from "../../primitives/defects.ts"
 import {
   findInheritedField,
@@ -10,13 +10,45 @@ import {
 import type { Described } from "../registry.ts"
 import { isExhaustion } from "../resourceErrors.ts"
 import type { StateCodec } from "../upgrade/stateMigrations.ts"
+import { matchesExactly } from "./roundTripCheck.ts"
 import { restored, stabilize } from "./stabilize.ts"
-import type { Findings } from "./stateRule.ts"
+import { type Findings, Rejection } from "./stateRule.ts"
 
 interface Service {
   readonly described: Described
   readonly initial: unknown
   readonly snapshots: StateCodec
+}
+
+/** Normalizes an initial state that snapshots omit. Returns a rejected state unchanged; the node warns at startup. */
+export const normalizeInitial = (
+  { described: { codecs }, initial, snapshots }: Service,
+  { checksValues, usesDeclared }: Pick<Findings, "checksValues" | "usesDeclared">
+): unknown => {
+  for (const keepsFields of usesDeclared === true ? [true, false] : [false]) {
+    try {
+      const normalized = codecs.rules.normalize(undefined, initial, { invalid: undefined, keepsFields })
+      return checksValues === true ? stabilize(codecs, snapshots, normalized, "exact") : normalized
+    } catch (error) {
+      if (!Rejection.is(error)) throw error
+    }
+  }
+  return initial
+}
+
+/** Whether normalization changes an initial state in another way than a snapshot under the legacy rule does. */
+export const changesInitial = (service: Service): boolean => {
+  const { described: { codecs, state }, initial, snapshots } = service
+  const hashOf = (value: unknown) => [...snapshots.keep(value, "legacy").bytes()].join("")
+  try {
+    // An undeclared property changes which union member the legacy codec selects for values that commands add later.
+    if (codecs.isAmbiguous && !matchesExactly(state)(initial, { invalid: undefined })) return true
+    const normalized = stabilize(codecs, snapshots, normalizeInitial(service, { checksValues: true }), "tagged")
+    return findInherited(service) !== undefined || hashOf(normalized) !== hashOf(initial)
+  } catch {
+    // A state that is too deep or cannot be encoded must not prevent the start. The node warns about it.
+    return false
+  }
 }
 
 /** Describes a field of a service's initial state that a union drops when normalization starts. */

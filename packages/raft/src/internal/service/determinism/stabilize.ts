@@ -24,31 +24,36 @@ export const restored = ({ encode, read }: StateCodec, state: unknown, conversio
   for (let step = steps.next();; step = steps.next()) if (step.done === true) return step.value
 }
 
-/** Returns the state unchanged if it cannot be encoded, or if it still changes after `maxRoundTrips`. */
+/**
+ * Returns the state unchanged if it cannot be encoded, or if it still changes after `maxRoundTrips`. With
+ * `keepsFields`, a state that passes the tests of `fieldCapability` counts as stable. The older tests may drop its
+ * fields.
+ */
 export const stabilize = (
   { hasUnstableValues, hasVoidMember, rules }: Pick<Codecs, "hasUnstableValues" | "hasVoidMember" | "rules">,
   snapshots: StateCodec,
   state: unknown,
-  rule: StableRule = "normalize"
+  rule: StableRule = "normalize",
+  keepsFields = false
 ): unknown => {
   // Skip the `typed` pass unless a union has `Schema.Void`. Normalization has already converted all other types, and
   // visiting a large state blocks the event loop.
   if (rule === "typed" && !hasVoidMember) return state
   if (rule === "exact" && !hasUnstableValues) return state
+  const accept = rule === "tagged" ? rules.tagged : rules.normalize
+  const tests = { invalid: undefined, checksTypes: rule === "typed" || undefined, checksValues: rule === "exact" }
+  const variants = rule === "exact" ? [true] : keepsFields ? [true, false] : [false]
   try {
     for (let count = 0, current = state; count <= maxRoundTrips; count++) {
-      try {
-        if (rule === "exact") {
-          return rules.normalize(undefined, current, { invalid: undefined, checksValues: true, keepsFields: true })
+      for (const variant of variants) {
+        try {
+          return accept(undefined, current, { ...tests, keepsFields: variant })
+        } catch (error) {
+          if (!Rejection.is(error)) throw error
         }
-        return rule === "typed"
-          ? rules.normalize(undefined, current, { invalid: undefined, checksTypes: true })
-          : rules[rule](undefined, current, { invalid: undefined })
-      } catch (error) {
-        if (!Rejection.is(error)) throw error
-        // Older versions apply the other rules with the `frozen` codec, and replay must match them.
-        current = restored(snapshots, current, rule === "exact" ? "tolerant" : "frozen")
       }
+      // Older versions apply the other rules with the `frozen` codec, and replay must match them.
+      current = restored(snapshots, current, rule === "exact" ? "tolerant" : "frozen")
     }
   } catch (error) {
     if (isExhaustion(error)) throw error

@@ -66,6 +66,18 @@ export const fieldCapability = "effect-raft/exact-fields"
  */
 export const valueCapability = "effect-raft/exact-values"
 
+/**
+ * Once this capability is enabled:
+ *
+ * - An initial state that snapshots omit is derived again whenever the capabilities change, as it is after a restore.
+ *   This includes the entry that disables normalization. The derived state keeps inherited fields, such as getters.
+ * - A record in a union does not treat the cache of a class instance as data.
+ * - Enabling another capability keeps every field that `fieldCapability` keeps; see `stabilize.ts`.
+ *
+ * A node requests the capability only if a state schema or an initial state is affected.
+ */
+export const declaredCapability = "effect-raft/declared-data"
+
 /** A state that a snapshot cannot restore. The message starts with the path of the offending value. */
 export class Rejection extends Error {
   readonly #isRejection = true
@@ -80,7 +92,7 @@ export interface Findings {
   /** Why the state fails a schema check; undefined if it passes. */
   invalid: string | undefined
   /** Describes a declared field that a union dropped. */
-  lostField?: string
+  lostField?: string | undefined
   /** Set by the rule `tagged`. */
   readonly checksTags?: boolean
   /** Whether `typeCapability` is enabled. Undefined for an initial state, which gets only the corrected depth test. */
@@ -89,6 +101,8 @@ export interface Findings {
   readonly keepsFields?: boolean | undefined
   /** Whether `valueCapability` is enabled. */
   readonly checksValues?: boolean | undefined
+  /** Whether `declaredCapability` is enabled. */
+  readonly usesDeclared?: boolean | undefined
 }
 
 /**
@@ -109,8 +123,7 @@ export interface Rules {
 
 /** Derives the rule `lossless` or `tagged` from `normalize`. */
 export const rejectingLostFields = (normalize: Accept, checksTags = false): Accept => (before, after, findings) => {
-  const { checksTypes, checksValues, invalid, keepsFields } = findings
-  const own: Findings = { invalid, checksTags, checksTypes, checksValues, keepsFields }
+  const own: Findings = { ...findings, checksTags, lostField: undefined }
   const kept = normalize(before, after, own)
   if (own.lostField !== undefined) throw new Rejection(own.lostField)
   findings.invalid = own.invalid
@@ -122,7 +135,8 @@ export const findingsFor = (agreed: ReadonlyArray<string>): Findings => ({
   invalid: undefined,
   checksTypes: agreed.includes(typeCapability),
   checksValues: agreed.includes(capability) && agreed.includes(valueCapability),
-  keepsFields: agreed.includes(fieldCapability)
+  keepsFields: agreed.includes(fieldCapability),
+  usesDeclared: agreed.includes(capability) && agreed.includes(declaredCapability)
 })
 
 const strictestOf = (agreed: ReadonlyArray<string>): keyof Rules =>

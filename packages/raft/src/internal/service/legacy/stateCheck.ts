@@ -25,7 +25,8 @@ export type Check = (before: unknown, after: unknown, onInvalid: (reason: string
 
 /** Creates the rule for a schema. */
 export const rule = (ast: SchemaAST.AST): Accept => {
-  const [check, strip] = [make(ast), StripUnknownFields.make(ast)]
+  let lostField: string | undefined
+  const [check, strip] = [make(ast), StripUnknownFields.make(ast, (lost) => void (lostField = lost))]
   return (before, after, findings) => {
     let hasUnknownField = false
     const error = check(before, after, (reason) => {
@@ -33,7 +34,11 @@ export const rule = (ast: SchemaAST.AST): Accept => {
       else findings.invalid = reason
     })
     if (error !== undefined) throw new Rejection(error)
-    return hasUnknownField ? strip(before, after) : after
+    if (!hasUnknownField) return after
+    lostField = undefined
+    const kept = strip(before, after)
+    findings.lostField ??= lostField
+    return kept
   }
 }
 

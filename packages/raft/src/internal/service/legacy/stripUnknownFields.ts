@@ -3,6 +3,7 @@
  *
  * **Frozen**, like `stateCheck.ts`, which calls it.
  */
+import { flow } from "effect/Function"
 import * as HashMap from "effect/HashMap"
 import * as HashSet from "effect/HashSet"
 import * as Option from "effect/Option"
@@ -10,20 +11,34 @@ import * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
 import * as Json from "../../../shared/Json.ts"
 import * as SortedMap from "../../../SortedMap.ts"
+import { findLostField, isAmbiguous } from "../codec/ambiguousUnions.ts"
 import * as CompiledParsers from "../codec/compiledParsers.ts"
 import { idOf, structOf } from "../codec/schema/schemaAst.ts"
-import { canGrow, type Kind, kindOf } from "../codec/schema/shape.ts"
+import { canGrow, type Kind, kindOf, shapeOf } from "../codec/schema/shape.ts"
 import * as StrictJson from "../codec/strictJson.ts"
 import * as UncheckedCodec from "../codec/uncheckedCodec.ts"
 import { changesOf } from "../determinism/collectionDiff.ts"
 
 /** Returns `after`, or a copy without unknown fields. Objects shared with `before` were already stripped. */
 type Strip = (before: unknown, after: unknown) => unknown
+type Make = (ast: SchemaAST.AST) => Strip
 
-export const make = (ast: SchemaAST.AST): Strip => {
-  const strip = (canGrow(ast) ? ofParts(ast) : undefined) ?? ofWhole(ast)
-  return (before, after) => before === after ? after : strip(before, after)
+/** `onLoss` receives a description of each declared field that a union drops. */
+export const make = (ast: SchemaAST.AST, onLoss: (lost: string) => void = () => {}): Strip => {
+  const byParts = canGrow(ast) ? ofParts(ast, (part) => make(part, onLoss)) : undefined
+  const strip = byParts ?? ofWhole(ast)
+  const isWhole = byParts === undefined || shapeOf(ast)._tag === "Opaque"
+  return (before, after) => {
+    if (before === after) return after
+    const kept = strip(before, after)
+    const lost = isWhole && isAmbiguous(ast) ? findLoss(ast, after, kept) : undefined
+    if (lost !== undefined) onLoss(lost)
+    return kept
+  }
 }
+
+/** Never throws, because a warning must not change the outcome of a logged command. */
+const findLoss = flow(Option.liftThrowable(findLostField), Option.getOrUndefined)
 
 /** Strips by encoding and decoding the whole value. */
 const ofWhole = (ast: SchemaAST.AST): Strip => {
@@ -31,12 +46,12 @@ const ofWhole = (ast: SchemaAST.AST): Strip => {
   return (_, after) => codec.decode(Json.parse(StrictJson.write(codec.encode(after))))
 }
 
-const ofParts = (ast: SchemaAST.AST): Strip | undefined => {
+const ofParts = (ast: SchemaAST.AST, make: Make): Strip | undefined => {
   const struct = structOf(ast)
   if (struct !== undefined) return ofClass(make(struct))
   if (ast.encoding !== undefined) return undefined
-  if (ast._tag === "Union") return ofUnion(ast)
-  if (ast._tag === "Objects") return ofObject(ast)
+  if (ast._tag === "Union") return ofUnion(ast, make)
+  if (ast._tag === "Objects") return ofObject(ast, make)
   const [first, second] = ast._tag === "Arrays" ? ast.rest : ast._tag === "Declaration" ? ast.typeParameters : []
   if (first === undefined) return undefined
   if (idOf(ast) === "effect/schema/Option") return ofOption(make(first))
@@ -54,12 +69,12 @@ const ofOption = (strip: Strip): Strip => (before, after) =>
     ? Option.map(after, (value) => strip(Option.isOption(before) ? Option.getOrUndefined(before) : undefined, value))
     : after
 
-const ofUnion = ({ types }: SchemaAST.Union): Strip => {
+const ofUnion = ({ types }: SchemaAST.Union, make: Make): Strip => {
   const all = types.map((type) => ({ is: CompiledParsers.guard(Schema.make(type)), strip: make(type) }))
   return (before, after) => all.find(({ is }) => is(after))?.strip(before, after) ?? after
 }
 
-const ofObject = ({ indexSignatures, propertySignatures }: SchemaAST.Objects): Strip => {
+const ofObject = ({ indexSignatures, propertySignatures }: SchemaAST.Objects, make: Make): Strip => {
   const fields = new Map<PropertyKey, Strip>(propertySignatures.map(({ name, type }) => [name, make(type)]))
   const [others] = indexSignatures.map(({ type }) => make(type))
   return (before, after) => {

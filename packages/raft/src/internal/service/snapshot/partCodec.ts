@@ -6,7 +6,7 @@
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
-import { isAmbiguous, withoutUndeclared } from "../codec/ambiguousUnions.ts"
+import { isAmbiguous, withoutCaches, withoutUndeclared } from "../codec/ambiguousUnions.ts"
 import { classCodecOf } from "../codec/classCodec.ts"
 import * as CompiledParsers from "../codec/compiledParsers.ts"
 import { withErrorFields } from "../codec/errorClasses.ts"
@@ -45,8 +45,8 @@ const schemaOf = (ast: AST) => Schema.make<Schema.Codec<unknown, unknown>>(ast)
 export type Conversion = "checked" | "tolerant" | "exact" | "frozen" | "original"
 
 /**
- * The variant for a state under the legacy rule. Snapshots, state hashes and the first round trip must all use it.
- * Otherwise a member that restored a snapshot would differ from a member that kept running.
+ * The variant for a state under the legacy rule. State hashes and the first round trip must both use it, and a restore
+ * must not change its result; see `legacySnapshotConversion`.
  */
 export const legacyConversion: Conversion = "exact"
 
@@ -62,7 +62,7 @@ export const make = (ast: AST, conversion: Conversion): Codec => {
   const codec = lossless(schemaOf(ast), parts)
   if (conversion !== "checked" && conversion !== "tolerant") return codec
   const strict = ignoringCaches(ast, checked(schemaOf(ast), codec, parts))
-  if (conversion === "checked") return strict
+  if (conversion === "checked") return { ...strict, encode: (value) => strict.encode(withoutCaches(ast, value)) }
   return { encode: orElse(strict.encode, codec.encode), decode: orElse(strict.decode, codec.decode) }
 }
 

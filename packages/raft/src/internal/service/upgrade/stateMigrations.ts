@@ -58,7 +58,7 @@ interface Service {
   readonly id: string
   readonly codecs: Pick<
     Codecs,
-    "hashState" | "hasUnstableValues" | "needsExactValues" | "planFor" | "rules" | "stateFingerprint"
+    "hashState" | "needsExactValues" | "planFor" | "rules" | "stateFingerprint"
   >
 }
 
@@ -130,8 +130,8 @@ export const make = (
     const chunks = encode(state, legacyConversion)
     yield* codecs.hashState(yield* roundTrip(chunks, (source) => read(source, legacyConversion)))
   }
-  // Older versions hash such a state after a `frozen` round trip, so their hashes are not comparable.
-  const legacyForm = codecs.hasUnstableValues ? `${form}-exact` : form
+  // Older versions use another codec for that round trip, so their hashes are not comparable.
+  const legacyForm = `${form}-exact`
   return {
     encode,
     keep: (state, rule) =>
