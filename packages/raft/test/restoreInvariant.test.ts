@@ -267,3 +267,14 @@ it.effect("stabilizing keeps a union's field beside a derived property, in a res
     yield* apply(upgraded, "current")
     for (const member of [restored, upgraded]) assert.include(yield* textOf(member), "discount")
   }).pipe(Effect.provide(Logger.layer([]))))
+
+it.effect("a snapshot restores a union beside a derived property and an invalid field", () => {
+  const each = besideInvalid({
+    schema: Schema.Result(Struct({ own: Derived, line: Line }), Text),
+    value: Result.succeed({ own: new Derived(id), line: { ...id, discount: 1 } })
+  })
+  return Effect.provide(
+    check(each, "command", serviceOf(each, "command"), ["current", "Set", "Copy"]),
+    Logger.layer([])
+  )
+})

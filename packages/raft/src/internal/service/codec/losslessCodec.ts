@@ -72,7 +72,12 @@ export const checked = (
     encode: ({ decode }: Codec, value: unknown, json: unknown) => lostIn(schema.ast, value, attempt(decode, json)),
     decode: ({ encode }: Codec, json: unknown, value: unknown) => {
       const exact = attempt(decodeExactly, json)
-      return exact === failed ? lostIn(encodedAst, json, attempt(encode, value)) : lostIn(schema.ast, exact, value)
+      if (exact !== failed) return lostIn(schema.ast, exact, value)
+      const lost = lostIn(encodedAst, json, attempt(encode, value))
+      if (lost === undefined) return undefined
+      // A property that a constructor derives can make the encoder drop a field that the decoder kept.
+      const stripped = attempt(() => encode(withoutUndeclared(schema.ast, value)), value)
+      return stripped === failed ? lost : lostIn(encodedAst, json, stripped)
     }
   }
   const convert = (direction: keyof Codec): Convert => (input) => {
