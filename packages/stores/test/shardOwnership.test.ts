@@ -13,6 +13,8 @@ type Fault = <A, E>(request: Effect.Effect<A, E>) => Effect.Effect<A, E | Unknow
 
 const lockExpiration = 12_000
 const unknown = Effect.fail(new Unknown({ position: undefined }))
+const failIf = (condition: () => boolean): Fault => (request) =>
+  Effect.andThen(Effect.suspend(() => condition() ? unknown : Effect.void), request)
 const service = Effect.map(TestStores.singleNodeWithServices, Context.get(Mailboxes))
 const inTime = Effect.provide([RunningClock.layer, Logger.layer([])])
 const storesOf = (client: Client) =>
@@ -93,7 +95,7 @@ const simulate = Effect.fnUntraced(function*(client: Client, maxDelay: number, h
   })
   // Most faults affect releases. With as many faults in the other commands, shards would rarely move.
   const faulty = { ...withFault(client, reorder(0.05)), Release: withFault(client, reorder(0.8)).Release }
-  yield* owners.start(withFault(faulty, (request) => Effect.suspend(() => isPartitioned ? unknown : request)), "first")
+  yield* owners.start(withFault(faulty, failIf(() => isPartitioned)), "first")
   const visit = (host: string) =>
     Effect.andThen(pause(16_000), Effect.scoped(Effect.andThen(owners.start(faulty, host), pause(5000))))
   const partition = Effect.gen(function*() {
@@ -127,7 +129,7 @@ it.effect("a runner does not take over the address of a partitioned runner that 
   Effect.gen(function*() {
     const [client, owners] = [yield* service, new Owners()]
     let isPartitioned = false
-    yield* owners.start(withFault(client, (request) => Effect.suspend(() => isPartitioned ? unknown : request)), "a")
+    yield* owners.start(withFault(client, failIf(() => isPartitioned)), "a")
     yield* Effect.sleep(10_000)
     isPartitioned = true
     yield* owners.start(client, "a")
