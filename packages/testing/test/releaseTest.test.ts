@@ -294,7 +294,22 @@ describe("a payload that the old version rejects", () => {
   const options = { rounds: 1 }
   const added = Object.fromEntries(Array.from({ length: 20 }, (_, index) => [`new${index}`, optionalKey(Int)]))
   const [short, long] = [Text.check(Schema.isMaxLength(100)), Text.check(Schema.isMaxLength(200))]
+  const members: Record<string, (key: string, v: Codec) => Codec> = {
+    "a literal": (key, v) => Struct({ type: Schema.Literal(key), v }),
+    "nested literals": (key, v) => Struct({ head: Struct({ type: Schema.Literals([key, key + key]) }), v }),
+    "a required field": (key, v) => Struct({ [key]: Schema.Null, v }),
+    "a tuple element": (key, v) => Schema.Tuple([Schema.Literal(key), v])
+  }
+  const keys = ["a", "b", "c", "d"]
+  const unions = Object.entries(members).flatMap(([name, member]) =>
+    keys.map((changed): [string, Codec, Codec] => [
+      `a longer string in member ${changed} of a union that is discriminated by ${name}`,
+      Schema.Union(keys.map((key) => member(key, short))),
+      Schema.Union(keys.map((key) => member(key, key === changed ? long : short)))
+    ])
+  )
   const values: Array<[string, Codec, Codec]> = [
+    ...unions,
     ["a longer string beside new fields", Struct({ v: short }), Struct({ v: long, ...added })],
     [
       "null beside new fields",

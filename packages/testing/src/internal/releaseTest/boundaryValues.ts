@@ -2,6 +2,7 @@
 import { schemasIn } from "effect-raft/shared/JsonCodec"
 import type * as SchemaAST from "effect/SchemaAST"
 import { replaceLeaves } from "./jsonVariants.ts"
+import { memberKeyOf } from "./unionMembers.ts"
 
 /** The numbers and lengths to try. */
 export interface Boundaries {
@@ -14,7 +15,7 @@ export interface Boundaries {
 /** The largest limits that are tested: the length of a string, and the size of a collection. */
 const [maxCharacters, maxElements] = [2 ** 20, 10_000]
 
-/** How many samples are varied at each position of a payload. */
+/** How many samples are varied at each position of a payload, separately for each member of a union. */
 const samplesPerPath = 3
 
 /**
@@ -86,14 +87,17 @@ const resized = (json: unknown, length: number): ReadonlyArray<unknown> => {
 
 /** Yields copies of the JSON samples, each with one value moved to a boundary. The copies may be invalid. */
 export function* boundaryValues(
+  schema: SchemaAST.AST,
   { bigints, lengths, numbers }: Boundaries,
   samples: ReadonlyArray<unknown>
 ): Iterable<unknown> {
+  const memberOf = memberKeyOf(schema)
   const visits = new Map<string, number>()
   function* vary(json: unknown, path: string): Iterable<unknown> {
     const entries = typeof json === "object" ? Object.entries(json ?? {}) : undefined
     if (entries?.length === 0) return
-    const key = `${path} ${typeof json}`
+    const member = entries === undefined ? "" : memberOf(json)
+    const key = `${path} ${typeof json} ${member}`
     const count = visits.get(key) ?? 0
     visits.set(key, count + 1)
     if (count < samplesPerPath) {
@@ -103,7 +107,7 @@ export function* boundaryValues(
     }
     const tag: unknown = Reflect.get(Object(json), "_tag")
     for (const [name, part] of entries ?? []) {
-      for (const other of vary(part, `${path}/${JSON.stringify([tag, name])}`)) {
+      for (const other of vary(part, `${path}/${JSON.stringify([tag, member, name])}`)) {
         yield Array.isArray(json) ? json.with(Number(name), other) : { ...Object(json), [name]: other }
       }
     }

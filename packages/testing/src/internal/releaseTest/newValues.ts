@@ -45,13 +45,17 @@ const withoutNewFields = (samples: ReadonlyArray<Step>, source: SchemaAST.AST, r
 }
 
 /** Yields the samples, and their valid variants with a value at one of the boundaries. */
-function* withBoundaries(samples: ReadonlyArray<Step>, all: ReadonlyArray<Boundaries>): Iterable<Step> {
+function* withBoundaries(
+  ast: SchemaAST.AST,
+  samples: ReadonlyArray<Step>,
+  all: ReadonlyArray<Boundaries>
+): Iterable<Step> {
   yield* samples
   const [first] = samples
   if (first === undefined) return
   for (const boundaries of all) {
     let [variants, characters] = [0, 0]
-    for (const json of boundaryValues(boundaries, samples.map((sample) => sample.json))) {
+    for (const json of boundaryValues(ast, boundaries, samples.map((sample) => sample.json))) {
       const step = first.writer.rewrite(first, json)
       if (step !== undefined) yield step
       characters += JSON.stringify(json).length
@@ -92,7 +96,7 @@ const findRejected = Effect.fnUntraced(function*(
       samples = [...all.filter(isAccepted), ...all.filter((step) => !isAccepted(step))]
     }
     const boundaries = isVaried ? boundariesOf(ast, other) : []
-    for (const { bytes, json } of withBoundaries(samples, boundaries)) {
+    for (const { bytes, json } of withBoundaries(ast, samples, boundaries)) {
       const obstacle = admission?.obstacle(bytes)
       if (obstacle === undefined || !(yield* isRelevant(bytes, obstacle))) continue
       const text = JSON.stringify(json)
