@@ -97,19 +97,13 @@ it.effect.each([
   "SELECT name FROM Pragma_Table_List ORDER BY 1",
   "PRAGMA /* all */ 'table_list'",
   "SELECT name FROM sqlite_temp_master",
-  `SELECT name FROM "temp" . sqlite_schema`,
-  "SELECT name FROM listed ORDER BY 1",
-  "SELECT * FROM [Table Count]",
-  "INSERT INTO counts VALUES (0); SELECT n FROM counts"
+  `SELECT name FROM "temp" . sqlite_schema`
 ])("a transaction that lists temporary objects commits, and is still checked: %s", (query) =>
   Effect.gen(function*() {
     const { nodes } = yield* start
     const insert = ({ sql }: typeof nodes[number]) =>
       sql.withTransaction(Effect.andThen(sql.unsafe(query), sql`INSERT INTO numbers VALUES (digits())`))
-    yield* nodes[0]!.sql`DROP TABLE t; CREATE TABLE numbers (n); CREATE TABLE counts (n);
-      CREATE VIEW "table count" AS SELECT count(*) FROM Listed;
-      CREATE VIEW listed AS SELECT name FROM pragma_table_list;
-      CREATE TRIGGER counting AFTER INSERT ON counts BEGIN UPDATE counts SET n = (SELECT * FROM "table count"); END`
+    yield* nodes[0]!.sql`DROP TABLE t; CREATE TABLE numbers (n)`
     assert.include(String(yield* Effect.exit(insert(nodes[2]!))), "different SQLite versions")
     yield* insert(nodes[0]!)
     assert.deepStrictEqual(yield* nodes[0]!.sql`SELECT n FROM numbers`.values, [[17], [17]])

@@ -85,7 +85,7 @@ export const checkWrites = (backend: Backend, options: Options): Backend => {
     yield* format.ensure
     if (format.version === 1) return yield* backend.commit(command)
     const { id, ignoresForeignKeys } = command
-    const steps = yield* hideTemporarySchema(command.steps, backend)
+    const steps = hideTemporarySchema(command.steps)
     // `base: 0` makes members validate every result that the client saw. That is needed because the triggers of
     // `rowHash.ts` can change the order in which an `UPDATE` visits rows.
     const reply = yield* backend.commit({ base: 0, id, ignoresForeignKeys, steps, isChecked: true })
