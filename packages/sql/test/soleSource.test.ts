@@ -23,10 +23,8 @@ const cluster = Effect.fnUntraced(function*(...ids: ReadonlyArray<string>) {
     )
     const services = yield* Scope.provide(Layer.build(Layer.fresh(node)), scope)
     const [sql, raft] = [Context.get(services, SqlClient.SqlClient), Context.get(services, Raft.Raft)]
-    const alarms = Effect.map(raft.status, ({ alarms = [] }) => alarms.map(({ message }) => message).join())
-    const alarm = Effect.repeat(Effect.delay(alarms, 50), { until: (text) => text !== "" })
     const rows = Effect.eventually(Effect.delay(sql`SELECT n FROM t`.values, 50))
-    return { sql, raft, file, alarm, rows, stop: Scope.close(scope, Exit.void) }
+    return { sql, raft, file, rows, stop: Scope.close(scope, Exit.void) }
   })
   const nodes = yield* Effect.forEach(ids, start, { concurrency: 3 })
   yield* nodes[0]!.sql`CREATE TABLE t (n); CREATE TABLE other (n); INSERT INTO t VALUES ('right')`
@@ -41,26 +39,14 @@ const execute = (file: string, sql = "UPDATE t SET n = 'wrong'") => {
   return rows.map(({ n }) => n)
 }
 
-it.live("a sole voter raises an alarm for an external write, which a rebuild from its log undoes", () =>
+it.live("a rebuild from a sole voter's log undoes an external write", () =>
   Effect.gen(function*() {
     const { first, start } = yield* cluster("n1")
     execute(first.file)
     yield* first.sql`INSERT INTO t VALUES ('later')`
-    assert.include(yield* first.alarm, "another process has written")
     yield* first.stop
     renameSync(first.file, `${first.file}.saved`)
     assert.deepStrictEqual(yield* (yield* start("n1")).rows, [["right"], ["later"]])
-  }).pipe(Effect.scoped))
-
-it.live("an external write raises an alarm if a snapshot has spread it before it is detected", () =>
-  Effect.gen(function*() {
-    const { first, start } = yield* cluster("n1")
-    execute(first.file)
-    yield* first.raft.snapshot
-    yield* start("n2")
-    yield* first.raft.addVoter({ id: "n2", address: "n2" })
-    yield* first.sql`INSERT INTO other VALUES (1)`
-    assert.include(yield* first.alarm, "another process has written")
   }).pipe(Effect.scoped))
 
 it.live.each(["witness", "n3"])(

@@ -343,7 +343,7 @@ it.effect.each([7, -7])(
       exec(source, `UPDATE effect_raft SET log = ${log}`)
       const result = imported()
       assert.strictEqual(detailOf(result), "accepted")
-      assert.strictEqual(JSON.stringify(result).includes("may have wrong rows"), log < 0)
+      assert.strictEqual(JSON.stringify(result).includes("may have wrong or outdated rows"), log < 0)
     })
 )
 

@@ -90,7 +90,7 @@ export const decide = (found: Found, own: OwnLog, node: string): Decision => {
   const isInLog = Log.holds(own.log, position) || position.index < own.log.boundary.index &&
       LogPosition.epochOf(position.term) === LogPosition.epochOf(own.log.boundary.term)
   if (isCorrupt || log < 0) {
-    const reason = isCorrupt ? "it is corrupt" : "it had diverged"
+    const reason = isCorrupt ? "it is corrupt" : "it had diverged, or a snapshot was replacing it"
     // Keep an adopted database as `orphaned`, because it may hold the only copy of the rows that predate its log.
     return { action: "setAside", category: isInLog && !isAdopted ? "replaced" : "orphaned", reason }
   }

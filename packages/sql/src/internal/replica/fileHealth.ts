@@ -74,9 +74,7 @@ export class FileHealth {
     this.#options = options
     this.diskBytes = diskUsage(options.file)
     options.writer.onResponse = (response) => {
-      if ("value" in response && response.hasExternalWrite !== undefined) {
-        this.externalWrites.onPolled(response.hasExternalWrite)
-      }
+      if ("value" in response && response.hasExternalWrite === true) this.externalWrites.onDetected()
       if ("value" in response) this.#onStamp(response.stamp)
       else if (response.damage !== undefined) this.#onDamage(response.damage, response.thrown)
       else if (response.mayBeCorrupt === true) this.#isSuspect.openUnsafe()
@@ -153,7 +151,6 @@ export class FileHealth {
       return this.#setAside
     })
     const onRestored = () => {
-      this.externalWrites.onRestored()
       if (this.#found === discarded) this.#found = writer.damage = undefined
     }
     return {
@@ -161,11 +158,7 @@ export class FileHealth {
       apply: (commands) =>
         orBlocked(() => Effect.catchDefect(machine.apply(commands), (defect) => orBlocked(() => Effect.die(defect)))),
       keep: () => this.#found === undefined ? machine.keep?.() : undefined,
-      snapshot: Effect.suspend(() =>
-        this.#found === undefined
-          ? Effect.tap(machine.snapshot, this.externalWrites.onSnapshot)
-          : this.#reject(this.#found)
-      ),
+      snapshot: Effect.suspend(() => this.#found === undefined ? machine.snapshot : this.#reject(this.#found)),
       restore: (snapshot) => Effect.map(Effect.andThen(discardDamaged, machine.restore(snapshot)), onRestored),
       repair: {
         discard: Effect.suspend(() => this.#found === undefined ? discard : discardDamaged),
@@ -294,7 +287,7 @@ export class FileHealth {
     const polls = [this.#verify, this.#pollWal, this.#pollSuspended, pollSpace].map((poll) =>
       Effect.delay(Effect.ignoreCause(poll), pollInterval)
     )
-    return [confirm, this.externalWrites.raiseNext(raise, file), ...polls].reduce<Effect.Effect<never>>(
+    return [confirm, ...polls].reduce<Effect.Effect<never>>(
       (others, task) => Effect.raceFirst(others, Effect.forever(task)),
       Effect.forever(respond)
     )

@@ -160,8 +160,8 @@ const foreignKeyWarnings = (database: DatabaseSync): ReadonlyArray<string> =>
       `rows of ${child} that refer to missing rows of ${parent}: ${n}. Members enforce foreign keys for later writes`
     )
 
-const divergedWarning = "the file may have wrong rows, because its node had diverged from the other members. "
-  + "Check the rows, or import an export of the cluster instead"
+const divergedWarning = "the file may have wrong or outdated rows, because its node had diverged or fallen behind. "
+  + "Compare the rows with an export of the cluster before you use them"
 
 export class TransferTasks {
   /** Copies an application's database. Its schema is checked first, so that a large file is rejected quickly. */

@@ -62,7 +62,7 @@ export type CallResponse<A> =
     readonly applied?: number | undefined
     /** The stamp of the writer's files, if it has changed. */
     readonly stamp?: Stamp | undefined
-    /** Whether another connection has written to the writer's file, before or during the call, if it was checked. */
+    /** Whether another connection has written to the writer's file, before or during the call. */
     readonly hasExternalWrite?: boolean
   }
   | {
@@ -233,15 +233,8 @@ class Server {
         const applied = this.#target instanceof Database ? this.#target.applied : undefined
         const isSlow = process.hrtime.bigint() - start >= slowNanos
         const hasExternalWrite = this.#pollWrites(name)
-        if (hasExternalWrite === true) this.#hasExternalWrite = false
-        return {
-          id,
-          value,
-          isSlow,
-          applied,
-          stamp: this.#newStamp(),
-          ...hasExternalWrite !== undefined && { hasExternalWrite }
-        }
+        if (hasExternalWrite) this.#hasExternalWrite = false
+        return { id, value, isSlow, applied, stamp: this.#newStamp(), ...hasExternalWrite && { hasExternalWrite } }
       }
       value.then((value) => send([{ id, value }]), (error) => send([failureOf(id, error)]))
       return undefined
@@ -276,9 +269,9 @@ class Server {
       : { id, thrown: error.message, damage: "corrupt" }
   }
 
-  /** Returns whether there is an external write to report, or undefined if this call does not check. */
-  #pollWrites(name: string): boolean | undefined {
-    if (!(this.#target instanceof Database) || !executing.has(name)) return undefined
+  /** Returns whether there is an external write to report. */
+  #pollWrites(name: string): boolean {
+    if (!(this.#target instanceof Database) || !executing.has(name)) return false
     if (this.#target.pollWrites()) this.#hasExternalWrite = true
     return this.#hasExternalWrite
   }
