@@ -220,30 +220,35 @@ it.effect("entries without declared-data replay with the initial state that olde
     assert.isUndefined(Object(yield* apply(member, "Copy")).value.id)
   }).pipe(Effect.provide(Logger.layer([]))))
 
-it.effect("a cache beside a record in a union changes no hash, snapshot or outcome", () =>
+it.effect("a capability change that needs no new check does not visit a state", () =>
   Effect.gen(function*() {
-    const Item = Union([Plain, Schema.Record(Text, Text)])
-    for (const schema of [Item, Schema.suspend(() => Item)]) {
-      const state = Struct({ open: Schema.Array(schema), done: Schema.Array(schema) })
-      const queries = { Fill: Replicated.query({ success: Text }) }
-      const Items = Replicated.Service()("test/Items", { state, commands, queries })
-      const { machine } = Items.toLayer(
-        { open: [], done: [] },
-        {
-          Set: () => [{ open: [new Plain(id), { ...id, note: "data" }], done: [] }, undefined],
-          Copy: ({ open }) => [{ open: [], done: open }, undefined],
-          Fill: ({ open }) => Object.assign(open[0] ?? {}, { memo: "cache" }).memo
-        }
-      )
-      const { apply } = serviceOf({ schema, value: null }, "command")
-      const [queried, other] = [yield* machine, yield* machine]
-      for (const entry of ["current", "Set", "Copy"] as const) {
-        for (const member of [queried, other]) assert.isUndefined(yield* apply(member, entry))
-        yield* queried.read({ tag: "Fill", payload: {} }, 1)
-        assert.strictEqual(hashOf(queried), hashOf(other))
-        assert.strictEqual(yield* textOf(queried), yield* textOf(other))
-      }
-      assert.include(yield* textOf(queried), "data")
+    let visits = 0
+    const schema = Struct({ id: Text.check(Schema.makeFilter(() => ++visits > 0)), none: Union([Schema.Void, Id]) })
+    const { apply, machine } = serviceOf({ schema, value: { ...id, none: undefined } }, "second service")
+    for (const [added, log] of [[/test/, []], [/test/, ["Set"]], [/declared-data/, ["Set"]]] as const) {
+      const member = yield* machine
+      yield* member.agree?.(member.abilities?.filter((name) => !added.test(name)) ?? []) ?? Effect.void
+      for (const entry of log) assert.isUndefined(yield* apply(member, entry))
+      visits = 0
+      yield* apply(member, "current")
+      assert.strictEqual(visits, 0, `${added} ${log.join()}`)
+    }
+  }).pipe(Effect.provide(Logger.layer([]))))
+
+it.effect("a snapshot for a rollback drops a field, with a warning, only if older versions would reject it", () =>
+  Effect.gen(function*() {
+    const valid = {
+      schema: Schema.Result(Struct({ own: Derived, line: Line }), Text),
+      value: Result.succeed({ own: new Derived(id), line: { ...id, discount: 1 } })
+    }
+    for (const each of [valid, besideInvalid(valid)]) {
+      const { apply, machine } = serviceOf(each, "command")
+      const member = yield* machine
+      for (const entry of ["current", "Set", "legacy"] as const) yield* apply(member, entry)
+      const lines: Array<unknown> = []
+      const logger = Logger.layer([Logger.make(({ message }) => lines.push(message))])
+      assert.strictEqual((yield* Effect.provide(textOf(member), logger)).includes("discount"), each === valid)
+      assert.strictEqual(lines.join().includes("a snapshot dropped a field"), each !== valid)
     }
   }).pipe(Effect.provide(Logger.layer([]))))
 

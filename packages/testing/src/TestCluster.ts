@@ -120,7 +120,7 @@ export interface Options<Config extends RaftConfig.Input = Partial<RaftConfig.Op
  *
  * - `good`: no violation was found.
  * - `not linearizable`: no order of the operations produces the responses. `why` is a timeline of the operations.
- * - `unsafe`: two nodes contradict each other, a state has diverged, or a node hit a fatal error.
+ * - `unsafe`: two nodes contradict each other, a state has diverged or cannot be encoded, or a node hit a fatal error.
  * - `stuck`: after the faults, the service did not respond in time, or a node or part did not catch up.
  * - `undecided`: the linearizability checker reached its limit. Use fewer operations per key.
  *
@@ -268,7 +268,8 @@ type Verdict = Pick<Report<unknown, unknown>, "verdict" | "why">
 
 const verdictOf = <State, Action, Result>(
   { divergence, operations, restorations, stuck, unsafe }: Outcome<Action, Result>,
-  model: Model<State, Action, Result>
+  model: Model<State, Action, Result>,
+  trace: ReadonlyArray<string>
 ): Verdict => {
   if (unsafe !== undefined) return { verdict: "unsafe", why: unsafe }
   const found = restorations.length === 0
@@ -277,6 +278,9 @@ const verdictOf = <State, Action, Result>(
   if (found._tag === "NotLinearizable") return { verdict: "not linearizable", why: found.picture }
   if (stuck !== undefined) return { verdict: "stuck", why: stuck }
   if (divergence !== undefined) return { verdict: "unsafe", why: divergence }
+  // A mutated state may keep its hash and fail only in snapshots. A node's status does not report that failure.
+  const unencodable = trace.find((line) => /Warn the snapshot .*: the state of .+ cannot be encoded: /.test(line))
+  if (unencodable !== undefined) return { verdict: "unsafe", why: unencodable }
   return found._tag === "Undecided"
     ? { verdict: "undecided", why: "the linearizability checker reached its state limit" }
     : { verdict: "good", why: "" }
@@ -292,7 +296,7 @@ const reportOf = <State, Action, Result>(
   const common = { seed, duration, steps, trace, fingerprint }
   if (ending._tag === "Done" && Exit.isSuccess(ending.exit)) {
     const { faults, operations } = ending.exit.value
-    return { ...common, ...verdictOf(ending.exit.value, model), operations, faults }
+    return { ...common, ...verdictOf(ending.exit.value, model, trace), operations, faults }
   }
   const why = ending._tag === "Done" ? String(ending.exit) : `the run ended: ${ending._tag}`
   return { ...common, verdict: "stuck", why, operations: [], faults: {} }

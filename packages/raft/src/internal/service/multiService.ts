@@ -239,6 +239,10 @@ const multipleServices = (parts: HostedServices, log: Log): Options => {
     normalizeOmitted: (state, findings) =>
       others.reduce((states, part) => states.normalizeInitial(part, ++revision, findings), statesOf(state)),
     resetOmitted: (state) => others.reduce((states, part) => states.resetInitial(part), statesOf(state)),
+    changesOmitted: others.some(changesInitial),
+    stabilizeOmitted: (state, rule) =>
+      others.filter((part) => statesOf(state).isInitial(part))
+        .reduce((states, part) => states.stabilize(part, ++revision, rule, false), statesOf(state)),
     stabilize: (state, ...args) =>
       all.reduce((states, part) => states.stabilize(part, ++revision, ...args), statesOf(state)),
     abilities: [
@@ -350,8 +354,6 @@ const codecsOf = (parts: HostedServices, replace: Replace): Codecs.Codecs => {
     },
     needsExactTypes: all.some(({ described }) => described.codecs.needsExactTypes),
     needsExactValues: all.some(({ described }) => described.codecs.needsExactValues),
-    needsDeclaredData: all.some(({ described }) => described.codecs.needsDeclaredData)
-      || parts.others.some(changesInitial),
     hasUnstableValues: all.some(({ described }) => described.codecs.hasUnstableValues),
     isAmbiguous: all.some(({ described }) => described.codecs.isAmbiguous),
     hasVoidMember: all.some(({ described }) => described.codecs.hasVoidMember),

@@ -87,6 +87,10 @@ export interface Options {
   readonly normalizeOmitted?: (state: unknown, findings: Findings) => unknown
   /** Reverts `normalizeOmitted`. */
   readonly resetOmitted?: (state: unknown) => unknown
+  /** Whether `changesInitial` is true for an initial state that snapshots omit. */
+  readonly changesOmitted?: boolean
+  /** Like `stabilize`, but only for the initial states that snapshots omit. */
+  readonly stabilizeOmitted?: (state: unknown, rule: StableRule) => unknown
   /** See `stabilize.ts`. */
   readonly stabilize?: (state: unknown, rule: StableRule, keepsFields: boolean) => unknown
   /** Whether some service's initial state fails to round-trip through a snapshot. */
@@ -126,6 +130,8 @@ class Machine {
   private isStrict = false
   private rule: keyof Rules = "legacy"
   private isStable = false
+  /** Identifies the rule and its options. Capabilities that do not affect states leave it unchanged. */
+  private ruleKey: string | undefined
   /** The revision of the state that was last restored from a snapshot. */
   private restoredRevision: number | undefined
   /** Whether that snapshot needed a migration. */
@@ -233,7 +239,7 @@ class Machine {
       return run(state, payload, at, now)
     } finally {
       if (hasChanged()) {
-        const advice = "It must return a new state instead, or nodes can diverge after a restart"
+        const advice = "Return a new state instead, and keep caches in #private fields. Otherwise nodes can diverge"
         this.warnings.push(Effect.logWarning(`${this.label(tag)} mutated its state argument. ${advice}`))
       }
     }
@@ -279,23 +285,26 @@ class Machine {
    */
   agree(agreed: ReadonlyArray<string>): Effect.Effect<void> {
     const [before, rule, findings] = [this.rule, ruleFor(agreed), findingsFor(agreed)]
+    const isStable = rule !== "legacy" && agreed.includes(stableCapability)
+    const ruleKey = JSON.stringify([rule, isStable, findings])
+    if (ruleKey === this.ruleKey && !this.isRestoring) return Effect.void
     const checksValues = findings.checksValues === true
     const isRestored = this.restoredRevision === this.revision
     const isRestoring = isRestored && this.isRestoring
     const mayHaveUnstableValues = isRestoring ? this.isMigrated : this.findings.checksValues !== true
     const select = Effect.sync(() => {
-      const { normalizeOmitted, resetOmitted, stabilize } = this.options
+      const { normalizeOmitted, resetOmitted, stabilize, stabilizeOmitted } = this.options
       const resets = resetOmitted !== undefined &&
         (findings.usesDeclared === true || this.findings.usesDeclared === true)
       if (resets) this.setState(resetOmitted(this.state))
       if (rule !== "legacy" && normalizeOmitted !== undefined) this.setState(normalizeOmitted(this.state, findings))
-      const isStable = rule !== "legacy" && agreed.includes(stableCapability)
       const checksTypes = rule !== "legacy" && agreed.includes(typeCapability)
       if (stabilize !== undefined) {
         const pass = (stableRule: StableRule, isNew: boolean) => {
           // Without `declaredCapability`, the entry that enables a rule must replay as it does in older versions.
           const keepsFields = findings.keepsFields === true && (isRestoring || !isNew || findings.usesDeclared === true)
-          if (isNew || isRestored || resets) this.setState(stabilize(this.state, stableRule, keepsFields))
+          if (isNew || isRestored) this.setState(stabilize(this.state, stableRule, keepsFields))
+          else if (resets && stabilizeOmitted !== undefined) this.setState(stabilizeOmitted(this.state, stableRule))
         }
         if (isStable) pass("normalize", !this.isStable)
         // Stabilize the existing state under `tagged`, or a snapshot could restore a value as another union member.
@@ -305,6 +314,7 @@ class Machine {
         if (checksValues && mayHaveUnstableValues) pass("exact", true)
       }
       this.isRestoring = false
+      this.ruleKey = ruleKey
       this.rule = rule
       this.findings = findings
       this.isStable = isStable
@@ -461,7 +471,7 @@ export const make = (options: Options, normalizes = true): StateMachine.StateMac
         [tagCapability]: codecs.hasEncodedTag,
         [typeCapability]: codecs.needsExactTypes,
         [valueCapability]: codecs.needsExactValues,
-        [declaredCapability]: codecs.needsDeclaredData || (stabilizes && codecs.isAmbiguous)
+        [declaredCapability]: options.changesOmitted === true || (stabilizes && codecs.isAmbiguous)
       }).map(([name, isNeeded]) => normalizes && isNeeded ? name : `-${name}`)
     ],
     agree: (agreed) => Effect.suspend(() => machine.agree(agreed)),

@@ -13,7 +13,6 @@ import { collect } from "../snapshot/collectionBuilder.ts"
 import { isCollection } from "./schema/isCollection.ts"
 import {
   classFieldsOf,
-  classStructOf,
   hasCheckedKeyParts,
   hasOverlap,
   idOf,
@@ -423,7 +422,9 @@ export const findLostKey = finderOf({
   reason: "the key fails a check"
 })
 
-const isCheckedRecord = cached((ast) => isRecord(ast) && hasCheckedKeyParts(ast))
+const isCheckedRecord = cached((ast) =>
+  ast._tag === "Objects" && ast.indexSignatures.length > 0 && hasCheckedKeyParts(ast)
+)
 
 /** Creates a conservative test: does any part of a JSON value match more than one union member? */
 export const choiceTest = (ast: AST, jsonAst: AST): (json: unknown) => boolean => {
@@ -444,14 +445,12 @@ interface Stripping {
   readonly memo: Memo
   /** The number of fields that `omittingUndefined` has removed. If set, `strip` copies only objects that changed. */
   omitted?: number
-  /** Like `omitted`, for `withoutCaches`. */
-  caches?: number
 }
 
 const strip = (types: ReadonlyArray<AST>, value: unknown, stripping: Stripping): unknown => {
-  const before = stripping.omitted ?? stripping.caches
+  const before = stripping.omitted
   const copy = stripParts(types, value, stripping)
-  return before !== undefined && before === (stripping.omitted ?? stripping.caches) ? value : copy
+  return before !== undefined && before === stripping.omitted ? value : copy
 }
 
 const keeps = (types: ReadonlyArray<AST>, field: unknown, stripping: Stripping): boolean => {
@@ -460,18 +459,6 @@ const keeps = (types: ReadonlyArray<AST>, field: unknown, stripping: Stripping):
   if (stripping.omitted === undefined || field !== undefined || !types.every(isOptionalNullable)) return true
   stripping.omitted++
   return false
-}
-
-const isRecord = (ast: AST): boolean => ast._tag === "Objects" && ast.indexSignatures.length > 0
-
-/** A property of a class instance is a cache if only a record accepts it, and the union has the class too. */
-const dropsCache = (matching: ReadonlyArray<AST>, value: object, name: string, stripping: Stripping): boolean => {
-  if (stripping.caches === undefined || !matching.some(isRecord) || !matching.some(classFieldsOf)) return false
-  const declares = (struct: AST | undefined) =>
-    struct?._tag === "Objects" && struct.propertySignatures.some((field) => field.name === name)
-  if (declares(classStructOf(value)) || matching.some((type) => declares(classFieldsOf(type) ?? type))) return false
-  stripping.caches++
-  return true
 }
 
 /**
@@ -514,7 +501,6 @@ const stripParts = (types: ReadonlyArray<AST>, value: unknown, stripping: Stripp
   // A struct is copied to a plain object. Its getters run on the original, which may have private fields.
   const isStruct = matching.every(({ _tag }) => _tag === "Objects")
   const fields = withDeclared(Object.getOwnPropertyNames(value), matching, value)
-    .filter((name) => !dropsCache(matching, value, name, stripping))
     .filter((name) => keeps(typesOf(name), Reflect.get(value, name), stripping))
     .map((name) => [name, {
       value: strip(typesOf(name), Reflect.get(value, name), stripping),
@@ -526,23 +512,6 @@ const stripParts = (types: ReadonlyArray<AST>, value: unknown, stripping: Stripp
 
 /** Copies a value, keeping only the fields that a matching union member declares. */
 export const withoutUndeclared = (ast: AST, value: unknown): unknown => strip([ast], value, { memo: new Map() })
-
-/** Conservative: whether a union may encode a class instance as a record, including the instance's caches. */
-export const mayEncodeCache = cached((ast) =>
-  some(
-    ast,
-    (each) =>
-      each._tag === "Union" &&
-      membersOf(each).some((one, index, all) =>
-        some(one, (part) => classFieldsOf(part) !== undefined)
-        && all.some((other, at) => at !== index && mayShadow(classFieldsOf(one) ?? one, other) && some(other, isRecord))
-      )
-  )
-)
-
-/** Removes the caches that a union would encode as entries of a record. Returns `value` if there are none. */
-export const withoutCaches = (ast: AST, value: unknown): unknown =>
-  mayEncodeCache(ast) ? strip([ast], value, { memo: new Map(), caches: 0 }) : value
 
 /** Makes an encoder omit an optional field that is undefined, if the field would otherwise be decoded as null. */
 export const omittingUndefined = (ast: AST, encode: (value: unknown) => unknown): typeof encode => {

@@ -19,7 +19,7 @@ import * as LegacyCheck from "../legacy/stateCheck.ts"
 import { isExhaustion } from "../resourceErrors.ts"
 import * as ChunkPlan from "../snapshot/chunkPlan.ts"
 import { type Conversion, legacyConversion } from "../snapshot/partCodec.ts"
-import { hasAmbiguousUnion, hasVoidMember, isAmbiguous, mayEncodeCache, mayLoseContent } from "./ambiguousUnions.ts"
+import { hasAmbiguousUnion, hasVoidMember, isAmbiguous, mayLoseContent } from "./ambiguousUnions.ts"
 import type * as CompiledParsers from "./compiledParsers.ts"
 import { isMisjudged, isTooDeep, tooDeep } from "./depthLimit.ts"
 import { hasOptionalErrorField } from "./errorClasses.ts"
@@ -78,8 +78,6 @@ export interface Codecs {
   readonly needsExactTypes: boolean
   /** See `valueCapability`. */
   readonly needsExactValues: boolean
-  /** See `declaredCapability`. */
-  readonly needsDeclaredData: boolean
   /** Whether a restore may change a state that was normalized without `valueCapability`. */
   readonly hasUnstableValues: boolean
   /** Hashes a normalized state in steps. */
@@ -293,7 +291,6 @@ export const make = ({ commands, nameOf = (tag) => tag, state }: Definition): Co
     hasEncodedTag: someUnion(state.ast, "hasEncodedTag"),
     hasUnstableValues,
     needsExactValues: hasUnstableValues || some(state.ast, isEmptyStruct),
-    needsDeclaredData: mayEncodeCache(state.ast),
     hasAmbiguousUnion: hasAmbiguousUnion(state.ast),
     isAmbiguous: isAmbiguous(state.ast),
     hasVoidMember: some(state.ast, hasVoidMember),

@@ -50,17 +50,20 @@ const attempt = (convert: Convert, input: unknown): unknown => {
 /** Makes a parser fail instead of dropping a field, so that a union selects a member that declares all fields. */
 const exactly = (parse: CompiledParsers.Parse): Convert => (input) => parse(input, { onExcessProperty: "error" })
 
-/**
- * Makes a codec throw `LostField` instead of losing a field. `fallback` is tried if the codec loses a field.
- * `checksTypes` also rejects a value that changes its type. Snapshots do not set it, because an existing state may
- * already contain such a value.
- */
+interface CheckOptions {
+  readonly derive?: Derive
+  /** Also rejects a value that changes its type. Snapshots do not set it, because a state may already have one. */
+  readonly checksTypes?: boolean
+  /** If false, a property that a constructor derives can make decoding fail, as in older versions. */
+  readonly ignoresDerived?: boolean
+}
+
+/** Makes a codec throw `LostField` instead of losing a field. `fallback` is tried if the codec loses a field. */
 export const checked = (
   schema: AnySchema,
   codec: Codec,
   fallback?: Codec,
-  derive: Derive = Schema.toCodecJson,
-  checksTypes = false
+  { checksTypes = false, derive = Schema.toCodecJson, ignoresDerived = true }: CheckOptions = {}
 ): Codec => {
   if (!(checksTypes ? mayLoseContent : isAmbiguous)(schema.ast)) return codec
   const find = checksTypes ? findAnyLoss : findLostField
@@ -74,7 +77,7 @@ export const checked = (
       const exact = attempt(decodeExactly, json)
       if (exact !== failed) return lostIn(schema.ast, exact, value)
       const lost = lostIn(encodedAst, json, attempt(encode, value))
-      if (lost === undefined) return undefined
+      if (lost === undefined || !ignoresDerived) return lost
       // A property that a constructor derives can make the encoder drop a field that the decoder kept.
       const stripped = attempt(() => encode(withoutUndeclared(schema.ast, value)), value)
       return stripped === failed ? lost : lostIn(encodedAst, json, stripped)
@@ -100,7 +103,7 @@ export const checked = (
  */
 export const checkedDecoder = (schema: AnySchema, codec: Codec): Convert => {
   if (!isAmbiguous(schema.ast)) return codec.decode
-  const [{ decode }, json] = [checked(schema, codec, undefined, Schema.toCodecJson, true), Schema.toCodecJson(schema)]
+  const [{ decode }, json] = [checked(schema, codec, undefined, { checksTypes: true }), Schema.toCodecJson(schema)]
   const decodeExactly = exactly(CompiledParsers.decoder(json))
   const encode = closestIn(schema, CompiledParsers.encoder(json), true)
   const textOf: Convert = (value) => JSON.stringify(encode(value))
@@ -157,7 +160,7 @@ export const make = (schema: AnySchema, derive: Derive = Schema.toCodecJson): Co
   const best = mayLoseContent(schema.ast)
     ? { encode: selectingBest(schema.ast, encode), decode: selectingBest(SchemaAST.toEncoded(derived.ast), decode) }
     : { encode, decode }
-  const codec = checked(schema, best, undefined, derive, true)
+  const codec = checked(schema, best, undefined, { checksTypes: true, derive })
   const exact = omittingUndefined(schema.ast, rejectingChangedValues(schema, { ...best, encode: codec.encode }))
   return { ...codec, encode: rejectingInvalidKeys(schema, encode, exact) }
 }

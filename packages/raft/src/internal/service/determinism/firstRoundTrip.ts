@@ -48,11 +48,11 @@ export const dropsField = Effect.fnUntraced(
 export const droppedField = "enabling normalization dropped a field from the state, as the snapshots of older " +
   "versions do. Check the values of untagged unions and error classes"
 
-/** Whether a state has the same hash under the legacy rule after a restore from a `checked` snapshot. */
+/** Whether older versions can restore a `checked` snapshot of a state, with the same hash under the legacy rule. */
 const keepsHash = Effect.fnUntraced(
   function*({ encode, keep, read }: StateCodec, state: unknown) {
     function* hashRestored() {
-      yield* keep(yield* roundTrip(encode(state, "checked"), (source) => read(source, "checked")), "legacy").bytes()
+      yield* keep(yield* roundTrip(encode(state, "checked"), (source) => read(source, "portable")), "legacy").bytes()
     }
     const textOf = (hash: Iterable<Uint8Array>) => reduce(hash, "", (text, chunk) => text + chunk.join())
     return (yield* textOf(hashRestored())) === (yield* textOf(keep(state, "legacy").bytes()))
@@ -62,7 +62,8 @@ const keepsHash = Effect.fnUntraced(
 
 /**
  * Selects the codec for a snapshot under the legacy rule, and warns if a field is at risk. The snapshot keeps every
- * field, unless the restored member would then differ from a running member in its hash and its first round trip.
+ * field, unless older versions would then reject it, or the restored member would differ from a running member in its
+ * hash and its first round trip.
  */
 export const legacySnapshotConversion = Effect.fnUntraced(
   function*(codecs: Codecs, snapshots: StateCodec, state: unknown): Effect.fn.Return<Conversion> {

@@ -15,13 +15,10 @@ import {
   findShadowedField,
   hasAmbiguousUnion,
   hasVoidMember,
-  mayEncodeCache,
-  mayLoseContent,
-  withoutCaches
+  mayLoseContent
 } from "../codec/ambiguousUnions.ts"
 import { classCodecOf } from "../codec/classCodec.ts"
 import * as CompiledParsers from "../codec/compiledParsers.ts"
-import { isTooDeep } from "../codec/depthLimit.ts"
 import { isCollection } from "../codec/schema/isCollection.ts"
 import { hasOverlap } from "../codec/schema/schemaAst.ts"
 import { hasField, isObject, type Of, type Shape, shapeOf } from "../codec/schema/shape.ts"
@@ -228,7 +225,7 @@ const ofOpaque = (ast: SchemaAST.AST): Accept => {
   const accept = byRoundTrip(ast)
   if (!mayLoseContent(ast)) return accept
   const mayShadow = hasAmbiguousUnion(ast)
-  const checked: Accept = (before, after, findings) => {
+  return (before, after, findings) => {
     const kept = accept(before, after, findings)
     const findShadowed = findings.keepsFields === true ? findShadowedData : findShadowedField
     const shadowed = mayShadow ? findShadowed(ast, after, kept) : undefined
@@ -237,18 +234,6 @@ const ofOpaque = (ast: SchemaAST.AST): Accept => {
     const lost = findings.checksTypes === true ? find(ast, after, kept) : undefined
     if (lost !== undefined) throw new Rejection(lost)
     return kept
-  }
-  return mayEncodeCache(ast) ? ignoringCaches(ast, checked) : checked
-}
-
-/** Retries a rejected value without its caches, because a query may have filled them on this node only. */
-const ignoringCaches = (ast: SchemaAST.AST, accept: Accept): Accept => (before, after, findings) => {
-  const { invalid, lostField } = findings
-  try {
-    return accept(before, after, findings)
-  } catch (error) {
-    if (findings.usesDeclared !== true || !Rejection.is(error) || isTooDeep(after, false, true)) throw error
-    return accept(before, withoutCaches(ast, after), Object.assign(findings, { invalid, lostField }))
   }
 }
 

@@ -13,7 +13,7 @@ import * as Predicate from "effect/Predicate"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
-import { mayEncodeCache, withoutCaches, withoutUndeclared } from "../codec/ambiguousUnions.ts"
+import { withoutUndeclared } from "../codec/ambiguousUnions.ts"
 import * as CompiledParsers from "../codec/compiledParsers.ts"
 import { isCollection } from "../codec/schema/isCollection.ts"
 import { isCacheSensitive, isPlainData, partsOf, some, someLinked } from "../codec/schema/schemaAst.ts"
@@ -234,7 +234,7 @@ const ofOpaque = (ast: SchemaAST.AST): Visit => {
   const stripsCaches = isCacheSensitive(ast)
   return (value, digest) => {
     try {
-      return ordered([encode(stripsCaches ? withoutUndeclared(ast, withoutCaches(ast, value)) : value)], anyAt, digest)
+      return ordered([encode(stripsCaches ? withoutUndeclared(ast, value) : value)], anyAt, digest)
     } catch (error) {
       if (isExhaustion(error)) throw error
       return any(value, digest)
@@ -249,8 +249,7 @@ const ofOpaque = (ast: SchemaAST.AST): Visit => {
 export const layoutOf = (ast: SchemaAST.AST): string => {
   const shape = shapeOf(ast)
   if (shape._tag === "Class") return layoutOf(shape.struct)
-  if (shape._tag === "Opaque") return inputOf(ast) + (mayEncodeCache(ast) ? " without caches" : "")
-  return `${shape._tag}(${partsOf(ast).map(layoutOf).join()})`
+  return shape._tag === "Opaque" ? inputOf(ast) : `${shape._tag}(${partsOf(ast).map(layoutOf).join()})`
 }
 
 /** Creates the hash function for a schema. The function yields empty chunks, and finally the hash. */

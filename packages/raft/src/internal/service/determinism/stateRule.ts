@@ -69,9 +69,8 @@ export const valueCapability = "effect-raft/exact-values"
 /**
  * Once this capability is enabled:
  *
- * - An initial state that snapshots omit is derived again whenever the capabilities change, as it is after a restore.
+ * - An initial state that snapshots omit is derived again whenever the state rule changes, as it is after a restore.
  *   This includes the entry that disables normalization. The derived state keeps inherited fields, such as getters.
- * - A record in a union does not treat the cache of a class instance as data.
  * - Enabling another capability keeps every field that `fieldCapability` keeps; see `stabilize.ts`.
  *
  * A node requests the capability only if a state schema or an initial state is affected.

@@ -6,7 +6,7 @@
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
-import { isAmbiguous, withoutCaches, withoutUndeclared } from "../codec/ambiguousUnions.ts"
+import { isAmbiguous, withoutUndeclared } from "../codec/ambiguousUnions.ts"
 import { classCodecOf } from "../codec/classCodec.ts"
 import * as CompiledParsers from "../codec/compiledParsers.ts"
 import { withErrorFields } from "../codec/errorClasses.ts"
@@ -35,6 +35,7 @@ const schemaOf = (ast: AST) => Schema.make<Schema.Codec<unknown, unknown>>(ast)
  *
  * - `checked` keeps every field of a union, or throws. One undeclared field makes every union in the value select its
  *   first matching member. So before it throws, this variant retries part by part.
+ * - `portable` decodes as `checked` does in older versions. It tests whether a rolled-back node can read a snapshot.
  * - `tolerant` keeps every field that `checked` keeps. Where `checked` throws, it falls back to `exact`.
  * - `exact` is the variant that came with `valueCapability`. It may drop a field of a union.
  * - `frozen` came with `unionCapability`. When it converts part by part, it also drops an error class's optional
@@ -42,7 +43,7 @@ const schemaOf = (ast: AST) => Schema.make<Schema.Codec<unknown, unknown>>(ast)
  * - `original` predates that capability. It never converts part by part, and passes a struct's large fields to the
  *   codec for its small fields.
  */
-export type Conversion = "checked" | "tolerant" | "exact" | "frozen" | "original"
+export type Conversion = "checked" | "portable" | "tolerant" | "exact" | "frozen" | "original"
 
 /**
  * The variant for a state under the legacy rule. State hashes and the first round trip must both use it, and a restore
@@ -60,9 +61,10 @@ export const make = (ast: AST, conversion: Conversion): Codec => {
     ? undefined
     : { encode: lazily("encode"), decode: lazily("decode") }
   const codec = lossless(schemaOf(ast), parts)
+  if (conversion === "portable") return checked(schemaOf(ast), codec, parts, { ignoresDerived: false })
   if (conversion !== "checked" && conversion !== "tolerant") return codec
   const strict = ignoringCaches(ast, checked(schemaOf(ast), codec, parts))
-  if (conversion === "checked") return { ...strict, encode: (value) => strict.encode(withoutCaches(ast, value)) }
+  if (conversion === "checked") return strict
   return { encode: orElse(strict.encode, codec.encode), decode: orElse(strict.decode, codec.decode) }
 }
 
