@@ -141,8 +141,8 @@ export const sql: ReadonlyArray<Row> = [
   {
     name: "upgrade-changes-generated-columns",
     file: "sql/sqliteConnection.ts",
-    find: "check?.checkAllRows()",
-    replace: "void 0",
+    find: "dependencies.length > 0",
+    replace: "dependencies.length < 0",
     removes: "rejects a format upgrade that would change a row",
     test: "packages/sql/test/upgradeCheck.test.ts"
   },

@@ -107,7 +107,7 @@ it.live("a generated column that would change keeps format version 1 until its t
     const start = Effect.provide(Current.start(directory, members, members[0]!), logger)
     const { sql, stop } = yield* start
     assert.deepStrictEqual(yield* Effect.provide(sql`UPDATE t SET d = d RETURNING h`, logger), [{ h: 1.5 }])
-    assert.match(JSON.stringify(logs), /keeps version 1.*rowid 1 in the table.*AS REAL/)
+    assert.match(JSON.stringify(logs), /keeps version 1.*of the table.*AS REAL/)
     const { message } = yield* Effect.flip(sql.withTransaction(sql`PRAGMA foreign_keys = OFF`))
     assert.include(message, "still at format version 1")
     yield* Sql.withoutForeignKeys(sql.withTransaction(sql`

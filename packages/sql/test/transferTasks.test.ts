@@ -5,6 +5,7 @@ import * as fs from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { SqliteConnection } from "../src/internal/database/connection/sqliteConnection.ts"
+import { ownTable } from "../src/internal/determinism/authorizer.ts"
 import { inspectFile } from "../src/internal/files/inspectFile.ts"
 import { findCorruption } from "../src/internal/files/integrity.ts"
 import { withSource } from "../src/internal/transfer/sourceFile.ts"
@@ -44,6 +45,21 @@ const files = Effect.map(Effect.all([temporaryDirectory, temporaryDirectory]), (
 const detailOf = (result: TaskResult): string => "detail" in result ? `${result.reason}: ${result.detail}` : "accepted"
 
 describe("an import and an export", () => {
+  it.effect.each([["", 1], [", format", 0]] as const)(
+    "warn only about format version 1: %j",
+    ([column, count]) =>
+      Effect.map(files, ({ exported, imported, replica, source }) => {
+        exec(source, `CREATE TABLE ${ownTable} (id, term, position, log${column})`)
+        exec(source, "CREATE TABLE t (d, h AS (unixepoch(d) / 60))")
+        const ofImport = imported()
+        fs.copyFileSync(source, replica)
+        for (const result of [ofImport, exported()]) {
+          assert("warnings" in result, detailOf(result))
+          assert.lengthOf(result.warnings.filter((warning) => /table "t".*AS REAL/.test(warning)), count)
+        }
+      })
+  )
+
   it.effect.each([
     "",
     "PRAGMA journal_mode = WAL",

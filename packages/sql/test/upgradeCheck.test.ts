@@ -1,5 +1,13 @@
 /** The upgrade from format version 1, with generated columns and `CHECK` constraints that call changed functions. */
 import { assert, it } from "@effect/vitest"
+import { Effect, Logger } from "effect"
+import { TestClock } from "effect/testing"
+import { Database } from "../src/internal/database/database.ts"
+import { MemoryStore } from "../src/internal/database/memoryStore.ts"
+import { encodeUpgrade } from "../src/internal/protocol/commandCodec.ts"
+import { pack } from "../src/internal/protocol/packedCommands.ts"
+import * as FormatUpgrade from "../src/internal/replica/formatUpgrade.ts"
+import { StuckApply } from "../src/internal/workers/stuckApply.ts"
 import { command, OneDatabase, request, summarize } from "./OneDatabase.ts"
 
 const inVersion1 = (...statements: ReadonlyArray<string>): OneDatabase => {
@@ -8,76 +16,108 @@ const inVersion1 = (...statements: ReadonlyArray<string>): OneDatabase => {
   return one
 }
 
-const tableWith = (columns: string, options = ""): OneDatabase =>
+const tableWith = (columns: string): OneDatabase =>
   inVersion1(
-    `CREATE TABLE t (id INTEGER PRIMARY KEY, d, word, ${columns}) ${options}`,
+    `CREATE TABLE t (id INTEGER PRIMARY KEY, d, word, ${columns})`,
     "INSERT INTO t (id, d, word) VALUES (1, '1970-01-01 02:00', NULL), (2, '1970-01-01 00:30', 'now')"
   )
 
 const hours = "h REAL AS (unixepoch(d) / 3600)"
 
 it.each([
-  [hours, "column \"h\""],
-  [`${hours} STORED`, "column \"h\""],
-  [`${hours}, CHECK (d > CURRENT_TIMESTAMP OR CURRENT_DATE > '2000'), CHECK (CURRENT_DATE > '2000')`, "column \"h\""],
-  [`${hours}, speed AS (1 / h) NOT NULL ON CONFLICT IGNORE`, "NOT NULL constraint failed: t.speed"],
-  ["k TEXT AS (\"UnixEpoch\"(d)) UNIQUE", "column \"k\""],
-  ["s AS (unixepoch(d)) STORED, h AS (s / 3600) STORED", "column \"h\""],
-  ["s AS (unixepoch(d)) STORED CHECK (s / 3600 > 0)", "CHECK (s / 3600 > 0)"],
-  ["CHECK (unixepoch(t.d) / 3600 > 0)", "would violate CHECK"],
-  ["g AS (log(2, d))", "column \"g\""],
-  ["g AS (pow(1, id * 1e999))", "column \"g\""],
-  ["g AS (strftime(id, d))", "column \"g\""],
-  ["g AS (date(word)) STORED", "non-deterministic use of date()"]
-])("%s keeps version 1 until the rows are deleted", (columns, reason) => {
-  for (const options of ["", "WITHOUT ROWID"]) {
-    const one = tableWith(columns, options)
-    const before = one.read("SELECT * FROM t")
-    assert.include(summarize(one.upgrade(4)), reason)
-    assert.include(summarize(one.upgrade(4)), reason)
-    one.version = 1
-    assert.isArray(summarize(one.run("UPDATE t SET d = d")[0]))
-    assert.deepStrictEqual(one.read("SELECT * FROM t"), before)
-    one.run("DELETE FROM t")
-    assert.strictEqual(one.database.format().version, 1)
-    one.upgrade(4)
-    assert.strictEqual(one.database.format().version, 4)
-  }
+  hours,
+  `${hours} STORED`,
+  "k TEXT AS (\"UnixEpoch\"(d)) UNIQUE",
+  "s AS (unixepoch(d)) STORED",
+  "s GENERATED ALWAYS AS (unixepoch(d))",
+  "s ANY AS (unixepoch(d))",
+  "s INTEGER AS (unixepoch(d) + id)",
+  "s INTEGER AS (unixepoch(d) * 1000000007)",
+  "s AS (CAST(unixepoch(d) / 7 AS REAL))",
+  "s AS (CASE WHEN id > 0 THEN unixepoch(d) END)",
+  "CHECK (unixepoch(t.d) / 3600 > 0)",
+  "CHECK (unixepoch(d) NOT LIKE '%00')",
+  "k TEXT, CHECK (k = unixepoch(d))",
+  "k TEXT, CHECK (unixepoch(d) BETWEEN 0 AND k)",
+  "g AS (log(2, d))",
+  "g AS (pow(d, 0))",
+  "g AS (pow(d, CAST(id AS INTEGER)))",
+  "g AS (pow(1, id * 1e999))",
+  "g AS (strftime(id, d))"
+])("%s keeps version 1, even without rows", (columns) => {
+  const one = inVersion1(`CREATE TABLE t (id INTEGER PRIMARY KEY, d, ${columns})`)
+  assert.match(String(summarize(one.upgrade(4))), /table "t".*replace/)
+  assert.strictEqual(one.database.format().version, 1)
 })
 
 it.each([
-  "made DEFAULT (unixepoch() / 7)",
-  "s AS (unixepoch(d)) UNIQUE",
-  "s INTEGER AS (unixepoch(d)) STORED, h AS (s / 3600)",
-  "h AS (unixepoch(d) / 3600.0), b AS (CAST(date(d) AS BLOB)), p AS (pow(id, 2))",
-  "parent DEFAULT 1 REFERENCES t, large DEFAULT 1e300, empty NOT NULL DEFAULT x'', CHECK (unixepoch(d) > rowid)"
-])("%s is upgraded and keeps its values", (columns) => {
+  "made DEFAULT (unixepoch() / 7), g AS (date(d))",
+  "s INTEGER AS (unixepoch(d)) STORED, g AS (s / 3600)",
+  "g DECIMAL(20, 0) GENERATED ALWAYS AS (unixepoch(d) * 1000 + 7 * 86400)",
+  "g REAL AS (unixepoch(d) - unixepoch('2000-01-01')) STORED",
+  "g AS (round((unixepoch(d) - 5) / 3600.0, 1)) STORED",
+  "g AS (CAST(unixepoch(d) AS INTEGER) / 7 || strftime('%Y', d)) STORED",
+  "g AS (CASE WHEN unixepoch(d) >= 3600 THEN pow(id, 2) ELSE pow(2, id) END) STORED",
+  "g CHECK (d IS NULL OR unixepoch(d) IS NOT NULL AND unixepoch(d) > id) CHECK (unixepoch(d) BETWEEN -1 AND 9999)"
+])("%s is upgraded and keeps its values and types", (columns) => {
   const one = tableWith(columns)
-  const before = one.read("SELECT * FROM t")
+  one.run("CREATE INDEX i ON t (g || '')")
+  const before = one.read("SELECT *, typeof(g) FROM t")
   assert.deepStrictEqual(summarize(one.upgrade(4)), [])
-  assert.isArray(summarize(one.run("UPDATE t SET d = d")[0]))
-  assert.deepStrictEqual(one.read("SELECT * FROM t"), before)
+  assert.isArray(summarize(one.run("UPDATE t SET word = word")[0]))
+  assert.deepStrictEqual(one.read("SELECT *, typeof(g) FROM t"), before)
   assert.strictEqual(one.value("PRAGMA integrity_check"), "ok")
 })
 
-it("a row with an empty blob is checked", () => {
-  assert.include(summarize(tableWith(`b NOT NULL DEFAULT x'', ${hours}`).upgrade(4)), "column \"h\"")
+it("an indexed 'now' keeps version 1, and a stored one can be replaced after the upgrade", () => {
+  const one = tableWith("g AS (date(word)) STORED UNIQUE")
+  one.run("CREATE INDEX i ON t (date(word))")
+  assert.include(summarize(one.upgrade(4)), "table \"t\" contains a value such as 'now'")
+  one.version = 1
+  one.run("DROP INDEX i")
+  assert.deepStrictEqual(summarize(one.upgrade(4)), [])
+  assert.isArray(summarize(one.run("UPDATE t SET word = g")[0]))
+  assert.strictEqual(one.value("PRAGMA integrity_check"), "ok")
 })
 
-it("a foreign key whose type would change keeps version 1", () => {
-  const one = inVersion1(
-    "CREATE TABLE parent (k TEXT PRIMARY KEY)",
-    "CREATE TABLE child (d, k AS (unixepoch(d)) REFERENCES parent)",
-    "INSERT INTO parent VALUES (unixepoch('2020-01-01'))",
-    "INSERT INTO child VALUES ('2020-01-01')"
-  )
-  assert.include(summarize(one.upgrade(4)), "rowid 1 in the table \"child\"")
+it("a skipped upgrade and its skip command keep version 1", () => {
+  const batchOf = (index: number, bytes: Uint8Array) => ({ terms: [1], indexes: [index], times: [0], ...pack([bytes]) })
+  const upgrade = batchOf(1, encodeUpgrade(4))
+  const stuck = new StuckApply({ batchOf: () => upgrade, restartDuring: () => {} }, 1000)
+  stuck.onProgress(1, 1, 1000)
+  const skip = stuck.skipCommand({ term: 1, index: 1 })
+  stuck.lookAhead(skip)
+  const database = new Database(new MemoryStore(), { skipped: stuck.skipped })
+  assert.include(summarize(database.apply(upgrade).results[0]), "skipped")
+  database.apply(batchOf(2, skip))
+  assert.strictEqual(database.format().version, 1)
 })
+
+it.effect("members share one backoff, in proportion to the duration of the failed upgrade", () =>
+  Effect.gen(function*() {
+    let index = 0
+    const node = {
+      peers: Effect.succeed([]),
+      status: Effect.succeed({ id: "n1", members: [{ id: "n1" }] }),
+      propose: () => Effect.delay(Effect.sync(() => ++index), 10)
+    }
+    const call = () =>
+      Effect.succeed({ version: 1, ...index > 0 && { failedUpgrade: { index, message: "", millis: 300 } } })
+    const start = FormatUpgrade.make(node as never, call as never)
+    const { ensure } = yield* start
+    yield* Effect.forkScoped(Effect.all([ensure, ensure, ensure], { concurrency: 3 }))
+    yield* TestClock.adjust(500)
+    yield* start
+    yield* TestClock.adjust("290 seconds")
+    assert.strictEqual(index, 1)
+    yield* TestClock.adjust("20 seconds")
+    assert.strictEqual(index, 2)
+  }).pipe(Effect.scoped, Effect.provide(Logger.layer([]))))
 
 it("a table that is recreated with a cast to REAL is upgraded and keeps its values", () => {
   const one = tableWith(`${hours} STORED`)
   one.run("CREATE TABLE child (id REFERENCES t ON DELETE CASCADE)", "INSERT INTO child VALUES (2)")
-  assert.include(summarize(one.upgrade(4)), "rowid 2")
+  assert.include(summarize(one.upgrade(4)), "CAST(unixepoch(...) AS REAL)")
   one.version = 1
   const steps = [
     "CREATE TABLE copy (id INTEGER PRIMARY KEY, d, h REAL AS (CAST(unixepoch(d) AS REAL) / 3600) STORED)",

@@ -29,6 +29,7 @@ import {
 import { ReplyBudget } from "./replyBudget.ts"
 import type { Inspection, Replacement, Store } from "./store.ts"
 import { runTrial } from "./trial.ts"
+import type { FailedUpgrade } from "./upgradeAttempts.ts"
 
 /** A batch of committed commands. */
 export interface Batch extends PackedCommands {
@@ -157,8 +158,9 @@ export class Database {
   }
 
   /** `isEmpty` means that the database has applied no command. */
-  format(): { readonly version: FormatVersion; readonly isEmpty: boolean } {
-    return { version: this.#executor.version, isEmpty: this.#executor.appliedIndex.index === 0 }
+  format(): { readonly version: FormatVersion; readonly isEmpty: boolean; readonly failedUpgrade?: FailedUpgrade } {
+    const { appliedIndex, upgradeAttempts: { failed }, version } = this.#executor
+    return { version, isEmpty: appliedIndex.index === 0, ...failed && { failedUpgrade: failed } }
   }
 
   /** The applied index, or 0 while the database is not open. */

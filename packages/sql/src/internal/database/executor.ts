@@ -41,6 +41,7 @@ import { rolledBack, SqliteConnection } from "./connection/sqliteConnection.ts"
 import { Conflict, describeStatement, type Executed, type OpenTransaction } from "./openTransaction.ts"
 import { type KeptReply, ReplyBudget } from "./replyBudget.ts"
 import { reachesRowIdLimit } from "./rowIdProbe.ts"
+import { UpgradeAttempts } from "./upgradeAttempts.ts"
 
 /** A command and its encoding in the log. */
 export interface EncodedCommand {
@@ -87,6 +88,7 @@ export class Executor {
   onEntry: ((index: number) => void) | undefined
   /** Called before each optimistic statement. `isReplay` is whether its client already has its result. */
   onStatement: ((isReplay: boolean) => void) | undefined
+  readonly upgradeAttempts = new UpgradeAttempts()
   readonly #connection: SqliteConnection
   readonly appliedIndex: AppliedIndex
   readonly #sample: ContentSample
@@ -451,7 +453,7 @@ export class Executor {
       this.onEntry?.(entry.index)
       // Count the upgrade as a data change, so that open transactions validate their results from the older version.
       this.#changed = entry.index
-      const rejected = this.#connection.upgrade(versionOf(entry.bytes))
+      const rejected = this.upgradeAttempts.apply(this.#connection, entry, versionOf(entry.bytes), this.#now)
       if (rejected !== undefined) {
         this.appliedIndex.move({ term: entry.term, index: entry.index })
         return rejected

@@ -11,7 +11,7 @@
  * rolled back.
  *
  * Version 4 evaluates date expressions on the stored row (`semantics/clockGuard.ts`). An upgrade from version 1 to
- * version 4 is rejected if it would change or invalidate a row (`upgradeCheck.ts`).
+ * version 4 is rejected if a table definition may depend on the old functions (`upgradeCheck.ts`).
  *
  * Each version adds a column to the internal table. Older versions of this package then cannot write to that table, so
  * they fail at startup instead of applying commands with older semantics.
@@ -51,9 +51,20 @@ const tablesToReindex = (database: DatabaseSync): ReadonlySet<string> =>
       .filter(({ sql }) => callsChangedFunction(tokensOf(String(sql)))).map(({ tbl_name }) => String(tbl_name))
   )
 
+const reindex = (database: DatabaseSync, table: string): void => {
+  try {
+    database.exec(`REINDEX main.${quote(table)}`)
+  } catch (error) {
+    if (error instanceof Error && error.message.startsWith("non-deterministic")) {
+      error.message = `an index of the table ${quote(table)} contains a value such as 'now': drop the index first`
+    }
+    throw error
+  }
+}
+
 const upgradeTo2 = (database: DatabaseSync): void => {
   for (const sql of version2Schema) database.exec(sql)
-  for (const table of tablesToReindex(database)) database.exec(`REINDEX main.${quote(table)}`)
+  for (const table of tablesToReindex(database)) reindex(database, table)
   // Drop the temporary objects that version 1 accepted. They exist only on the nodes that have not restarted since.
   for (const { name, type } of database.prepare("SELECT name, type FROM sqlite_temp_schema").all()) {
     if (!String(name).startsWith("sqlite_")) database.exec(`DROP ${type} IF EXISTS temp.${quote(String(name))}`)

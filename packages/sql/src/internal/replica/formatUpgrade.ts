@@ -8,7 +8,11 @@
 import type { Raft } from "effect-raft/Raft"
 import { Busy, type Fatal, type NotLeader, type Unknown } from "effect-raft/RaftError"
 import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
+import type { Scope } from "effect/Scope"
 import type { Database } from "../database/database.ts"
+import type { FailedUpgrade } from "../database/upgradeAttempts.ts"
 import { encodeUpgrade } from "../protocol/commandCodec.ts"
 import type { FormatVersion } from "../protocol/statement.ts"
 import { orBusy } from "../transactions/optimisticExecution.ts"
@@ -23,15 +27,18 @@ const newest = 4
 /** The peer metadata that announces the newest format version that this node supports. */
 export const attributes = { [attribute]: `${newest}` }
 
-/**
- * The node checks the members' versions every `pollInterval` milliseconds. If the stored data has prevented an upgrade,
- * the node waits for `rejectedDelay` instead.
- */
-const [pollInterval, rejectedDelay] = [1000, 60_000] as const
+/** The interval at which the node checks the members' versions, in milliseconds. */
+const pollInterval = 1000
 
-const advice = "Date and math functions differ after version 1: for example, unixepoch() returns an INTEGER. " +
-  "Correct the rows, or recreate the index or table with CAST(unixepoch(...) AS REAL) to keep its values. " +
-  "Recreate a table inside Sql.withoutForeignKeys. The upgrade is retried each minute"
+/**
+ * The delay before the next attempt, in milliseconds. Failed attempts block writes for about 0.1% of the time. After
+ * a skip, the operator gets an hour to drop the index.
+ */
+const retryDelay = ({ millis }: FailedUpgrade): number =>
+  millis === undefined ? 3_600_000 : Math.max(60_000, 1000 * millis)
+
+const advice = "After version 1, unixepoch() returns an INTEGER. CAST(unixepoch(...) AS REAL) keeps the old values " +
+  "in an index or table. Recreate a table inside Sql.withoutForeignKeys."
 
 export interface FormatUpgrade {
   /** The version in which to encode commands. It can lag behind the database, and it never decreases. */
@@ -72,13 +79,16 @@ class Upgrader implements FormatUpgrade {
   #stored: FormatVersion = 1
   readonly #raft: Node
   readonly #call: Call<Database>
-  /**
-   * Whether the data prevented the last upgrade. Statements then keep the old version until the next background
-   * attempt.
-   */
-  #isRejected = false
+  readonly #scope: Scope
+  /** The log index of the last failed upgrade, from any member. After a failure, only `run` retries. */
+  #failedIndex = 0
+  /** The time left until the next attempt, in milliseconds. */
+  #delay = 0
+  /** The last proposal. Concurrent statements share it, because each entry could rebuild the indexes again. */
+  #attempt: Fiber.Fiber<void, NotLeader | Busy | Fatal | Unknown> | undefined
 
-  constructor(raft: Node, call: Call<Database>) {
+  constructor(raft: Node, call: Call<Database>, scope: Scope) {
+    this.#scope = scope
     this.#raft = raft
     this.#call = call
   }
@@ -88,7 +98,7 @@ class Upgrader implements FormatUpgrade {
   }
 
   readonly ensure = Effect.suspend(() =>
-    this.#stored === newest || this.#isRejected
+    this.#stored === newest || this.#failedIndex > 0
       ? Effect.void
       : Effect.catchTag(this.#beforeStatement, "Unknown", unknownAsBusy)
   )
@@ -96,19 +106,26 @@ class Upgrader implements FormatUpgrade {
   /** Checks until the database is upgraded. An empty database is upgraded by its first statement instead. */
   readonly run: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     while (this.#stored < newest) {
-      this.#isRejected = false
       yield* Effect.ignore(Effect.gen({ self: this }, function*() {
         const { isEmpty } = yield* this.#refresh
         const { isComplete, version } = yield* supportOf(this.#raft)
         if (!isEmpty && isComplete) yield* this.#upgradeTo(version)
       }))
-      if (this.#stored < newest) yield* Effect.sleep(this.#isRejected ? rejectedDelay : pollInterval)
+      if (this.#stored < newest) yield* Effect.sleep(pollInterval)
+      this.#delay = Math.max(0, this.#delay - pollInterval)
     }
   })
 
-  readonly #refresh = Effect.map(orBusy(Effect.suspend(() => this.#call("format"))), (format) => {
-    if (format.version > this.#stored) this.#stored = format.version
-    return format
+  readonly #refresh = Effect.tap(orBusy(Effect.suspend(() => this.#call("format"))), ({ failedUpgrade, version }) => {
+    if (version > this.#stored) this.#stored = version
+    if (failedUpgrade === undefined || failedUpgrade.index <= this.#failedIndex) return Effect.void
+    this.#failedIndex = failedUpgrade.index
+    this.#delay = retryDelay(failedUpgrade)
+    return Effect.logWarning(
+      `the database cannot be upgraded to a newer format, and keeps version ${this.#stored}: ${failedUpgrade.message}.`,
+      ...this.#stored === 1 ? [advice] : [],
+      `The upgrade is retried in ${Math.round(this.#delay / 60_000)} min, or when a node restarts`
+    )
   })
 
   readonly #beforeStatement = Effect.gen({ self: this }, function*() {
@@ -124,16 +141,19 @@ class Upgrader implements FormatUpgrade {
   })
 
   readonly #upgradeTo = (version: FormatVersion) => Effect.gen({ self: this }, function*() {
-    if (version === 1 || version <= this.#stored) return
+    if (version === 1 || version <= this.#stored || this.#delay > 0) return
+    if (this.#attempt === undefined || this.#attempt.pollUnsafe() !== undefined) {
+      this.#attempt = yield* Effect.forkIn(this.#propose(version), this.#scope)
+    }
+    const exit = yield* Fiber.await(this.#attempt)
+    // Only a shutdown interrupts the attempt. The caller's own request then reports the shutdown.
+    if (!Exit.hasInterrupts(exit)) yield* exit
+  })
+
+  readonly #propose = (version: 2 | 3 | 4) => Effect.gen({ self: this }, function*() {
     const sent = yield* this.#raft.propose(encodeUpgrade(version))
-    const reply = sent instanceof Pending ? yield* orBusy(sent.reply) : sent
-    if ((yield* this.#refresh).version >= version) return
-    this.#isRejected = true
-    yield* Effect.logWarning(
-      `the database cannot be upgraded to format version ${version}, and keeps version ${this.#stored}`,
-      reply,
-      ...this.#stored === 1 ? [advice] : []
-    )
+    if (sent instanceof Pending) yield* orBusy(sent.reply)
+    yield* this.#refresh
   })
 }
 
@@ -152,7 +172,7 @@ const chooseSkipVersion = Effect.fnUntraced(function*({ peers }: Node, format: F
 
 /** Starts checking for the upgrade in the background. */
 export const make = Effect.fnUntraced(function*(raft: Node, call: Call<Database>, stuck?: StuckApply) {
-  const upgrader = new Upgrader(raft, call)
+  const upgrader = new Upgrader(raft, call, yield* Effect.scope)
   yield* Effect.forkScoped(upgrader.run)
   if (stuck !== undefined) yield* Effect.forkScoped(chooseSkipVersion(raft, upgrader, stuck))
   const upgrade: FormatUpgrade = upgrader

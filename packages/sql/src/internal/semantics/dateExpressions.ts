@@ -41,6 +41,8 @@ const expressionsAfter = (tokens: Tokens, ...keywords: ReadonlyArray<string>): R
     return opens ? listAt(tokens, at + 1).items : []
   })
 
+export const generatedExpressions = (tokens: Tokens): ReadonlyArray<Tokens> => expressionsAfter(tokens, "as")
+
 export const checkExpressions = (tokens: Tokens): ReadonlyArray<Tokens> => expressionsAfter(tokens, "check")
 
 /** Whether the statement is `CREATE TABLE … AS SELECT`. */
@@ -69,7 +71,7 @@ export const dateProbes = (definition: string): ReadonlyArray<string> => {
     expressions.filter((each) => dateCalls(each).length > 0).map((each) => textOf(definition, each))
   if (tokens[1]?.word === "table") {
     const checks = withDateCalls(checkExpressions(tokens)).map((check) => `CASE WHEN NOT (${check}) THEN 1 END`)
-    return [...withDateCalls(expressionsAfter(tokens, "as")), ...checks]
+    return [...withDateCalls(generatedExpressions(tokens)), ...checks]
   }
   const expressions = rowExpressions(tokens)
   const [terms, condition] = [withDateCalls(expressions.slice(0, -1)), expressions.at(-1) ?? []]

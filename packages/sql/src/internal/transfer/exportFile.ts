@@ -7,10 +7,10 @@ import type { Workspace } from "./workspace.ts"
 export const exportFile = Effect.fnUntraced(function*({ path, publish, step }: Workspace, replica: string) {
   const plain = path("plain")
   const run = yield* startTasks(plain)
-  const omitted = yield* step("rebuilding indexes", run("makePlain", replica))
+  const warnings = yield* step("rebuilding indexes", run("makePlain", replica))
   // Compaction drops the free pages, which still hold the content of the internal tables and of deleted rows.
   yield* step("writing the database", run("compact", replica, plain), plain)
   rmSync(replica)
   const stale = yield* step("checking the database", run("checkPlain", plain))
-  return { size: yield* publish(plain), warnings: [...omitted, ...stale] }
+  return { size: yield* publish(plain), warnings: [...warnings, ...stale] }
 })

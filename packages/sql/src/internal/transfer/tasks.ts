@@ -6,10 +6,12 @@ import { DatabaseSync } from "node:sqlite"
 import type { Position } from "../database/appliedIndex.ts"
 import { quote } from "../database/catalog.ts"
 import { errcodeOf } from "../database/errcode.ts"
+import { storedVersion } from "../database/formatVersion.ts"
+import { findVersion1Dependencies } from "../database/upgradeCheck.ts"
 import { inexactIndexes } from "../files/inexactDefault.ts"
 import { type Check, findCorruption, findingsOf, isCorruption, uncheckedTable } from "../files/integrity.ts"
 import { findTruncation } from "../files/truncation.ts"
-import { addInternalTables, isDiverged, markAsReplicated, removeInternalTables } from "./internalTables.ts"
+import { addInternalTables, isDiverged, isReplica, markAsReplicated, removeInternalTables } from "./internalTables.ts"
 import { isCausedByContent, listOf, maxListed, messageOf, type Reason, Rejection } from "./rejection.ts"
 import { assertSameRowIds } from "./renumberedRows.ts"
 import { checkSchema, contentlessTables, findUnreadableIndexes } from "./schemaCheck.ts"
@@ -163,6 +165,10 @@ const foreignKeyWarnings = (database: DatabaseSync): ReadonlyArray<string> =>
 const divergedWarning = "the file may have wrong or outdated rows, because its node had diverged or fallen behind. "
   + "Compare the rows with an export of the cluster before you use them"
 
+/** The target of an import or export never has the functions of format version 1. */
+const formatWarnings = (database: DatabaseSync): ReadonlyArray<string> =>
+  isReplica(database) && storedVersion(database) === 1 ? findVersion1Dependencies(database) : []
+
 export class TransferTasks {
   /** Copies an application's database. Its schema is checked first, so that a large file is rejected quickly. */
   copySource(source: string, target: string): TaskResult {
@@ -185,7 +191,12 @@ export class TransferTasks {
         // Rebuild the computed indexes, because the application's SQLite version may have computed different entries.
         const [broken] = reindex(database)
         if (broken !== undefined) throw cannotRebuild(broken)
-        return [...warnings, ...assertImportable(database), ...foreignKeyWarnings(database)]
+        return [
+          ...warnings,
+          ...formatWarnings(database),
+          ...assertImportable(database),
+          ...foreignKeyWarnings(database)
+        ]
       })
     )
   }
@@ -212,12 +223,14 @@ export class TransferTasks {
     return attempt(() =>
       using(file, (database) => {
         assertPagesIntact(database)
+        const warnings = formatWarnings(database)
         removeInternalTables(database)
-        return reindex(database).map((broken) => {
+        const omitted = reindex(database).map((broken) => {
           if (broken.sql === undefined) throw cannotRebuild(broken)
           database.exec(`DROP INDEX ${quote(broken.name)}`)
           return `${cannotRebuild(broken).message}. The file omits it: ${broken.sql}`
         })
+        return [...warnings, ...omitted]
       })
     )
   }

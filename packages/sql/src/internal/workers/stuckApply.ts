@@ -12,7 +12,7 @@ import type { SlowEntry, StuckEntries } from "effect-raft/StateMachine"
 import type { Batch } from "../database/database.ts"
 import { decode, encodeSkipV4, encodeV2, versionOf } from "../protocol/commandCodec.ts"
 import { unpack } from "../protocol/packedCommands.ts"
-import type { LogCommand } from "../protocol/statement.ts"
+import type { FormatVersion, LogCommand } from "../protocol/statement.ts"
 
 /** An entry counts as stuck after `statementTimeout`, clamped to this range of milliseconds. */
 const [minStuckMillis, maxStuckMillis] = [1000, 15_000] as const
@@ -33,7 +33,8 @@ interface Running {
   /** The distinct SQL strings of the entry. */
   readonly statements: ReadonlyArray<string>
   readonly sql: string
-  readonly isVersion1: boolean
+  readonly version: FormatVersion | undefined
+  readonly isUpgrade: boolean
   millis: number
   crashes: number
   cause?: string
@@ -104,13 +105,16 @@ export class StuckApply implements StuckEntries {
   readonly current = (): SlowEntry | undefined => {
     const running = this.#running
     if (running === undefined) return undefined
-    const { cause, position, sql } = running
+    const { cause, isUpgrade, position, sql, version } = running
     const description = cause === undefined ? sql : `${cause}: ${sql}`
-    return { position, description, isStuck: this.millis >= this.stuckMillis }
+    // A skip would only restart an upgrade to version 2 or 3, so a slow upgrade of that kind does not count as stuck.
+    const mustFinish = isUpgrade && version !== 4 && cause === undefined
+    return { position, description, isStuck: !mustFinish && this.millis >= this.stuckMillis }
   }
 
   readonly skipCommand = ({ index, term }: SlowEntry["position"]): Uint8Array => {
-    const encode = this.mayKeepVersion1 && this.#running?.isVersion1 === true ? encodeSkipV4 : encodeV2
+    const version = this.#running?.version
+    const encode = version === 4 || version === 1 && this.mayKeepVersion1 ? encodeSkipV4 : encodeV2
     return encode({ kind: "skip", index, term })
   }
 
@@ -182,13 +186,13 @@ export class StuckApply implements StuckEntries {
     const position = { term: batch.terms[offset] ?? 0, index }
     const bytes = unpack(batch)[offset]
     const command = decodeOrIgnore(bytes)
-    const isVersion1 = bytes !== undefined && versionOf(bytes) === 1
     this.#last = {
       call,
       position,
       statements: statementsOf(command),
       sql: sqlOf(command),
-      isVersion1,
+      version: bytes && versionOf(bytes),
+      isUpgrade: command !== undefined && "kind" in command && command.kind === "upgrade",
       millis: 0,
       crashes: 0
     }

@@ -13,7 +13,7 @@ import {
 } from "../../determinism/authorizer.ts"
 import { denied, indexedClock, rejectionOf } from "../../determinism/errorClassification.ts"
 import { SearchState, withoutCursorId } from "../../determinism/searchState.ts"
-import { install } from "../../determinism/sqlFunctions.ts"
+import { dateFunctions, install } from "../../determinism/sqlFunctions.ts"
 import { TimeAndSeed } from "../../determinism/timeAndSeed.ts"
 import { kindAt, type StatementKind } from "../../parsing/statementKind.ts"
 import type { FormatVersion, Outcome, Rejection, Request, Row, Value } from "../../protocol/statement.ts"
@@ -24,7 +24,7 @@ import { SchemaCache } from "../../semantics/schemaCache.ts"
 import { counterDenial, isExplain, rejectText } from "../../semantics/textRules.ts"
 import { definitions, hasContentOption, hasStatistics, quote, virtualTables } from "../catalog.ts"
 import { storedVersion, upgradeContent } from "../formatVersion.ts"
-import { UpgradeCheck } from "../upgradeCheck.ts"
+import { findVersion1Dependencies } from "../upgradeCheck.ts"
 import { PreparedStatement } from "./preparedStatement.ts"
 import { type Chunk, maxResultBytes, take } from "./rowChunks.ts"
 import { StatementAccess } from "./statementAccess.ts"
@@ -98,13 +98,11 @@ export class SqliteConnection {
   }
   readonly schema = new SchemaCache(this.#internal)
   readonly searchState: SearchState
-  readonly #upgradeCheck: UpgradeCheck
   readonly #logged = new LoggedStatements(this.#internal, this.schema)
 
   constructor(database: DatabaseSync) {
     this.database = database
     this.searchState = new SearchState(database)
-    this.#upgradeCheck = new UpgradeCheck(database)
     this.#version = storedVersion(database)
     this.#setDefensive(true)
     this.#installFunctions(this.#version)
@@ -201,17 +199,21 @@ export class SqliteConnection {
     try {
       this.#timeAndSeed = new TimeAndSeed(internalRequest)
       this.#installFunctions(version)
-      // Upgrades to versions 2 and 3 skip the check, because old log entries must keep their outcome.
-      const check = this.#version === 1 && version >= 4 ? this.#upgradeCheck : undefined
-      check?.checkLastRow()
+      // Upgrades to versions 2 and 3 skip these checks, because old log entries must keep their outcome.
+      if (this.#version === 1 && version >= 4) {
+        const dependencies = findVersion1Dependencies(this.database)
+        if (dependencies.length > 0) throw new Error(dependencies.join("; "))
+        // Make `REINDEX` fail for a value such as `now`, whose index entry no later statement could find.
+        this.#timeAndSeed.barredFunctions = dateFunctions
+      }
       upgradeContent(this.database, version)
-      check?.checkAllRows()
       this.control("COMMIT")
       return undefined
     } catch (error) {
       return { rejection: this.rejectionOf(error) }
     } finally {
       if (this.database.isTransaction) this.control("ROLLBACK")
+      this.#timeAndSeed.barredFunctions = []
       this.#hasChangedPlans = true
       this.restorePlans()
       this.#version = storedVersion(this.database)
