@@ -39,6 +39,7 @@ it.each([
   "CHECK (unixepoch(d) NOT LIKE '%00')",
   "k TEXT, CHECK (k = unixepoch(d))",
   "k TEXT, CHECK (unixepoch(d) BETWEEN 0 AND k)",
+  "g AS (CAST(unixepoch(unixepoch(d) / 7 * 7, 'unixepoch') AS REAL))",
   "g AS (log(2, d))",
   "g AS (pow(d, 0))",
   "g AS (pow(d, CAST(id AS INTEGER)))",
@@ -57,6 +58,8 @@ it.each([
   "g REAL AS (unixepoch(d) - unixepoch('2000-01-01')) STORED",
   "g AS (round((unixepoch(d) - 5) / 3600.0, 1)) STORED",
   "g AS (CAST(unixepoch(d) AS INTEGER) / 7 || strftime('%Y', d)) STORED",
+  "g AS (CAST(unixepoch(CAST(unixepoch(d) AS REAL) + id, 'unixepoch', 'start of day') AS REAL)) STORED",
+  "g AS (pow(id, 1e1)) CHECK (unixepoch(d) < 1e9)",
   "g AS (CASE WHEN unixepoch(d) >= 3600 THEN pow(id, 2) ELSE pow(2, id) END) STORED",
   "g CHECK (d IS NULL OR unixepoch(d) IS NOT NULL AND unixepoch(d) > id) CHECK (unixepoch(d) BETWEEN -1 AND 9999)"
 ])("%s is upgraded and keeps its values and types", (columns) => {
@@ -67,6 +70,22 @@ it.each([
   assert.isArray(summarize(one.run("UPDATE t SET word = word")[0]))
   assert.deepStrictEqual(one.read("SELECT *, typeof(g) FROM t"), before)
   assert.strictEqual(one.value("PRAGMA integrity_check"), "ok")
+})
+
+it.each(["pow(x, y)", "power(x, y)", "log(b, x)"])("the advised rewrite of %s keeps its values", (call) => {
+  const [numbers, others] = ["(0), (1), (-1), (2), (3), (5), (0.5), (-2.5), (NULL)", "('2a'), ('0'), (9e999), (-9e999)"]
+  const filled = (expression: string, values: string) =>
+    inVersion1(
+      `CREATE TABLE t (x, y, b AS (y), g AS (${expression}))`,
+      `WITH v (n) AS (VALUES ${values}) INSERT INTO t SELECT v.n, w.n FROM v, v AS w`
+    )
+  const [original, query] = [filled(call, numbers), "SELECT quote(g) FROM t"]
+  const [, rewrite = ""] = /replace .*? with (.*\))/.exec(String(summarize(original.upgrade(4)))) ?? []
+  assert.deepStrictEqual(filled(rewrite, numbers).read(query), original.read(query))
+  const rewritten = filled(rewrite, `${numbers}, ${others}`)
+  const before = rewritten.read(query)
+  assert.deepStrictEqual(summarize(rewritten.upgrade(4)), [])
+  assert.deepStrictEqual(rewritten.read(query), before)
 })
 
 it("an indexed 'now' keeps version 1, and a stored one can be replaced after the upgrade", () => {

@@ -84,7 +84,8 @@ const upgradeTo3 = (database: DatabaseSync): void => {
 /** The `CHECK` makes version 3 writers fail, because they store 3 in the column `version`. */
 const upgradeTo4 = (database: DatabaseSync): void =>
   database.exec(`UPDATE ${ownTable} SET version = 4;
-    ALTER TABLE ${ownTable} ADD COLUMN version4 INTEGER CHECK (version <> 3)`)
+    ALTER TABLE ${ownTable} ADD COLUMN version4 INTEGER
+      CONSTRAINT "this database requires a newer @effect-raft/sql" CHECK (version <> 3)`)
 
 /** Upgrades an older database. The caller provides the SQLite transaction and the functions of the new version. */
 export const upgradeContent = (database: DatabaseSync, version: FormatVersion): void => {

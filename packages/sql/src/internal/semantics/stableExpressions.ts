@@ -45,7 +45,8 @@ const isCast = (tokens: Tokens, ...types: ReadonlyArray<string>): boolean =>
 
 const callsEpoch = (tokens: Tokens): boolean => tokens.some((_, at) => isCall(tokens, at, "unixepoch"))
 
-const isFiniteConstant = (tokens: Tokens): boolean => /^[-+*/.()\d]{1,40}$/.test(wordsOf(tokens))
+const isFiniteConstant = (tokens: Tokens): boolean =>
+  /^[-+*/.()\d]{1,40}$/.test(wordsOf(tokens).replace(/(?<=\d)e[-+]?\d\d?(?!\d)/, ""))
 
 const isExactTerm = (term: Tokens): boolean =>
   isCall(term, 0, "unixepoch")
@@ -92,7 +93,9 @@ export const ignoresEpochType = (tokens: Tokens, columns: ReadonlyArray<string>,
     const { close, items } = listAt(tokens, at)
     const operand = tokens.slice(at + 1, close - 2)
     const isConverted = at > 0 && isCast(tokens.slice(at - 1, close + 1), "real", "integer", "int")
-    if (!(isConverted ? isExactSum(operand) || isStable(operand) : items.every(isStable))) return false
+    // If the operand of the cast is a single call, only the call's arguments can be unstable.
+    const inner = isCall(operand, 0, "unixepoch") && isParenthesized(operand.slice(1)) ? operand.slice(1) : operand
+    if (!(isConverted ? isExactSum(operand) || isStable(inner) : items.every(isStable))) return false
     at = close
   }
   return true
@@ -103,6 +106,17 @@ export const epochRewrite = "replace unixepoch(...) with CAST(unixepoch(...) AS 
 const isLiteralOtherThan = (tokens: Tokens, magnitude: number): boolean =>
   isFiniteConstant(tokens) && Math.abs(Math.abs(Number(wordsOf(tokens))) - magnitude) > 1e-9
 
+/** The exponent that the warning recommends. It is never 0 or infinite. */
+const guarded = (cast: string): string => `nullif(min(max(${cast}, -1e308), 1e308), 0)`
+
+const isGuarded = (exponent: Tokens): boolean => {
+  const start = exponent.findIndex(({ word }) => word === "cast")
+  const cast = start < 0 ? [] : exponent.slice(start, listAt(exponent, start + 1).close + 1)
+  return isCast(cast, "real") && wordsOf(exponent).replaceAll(" ", "") === guarded(wordsOf(cast)).replaceAll(" ", "")
+}
+
+const sameValue = "which gives the same value for finite numbers"
+
 const rewriteOfCall = (name: string, [first = [], second]: ReadonlyArray<Tokens>): ReadonlyArray<string> => {
   if (second === undefined) return []
   if (name === "strftime") {
@@ -110,10 +124,14 @@ const rewriteOfCall = (name: string, [first = [], second]: ReadonlyArray<Tokens>
     return isText ? [] : ["replace strftime(f, ...) with strftime(CAST(f AS TEXT), ...)"]
   }
   if (name === "log") {
-    return isFiniteConstant(second) || isCast(second, "real") ? [] : ["replace log(b, x) with (ln(x) / ln(b))"]
+    return isFiniteConstant(second) || isCast(second, "real")
+      ? []
+      : [`replace log(b, x) with log(b, CAST(x AS REAL)), ${sameValue}`]
   }
-  const isSafe = isLiteralOtherThan(first, 1) || isLiteralOtherThan(second, 0)
-  return isSafe ? [] : [`give ${name}(x, y) a literal exponent, or replace it with exp(y * ln(x)) if x is positive`]
+  const isSafe = isLiteralOtherThan(first, 1) || isLiteralOtherThan(second, 0) || isGuarded(second)
+  return isSafe
+    ? []
+    : [`replace ${name}(x, y) with iif((y) = 0, 1.0, pow(x, ${guarded("CAST(y AS REAL)")})), ${sameValue}`]
 }
 
 /** Returns advice for each call that may receive an unusual argument. */
