@@ -88,6 +88,18 @@ it.each(["pow(x, y)", "power(x, y)", "log(b, x)"])("the advised rewrite of %s ke
   assert.deepStrictEqual(rewritten.read(query), before)
 })
 
+it.each([
+  "ALTER TABLE t ADD COLUMN c CHECK (c <= unixepoch('subsec') + 60)",
+  "ALTER TABLE t ADD COLUMN g REAL AS (julianday('SubSecond') - julianday(d))",
+  "ALTER TABLE t ADD COLUMN c CHECK (c <= \"date\"())",
+  "CREATE INDEX i ON t (d) WHERE d < date('subsec')"
+])("a definition that reads the clock keeps version 1: %s", (definition) => {
+  const one = inVersion1("CREATE TABLE t (d)", definition)
+  assert.match(String(summarize(one.upgrade(4))), /(?:table "t"|index "i") reads the clock/)
+  one.version = 1
+  assert.isArray(summarize(one.run("INSERT INTO t (d) VALUES ('2000-01-01')")[0]))
+})
+
 it("an indexed 'now' keeps version 1, and a stored one can be replaced after the upgrade", () => {
   const one = tableWith("g AS (date(word)) STORED UNIQUE")
   one.run("CREATE INDEX i ON t (date(word))")

@@ -7,7 +7,13 @@
  */
 import type { DatabaseSync } from "node:sqlite"
 import { listAt, tokensOf } from "../parsing/scanner.ts"
-import { checkExpressions, generatedExpressions, rowExpressions } from "../semantics/dateExpressions.ts"
+import {
+  checkExpressions,
+  dateCalls,
+  generatedExpressions,
+  readsClock,
+  rowExpressions
+} from "../semantics/dateExpressions.ts"
 import { argumentRewrites, epochRewrite, ignoresEpochType, isExactSum } from "../semantics/stableExpressions.ts"
 import { quote } from "./catalog.ts"
 import { callsChangedFunction } from "./formatVersion.ts"
@@ -31,7 +37,7 @@ const rewritesOf = (database: DatabaseSync, table: string, definition: string): 
 }
 
 /** Returns a message for each such table, with the rewrite that removes the difference. */
-export const findVersion1Dependencies = (database: DatabaseSync): ReadonlyArray<string> =>
+const findUnstableTables = (database: DatabaseSync): ReadonlyArray<string> =>
   database.prepare("SELECT name, sql FROM sqlite_schema WHERE type = 'table' AND rootpage > 0 ORDER BY name").all()
     .flatMap(({ name, sql }) => {
       const rewrites = rewritesOf(database, String(name), String(sql))
@@ -40,3 +46,20 @@ export const findVersion1Dependencies = (database: DatabaseSync): ReadonlyArray<
         `version 1. Recreate the table, and ${rewrites.join(", and ")}`
       ]
     })
+
+/** Version 1 accepts some definitions that read the clock. In later versions, every write to their table would fail. */
+const findClockReads = (database: DatabaseSync): ReadonlyArray<string> =>
+  database.prepare("SELECT type, name, sql FROM sqlite_schema WHERE rootpage > 0 AND sql NOT NULL ORDER BY name").all()
+    .filter(({ sql }) => rowExpressions(tokensOf(String(sql))).flatMap(dateCalls).some(readsClock))
+    .map(({ name, type }) =>
+      `the ${String(type)} ${
+        quote(String(name))
+      } reads the clock, which an index, a generated column or a CHECK can do `
+      + "only in format version 1. Recreate it without that expression, and use a view or trigger instead"
+    )
+
+/** Returns a message for each definition that prevents the upgrade. */
+export const findVersion1Dependencies = (database: DatabaseSync): ReadonlyArray<string> => [
+  ...findClockReads(database),
+  ...findUnstableTables(database)
+]
