@@ -100,3 +100,16 @@ it("due is called once per state change, because it may scan the whole state", (
   assert.deepStrictEqual(["a", "a", "b", "b", "a"].map((state) => changes.dueOf(state)), [1, 1, 2, 2, 3])
   assert.deepStrictEqual(calls, ["a", "b", "a"])
 })
+
+it("an earlier warning about onDue does not hide its exception", () => {
+  let lines = 0
+  const changes = new DueHandlers({
+    id: "app/Counter",
+    rules: rulesOf(Schema.Int.check(Schema.isLessThan(5))),
+    due: undefined,
+    onDue: (state) => state === 1 ? 5 : fail(),
+    log: () => void lines++
+  })
+  for (const state of [1, 5, 1, 5]) changes.change(state, 0, [])
+  assert.strictEqual(lines, 2)
+})

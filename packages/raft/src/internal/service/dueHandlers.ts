@@ -23,7 +23,7 @@ const never = Number.POSITIVE_INFINITY
 
 export class DueHandlers {
   private readonly options: Options
-  /** The functions whose failure has been logged. A failure recurs, so it is logged only once. */
+  /** The failures that have been logged. A failure recurs, so each kind is logged only once per function. */
   private readonly logged = new Set<string>()
   /** The most recent argument and result of `due`, cached because each state is queried several times. */
   private cached: { readonly state: unknown; readonly at: number } | undefined
@@ -77,10 +77,12 @@ export class DueHandlers {
     return state
   }
 
+  /** The text before the first colon of `message` identifies the kind of failure. */
   private logOnce(name: string, message: string, defect?: unknown): void {
     if (isExhaustion(defect)) throw defect
-    if (this.logged.has(name)) return
-    this.logged.add(name)
+    const key = `${name} ${message.split(":", 1).join()}`
+    if (this.logged.has(key)) return
+    this.logged.add(key)
     const line = `the ${name} function of ${this.options.id} ${message}`
     this.options.log(defect === undefined ? Effect.logError(line) : Effect.logError(line, Cause.die(defect)))
   }
