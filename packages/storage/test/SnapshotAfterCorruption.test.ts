@@ -108,7 +108,7 @@ it.effect("a snapshot of lost entries that no record references is set aside, an
     assert.sameMembers(snapshotsOn(disk), ["1.orphaned", "3.orphaned"])
   }))
 
-it.effect("a sole voter sets aside a snapshot that is ahead of its log", () =>
+it.effect("a sole voter whose snapshot is ahead of its log does not start, and keeps the snapshot", () =>
   Effect.gen(function*() {
     const disk = new SimulatedDisk()
     const membership = Membership.make([{ id: identity.node, address: "" }])
@@ -117,6 +117,7 @@ it.effect("a sole voter sets aside a snapshot that is ahead of its log", () =>
         storage.write([write({ boundary: { index: 0, term: 0, membership } })]),
         perform(storage, { _tag: "Take", index: 3, bytes })
       ))
-    yield* open(optionsOn("simulated", disk))
-    assert.deepStrictEqual(snapshotsOn(disk), ["3.orphaned"])
+    const { message } = yield* Effect.flip(open(optionsOn("simulated", disk)))
+    assert.include(message, "Put the missing log files back")
+    assert.deepStrictEqual(snapshotsOn(disk), ["3"])
   }))

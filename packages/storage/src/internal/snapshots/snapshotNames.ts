@@ -34,3 +34,13 @@ export const assertNone = Effect.fnUntraced(function*(directory: string) {
   const found = (yield* (yield* Disk).list(directory)).find(isName)
   if (found !== undefined) return yield* corrupt(join(directory, found), 0, "found a snapshot but no log")
 })
+
+/** Fails if a snapshot includes entries after `last`, the last index of a sole voter's log. */
+export const assertNoneAfter = Effect.fnUntraced(function*(directory: string, last: number) {
+  const found = (yield* (yield* Disk).list(directory)).find((name) => (parse(name)?.index ?? 0) > last)
+  if (found === undefined) return
+  const detail = `the log has lost the committed entries after ${last}, but ${found} includes entry ${indexIn(found)}. `
+    + "Put the missing log files back, or run `effect-raft doctor` for recovery steps. To accept the loss instead, "
+    + "move that snapshot away"
+  return yield* corrupt(directory, 0, detail)
+})

@@ -72,8 +72,10 @@ export const open = Effect.fnUntraced(function*(options: Options, identity: Iden
   const damaged = yield* LogRecovery.damageIn(recovery, marker, options)
   const recovered = damaged === undefined ? recovery.recovered : Recovery.damaged(recovery.recovered, damaged)
   // A crash can leave a follower with a received snapshot that is ahead of its log. A sole voter receives no snapshots.
-  const mayHaveLost = damaged !== undefined || Membership.isSoleVoter(Log.membership(recovered.log), owner.node)
-  const lostAfter = mayHaveLost ? recovered.log.last : undefined
+  if (damaged === undefined && Membership.isSoleVoter(Log.membership(recovered.log), owner.node)) {
+    yield* SnapshotNames.assertNoneAfter(directory, recovered.log.last)
+  }
+  const lostAfter = damaged && recovered.log.last
   const snapshots = yield* SnapshotStore.open(options, seed, recovered.snapshot, lostAfter)
   const wal: WriteAheadLog = {
     options,
