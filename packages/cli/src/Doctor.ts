@@ -64,22 +64,24 @@ export const command = Command.make(
     const paths = report.stateFiles ?? []
     const databases = yield* Effect.forEach(paths, (path) => examine(path, report.owner?.incarnation))
     const aheadOfLog = yield* AheadOfLog.confirm(report, databases)
-    const isLogIntact = isIntact(report) && aheadOfLog.length === 0
+    const isLogIntact = isIntact(report) && !hasLostEnd(report, aheadOfLog)
     yield* Output.print(json, format(report, databases, aheadOfLog, listsSources), {
       ...report,
-      isSound: isLogIntact && databases.every(({ state }) => state === "intact" || state === "missing"),
-      advice: CorruptionAdvice.of(report, aheadOfLog.length > 0),
+      isSound: isLogIntact && !report.areAlarmsUnreadable &&
+        databases.every(({ state }) => state === "intact" || state === "missing"),
+      advice: CorruptionAdvice.of(report, hasLostEnd(report, aheadOfLog)),
       sources: RecoverySources.of(report, databases),
       ...databases.length > 0 && { databases },
       ...aheadOfLog.length > 0 && { aheadOfLog }
     })
-    return yield* exitFor(isLogIntact, databases)
+    yield* exitFor(isLogIntact, databases)
+    if (report.areAlarmsUnreadable) return yield* new Failure({ code: 2 })
   })
 ).pipe(
   Command.withShortDescription("Check a node's data directory for corruption"),
   Command.withDescription(
     "Prints the contents of a node's data directory, verifies every checksum, and checks the node's SQL database. "
-      + "Read-only; the node may be running. Exit codes: 0 intact, 1 corruption found, 2 nothing to check."
+      + "Read-only; the node may be running. Exit codes: 0 intact, 1 corruption found, 2 not checked."
   ),
   Command.withExamples([
     { command: "effect-raft doctor /var/lib/kv", description: "Check a node" },
@@ -89,6 +91,9 @@ export const command = Command.make(
 
 const isIntact = ({ damage, isRestorationInterrupted, olderSnapshotDamage }: Inspection.Report): boolean =>
   damage.length === 0 && olderSnapshotDamage === undefined && !isRestorationInterrupted
+
+const hasLostEnd = (report: Inspection.Report, ahead: ReadonlyArray<AheadOfLog.Ahead>): boolean =>
+  ahead.length > 0 && !AheadOfLog.isExplainedByCrash(report)
 
 const examine = (path: string, disk: number | undefined) =>
   Progress.during(Examine.examine(path, disk), Effect.succeed(`checking the database ${path}`))
@@ -145,7 +150,7 @@ const format = (
   ahead: ReadonlyArray<AheadOfLog.Ahead>,
   listsSources: boolean
 ): string => {
-  const needsRecovery = report.damage.length > 0 || ahead.length > 0
+  const needsRecovery = report.damage.length > 0 || hasLostEnd(report, ahead)
   return [
     ...headline(report),
     "",
@@ -158,11 +163,15 @@ const format = (
       ? ["The log and the snapshot have valid checksums."]
       : verdict(report, ahead),
     ...needsRecovery ? [] : databases.flatMap((database) => Examine.printWithRebuild(database)),
+    ...report.areAlarmsUnreadable ? [unreadableAlarms] : [],
     ...(needsRecovery || listsSources) && report.isRestorationInterrupted !== true
       ? ["", ...RecoverySources.print(RecoverySources.of(report, databases))]
       : []
   ].join("\n")
 }
+
+const unreadableAlarms = "The stored alarms (alarms.json) are unreadable, and with them the path of any SQL database. "
+  + "If the node has a database, it was NOT CHECKED: pass its path."
 
 const headline = ({ directory, owner }: Inspection.Report): ReadonlyArray<string> => [
   owner === undefined ? "Unknown node (ID is unreadable)" : `Node ${owner.node} of cluster ${owner.cluster}`,
@@ -210,8 +219,12 @@ const verdict = (report: Inspection.Report, ahead: ReadonlyArray<AheadOfLog.Ahea
   const { damage, isUnfinished, olderSnapshotDamage = [] } = report
   const tornWrite = "The log ends with a torn write. This is normal after a crash, and no data is lost; "
     + "if there was no crash, check the disk."
-  const warnings = isUnfinished && ahead.length === 0 ? [tornWrite] : []
-  const advice = CorruptionAdvice.of(report, ahead.length > 0)
+  const unwritten = `The log ends before the last entry of ${ahead.map(({ path }) => path).join(" and ")}. `
+    + "This is normal after a crash, and the leader resends the entries. If log files may have been lost or replaced, "
+    + `run the other voters and ${CorruptionAdvice.startLast}`
+  const isLost = hasLostEnd(report, ahead)
+  const warnings = isLost ? [] : ahead.length > 0 ? [unwritten] : isUnfinished ? [tornWrite] : []
+  const advice = CorruptionAdvice.of(report, isLost)
   if (report.isRestorationInterrupted) {
     return ["INCOMPLETE: the restore of this node was interrupted. Run `effect-raft restore` again."]
   }
@@ -222,7 +235,7 @@ const verdict = (report: Inspection.Report, ahead: ReadonlyArray<AheadOfLog.Ahea
     ...[...damage, ...olderSnapshotDamage].flatMap((
       { detail, offset, path }
     ) => [`CORRUPT at byte ${offset} of ${path}`, `  ${detail}`]),
-    ...ahead.map(({ index, path }) =>
+    ...(isLost ? ahead : []).map(({ index, path }) =>
       `INCOMPLETE log: it ends at entry ${RecoverySources.endOfLog(report)}, but ${path} includes entry ${index}`
     ),
     "",

@@ -166,12 +166,16 @@ const fromBestSource = Effect.fnUntraced(function*(cluster: Cluster, out: string
     const listed = yield* doctor(path("app", id))
     const text = /database \//i.test(listed) ? listed : `${listed}\n${yield* doctor(path(`${id}.db`))}`
     for (
-      const [, name, last, keeps, command = ""] of text.matchAll(/^ {2}(\w+).* (\d+) +\S+ +(all|SQL) \w+ +(.*)$/gm)
+      const [, name, last, term, keeps, command = ""] of text.matchAll(
+        /^ {2}(\w+).* (\d+) +(\S+) +(all|SQL) \w+ +(.*)$/gm
+      )
     ) {
-      sources.push({ id, name, command, rank: Number(last) + (keeps === "all" ? 0.5 : 0) })
+      sources.push({ id, name, command, term: Number(term), rank: Number(last) + (keeps === "all" ? 0.5 : 0) })
     }
   }
-  const { command, id, name } = sources.toSorted((one, other) => other.rank - one.rank)[0] ?? assert.fail("no source")
+  // An unknown term is NaN, so the last entries decide.
+  const { command, id, name } = sources.toSorted((one, other) => other.term - one.term || other.rank - one.rank)[0] ??
+    assert.fail("no source")
   if (name !== "log") {
     assert.isTrue(yield* shell(command), command)
     return { remedy: name, id: yield* restore(cluster, out, "saved.backup") }
@@ -199,6 +203,7 @@ const follow = Effect.fnUntraced(function*(cluster: Cluster, out: string) {
   if (out.includes("readable log lists")) assert.include(out, ids.length < 3 ? "they are NOT" : "takes 2 of n2, n3")
   if (isQuorum) {
     yield* Effect.forEach(intact, (id) => start(id))
+    yield* Effect.forEach(intact, (id) => cluster.node(id).count)
     yield* restart("n1")
     yield* cluster.node("n2").count
     if (running.has("n1")) yield* eventually(isIntact("n1"), 20)

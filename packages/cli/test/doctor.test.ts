@@ -53,7 +53,7 @@ describe("effect-raft doctor", () => {
         "This disk has lost entries 7 to 12. No acknowledged command is lost if the other intact voters are a quorum"
       )
       assert.match(out, /1\. Do not stop any node yet.*`effect-raft backup live.backup`/)
-      assert.include(out, "that takes 2 of n2, n3. If they are, run them and restart this node")
+      assert.include(out, "that takes 2 of n2, n3. If they are, run them and wait until")
       assert.match(out, /log +6 +2 +all services +effect-raft recover\n +snapshot +4 /)
     }))
 
@@ -109,7 +109,7 @@ describe("effect-raft doctor", () => {
         (directory) => corrupt(directory, filesOf(directory, ".wal")[2] ?? "", 4100)
       )
 
-      assert.match(out, /snapshot +4 +- +all services/)
+      assert.match(out, /snapshot +4 +2 +all services/)
       const advice = /effect-raft (backup .*) saved.backup/.exec(out)?.[1] ?? assert.fail(out)
       const saved = yield* effectRaft(...advice.split(" "), join(yield* temporary, "saved"))
       assert.strictEqual(saved.code, 0, saved.err)

@@ -28,6 +28,10 @@ export interface Report {
   readonly bytes: number
   /** The last log entry that the database has applied. Undefined if it is unreadable or not a member's database. */
   readonly index: number | undefined
+  /** The term of that entry. */
+  readonly term?: number
+  /** Set if the node has marked the database as diverged. */
+  readonly isDiverged?: true
   /** The disk ID of the log that the database belongs to, if it has one. */
   readonly disk: number | undefined
   /** What is wrong with the database. Undefined if it is intact. */
@@ -47,7 +51,8 @@ const reportOf = (file: string, { finding, found }: Examined): Report => {
   }
   if (found.kind === "foreign") return { bytes, index: undefined, disk: undefined, problem: `it is ${found.what}` }
   const disk = found.log === null ? undefined : Math.abs(found.log)
-  return { bytes, index: found.position.index, disk, problem: finding }
+  const { index, term } = found.position
+  return { bytes, index, term, disk, problem: finding, ...(found.log ?? 0) < 0 && { isDiverged: true } }
 }
 
 /**

@@ -132,7 +132,7 @@ export const read = Effect.fnUntraced(
       const detail = `its latest snapshot ends at entry ${snapshot.index}, but the backup must include entry ${atLeast}`
       return yield* backupError("TooOld", path, detail)
     }
-    const { bytes, description } = yield* withHeader(path, owner, snapshot, source.bytes)
+    const { bytes, description } = yield* withHeader(path, owner, snapshot, source.bytes, source.isTermEstimated)
     const backup: Reading = { description, entriesBehind: Math.max(0, log.last - snapshot.index), bytes }
     return backup
   }
@@ -144,10 +144,14 @@ const withHeader = Effect.fnUntraced(function*<E>(
   path: string,
   owner: Owner,
   snapshot: Log.Snapshot,
-  bytes: Stream.Stream<Uint8Array, E>
+  bytes: Stream.Stream<Uint8Array, E>,
+  isTermEstimated?: boolean
 ) {
   if (snapshot.size === 0) return yield* backupError("NoState", path, "the node's snapshot contains no state")
-  const description = yield* descriptionOf(owner, snapshot)
+  const description: Description = {
+    ...yield* descriptionOf(owner, snapshot),
+    ...isTermEstimated && { isTermEstimated }
+  }
   const header = BackupFormat.encodeHeader(description)
   if (header === undefined) {
     return yield* failed("read", path, new Error("the member list is too long for the backup header"))

@@ -15,11 +15,13 @@ import { Log, type Membership, type State } from "effect-raft/engine"
 import * as StateFiles from "effect-raft/shared/StateFiles"
 import type { Identity, StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
+import * as Result from "effect/Result"
 import { resolve } from "node:path"
 import * as InterruptedRestore from "./internal/backup/interruptedRestore.ts"
 import * as Inspect from "./internal/inspection/inspect.ts"
 import { type InspectionResult, isDamage, type NotAStorage } from "./internal/inspection/inspectionResult.ts"
 import * as SnapshotFiles from "./internal/inspection/snapshotFiles.ts"
+import * as SnapshotTerm from "./internal/inspection/snapshotTerm.ts"
 
 export { NotAStorage } from "./internal/inspection/inspectionResult.ts"
 
@@ -101,6 +103,13 @@ export interface Report {
    */
   readonly isUnfinished: boolean
   /**
+   * Set if the last segment lacks preallocated space. That is rare unless the segment was truncated or had a successor,
+   * but it does not prove a loss.
+   */
+  readonly isTrimmed?: true
+  /** Set if the stored alarms are unreadable. `stateFiles` is stored with them, and is then unknown. */
+  readonly areAlarmsUnreadable?: true
+  /**
    * Whether a restore into this storage was interrupted. A node started on the storage waits for a leader, and the next
    * restore overwrites the storage.
    */
@@ -119,6 +128,8 @@ export interface Report {
   readonly otherSnapshots?: ReadonlyArray<{
     readonly path: string
     readonly index: number
+    /** The term of the entry at `index`. Absent if it is unknown. */
+    readonly term?: number
     /** Whether the node has set the file aside. A disaster recovery may have dropped its entries since. */
     readonly isOrphaned: boolean
   }>
@@ -146,7 +157,7 @@ export const inspect = (directory: string): Effect.Effect<Report, NotAStorage | 
     const olderSnapshotDamage = (yield* found.verifyOlderSnapshots).map(locationOf)
     const stateFiles = StateFiles.pathsIn(found.alarms)
     const isSnapshotWhole = snapshot !== undefined && snapshots !== undefined && inSnapshot.length === 0
-    const otherSnapshots = yield* intactSnapshots(path, found.seed, isSnapshotWhole ? snapshot.index : undefined)
+    const otherSnapshots = yield* intactSnapshots(path, found, isSnapshotWhole ? snapshot.index : undefined)
     const report: Report = {
       directory: path,
       owner,
@@ -161,6 +172,8 @@ export const inspect = (directory: string): Effect.Effect<Report, NotAStorage | 
       isSnapshotWhole,
       isUnfinished,
       isRestorationInterrupted: InterruptedRestore.matches(recovered),
+      ...found.isTrimmed === true && { isTrimmed: true },
+      ...!isJson(found.alarms ?? "{}") && { areAlarmsUnreadable: true },
       ...stateFiles.length > 0 && { stateFiles },
       ...olderSnapshotDamage.length > 0 && { olderSnapshotDamage },
       ...otherSnapshots.length > 0 && { otherSnapshots },
@@ -173,11 +186,24 @@ export const inspect = (directory: string): Effect.Effect<Report, NotAStorage | 
     return report
   }))
 
-const intactSnapshots = Effect.fnUntraced(function*(directory: string, seed: number | undefined, except?: number) {
+const isJson = (text: string): boolean => Result.isSuccess(Result.try((): unknown => JSON.parse(text)))
+
+const intactSnapshots = Effect.fnUntraced(function*(
+  directory: string,
+  { recovered, seed }: InspectionResult,
+  except?: number
+) {
   if ((yield* Inspect.databaseAt(directory)) !== undefined) return []
   const files = (yield* SnapshotFiles.list(directory)).filter(({ index }) => index !== except)
   const intact = yield* Effect.filter(files, (file) => SnapshotFiles.isIntact(file, seed))
-  return intact.map(({ index, isOrphaned, path }) => ({ path, index, isOrphaned }))
+  return yield* Effect.forEach(
+    intact,
+    (file) =>
+      Effect.map(SnapshotTerm.of(file, recovered, seed), ({ isEstimated, term }) => {
+        const { index, isOrphaned, path } = file
+        return { path, index, isOrphaned, ...!isEstimated && { term } }
+      })
+  )
 })
 
 const rangeOf = (log: Log.Log, first: number, last: number): Range | undefined => {

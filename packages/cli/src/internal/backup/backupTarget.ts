@@ -131,7 +131,8 @@ const writeToStdout = Effect.fnUntraced(function*(reading: Reading) {
 })
 
 const print = (file: string, { description, entriesBehind }: Backup.Made): string => {
-  const { cluster, index, node, size, term } = description
+  const { cluster, index, node, size } = description
+  const term = description.isTermEstimated ? "unknown" : description.term
   const summary = `Backup of cluster ${cluster} saved to ${file} (entry ${index}, term ${term}, node ${node}, ${
     FormatUnits.bytes(size)
   }).`

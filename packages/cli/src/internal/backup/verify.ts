@@ -69,7 +69,8 @@ export const command = Command.make(
       return yield* new Failure({ code: 2, sentence: `The database in ${file} could not be checked: ${result.reason}` })
     }
     const { cluster, index, madeAt, size } = result
-    const summary = `Backup of cluster ${cluster} at entry ${index} (${FormatUnits.bytes(size)}, made at ${madeAt})`
+    const position = `entry ${index}, term ${result.isTermEstimated ? "unknown" : result.term}`
+    const summary = `Backup of cluster ${cluster} at ${position} (${FormatUnits.bytes(size)}, made at ${madeAt})`
     const verdict = result.database === "corrupt"
       ? `CORRUPT: the checksum is valid, but the database is not: ${result.reason}. Use another backup.`
       : `OK: the checksum is valid${result.database === "intact" ? ", and the database is intact" : ""}.`

@@ -1,5 +1,6 @@
 /** Detects a log that has lost its end without a checksum error, for example because its last segment was deleted. */
 import * as Inspection from "@effect-raft/storage/Inspection"
+import { Membership } from "effect-raft/engine"
 import * as Effect from "effect/Effect"
 import type { Examined } from "../sql/examine.ts"
 import { endOfLog } from "./recoverySources.ts"
@@ -14,6 +15,13 @@ export interface Ahead {
 export const find = (report: Inspection.Report, databases: ReadonlyArray<Examined>): ReadonlyArray<Ahead> =>
   [...(report.otherSnapshots ?? []).filter(({ isOrphaned }) => !isOrphaned), ...databases]
     .flatMap(({ index = 0, path }) => index > endOfLog(report) ? [{ path, index }] : [])
+
+/**
+ * Whether a crash explains files that are ahead of the log. A node may apply an entry or receive a snapshot before its
+ * own log write completes, unless it is the sole voter.
+ */
+export const isExplainedByCrash = ({ isTrimmed, membership, owner }: Inspection.Report): boolean =>
+  isTrimmed !== true && owner !== undefined && !Membership.isSoleVoter(membership, owner.node)
 
 /** The delay before each new read of the log, in milliseconds. */
 const delays = [0, 250, 1500]

@@ -55,7 +55,7 @@ const impactOf = (damage: Damage | undefined): string => {
   switch (damage._tag) {
     case "Lost":
       return damage.entries === undefined
-        ? "The end of the log is lost and has not been repaired yet."
+        ? "Part of the log is unreadable and has not been repaired yet."
         : `This disk has lost ${FormatUnits.entries(damage.entries)}.`
     case "Refused":
       return "The node cannot start."
@@ -73,6 +73,10 @@ const ifDatabase =
   + "Do not do this for the file of a SqliteStorage, which is the log itself."
 
 const quoted = (...words: ReadonlyArray<string>): string => `\`${commandLine("effect-raft", ...words)}\``
+
+/** A node that has not noticed a loss still votes, so it could help elect a leader that lacks the lost entries. */
+export const startLast = "wait until `effect-raft status` shows a leader and no lag for them. Only then start or "
+  + "restart this node, because its vote could otherwise lose writes."
 
 /** States how many other voters a repair needs. A node with a corrupt log does not vote. */
 const quorumOf = (report: Report | undefined): string => {
@@ -110,7 +114,7 @@ export const procedure = (report: Report | undefined): ReadonlyArray<string> => 
   `Check whether the OTHER voters with an intact log and snapshot are a quorum: run \`doctor\` on each. ${
     quorumOf(report)
   } `
-  + "If they are, run them and restart this node, which the leader then repairs. If it cannot start or stays corrupt, "
+  + `If they are, run them and ${startLast} The leader repairs the node. If it cannot start or stays corrupt, `
   + "start a node with a new ID and an empty directory, and run "
   + `${quoted("replace", report?.owner?.node ?? "OLD", "NEW", "HOST:PORT")}. `
   + "You are done, unless no leader is elected.",
@@ -119,10 +123,12 @@ export const procedure = (report: Report | undefined): ReadonlyArray<string> => 
   + "write: restore it in the last step. If it fails, run `effect-raft snapshot ID` for each running node.",
 
   "Stop all nodes. Run `effect-raft doctor --sources PATH` on each data directory, and on any SQL database that it does "
-  + "not list. Run `effect-raft verify BACKUP` on your latest backups. Choose the source with the highest last entry; "
-  + "on a tie, one that keeps all services, as backups do. Ignore a log or replay with a lower term than another, "
-  + "backups of other clusters, and backups or orphaned files from before an earlier `recover`. "
-  + "An import shows entry 1, but counts as its source.",
+  + "not list. Run `effect-raft verify BACKUP` on your latest backups. Choose the source with the highest term, then "
+  + "the highest last entry; on a tie, one that keeps all services, as backups do. Where a term is unknown, compare "
+  + "last entries. A log or replay may end in entries that were never committed. Before you choose one, save each "
+  + "snapshot, database or backup with an unknown term or a higher last entry, and check them later for missing "
+  + "writes. Ignore backups of other clusters, and backups or orphaned files from before an earlier `recover`. "
+  + "An import shows its own entry and term, but counts as its source.",
 
   "If you chose a log, start only its node and the intact nodes. Unless they elect a leader, run `effect-raft recover`. "
   + "Replace the remaining nodes with new ones, and you are done. For another source, run its command, which writes "

@@ -9,7 +9,7 @@ export interface Source {
   readonly name: string
   /** The index of the last entry that the source includes. */
   readonly last: number
-  /** The term of that entry. Only sources that read the log have one, because their entries may be uncommitted. */
+  /** The term of that entry. Undefined if it is unknown. */
   readonly term?: number | undefined
   readonly keeps: "all services" | "SQL only"
   readonly command: string
@@ -32,18 +32,19 @@ const ofLog = (report: Report): ReadonlyArray<Source> => {
 }
 
 const ofSnapshots = ({ directory, isSnapshotWhole, otherSnapshots = [], snapshot }: Report): ReadonlyArray<Source> =>
-  [...isSnapshotWhole && snapshot !== undefined ? [{ path: directory, index: snapshot.index }] : [], ...otherSnapshots]
-    .map(({ index, path }) => ({
+  [...isSnapshotWhole && snapshot !== undefined ? [{ ...snapshot, path: directory }] : [], ...otherSnapshots]
+    .map(({ index, path, term }) => ({
       name: "snapshot",
       last: index,
+      term,
       keeps: "all services",
       command: run("backup", path, saved)
     }))
 
 /** An intact SQL database is a source. */
-export const ofDatabase = ({ index = 0, path, state }: Examined): ReadonlyArray<Source> =>
+export const ofDatabase = ({ index = 0, path, state, term }: Examined): ReadonlyArray<Source> =>
   state === "intact"
-    ? [{ name: "database", last: index, keeps: "SQL only", command: run("sql", "import", path, saved) }]
+    ? [{ name: "database", last: index, term, keeps: "SQL only", command: run("sql", "import", path, saved) }]
     : []
 
 /** A replay starts at the first entry, or from a snapshot or backup that the log continues. */
@@ -65,19 +66,31 @@ const ofReplay = (report: Report): ReadonlyArray<Source> => {
   return [{ name, last, term, keeps: "SQL only", command }]
 }
 
-/** Returns the sources, best first: by last entry, and then those that keep all services. A witness has none. */
+/**
+ * Sorts by term and then by last entry, as Raft compares logs. Terms never decrease along a log, so a source with an
+ * unknown term gets the highest term of the sources that end no later.
+ */
+const ranked = (sources: ReadonlyArray<Source>): ReadonlyArray<Source> => {
+  const termOf = ({ last, term }: Source) =>
+    term ?? Math.max(...sources.map((each) => each.last <= last ? each.term ?? 0 : 0))
+  return sources.filter(({ last }) => last > 0)
+    .toSorted((one, other) => termOf(other) - termOf(one) || other.last - one.last)
+}
+
+/** Returns the sources, best first. On a tie, those that keep all services come first. A witness has none. */
 export const of = (report: Report, databases: ReadonlyArray<Examined>): ReadonlyArray<Source> =>
   report.owner !== undefined && Membership.isWitness(report.membership, report.owner.node)
     ? []
-    : [...ofLog(report), ...ofSnapshots(report), ...ofReplay(report), ...databases.flatMap(ofDatabase)]
-      .filter(({ last }) => last > 0)
-      .toSorted((one, other) => other.last - one.last)
+    : ranked([...ofLog(report), ...ofSnapshots(report), ...ofReplay(report), ...databases.flatMap(ofDatabase)])
+
+const unknownTerm = "A source with an unknown term may have acknowledged writes that a longer log or replay lacks."
 
 /** Formats the sources as a table. */
 export const print = (sources: ReadonlyArray<Source>): ReadonlyArray<string> => [
   "Recovery sources, best first",
   ...sources.length === 0 ? ["  none"] : Table.print([
     ["source", "last entry", "term", "keeps", "command"],
-    ...sources.map(({ command, keeps, last, name, term }) => [name, `${last}`, `${term ?? "-"}`, keeps, command])
-  ])
+    ...sources.map(({ command, keeps, last, name, term }) => [name, `${last}`, `${term ?? "unknown"}`, keeps, command])
+  ]),
+  ...sources.some(({ term }) => term === undefined) ? [unknownTerm] : []
 ]

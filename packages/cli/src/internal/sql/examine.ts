@@ -14,6 +14,8 @@ export interface Examined {
   readonly isReplica: boolean
   /** The last log entry that the database has applied. Undefined if it is unreadable or belongs to another log. */
   readonly index?: number | undefined
+  /** The term of that entry. */
+  readonly term?: number | undefined
 }
 
 /** Checks a database file. `disk` is the disk ID of the node's log. A database with another ID counts as corrupt. */
@@ -30,14 +32,16 @@ export const examine = (path: string, disk: number | undefined): Effect.Effect<E
       const content = report.index === 0
         ? "but EMPTY. If the cluster has SQL data, this node has yet to rebuild its database"
         : `applied up to entry ${report.index}`
-      const detail = problem ?? `${FormatUnits.bytes(report.bytes)}, ${content}`
+      const warning = report.isDiverged ? ". Its rows MAY BE WRONG, because its node had diverged or fallen behind" : ""
+      const detail = problem ?? `${FormatUnits.bytes(report.bytes)}, ${content}${warning}`
       const state = problem === undefined ? "intact" : "corrupt"
       return {
         path,
         state,
         detail,
         isReplica: report.disk !== undefined,
-        index: isOfOtherLog ? undefined : report.index
+        index: isOfOtherLog ? undefined : report.index,
+        term: isOfOtherLog ? undefined : report.term
       }
     }),
     Effect.catch(({ message }) => other("unchecked", message))

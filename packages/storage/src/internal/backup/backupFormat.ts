@@ -31,6 +31,8 @@ export const Description = Schema.Struct({
   /** The index and term of the last entry in the backup. */
   index: Count,
   term: Count,
+  /** Set if the log no longer had the entry's term, so `term` is an estimate. Older versions ignore it. */
+  isTermEstimated: Schema.optionalKey(Schema.Literal(true)),
   /** The members and voters of the cluster as of that entry. */
   members: Schema.Array(Schema.Struct({ id: Schema.String, address: Schema.String })),
   voters: Schema.Array(Schema.String),

@@ -6,30 +6,29 @@ import { dirname } from "node:path"
 import * as Inspect from "../inspection/inspect.ts"
 import { NotAStorage } from "../inspection/inspectionResult.ts"
 import * as SnapshotFiles from "../inspection/snapshotFiles.ts"
+import * as SnapshotTerm from "../inspection/snapshotTerm.ts"
 
 const currentIn = Effect.fnUntraced(function*(path: string) {
   const { alarms, owner, recovered: { log, snapshot }, snapshots, startupErrors } = yield* Inspect.inspect(path)
   if (owner === undefined || snapshots === undefined) {
     return yield* startupErrors.at(-1) ?? new NotAStorage({ path, detail: "cannot determine which node owns it" })
   }
-  return snapshot && { alarms, owner, log, snapshot, bytes: snapshotBytes(snapshots, snapshot) }
+  return snapshot && { alarms, owner, log, snapshot, isTermEstimated: false, bytes: snapshotBytes(snapshots, snapshot) }
 })
 
 const unknownOwner = { cluster: "unknown", node: "unknown" }
 
 /**
- * A snapshot file has no term or membership. If the log lacks the snapshot's entry, the latest known term is used. A
- * restore replaces the members, and needs log format 1 in case the snapshot has a session table.
+ * A snapshot file has no membership. A restore replaces the members, and needs log format 1 in case the snapshot has a
+ * session table.
  */
 const inFile = Effect.fnUntraced(function*(file: SnapshotFiles.Named) {
-  const { alarms, owner = unknownOwner, recovered: { hardState, log }, seed } = yield* Inspect.inspect(
-    dirname(file.path)
-  )
+  const { alarms, owner = unknownOwner, recovered, seed } = yield* Inspect.inspect(dirname(file.path))
+  const { log } = recovered
   const { checksum, index, size } = file
-  const logged = Log.termAt(log, index)
-  const term = typeof logged === "number" ? logged : Math.max(1, hardState.term)
+  const { isEstimated, term } = yield* SnapshotTerm.of(file, recovered, seed)
   const snapshot: Log.Snapshot = { index, term, size, checksum, membership: { format: 1, ...Log.membership(log) } }
-  return { alarms, owner, log, snapshot, bytes: SnapshotFiles.bytesOf(file, seed) }
+  return { alarms, owner, log, snapshot, isTermEstimated: isEstimated, bytes: SnapshotFiles.bytesOf(file, seed) }
 })
 
 /** Opens the snapshot file at `path`, or the current snapshot of the storage at `path`. Undefined if it has none. */

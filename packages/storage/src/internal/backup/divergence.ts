@@ -19,14 +19,16 @@ const decode = Schema.decodeUnknownOption(Schema.fromJsonString(Schema.Struct({
 
 /**
  * Returns the message of an unresolved divergence alarm about `node`. The same alarm makes a running node reject remote
- * backups. A single-member cluster is exempt, because it has no majority to differ from.
+ * backups. A single-member cluster is exempt, because it has no majority to differ from. If the log is lost, the
+ * members and the node ID are unknown, so any divergence alarm counts.
  */
 const alarmAbout = (node: string, stored: string | undefined, log: Log.Log): string | undefined => {
   const record = Option.getOrUndefined(decode(stored))
-  const isAlone = Membership.reachable(Log.membership(log)).every(({ id, isWitness }) => id === node || isWitness)
+  const known = Membership.reachable(Log.membership(log))
+  const isAlone = known.length > 0 && known.every(({ id, isWitness }) => id === node || isWitness)
   if (record === undefined || record.isUnconfirmed === false || isAlone) return undefined
   return record.alarms.find(({ about, kind, members }) =>
-    kind === "state" && (members ?? about.split(", ")).includes(node)
+    kind === "state" && (known.length === 0 || (members ?? about.split(", ")).includes(node))
   )?.message
 }
 

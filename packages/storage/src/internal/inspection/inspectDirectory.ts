@@ -11,6 +11,7 @@ import * as SnapshotStore from "../snapshots/snapshotStore.ts"
 import * as CorruptionMarker from "../wal/corruptionMarker.ts"
 import * as EntryReader from "../wal/entryReader.ts"
 import * as LogRecovery from "../wal/logRecovery.ts"
+import * as Preallocation from "../wal/preallocation.ts"
 import * as Segment from "../wal/segment.ts"
 import { collectDamage, emptyResult, type Inspect, type InspectionResult, type LogFile } from "./inspectionResult.ts"
 import * as OlderSnapshots from "./olderSnapshots.ts"
@@ -67,6 +68,7 @@ const read = Effect.fnUntraced(function*(directory: string) {
   const ranges: Ranges = log === undefined ? new Map() : rangesIn(log)
   const files = yield* Effect.forEach(segments, (segment) => fileOf(segment, ranges))
   const isUnfinished = log?.intact.isUnfinished === true
+  const size = files.at(-1)?.bytes ?? 0
   return {
     ...emptyResult,
     owner,
@@ -76,6 +78,7 @@ const read = Effect.fnUntraced(function*(directory: string) {
     recovered,
     lost,
     isUnfinished,
+    isTrimmed: isUnfinished ? size % Preallocation.block !== 0 : size === log?.intact.end,
     snapshots,
     takenAt: snapshots?.retained().at(-1)?.takenAt,
     olderSnapshots: OlderSnapshots.open(yield* Disk, directory, seed, recovered.snapshot?.index ?? 0),

@@ -49,6 +49,8 @@ export interface InspectionResult {
   readonly lost: Damaged | undefined
   /** Whether the log ends in a torn write. */
   readonly isUnfinished: boolean
+  /** Whether the last segment lacks preallocated space. */
+  readonly isTrimmed?: boolean
   /** Reads the current snapshot. Undefined if it is missing or does not match the log. */
   readonly snapshots: Pick<Storage["Service"], "readSnapshot"> | undefined
   /** When the current snapshot was stored. */

@@ -19,7 +19,7 @@ const maxBytes = 512 * 1024
 const minBytes = 16 * 1024
 /** Larger batches skip preallocation, which would cost more than it saves. */
 const maxBatchBytes = maxBytes / 2
-const block = 4096
+export const block = 4096
 const zeros = Buffer.alloc(maxBytes)
 
 /** Returns the zeros to write after a batch of `size` bytes. A small file gets fewer zeros. */
