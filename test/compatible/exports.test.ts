@@ -29,7 +29,8 @@ const accepted = [
   /HttpClientOptions cannot be read as before/,
   // These list all settings, so they grow with new ones.
   /(?:ConfigError|TcpOptionsError|limits) cannot be used as before\. Target requires/,
-  // A new flag. Applications run this command, and do not construct its flags.
+  // New flags. Applications run these commands, and do not construct their flags.
+  /Doctor(?:\.|: )command cannot be used as before\. Property 'listsSources' is missing/,
   /LastResort(?:\.|: )command cannot be used as before\. Property 'dryRun' is missing/,
   // This lists all commands for a running cluster, so it grows with new ones.
   /Running(?:\.|: )commands cannot be used as before\. Source has \d+ element/,

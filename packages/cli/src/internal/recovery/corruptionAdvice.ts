@@ -30,7 +30,7 @@ export interface Advice {
  * @category conversions
  * @since 0.1.0
  */
-export const of = (report: Report, isLogBehind: boolean): Advice | undefined => {
+export const of = (report: Report, isLogBehind = false): Advice | undefined => {
   const worst = report.damage.find(({ _tag }) => _tag !== "Lost") ?? report.damage[0]
   if (worst === undefined && !isLogBehind) return report.olderSnapshotDamage === undefined ? undefined : olderSnapshot
   const mayBeDatabase = report.owner === undefined && worst !== undefined && existsSync(`${worst.path}-lock`)
