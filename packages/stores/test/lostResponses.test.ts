@@ -26,8 +26,9 @@ const layer = ({ how, tag }: Fault, happened: Set<string>) => {
     Mailboxes,
     Effect.gen(function*() {
       const mailboxes = yield* Mailboxes
-      // Register a dead process under the same address.
+      // Register a dead process under the same address, and let it expire.
       yield* mailboxes.Register({ address: "ann:1 dead", text: "", isHealthy: true, millis: 1 })
+      yield* Effect.sleep(10)
       const call = Reflect.get(mailboxes, tag) as (payload: unknown) => Effect.Effect<unknown, unknown>
       const once = (payload: unknown) =>
         Effect.suspend(() => {
