@@ -5,7 +5,7 @@
 import type * as Effect from "effect/Effect"
 import type * as Schema from "effect/Schema"
 import type * as Stream from "effect/Stream"
-import type { Index, Term } from "../../engine/data/LogPosition.ts"
+import type { Index, LogPosition, Term } from "../../engine/data/LogPosition.ts"
 import type { CommandFailed, KeptState, RepairControl } from "../../StateMachine.ts"
 import * as Attachment from "../primitives/attachment.ts"
 
@@ -87,6 +87,8 @@ export interface PartSet {
   readonly beforeRestore: (term: Term) => void
   /** Called once a snapshot has replaced the state. */
   readonly restored: () => void
+  /** The last command on each part's disk, as of startup or the last restore. */
+  readonly stored: () => ReadonlyArray<LogPosition>
   /** Whether a part kept its disk instead of restoring its section of the last snapshot. */
   readonly hasKeptDisk: () => boolean
   /**

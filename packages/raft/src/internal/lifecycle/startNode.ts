@@ -32,6 +32,7 @@ import * as StuckEntry from "../driver/health/stuckEntry.ts"
 import { Inbox } from "../driver/inbox.ts"
 import { LogCache } from "../driver/logCache.ts"
 import * as Loop from "../driver/loop.ts"
+import { partSet } from "../driver/partSet.ts"
 import { ignoredBootstrapWarning, PeerHandshake, peersOf } from "../driver/peers/peerHandshake.ts"
 import { serviceKinds } from "../driver/peers/serviceKinds.ts"
 import type { Resume } from "../driver/requests/pendingRequests.ts"
@@ -75,7 +76,9 @@ const recover = Effect.fnUntraced(function*({ bootstrap, cluster, id }: Options,
   const bootstrapOptions = bootstrap && { bootstrap, founders: crc32(MembershipCodec.encode(bootstrap)) || 1 }
   const origin = yield* UniqueIds.generateNumber(`a cluster that ${id} founds`, 2)
   const now = clock.now()
-  const started = Engine.start({ id, incarnation, settings, seed, now, recovered, drawn: origin, ...bootstrapOptions })
+  const machine = yield* StateMachine
+  const stored = { incarnation, recovered, applied: partSet.find(machine)?.stored() }
+  const started = Engine.start({ id, settings, seed, now, ...stored, drawn: origin, ...bootstrapOptions })
   const warning = ignoredBootstrapWarning(started[0], bootstrap)
   if (warning !== undefined) yield* Effect.logWarning(warning)
   const record = new OperatorStore({ storage, kept: recovered.alarms })
@@ -90,7 +93,7 @@ const recover = Effect.fnUntraced(function*({ bootstrap, cluster, id }: Options,
     // Persist the alarm now, because the repair may erase all other evidence.
     yield* record.flush
   }
-  const watchDisk = DiskAlarms.run({ id, storage, alarms, stateBytes: (yield* StateMachine).files?.size })
+  const watchDisk = DiskAlarms.run({ id, storage, alarms, stateBytes: machine.files?.size })
   return { started, alarms, record, watchDisk, snapshotAt: now - Math.max(0, recovered.snapshotAge ?? 0) }
 })
 

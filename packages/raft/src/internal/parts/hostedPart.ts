@@ -196,6 +196,11 @@ export class HostedPart {
     this.#needsRestore = presumed.hasSkipped
   })
 
+  /** See `PartSet.stored`. */
+  get stored(): LogPosition {
+    return this.#stored
+  }
+
   isAhead(applied: Index): boolean {
     return this.#stored.index > applied || !this.#isConfirmed.isOpen()
   }

@@ -67,6 +67,7 @@ export const make = (part: HostedPart): Machine => {
     isDiverged: () => part.isDiverged,
     beforeRestore: (term) => part.beforeRestore(term),
     restored: () => part.markRestored(),
+    stored: () => [part.stored],
     hasKeptDisk: () => part.hasKeptDisk,
     restoresOf: () => part.restores,
     status: (applied) => [{ id, applied, queued: 0, queuedBytes: 0, ...part.report }],

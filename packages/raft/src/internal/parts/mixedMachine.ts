@@ -228,6 +228,7 @@ export const make = (options: Options): Machine => {
     restored: () => {
       for (const part of parts) part.markRestored()
     },
+    stored: () => parts.map((part) => part.stored),
     hasKeptDisk: () => parts.some((part) => part.hasKeptDisk),
     restoresOf: (id) => router.queueOf(id)?.part.restores,
     status: (applied) => queues.map((queue) => queue.status(applied)),

@@ -12,7 +12,7 @@
  * The latest entries can also be lost silently, as if they had never been written. The node then rejects an
  * `AppendEntries` because it lacks the `previous` entry. The leader detects the loss, because the node had acknowledged
  * that entry (`Progress.isLoss`). If that entry is committed, the node records it (`State.lacks`) and votes only for
- * candidates that have it.
+ * candidates that have it. The node does the same at startup if a state machine's disk is ahead of the log.
  */
 import * as Log from "../../data/Log.ts"
 import * as LogPosition from "../../data/LogPosition.ts"
@@ -21,6 +21,23 @@ import { type Next, next, write } from "../../data/Next.ts"
 import type { MemberLoss, State } from "../../data/State.ts"
 
 export const isRepairing = ({ lost }: State): boolean => lost !== undefined
+
+/**
+ * The latest of the applied entries that the log has not reached. Waiting for it cannot block an election among an
+ * intact quorum, because every quorum has the entry. A sole voter has no peer to wait for.
+ */
+export const missingAtStart = (
+  id: LogPosition.NodeId,
+  log: Log.Log,
+  applied: ReadonlyArray<LogPosition.LogPosition> = []
+): LogPosition.LogPosition | undefined => {
+  if (Membership.isSoleVoter(Log.membership(log), id)) return undefined
+  // Ignore compacted entries, because the term of a restored backup can be an estimate.
+  const missing = applied.filter((each) =>
+    each.index > log.boundary.index && !LogPosition.isUpToDate(Log.lastPosition(log), each)
+  )
+  return missing.find((each) => missing.every((other) => LogPosition.isUpToDate(each, other)))
+}
 
 /** The losses that this node detected as leader, excluding members that have since been removed. */
 export const lossesOfMembers = ({ log, losses }: State): ReadonlyArray<MemberLoss> =>
