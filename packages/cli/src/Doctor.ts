@@ -164,6 +164,9 @@ const format = (
       : verdict(report, ahead),
     ...needsRecovery ? [] : databases.flatMap((database) => Examine.printWithRebuild(database)),
     ...report.areAlarmsUnreadable ? [unreadableAlarms] : [],
+    ...listsSources && !needsRecovery && ahead.length > 0
+      ? ["", "Recovery steps, if the log has lost its end", ...numbered(CorruptionAdvice.procedure(report))]
+      : [],
     ...(needsRecovery || listsSources) && report.isRestorationInterrupted !== true
       ? ["", ...RecoverySources.print(RecoverySources.of(report, databases))]
       : []
@@ -219,11 +222,8 @@ const verdict = (report: Inspection.Report, ahead: ReadonlyArray<AheadOfLog.Ahea
   const { damage, isUnfinished, olderSnapshotDamage = [] } = report
   const tornWrite = "The log ends with a torn write. This is normal after a crash, and no data is lost; "
     + "if there was no crash, check the disk."
-  const unwritten = `The log ends before the last entry of ${ahead.map(({ path }) => path).join(" and ")}. `
-    + "This is normal after a crash, and the leader resends the entries. If log files may have been lost or replaced, "
-    + `run the other voters and ${CorruptionAdvice.startLast}`
   const isLost = hasLostEnd(report, ahead)
-  const warnings = isLost ? [] : ahead.length > 0 ? [unwritten] : isUnfinished ? [tornWrite] : []
+  const warnings = isLost ? [] : ahead.length > 0 ? AheadOfLog.note(ahead) : isUnfinished ? [tornWrite] : []
   const advice = CorruptionAdvice.of(report, isLost)
   if (report.isRestorationInterrupted) {
     return ["INCOMPLETE: the restore of this node was interrupted. Run `effect-raft restore` again."]

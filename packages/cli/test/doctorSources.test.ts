@@ -50,7 +50,10 @@ it.live(
       cpSync(segment, path("earlier"))
       yield* Effect.all([sql`INSERT INTO t VALUES (1)`, sql`SELECT x FROM t`, stop])
       cpSync(path("earlier"), segment)
-      assert.include(yield* succeed("doctor", directory), "This is normal after a crash")
+      const note = yield* succeed("doctor", directory)
+      assert.match(note, /cannot tell.*reaches entry \d+ in term \d+.*--sources/s)
+      assert.notMatch(note, /normal|Recovery steps/)
+      assert.include(yield* succeed("doctor", "--sources", directory), "Recovery steps")
 
       truncateSync(segment, readFileSync(segment).findLastIndex((byte) => byte !== 0) + 1)
       const { code, out } = yield* run("doctor", directory)
@@ -59,6 +62,21 @@ it.live(
     }),
   120_000
 )
+
+it.live("the log of a sole voter is not a source if a snapshot is ahead of it", () =>
+  Effect.gen(function*() {
+    const { path, run, start } = yield* SqlNodes.make
+    const { directory, raft, sql, stop } = yield* start("app")
+    yield* sql`CREATE TABLE t (x)`
+    const segment = join(directory, ...filesOf(directory, ".wal").slice(-1))
+    cpSync(segment, path("earlier"))
+    yield* Effect.all([sql`INSERT INTO t VALUES (1)`, raft.snapshot, stop])
+    cpSync(path("earlier"), segment)
+
+    const { out } = yield* run("doctor", directory)
+    assert.match(out, /snapshot .* all services/)
+    assert.notMatch(out, /log +\d+ .* all services/)
+  }), 120_000)
 
 it.live("doctor reports that it cannot locate the database if the alarm file is corrupt", () =>
   Effect.gen(function*() {

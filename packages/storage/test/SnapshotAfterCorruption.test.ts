@@ -118,6 +118,39 @@ it.effect("a sole voter whose snapshot is ahead of its log does not start, and k
         perform(storage, { _tag: "Take", index: 3, bytes })
       ))
     const { message } = yield* Effect.flip(open(optionsOn("simulated", disk)))
-    assert.include(message, "Put the missing log files back")
+    assert.match(message, /If voters were added.*replace this node.*put the missing log files back.*accept the loss/)
     assert.deepStrictEqual(snapshotsOn(disk), ["3"])
+  }))
+
+/** Takes snapshots at 1, 2 and 3, and then replaces the log with a copy that ends at entry 1. */
+const withLostEnd = Effect.fnUntraced(function*(voters: ReadonlyArray<string>, snapshotsKept: number) {
+  const disk = new SimulatedDisk()
+  const options = { ...optionsOn("simulated", disk, large), snapshotsKept }
+  const boundary = { index: 0, term: 0, membership: Membership.make(voters.map((id) => ({ id, address: "" }))) }
+  const advanceTo = (index: number) =>
+    live(options, (storage) =>
+      Effect.all([
+        append(storage, index),
+        perform(storage, { _tag: "Take", index, bytes }),
+        storage.write([write({ snapshot: snapshotOf(index, 1, bytes), boundary })])
+      ]))
+  yield* advanceTo(1)
+  const name = disk.names.find((each) => each.endsWith(".wal")) ?? assert.fail("no log")
+  const earlier = Buffer.from(disk.bytesOf(name))
+  yield* Effect.forEach([2, 3], advanceTo)
+  return new SimulatedDisk(replaced(disk.state, name, earlier))
+})
+
+it.effect("snapshots that are ahead of a log without checksum errors are set aside", () =>
+  Effect.gen(function*() {
+    const disk = yield* withLostEnd([identity.node, "other"], 3)
+    yield* open(optionsOn("simulated", disk))
+    assert.sameMembers(snapshotsOn(disk), ["1", "2.orphaned", "3.orphaned"])
+  }))
+
+it.effect("a sole voter is not advised to accept the loss if the remaining log lacks its snapshot", () =>
+  Effect.gen(function*() {
+    const { message } = yield* Effect.flip(open(optionsOn("simulated", yield* withLostEnd([identity.node], 1))))
+    assert.include(message, "includes entry 3")
+    assert.notInclude(message, "accept the loss")
   }))

@@ -24,10 +24,15 @@ const bodiesIn = (bytes: Buffer): ReadonlyArray<WalRecord.Body> => {
   return bodies
 }
 
-/** Asserts that fully compacted segments, except the last, and snapshots that are not current have been removed. */
+/**
+ * Asserts that fully compacted segments, except the last, and snapshots that are not current have been removed or set
+ * aside.
+ */
 export const assertClean = (disk: SimulatedDisk): void => {
   const logs = disk.names.filter((name) => name.endsWith(".wal"))
-  const others = disk.names.filter((name) => !name.endsWith(".wal"))
+  const orphans = disk.names.filter((name) => name.endsWith(".orphaned"))
+  const others = disk.names.filter((name) => !logs.includes(name) && !orphans.includes(name))
+  assert.isAtMost(orphans.length, 1, "one crash leaves at most one snapshot ahead of the log")
   let recovered = Recovery.fresh
   const bodies = logs.map((name) => bodiesIn(written(disk.bytesOf(name))))
   for (const body of bodies.flat()) {

@@ -107,6 +107,9 @@ export const assertRecovers = Effect.fnUntraced(function*(
   const expected = yield* live(optionsOn(directory, disk, segmentBytes), (storage) => {
     const state = findIn(storage.found, minWrites, what)
     assertClean(disk)
+    for (const name of disk.names.filter((each) => each.endsWith(".orphaned"))) {
+      assert.isAbove(Number.parseInt(name, 10), storage.found.log.last, `${what}: ${name} is not ahead of the log`)
+    }
     return Effect.as(assertContents(storage, state), state)
   })
   assert.strictEqual(disk.openFiles, 0)

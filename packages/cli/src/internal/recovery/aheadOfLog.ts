@@ -9,19 +9,39 @@ import { endOfLog } from "./recoverySources.ts"
 export interface Ahead {
   readonly path: string
   readonly index: number
+  readonly term?: number | undefined
 }
 
 /** Returns the files that are ahead of the log in `report`. */
 export const find = (report: Inspection.Report, databases: ReadonlyArray<Examined>): ReadonlyArray<Ahead> =>
   [...(report.otherSnapshots ?? []).filter(({ isOrphaned }) => !isOrphaned), ...databases]
-    .flatMap(({ index = 0, path }) => index > endOfLog(report) ? [{ path, index }] : [])
+    .flatMap(({ index = 0, path, term }) => index > endOfLog(report) ? [{ path, index, term }] : [])
 
 /**
- * Whether a crash explains files that are ahead of the log. A node may apply an entry or receive a snapshot before its
- * own log write completes, unless it is the sole voter.
+ * Whether a crash could explain files that are ahead of the log. A node may apply an entry or receive a snapshot before
+ * its own log write completes, unless it is the sole voter.
  */
 export const isExplainedByCrash = ({ isTrimmed, membership, owner }: Inspection.Report): boolean =>
   isTrimmed !== true && owner !== undefined && !Membership.isSoleVoter(membership, owner.node)
+
+/**
+ * Tells the operator how to distinguish a crash from a loss. If only a bare quorum runs, a candidate needs the vote of
+ * every running node, so a shorter log cannot win.
+ */
+export const note = (ahead: ReadonlyArray<Ahead>): ReadonlyArray<string> => {
+  const last = ahead.toSorted((one, other) => one.index - other.index).at(-1)
+  if (last === undefined) return []
+  const entry = `entry ${last.index}${last.term === undefined ? "" : ` in term ${last.term} or later`}`
+  return [
+    `WARNING: the log ends before the last entry of ${ahead.map(({ path }) => path).join(" and ")}. `
+    + "`doctor` cannot tell whether a crash interrupted a write, which is harmless, or the log has lost its end. "
+    + `Before you start any node, run \`doctor\` on every voter, and check whose log reaches ${entry}.`,
+    "  - If some logs do, run those voters first, and add only as many others as a quorum needs. Start the rest once "
+    + "`effect-raft status` shows a leader and no lag for the running voters. The leader resends the entries.",
+    "  - If no log does, or no leader is elected, follow the recovery steps that `doctor --sources` prints for this "
+    + "node. A log that ends before that entry does not count as intact in those steps."
+  ]
+}
 
 /** The delay before each new read of the log, in milliseconds. */
 const delays = [0, 250, 1500]

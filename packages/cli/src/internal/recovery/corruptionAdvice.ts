@@ -75,7 +75,7 @@ const ifDatabase =
 const quoted = (...words: ReadonlyArray<string>): string => `\`${commandLine("effect-raft", ...words)}\``
 
 /** A node that has not noticed a loss still votes, so it could help elect a leader that lacks the lost entries. */
-export const startLast = "wait until `effect-raft status` shows a leader and no lag for them. Only then start or "
+const startLast = "wait until `effect-raft status` shows a leader and no lag for them. Only then start or "
   + "restart this node, because its vote could otherwise lose writes."
 
 /** States how many other voters a repair needs. A node with a corrupt log does not vote. */

@@ -24,7 +24,9 @@ const run = (...words: ReadonlyArray<string>): string => commandLine("effect-raf
 
 /** The log is a source only if the node can start on it. */
 const ofLog = (report: Report): ReadonlyArray<Source> => {
-  const { damage, entries, membership, snapshot } = report
+  const { damage, entries, membership, otherSnapshots = [], owner, snapshot } = report
+  const isBehind = otherSnapshots.some(({ index, isOrphaned }) => !isOrphaned && index > endOfLog(report))
+  if (isBehind && damage.length === 0 && owner && Membership.isSoleVoter(membership, owner.node)) return []
   const term = entries?.lastTerm ?? snapshot?.term
   return damage.every(({ _tag }) => _tag === "Lost") && membership.members.length > 0
     ? [{ name: "log", last: endOfLog(report), term, keeps: "all services", command: run("recover") }]

@@ -17,7 +17,10 @@ export const setAside = Effect.fnUntraced(function*(disk: Disk, directory: strin
   const path = join(directory, name + suffix)
   yield* disk.rename(join(directory, name), path)
   yield* disk.syncDirectory(directory)
-  yield* Effect.logWarning(`a snapshot contains entries that the log has lost, and was set aside as ${path}`)
+  yield* Effect.logWarning(
+    `a snapshot is ahead of the log, after a crash or a loss of log data, and was set aside as ${path}. ` +
+      "Delete the file once you have checked that the cluster has lost no writes"
+  )
   const earlier = names.filter((each) => isOrphaned(each) && each !== name + suffix).sort()
   for (const each of earlier.slice(0, -1)) yield* Effect.ignore(disk.remove(join(directory, each)))
 })

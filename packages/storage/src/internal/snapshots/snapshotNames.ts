@@ -1,4 +1,5 @@
 /** Snapshot file names. A name contains the snapshot's last index, size and checksum, so names sort by index. */
+import type { Log } from "effect-raft/engine"
 import type { SnapshotTaken } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import { join } from "node:path"
@@ -35,12 +36,18 @@ export const assertNone = Effect.fnUntraced(function*(directory: string) {
   if (found !== undefined) return yield* corrupt(join(directory, found), 0, "found a snapshot but no log")
 })
 
-/** Fails if a snapshot includes entries after `last`, the last index of a sole voter's log. */
-export const assertNoneAfter = Effect.fnUntraced(function*(directory: string, last: number) {
-  const found = (yield* (yield* Disk).list(directory)).find((name) => (parse(name)?.index ?? 0) > last)
+/**
+ * Fails if a snapshot includes entries after `last`, the last index of a sole voter's log. `current` is the snapshot
+ * that the log references.
+ */
+export const assertNoneAfter = Effect.fnUntraced(function*(directory: string, last: number, current?: Log.Snapshot) {
+  const names = yield* (yield* Disk).list(directory)
+  const found = names.toSorted().findLast((name) => (parse(name)?.index ?? 0) > last)
   if (found === undefined) return
+  const isLogUsable = current === undefined || current.size === 0 || names.includes(nameOf(current.index, current))
+  const accept = isLogUsable ? ". Only if no voter was added, you can accept the loss by moving that snapshot away" : ""
   const detail = `the log has lost the committed entries after ${last}, but ${found} includes entry ${indexIn(found)}. `
-    + "Put the missing log files back, or run `effect-raft doctor` for recovery steps. To accept the loss instead, "
-    + "move that snapshot away"
-  return yield* corrupt(directory, 0, detail)
+    + "If voters were added since the log's last entry, replace this node. Otherwise put the missing log files back, "
+    + "or run `effect-raft doctor` for recovery steps"
+  return yield* corrupt(directory, 0, detail + accept)
 })

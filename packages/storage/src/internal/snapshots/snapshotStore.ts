@@ -4,7 +4,7 @@
  * A snapshot is taken or received into a temporary file, which is renamed once it is complete and durable. It becomes
  * current when a WAL record references it. The previous snapshot is then deleted, unless `snapshotsKept` retains it.
  * While that record is being written, the store keeps the candidate even if the node takes a newer snapshot. After a
- * crash, `open` deletes all snapshots that never became current, unless they may contain lost entries.
+ * crash, `open` deletes all snapshots that never became current, except those that are ahead of the log.
  */
 import { Log, type LogPosition } from "effect-raft/engine"
 import type { RetainedSnapshot, SnapshotChunk, SnapshotTaken, Storage, StorageError } from "effect-raft/Storage"
@@ -37,8 +37,8 @@ export interface SnapshotStore {
   readonly readSnapshot: Storage["Service"]["readSnapshot"]
   /** The older snapshots and the current one. */
   readonly retained: () => ReadonlyArray<RetainedSnapshot>
-  /** Sets aside the newest snapshot that contains lost entries, if any. Runs only once. */
-  readonly setAsideOrphan: Effect.Effect<void, StorageError>
+  /** Sets aside the snapshots that are ahead of the log. Runs only once. */
+  readonly setAsideOrphans: Effect.Effect<void, StorageError>
   /** Deletes the files that a crash left in the directory. */
   readonly removeLeftovers: Effect.Effect<void>
 }
@@ -59,15 +59,15 @@ export interface Options {
 }
 
 /**
- * Opens the current snapshot, which is the one that the log references. Changes nothing. `lostAfter` is the last index
- * of a log that may have lost later entries.
+ * Opens the current snapshot, which is the one that the log references. Changes nothing. `last` is the last index
+ * of the log.
  */
 export const open = Effect.fnUntraced(
   function*(
     options: Options,
     seed: number,
     current: Log.Snapshot | undefined,
-    lostAfter: LogPosition.Index = Number.POSITIVE_INFINITY
+    last: LogPosition.Index = Number.POSITIVE_INFINITY
   ) {
     const { directory } = options
     const disk = yield* Disk
@@ -84,16 +84,17 @@ export const open = Effect.fnUntraced(
     const others = names.filter((each) => isName(each) && each !== name).sort()
     // Retain only snapshots older than the current snapshot. No record references a newer snapshot.
     const older = others.filter((each) => current !== undefined && indexIn(each) < current.index)
-    const orphan = others.findLast((each) => indexIn(each) > lostAfter)
-    const newer = others.slice(older.length).filter((each) => each !== orphan)
+    const orphans = others.filter((each) => indexIn(each) > last)
+    const newer = others.slice(older.length).filter((each) => !orphans.includes(each))
     const leftovers = [...tempFiles, ...newer, ...store.addOlder(older)]
-    const setAsideOrphan = orphan === undefined
+    const setAside = (each: string) => OrphanedSnapshots.setAside(disk, directory, each)
+    const setAsideOrphans = orphans.length === 0
       ? Effect.void
-      : Effect.uninterruptible(yield* Effect.cached(OrphanedSnapshots.setAside(disk, directory, orphan)))
+      : Effect.uninterruptible(yield* Effect.cached(Effect.forEach(orphans, setAside, { discard: true })))
     const snapshots: SnapshotStore = {
-      setAsideOrphan,
-      // Set the orphan aside first, because the new snapshot may get the same file name.
-      take: (index, bytes) => Effect.andThen(setAsideOrphan, store.take(index, bytes)),
+      setAsideOrphans,
+      // Set the orphans aside first, because the new snapshot may get the same file name.
+      take: (index, bytes) => Effect.andThen(setAsideOrphans, store.take(index, bytes)),
       receive: (chunk) => store.receive(chunk),
       prepare: (snapshot) => store.prepare(snapshot),
       makeCurrent: (snapshot) => store.makeCurrent(snapshot),

@@ -73,10 +73,9 @@ export const open = Effect.fnUntraced(function*(options: Options, identity: Iden
   const recovered = damaged === undefined ? recovery.recovered : Recovery.damaged(recovery.recovered, damaged)
   // A crash can leave a follower with a received snapshot that is ahead of its log. A sole voter receives no snapshots.
   if (damaged === undefined && Membership.isSoleVoter(Log.membership(recovered.log), owner.node)) {
-    yield* SnapshotNames.assertNoneAfter(directory, recovered.log.last)
+    yield* SnapshotNames.assertNoneAfter(directory, recovered.log.last, recovered.snapshot)
   }
-  const lostAfter = damaged && recovered.log.last
-  const snapshots = yield* SnapshotStore.open(options, seed, recovered.snapshot, lostAfter)
+  const snapshots = yield* SnapshotStore.open(options, seed, recovered.snapshot, recovered.log.last)
   const wal: WriteAheadLog = {
     options,
     disk,
@@ -98,7 +97,7 @@ export const open = Effect.fnUntraced(function*(options: Options, identity: Iden
   yield* Segment.makeDurable(segment, intact, options.scanBytes)
   // Fsync the directory, in case the last process crashed before a new segment's directory entry was durable.
   yield* disk.syncDirectory(directory)
-  yield* snapshots.setAsideOrphan
+  yield* snapshots.setAsideOrphans
   yield* snapshots.removeLeftovers
   yield* removeCompactedSegments(wal)
   yield* Segment.removeTempFiles(directory)
@@ -138,7 +137,7 @@ const truncateCorruption = Effect.fnUntraced(function*(wal: WriteAheadLog, lost:
   const { laterSegments, segment, intact, snapshotWrite } = lost
   const { damaged, options: { directory, scanBytes } } = wal
   const disk = yield* Disk
-  yield* wal.snapshots.setAsideOrphan
+  yield* wal.snapshots.setAsideOrphans
   if (damaged !== undefined) {
     yield* CorruptionMarker.write(directory, segment.header.seed, { ...damaged, snapshot: snapshotWrite?.snapshot })
   }
