@@ -158,7 +158,7 @@ const format = (
     "",
     ...Table.print(report.files.map(fileRow)),
     ...(report.files.length === 0 ? [] : [""]),
-    ...needsRecovery ? databases.flatMap(Examine.print) : [],
+    ...needsRecovery ? databases.flatMap(Examine.printWithSalvage) : [],
     ...isIntact(report) && !needsRecovery && databases.some(({ state }) => state === "corrupt")
       ? ["The log and the snapshot have valid checksums."]
       : verdict(report, ahead),

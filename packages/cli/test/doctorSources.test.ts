@@ -78,6 +78,19 @@ it.live("the log of a sole voter is not a source if a snapshot is ahead of it", 
     assert.notMatch(out, /log +\d+ .* all services/)
   }), 120_000)
 
+it.live("a corrupt database shows its last entry if the log cannot rebuild it", () =>
+  Effect.gen(function*() {
+    const { run, start, succeed } = yield* SqlNodes.make
+    const { directory, raft, sql, stop } = yield* start("app")
+    yield* Effect.all([sql`CREATE TABLE t (x UNIQUE)`, sql`INSERT INTO t VALUES ('indexed')`, raft.snapshot, stop])
+    const intact = yield* succeed("doctor", directory)
+    const [, file = "", index] = /Database (\S+) is intact.* entry (\d+)/.exec(intact) ?? assert.fail(intact)
+    writeFileSync(file, readFileSync(file, "latin1").replace("indexed", "flipped"), "latin1")
+    for (const name of filesOf(directory, ".wal")) rmSync(join(directory, name))
+
+    assert.include((yield* run("doctor", directory)).out, `has applied up to entry ${index}.`)
+  }), 120_000)
+
 it.live("doctor reports that it cannot locate the database if the alarm file is corrupt", () =>
   Effect.gen(function*() {
     const { path, run } = yield* SqlNodes.make

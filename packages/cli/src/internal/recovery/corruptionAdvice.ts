@@ -93,7 +93,8 @@ const quorumOf = (report: Report | undefined): string => {
 const renewSnapshot = (report: Report | undefined): string =>
   report?.owner === undefined || report.snapshot === undefined || report.isSnapshotWhole
     ? ""
-    : ` Then run ${quoted("snapshot", report.owner.node)}. If \`doctor\` now prints OK on every node, you are done.`
+    : ` Then run ${quoted("snapshot", report.owner.node)}. If \`doctor\` now prints OK on every node, or reports `
+      + "only a corrupt older snapshot, you are done."
 
 /**
  * The recovery procedure. `report` is undefined if nothing is left of the storage.

@@ -64,7 +64,9 @@ const ofReplay = (report: Report): ReadonlyArray<Source> => {
     run("sql", "recover", directory, "recovered.db", "--before", String(last + 1), ...backup),
     run("sql", "import", "recovered.db", saved)
   ].join(" && ")
-  const name = hasBase || base !== undefined ? "replay" : `replay on a BACKUP at entry ${first - 1} or later`
+  const name = hasBase || base !== undefined
+    ? "replay"
+    : `replay on this cluster's BACKUP at entry ${first - 1} or later`
   return [{ name, last, term, keeps: "SQL only", command }]
 }
 

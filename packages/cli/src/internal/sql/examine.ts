@@ -78,6 +78,15 @@ export const print = ({ detail, path, state }: Examined): ReadonlyArray<string> 
   }
 }
 
+/** Formats the result for a node whose log may be unable to rebuild the database. */
+export const printWithSalvage = (database: Examined): ReadonlyArray<string> => [
+  ...print(database),
+  ...database.state !== "corrupt" || (database.index ?? 0) === 0 ? [] : [
+    `  The database has applied up to entry ${database.index}. If you recover from a source that ends earlier, `
+    + "keep this file: you may be able to read the missing rows from it. Check them, because any value may be wrong."
+  ]
+]
+
 /**
  * Formats the result, and how to rebuild the database from an intact log. Set `mayBeLog` if the file is too corrupt to
  * identify, and could be a `SqliteStorage` log.
