@@ -30,7 +30,8 @@ export const rejectionOf = (
     return `only ${
       stuck.join(", ")
     } of ${members.length} members reported entry ${index} as stuck, which is no majority. `
-      + `Start the members that are down, or replace the stuck ones with \`effect-raft replace\``
+      + "If other members have finished the entry, wait for it. "
+      + `Otherwise start the members that are down, or replace the stuck ones with \`effect-raft replace\``
   }
   if (others !== "" && !isForced) {
     return `${others} may have finished entry ${index} and acknowledged it. Skipping would undo that write and may `
