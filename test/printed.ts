@@ -3,6 +3,7 @@
 /** Warnings that are expected when the machine or its disk is busy. */
 const busyWarnings = [
   / took \d+ ms/,
+  /slow SQL statement/,
   / did not run for \d+ ms/,
   / disk (of \S+ )?(does not respond|is not responding)/,
   / has had no leader for \d+ ms/,
@@ -13,9 +14,9 @@ const busyWarnings = [
 const isBusyWarning = (line: string): boolean =>
   line.includes("WARN") && busyWarnings.some((warning) => warning.test(line))
 
-/** Removes the warnings that a busy machine causes. */
+/** Removes the warnings that a busy machine causes, with any annotations on the following lines. */
 export const withoutBusyWarnings = (printed: string): string =>
-  printed.replace(/^.*\n/gm, (line) => isBusyWarning(line) ? "" : line)
+  printed.replace(/^.* \{\n(?: {2}.*\n)*\}\n|^.*\n/gm, (entry) => isBusyWarning(entry) ? "" : entry)
 
 /** Like `withoutBusyWarnings`, and also removes `INFO` lines. */
 export const withoutRoutine = (printed: string): string =>
