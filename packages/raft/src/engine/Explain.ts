@@ -145,7 +145,7 @@ const withoutLeader = (state: State): ReadonlyArray<string> => {
     const entry = Describe.position(state.lacks)
     return [
       `${id} is missing committed entry ${entry}. Until it has this entry, it does not start elections and votes ` +
-      "only for nodes that have it",
+      "only for nodes that have it. If all voters run and none is elected, run `effect-raft doctor` on each of them",
       wait
     ]
   }

@@ -227,6 +227,10 @@ describe("a quorum that cannot elect a leader", () => {
     assert.strictEqual(LastResort.plan([lacking, one("n3")]), cannot)
   })
 
+  it("starts an epoch after the epoch of an entry that a survivor lacks", () => {
+    assert.strictEqual(planned(one("n2", { lacks: { term: epoch + 1, index: 9 } })).term, 2 * epoch)
+  })
+
   it("recovers when it was removed by force and the nodes that continued are now lost", () => {
     const plan = planned(one("n2", { term: epoch }), one("n3", { term: epoch }))
 

@@ -151,7 +151,7 @@ export const plan = (summaries: ReadonlyArray<Summary>): Plan | string => {
   // A corrupted survivor counts as lost if it once had entries that the new leader lacks.
   const incomplete = summaries.filter((each) => !covers(last, each)).map(({ id }) => id)
   const committed = summaries.reduce((highest, { commit }) => Math.max(highest, commit), 0)
-  const term = summaries.reduce((highest, each) => Math.max(highest, each.term), 0)
+  const term = summaries.reduce((highest, each) => Math.max(highest, each.term, each.lacks?.term ?? 0), 0)
   const facts: Omit<Plan, typeof isPlanned> = {
     leader: best.id,
     survivors,

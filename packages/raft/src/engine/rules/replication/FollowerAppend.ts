@@ -13,6 +13,7 @@ import * as Roles from "../election/Roles.ts"
 import * as Successor from "../election/Successor.ts"
 import * as StaleReads from "../reads/StaleReads.ts"
 import * as Commit from "./Commit.ts"
+import * as LogRepair from "./LogRepair.ts"
 
 type ReplyFields = Pick<AppendReply, "accepted" | "match" | "last" | "runs">
 
@@ -46,7 +47,7 @@ const rejectEntries = (state: State, message: AppendEntries): Next => {
   const { index } = message.previous
   if (index <= state.commit) halt(`the leader of term ${message.term} contradicts what is committed at ${index}`)
   // If the missing entry is committed, record it in `lacks`: this node may have acknowledged the entry, then lost it.
-  const informed = index <= message.commit ? { ...state, lacks: message.previous } : state
+  const informed = index <= message.commit ? LogRepair.recordMissing(state, message.previous) : state
   return next(informed, appendReply(state, message, { accepted: false, match: index, ...Log.hint(state.log, index) }))
 }
 

@@ -39,6 +39,10 @@ export const missingAtStart = (
   return missing.find((each) => missing.every((other) => LogPosition.isUpToDate(each, other)))
 }
 
+/** Records a committed entry that the log lacks. The latest such entry is kept, because a leader probes backwards. */
+export const recordMissing = (state: State, position: LogPosition.LogPosition): State =>
+  state.lacks !== undefined && LogPosition.isUpToDate(state.lacks, position) ? state : { ...state, lacks: position }
+
 /** The losses that this node detected as leader, excluding members that have since been removed. */
 export const lossesOfMembers = ({ log, losses }: State): ReadonlyArray<MemberLoss> =>
   losses.filter(({ id }) => Membership.find(Log.membership(log), id) !== undefined)
