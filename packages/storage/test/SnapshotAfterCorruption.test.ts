@@ -92,7 +92,7 @@ it.effect.each<[string, number, number, (storage: Opened) => Effect.Effect<void,
 const snapshotsOn = (disk: SimulatedDisk) =>
   disk.names.filter((name) => name.includes(".snapshot")).map((name) => name.replace(/^0+|-.*snapshot/g, ""))
 
-it.effect("a snapshot of lost entries that no record references is set aside, and two such files are kept", () =>
+it.effect("a snapshot of lost entries that no record references is set aside, and never deleted", () =>
   Effect.gen(function*() {
     let disk = new SimulatedDisk()
     const repaired = write({ hardState: { term: 9, votedFor: undefined }, isRepaired: true })
@@ -105,7 +105,7 @@ it.effect("a snapshot of lost entries that no record references is set aside, an
       yield* live(optionsOn("simulated", disk), (storage) => storage.write([repaired]))
     }
     yield* open(optionsOn("simulated", disk))
-    assert.sameMembers(snapshotsOn(disk), ["1.orphaned", "3.orphaned"])
+    assert.sameMembers(snapshotsOn(disk), ["1.orphaned", "2.orphaned", "3.orphaned"])
   }))
 
 it.effect("a sole voter whose snapshot is ahead of its log does not start, and keeps the snapshot", () =>

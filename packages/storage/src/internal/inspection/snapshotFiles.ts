@@ -9,6 +9,7 @@ import { basename, join } from "node:path"
 import { crc32 } from "node:zlib"
 import { Disk } from "../disk/disk.ts"
 import { codeOf } from "../disk/file.ts"
+import * as OrphanedSnapshots from "../snapshots/orphanedSnapshots.ts"
 import * as SnapshotFile from "../snapshots/snapshotFile.ts"
 import * as SnapshotNames from "../snapshots/snapshotNames.ts"
 import { corrupt } from "../wal/logScan.ts"
@@ -23,7 +24,7 @@ export interface Named extends SnapshotTaken {
 
 /** Parses the path of a snapshot file. Undefined for any other file. */
 export const parse = (path: string): Named | undefined => {
-  const name = basename(path, ".orphaned")
+  const name = basename(path, OrphanedSnapshots.suffix)
   const parsed = SnapshotNames.parse(name)
   return parsed === undefined || parsed.size === 0
     ? undefined

@@ -2,14 +2,10 @@
 import * as Effect from "effect/Effect"
 import { join } from "node:path"
 import type { Disk } from "../disk/disk.ts"
-import { parse } from "./snapshotNames.ts"
 
-const suffix = ".orphaned"
+export const suffix = ".orphaned"
 
-const isOrphaned = (name: string): boolean =>
-  name.endsWith(suffix) && parse(name.slice(0, -suffix.length)) !== undefined
-
-/** Renames a snapshot file. Of the files that were set aside earlier, keeps only the file with the highest index. */
+/** Renames a snapshot file. Only an operator deletes the renamed file. */
 export const setAside = Effect.fnUntraced(function*(disk: Disk, directory: string, name: string) {
   const names = yield* disk.list(directory)
   // An operator may have moved the file away since startup.
@@ -21,6 +17,4 @@ export const setAside = Effect.fnUntraced(function*(disk: Disk, directory: strin
     `a snapshot is ahead of the log, after a crash or a loss of log data, and was set aside as ${path}. ` +
       "Delete the file once you have checked that the cluster has lost no writes"
   )
-  const earlier = names.filter((each) => isOrphaned(each) && each !== name + suffix).sort()
-  for (const each of earlier.slice(0, -1)) yield* Effect.ignore(disk.remove(join(directory, each)))
 })
