@@ -62,7 +62,7 @@ export const command = Command.make(
     }
     const report = yield* Effect.mapError(Effect.fromResult(inspected), withProcedure)
     const paths = report.stateFiles ?? []
-    const databases = yield* Effect.forEach(paths, (path) => examine(path, report.owner?.incarnation))
+    const databases = yield* Effect.forEach(paths, (path) => Examine.examine(path, report.owner?.incarnation))
     const aheadOfLog = yield* AheadOfLog.confirm(report, databases)
     const isLogIntact = isIntact(report) && !hasLostEnd(report, aheadOfLog)
     yield* Output.print(json, format(report, databases, aheadOfLog, listsSources), {
@@ -95,9 +95,6 @@ const isIntact = ({ damage, isRestorationInterrupted, olderSnapshotDamage }: Ins
 const hasLostEnd = (report: Inspection.Report, ahead: ReadonlyArray<AheadOfLog.Ahead>): boolean =>
   ahead.length > 0 && !AheadOfLog.isExplainedByCrash(report)
 
-const examine = (path: string, disk: number | undefined) =>
-  Progress.during(Examine.examine(path, disk), Effect.succeed(`checking the database ${path}`))
-
 const isFile = (path: string): boolean => existsSync(path) && statSync(path).isFile()
 
 const hasLock = (file: string): boolean => existsSync(`${realpathSync(file)}-lock`)
@@ -112,7 +109,7 @@ const databaseInsteadOfLog = (path: string, inspected: Result.Result<Inspection.
   const isDatabase = ({ isReplica, state }: Examine.Examined) =>
     isReplica || hasNoLog && state === "corrupt" && (hasLock(file) || Examine.hasLostHeader(file))
   return isFile(path) || isFile(file) && hasLock(file)
-    ? Effect.map(examine(file, undefined), (examined) => isDatabase(examined) ? examined : undefined)
+    ? Effect.map(Examine.examine(file, undefined), (examined) => isDatabase(examined) ? examined : undefined)
     : Effect.undefined
 }
 
@@ -160,7 +157,7 @@ const format = (
     ...(report.files.length === 0 ? [] : [""]),
     ...needsRecovery ? databases.flatMap(Examine.printWithSalvage) : [],
     ...isIntact(report) && !needsRecovery && databases.some(({ state }) => state === "corrupt")
-      ? ["The log and the snapshot have valid checksums."]
+      ? ["The log and the snapshot have valid checksums.", ...AheadOfLog.note(ahead)]
       : verdict(report, ahead),
     ...needsRecovery ? [] : databases.flatMap((database) => Examine.printWithRebuild(database)),
     ...report.areAlarmsUnreadable ? [unreadableAlarms] : [],

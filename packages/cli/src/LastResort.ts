@@ -17,6 +17,7 @@ import * as Schema from "effect/Schema"
 import { Buffer } from "node:buffer"
 import * as Paths from "./internal/flags/paths.ts"
 import * as PrintPlan from "./internal/recovery/printPlan.ts"
+import * as Survivor from "./internal/recovery/survivor.ts"
 import { Failure, nothingChanged } from "./internal/terminal/failure.ts"
 import * as Output from "./internal/terminal/output.ts"
 import { commandLine } from "./internal/terminal/shellQuote.ts"
@@ -51,7 +52,7 @@ export const command = Command.make(
   Effect.fnUntraced(function*({ also, carryOut, directories, dryRun }) {
     const local = yield* Effect.forEach(
       directories,
-      (directory) => Effect.map(Survival.summarize(directory), (summary) => ({ directory, summary }))
+      (directory) => Effect.map(Survivor.summarize(directory), (summary) => ({ directory, summary }))
     )
     const remote = yield* Effect.forEach(also, (text) => Effect.fromResult(decode(text)))
     const summaries = [...local.map(({ summary }) => summary), ...remote]
@@ -94,10 +95,13 @@ new members with new IDs and empty disks.`
   ])
 )
 
+const Position = Schema.Struct({ term: Schema.Natural, index: Schema.Natural })
+
 const Token = Schema.fromJsonString(Schema.Struct({
   id: Schema.NonEmptyString,
   term: Schema.Natural,
-  last: Schema.Struct({ term: Schema.Natural, index: Schema.Natural }),
+  last: Position,
+  lacks: Schema.optionalKey(Position),
   commit: Schema.Natural,
   membership: Schema.String
 }))

@@ -1,8 +1,10 @@
-/** The part of `effect-raft doctor` that examines a node's SQL database file. */
+/** Examines a node's SQL database file for the offline tools. */
 import * as SqliteHeader from "effect-raft/shared/SqliteHeader"
 import * as Effect from "effect/Effect"
+import type { Stdio } from "effect/Stdio"
 import { closeSync, existsSync, openSync, readSync } from "node:fs"
 import * as FormatUnits from "../terminal/formatUnits.ts"
+import * as Progress from "../terminal/progress.ts"
 import { load } from "./load.ts"
 
 export interface Examined {
@@ -19,12 +21,14 @@ export interface Examined {
 }
 
 /** Checks a database file. `disk` is the disk ID of the node's log. A database with another ID counts as corrupt. */
-export const examine = (path: string, disk: number | undefined): Effect.Effect<Examined> => {
+export const examine = (path: string, disk: number | undefined): Effect.Effect<Examined, never, Stdio> => {
   const other = (state: Examined["state"], detail: string) => Effect.succeed({ path, state, detail, isReplica: false })
   if (!existsSync(path)) return other("missing", "there is no such file")
   return load(() => import("@effect-raft/sql/Verification")).pipe(
     Effect.mapError(() => new Error("@effect-raft/sql is not installed alongside the CLI")),
-    Effect.flatMap(({ checkFile }) => checkFile(path)),
+    Effect.flatMap(({ checkFile }) =>
+      Progress.during(checkFile(path), Effect.succeed(`checking the database ${path}`))
+    ),
     Effect.map((report): Examined => {
       const isOfOtherLog = disk !== undefined && report.disk !== undefined && report.disk !== disk
       const problem = report.problem ??
@@ -98,9 +102,10 @@ export const printWithRebuild = (database: Examined, mayBeLog = false): Readonly
     "",
     "Recovery steps for the database",
     ...mayBeLog ? [unlessLog] : [],
-    "  1. Run `effect-raft doctor` on the node's data directory. If the log or snapshot is corrupt, follow those steps instead.",
+    "  1. Run `effect-raft doctor` on the node's data directory. If the log or snapshot is corrupt, follow those steps instead. "
+    + "If `doctor` warns that the log ends too early, follow that warning in step 3.",
     "  2. Stop the node. Move the database with its -wal and -raft-checkpoint files to another directory.",
-    "  3. Start the node. It rebuilds the database from its snapshot and its log.",
+    "  3. Start any other stopped voters, then this node. It rebuilds the database from its snapshot and its log.",
     "  4. If the new file is corrupt too, so is the snapshot: replace this member. If no member is intact, replay "
     + "the log on a verified backup (`effect-raft sql recover --help`). Restoring the backup alone loses later writes."
   ]

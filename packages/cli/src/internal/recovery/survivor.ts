@@ -1,0 +1,22 @@
+/** Summarizes a stopped node for offline disaster recovery. */
+import * as Inspection from "@effect-raft/storage/Inspection"
+import * as Survival from "@effect-raft/storage/Survival"
+import { type LastResort, LogPosition } from "effect-raft/engine"
+import * as Effect from "effect/Effect"
+import * as Examine from "../sql/examine.ts"
+
+/**
+ * Like `Survival.summarize`, but also reads the node's SQL databases. If a database is ahead of the log, the node will
+ * vote only for candidates that have the database's last entry, so a quorum may be unable to elect a leader.
+ */
+export const summarize = Effect.fnUntraced(function*(directory: string) {
+  let summary: LastResort.Summary = yield* Survival.summarize(directory)
+  const { owner, stateFiles = [] } = yield* Inspection.inspect(directory)
+  for (const path of stateFiles) {
+    const { index = 0, term = 0 } = yield* Examine.examine(path, owner?.incarnation)
+    if (index > summary.commit && !LogPosition.isUpToDate(summary.lacks ?? summary.last, { index, term })) {
+      summary = { ...summary, lacks: { index, term } }
+    }
+  }
+  return summary
+})

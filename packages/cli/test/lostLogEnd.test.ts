@@ -1,0 +1,59 @@
+/** The offline tools, on a voter whose log has silently lost entries that its SQL database has applied. */
+import * as Sql from "@effect-raft/sql"
+import { FileStorage } from "@effect-raft/storage"
+import { assert, it } from "@effect/vitest"
+import { Context, Effect, Layer, Logger } from "effect"
+import { RaftConfig } from "effect-raft"
+import { SqlClient } from "effect/sql"
+import { cpSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs"
+import * as SqlNodes from "./SqlNodes.ts"
+
+const members = ["n1", "n2", "n3"].map((id) => ({ id, address: `${id}:1` }))
+
+/** Creates a stopped cluster in which only the log of n2 has the last write. */
+const setUp = Effect.gen(function*() {
+  const nodes = yield* SqlNodes.make
+  const { path, transport } = nodes
+  const start = (id: string) =>
+    Sql.layer({ id, file: path(`${id}.db`), bootstrap: { members } }).pipe(
+      Layer.provide([FileStorage.layer({ directory: path(id) }), transport, Logger.layer([])]),
+      Layer.provide(RaftConfig.layer({ requestTimeout: 60_000, maxDiskStall: 60_000 })),
+      Layer.fresh,
+      Layer.build,
+      Effect.map(Context.get(SqlClient.SqlClient))
+    )
+  const write = Effect.fnUntraced(function*(ids: ReadonlyArray<string>, text: string) {
+    const clients = yield* Effect.forEach(ids, start, { concurrency: 3 })
+    yield* clients[0]!.unsafe(text)
+    return yield* Effect.forEach(clients, (sql) => Effect.eventually(Effect.delay(sql`SELECT n FROM t`.values, 50)))
+  }, Effect.scoped)
+  yield* write(["n1", "n2", "n3"], "CREATE TABLE t (n)")
+  cpSync(path("n1"), path("shorter"), { recursive: true })
+  yield* write(["n1", "n2"], "INSERT INTO t VALUES ('last row')")
+  rmSync(path("n1"), { recursive: true })
+  renameSync(path("shorter"), path("n1"))
+  return { ...nodes, write }
+})
+
+it.live("doctor warns about the log even if the database is corrupt", () =>
+  Effect.gen(function*() {
+    const { path, run } = yield* setUp
+    const bytes = readFileSync(path("n1.db"))
+    const pageSize = bytes.readUInt16BE(16)
+    writeFileSync(path("n1.db"), bytes.with(Math.floor(bytes.indexOf("last row") / pageSize) * pageSize, 0xff))
+    const { out } = yield* run("doctor", path("n1"))
+    assert.include(out, "CORRUPT database")
+    assert.include(out, "WARNING: the log ends before the last entry")
+  }), 120_000)
+
+it.live("last-resort recovers a quorum that cannot elect a leader", () =>
+  Effect.gen(function*() {
+    const { path, run, write } = yield* setUp
+    assert.include((yield* run("last-resort", path("n1"), path("n2"))).err, "a quorum of voters remains")
+    const [, token = ""] = /--also (\S+)/.exec((yield* run("last-resort", path("n1"))).out) ?? []
+    assert.include((yield* run("last-resort", path("n3"), "--also", token)).out, "Acknowledged commands may be lost")
+    const { code, err } = yield* run("last-resort", path("n1"), path("n3"), "--carry-out")
+    assert.strictEqual(code, 0, err)
+    assert.deepStrictEqual(yield* write(["n3", "n1"], "INSERT INTO t VALUES (2)"), [[[2]], [[2]]])
+    assert.isTrue(readFileSync(path("n1.db-raft-orphaned-1")).includes("last row"))
+  }), 120_000)
