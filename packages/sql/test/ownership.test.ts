@@ -244,7 +244,7 @@ describe("the decision for a database", () => {
     ["at an index that has another term", { position: { term: 2, index: 15 } }, used, "open"],
     ["of another node", { log: 8 }, used, "reject"],
     ["from before a restored backup", { log: 8 }, restored, "orphaned"],
-    ["from an earlier restore with the same restore ID", { position: { term: 9, index: 21 } }, restored, "orphaned"],
+    ["ahead of a log that lost all entries since its restore", { position: { term: 9, index: 21 } }, restored, "open"],
     ["marked as diverged", { log: -7 }, used, "replaced"],
     ["marked as diverged on another node", { log: -8 }, used, "reject"],
     ["marked by an older version", { log: -1 }, used, "orphaned"],

@@ -3,7 +3,6 @@
  * the log is rejected.
  */
 import { Log, LogPosition, Membership } from "effect-raft/engine"
-import * as StateFiles from "effect-raft/shared/StateFiles"
 import type { Loaded } from "effect-raft/Storage"
 import type { Found, OwnDatabase } from "./inspectFile.ts"
 import type { Category } from "./setAside.ts"
@@ -13,7 +12,7 @@ export type Decision =
   | { readonly action: "setAside"; readonly category: Category; readonly reason: string }
   | { readonly action: "reject"; readonly found: string; readonly advice: string }
 
-type OwnLog = Pick<Loaded, "alarms" | "damaged" | "hardState" | "incarnation" | "log" | "snapshot">
+type OwnLog = Pick<Loaded, "damaged" | "hardState" | "incarnation" | "log" | "snapshot">
 
 /** The disk ID with which older versions marked a diverged database. It does not identify the log. */
 const unknownDisk = -1
@@ -29,14 +28,6 @@ const importRows = "To start a cluster with the rows of a SQLite database, run `
 /** Whether the log consists of a restored backup and has not been used since. */
 const isRestoredBackup = ({ hardState, log, snapshot }: OwnLog): boolean =>
   log.last > 0 && log.boundary.index === log.last && snapshot?.index === log.last && hardState.votedFor === undefined
-
-/**
- * Whether the file is left from an earlier restore of the same backup. Reusing a restore ID gives the same disk ID, so
- * the evidence is that the file is ahead of a restored log that has never recorded a database path.
- */
-const isFromEarlierRestore = ({ position }: OwnDatabase, own: OwnLog): boolean =>
-  isRestoredBackup(own) && position.index > own.log.last && position.term > own.hardState.term &&
-  StateFiles.pathsIn(own.alarms).length === 0
 
 const forOtherLog = (found: OwnDatabase, own: OwnLog): Decision => {
   if (isRestoredBackup(own)) {
@@ -95,7 +86,6 @@ export const decide = (found: Found, own: OwnLog, node: string): Decision => {
     }
   }
   if (log === null || Math.abs(log) !== own.incarnation) return forOtherLog(found, own)
-  if (isFromEarlierRestore(found, own)) return forOtherLog(found, own)
   if (wouldLoseWrites(position, own, node)) return forShortLog(found, own)
   const isInLog = Log.holds(own.log, position) || position.index < own.log.boundary.index &&
       LogPosition.epochOf(position.term) === LogPosition.epochOf(own.log.boundary.term)
