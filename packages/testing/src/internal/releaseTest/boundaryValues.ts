@@ -85,12 +85,26 @@ const resized = (json: unknown, length: number): ReadonlyArray<unknown> => {
     : [Object.fromEntries(copies.map((value, index) => [`${first[0]}${index}`, value]))]
 }
 
+/** Yields copies of a record, each with its last key moved to a boundary. */
+function* withBoundaryKeys(
+  entries: ReadonlyArray<readonly [string, unknown]>,
+  { lengths, numbers }: Boundaries
+): Iterable<unknown> {
+  const [name, value] = entries.at(-1) ?? []
+  if (name === undefined) return
+  const renamed = (key: unknown) => Object.fromEntries(entries.with(entries.length - 1, [String(key), value]))
+  for (const length of lengths) yield* resized(name, length).map(renamed)
+  if (Number.isFinite(Number(name))) yield* [...numbers].map(renamed)
+}
+
 /** Yields copies of the JSON samples, each with one value moved to a boundary. The copies may be invalid. */
 export function* boundaryValues(
   schema: SchemaAST.AST,
-  { bigints, lengths, numbers }: Boundaries,
+  boundaries: Boundaries,
   samples: ReadonlyArray<unknown>
 ): Iterable<unknown> {
+  const { bigints, lengths, numbers } = boundaries
+  const variesKeys = [...schemasIn(schema)].some((ast) => ast._tag === "Objects" && ast.indexSignatures.length > 0)
   const memberOf = memberKeyOf(schema)
   const visits = new Map<string, number>()
   function* vary(json: unknown, path: string): Iterable<unknown> {
@@ -104,6 +118,7 @@ export function* boundaryValues(
       if (isInteger(json)) yield* bigints
       if (typeof json === "number") yield* numbers
       else for (const length of lengths) yield* resized(json, length)
+      if (variesKeys && !Array.isArray(json)) yield* withBoundaryKeys(entries ?? [], boundaries)
     }
     const tag: unknown = Reflect.get(Object(json), "_tag")
     for (const [name, part] of entries ?? []) {

@@ -126,18 +126,15 @@ export const replayObstacle = Effect.fnUntraced(function*({ after, before }: Ver
       `If no log contains it and no caller sends it, ${found.advice}`
 })
 
+/** Creates a test for whether an upgraded node admits a command while another member runs the old version. */
+const admissionDuringUpgrade = Effect.fnUntraced(function*({ after, before }: Versions) {
+  const check = (yield* after.machine).checkFor?.([{ id: "older", attributes: before.attributes ?? {} }])
+  return (bytes: Uint8Array) => Effect.succeed(check?.obstacle(bytes) === undefined)
+})
+
 /** Dies if an upgraded node would append a command that the old version cannot apply. */
 export const checkNewValues = Effect.fnUntraced(function*(versions: Versions, options: Options) {
-  const newer = (yield* versions.after.machine).checkFor?.([{
-    id: "older",
-    attributes: versions.before.attributes ?? {}
-  }])
-  const found = yield* findRejected(
-    versions.after,
-    versions.before,
-    options,
-    (bytes) => Effect.succeed(newer?.obstacle(bytes) === undefined)
-  )
+  const found = yield* findRejected(versions.after, versions.before, options, yield* admissionDuringUpgrade(versions))
   if (found === undefined) return
   const message = `a node on the old version stops applying after${found.what}. Add a new command for this payload. ` +
     `If no caller sends it before all members are upgraded, ${found.advice}`
@@ -148,10 +145,15 @@ export const checkNewValues = Effect.fnUntraced(function*(versions: Versions, op
  * Returns the reason if a payload would prevent a rollback. Considers only new values and omitted fields, not new
  * commands or new fields.
  */
-export const rollbackObstacle = (versions: Versions, options: Options): Effect.Effect<string | undefined> =>
-  Effect.map(
-    findRejected(versions.after, versions.before, options, (_, { isFinal }) => Effect.succeed(isFinal === true)),
-    (found) =>
-      found &&
-      `a node that is rolled back stops applying entries after${found.what}. If no caller sends it, ${found.advice}`
+export const rollbackObstacle = Effect.fnUntraced(function*(versions: Versions, options: Options) {
+  const isAdmitted = yield* admissionDuringUpgrade(versions)
+  // The old version reports a new record key as an unknown field. Unlike a declared field, such a key is admitted.
+  const found = yield* findRejected(
+    versions.after,
+    versions.before,
+    options,
+    (bytes, { isFinal }) => isFinal === true ? Effect.succeed(true) : isAdmitted(bytes)
   )
+  return found &&
+    `a node that is rolled back stops applying entries after${found.what}. If no caller sends it, ${found.advice}`
+})
