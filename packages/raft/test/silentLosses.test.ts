@@ -28,6 +28,13 @@ it.effect("warns about a subclass field or a record key that an initial state lo
     assert.isEmpty(yield* logOf(machineOf(Base, new Base({ a: 1 }))))
   }))
 
+it.effect("warns about an initial state that is rejected until normalization is enabled", () =>
+  Effect.gen(function*() {
+    class Failed extends Schema.TaggedError<Failed>()("Failed", { message: Schema.optional(Schema.String) }) {}
+    const state = Schema.Struct({ all: Schema.Array(Schema.Int), last: Failed })
+    assert.include(String(yield* logOf(machineOf(state, { all: [], last: new Failed({}) }))), "without normalization")
+  }))
+
 it.effect("warns about keys of a snapshot that decode to the same key", () =>
   Effect.gen(function*() {
     const { restore } = yield* machineOf(Schema.HashMap(Schema.Trim, Schema.Int), HashMap.empty())

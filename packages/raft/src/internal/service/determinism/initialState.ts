@@ -12,7 +12,7 @@ import { isExhaustion } from "../resourceErrors.ts"
 import type { StateCodec } from "../upgrade/stateMigrations.ts"
 import { matchesExactly } from "./roundTripCheck.ts"
 import { restored, stabilize } from "./stabilize.ts"
-import { type Findings, Rejection } from "./stateRule.ts"
+import { type Accept, type Findings, Rejection } from "./stateRule.ts"
 
 interface Service {
   readonly described: Described
@@ -62,7 +62,27 @@ export const findInitialLoss = (service: Service): string | undefined =>
 export const findToleratedLoss = (service: Service): string | undefined => {
   if (findInitialLoss(service) !== undefined) return findInherited(service)
   const inUnion = mayLoseContent(service.described.state.ast) ? findWith(findLostContent, service) : undefined
-  return inUnion ?? findInherited(service) ?? findRejected(service)
+  return inUnion ?? findInherited(service) ?? findRejected(service) ?? findLegacyRejection(service)
+}
+
+/**
+ * Describes why only the legacy rule rejects an initial state. That rule skips unchanged objects, so a command that
+ * returns to the initial state would fail only on the members that have restored a snapshot.
+ */
+const findLegacyRejection = ({ described: { codecs: { rules }, id }, initial }: Service): string | undefined => {
+  const reason = rejectionOf(rules.legacy, initial)
+  if (reason === undefined || rejectionOf(rules.normalize, initial) !== undefined) return undefined
+  return `without normalization, the initial state of ${id} does not round-trip through a snapshot, so a command that ` +
+    `returns it can make members diverge: ${reason}`
+}
+
+const rejectionOf = (accept: Accept, state: unknown, options?: Partial<Findings>): string | undefined => {
+  try {
+    accept(undefined, state, { invalid: undefined, ...options })
+    return undefined
+  } catch (error) {
+    return messageOf(error)
+  }
 }
 
 /**
@@ -70,16 +90,9 @@ export const findToleratedLoss = (service: Service): string | undefined => {
  * that `serviceNode.ts` already warns about.
  */
 const findRejected = ({ described: { codecs, id }, initial }: Service): string | undefined => {
-  const rejectionOf = (findings: Findings): string | undefined => {
-    try {
-      codecs.rules.normalize(undefined, initial, findings)
-      return undefined
-    } catch (error) {
-      return messageOf(error)
-    }
-  }
-  const reason = rejectionOf({ invalid: undefined, checksTypes: true, checksValues: true, keepsFields: true })
-  if (reason === undefined || rejectionOf({ invalid: undefined }) !== undefined) return undefined
+  const { normalize } = codecs.rules
+  const reason = rejectionOf(normalize, initial, { checksTypes: true, checksValues: true, keepsFields: true })
+  if (reason === undefined || rejectionOf(normalize, initial) !== undefined) return undefined
   return `the initial state of ${id} does not round-trip through a snapshot: ${reason}`
 }
 
