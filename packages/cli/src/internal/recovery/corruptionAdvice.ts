@@ -60,7 +60,7 @@ const impactOf = (damage: Damage | undefined): string => {
     case "Refused":
       return "The node cannot start."
     case "Snapshot":
-      return "The node will stop when it reads the corrupt data, at the latest on its next start."
+      return "The node cannot restart from this snapshot, or send it. A running node can replace it."
     case "Hidden":
       return "The node may start, but will stop when it reads the corrupt data."
   }

@@ -32,6 +32,7 @@ import { Reads } from "../driver/requests/reads.ts"
 import * as ChunkSender from "../driver/snapshots/chunkSender.ts"
 import * as SaveAndRestore from "../driver/snapshots/saveAndRestore.ts"
 import { SnapshotExport } from "../driver/snapshots/snapshotExport.ts"
+import { SnapshotRepair } from "../driver/snapshots/snapshotRepair.ts"
 import { isWithheld } from "../driver/snapshots/withheldSnapshots.ts"
 import { EventHistory } from "../observability/history/eventHistory.ts"
 import { LeaderHistory } from "../observability/history/leaderHistory.ts"
@@ -177,10 +178,11 @@ export const assemble = Effect.fnUntraced(
     const isAWitness = (id: NodeId) => isWitness(Log.membershipOf(current.state.log, id), id)
 
     const network = activity.sending(connection)
+    const repair = new SnapshotRepair({ ...context, storage })
     const chunks = yield* ChunkSender.make({
       clock,
       isWithheld: (to, message) => isWithheld(applier, current.state, to, message),
-      storage,
+      storage: repair,
       connection: network,
       unsent: inbox.chunkUnsent
     })
@@ -200,12 +202,13 @@ export const assemble = Effect.fnUntraced(
     let snapshotChunks = 0
     const countChunk = () => void snapshotChunks++
     const maxNoteBytes = connection.maxEntryBytes ?? Number.POSITIVE_INFINITY
-    const exporter = new SnapshotExport({ storage, clock, current, maxBytes: maxNoteBytes, onChunk: countChunk })
+    const exporter = new SnapshotExport({ ...context, storage: repair, maxBytes: maxNoteBytes, onChunk: countChunk })
     const takeSnapshot: Effect.Effect<void> = Effect.ignore(Effect.suspend(() => operations.snapshot()))
     const requestEntry = () => {
       if (isLeader(current.state) && current.state.log.last === applier.applied) commandParts.commands.requestTick()
     }
     const snapshots = { exporter, requestEntry, takeSnapshot }
+    yield* Effect.forkScoped(repair.run(snapshots))
     let isBackingOff = false
     const listeners = { onChunk: countChunk, onBackoff: (now: boolean) => void (isBackingOff = now) }
     const applier: Applier = yield* makeApplier(fitted, commandParts.machine, notes, listeners, snapshots)

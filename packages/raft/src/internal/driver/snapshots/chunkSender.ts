@@ -33,7 +33,7 @@ export interface ChunkSender {
 
 export interface Options {
   readonly clock: Pick<EngineClock, "now">
-  readonly storage: Storage["Service"]
+  readonly storage: Pick<Storage["Service"], "readSnapshot">
   readonly connection: Pick<Connection, "send">
   /** Whether the member must not receive this chunk now. The chunk then counts as unsent. */
   readonly isWithheld?: (to: NodeId, message: InstallSnapshot) => boolean
@@ -63,7 +63,10 @@ export const make = Effect.fnUntraced(function*({ clock, connection, isWithheld,
   const read = ({ length, offset, snapshot }: InstallSnapshot): Effect.Effect<Uint8Array | undefined, StorageError> =>
     length === 0 ? Effect.succeed(undefined) : storage.readSnapshot(snapshot, offset, length)
 
-  /** Returns whether the chunk was sent. The read fails if a newer snapshot has replaced this one. */
+  /**
+   * Returns whether the chunk was sent. The read fails if a newer snapshot has replaced this one. `snapshotRepair.ts`
+   * handles other failures.
+   */
   const sendOne = (to: NodeId, message: InstallSnapshot): Effect.Effect<boolean> =>
     read(message).pipe(
       Effect.map((chunk) => {

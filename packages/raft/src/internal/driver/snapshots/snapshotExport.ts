@@ -61,6 +61,7 @@ export class SnapshotExport {
       const bytes = size === 0 ? new Uint8Array(0) : yield* storage.readSnapshot(snapshot, offset, size)
       return { snapshot, bytes }
     }).pipe(Effect.catchTag("StorageError", ({ message }) => {
+      this.#lastRequestAt = Number.NEGATIVE_INFINITY
       const detail = `its snapshot cannot be read: ${message}`
       return Effect.fail(new Unreachable({ node: this.#options.current.state.id, reason: "Refused", detail }))
     }))

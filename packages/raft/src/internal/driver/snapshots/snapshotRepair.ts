@@ -1,0 +1,73 @@
+/**
+ * Replaces the current snapshot if a read for a member or a backup fails.
+ *
+ * The node keeps running, because its live state is intact and it could not restart from that snapshot.
+ */
+import * as Effect from "effect/Effect"
+import * as Latch from "effect/Latch"
+import { isSameSnapshot, type Snapshot } from "../../../engine/data/Log.ts"
+import type { State } from "../../../engine/data/State.ts"
+import type { Storage, StorageError } from "../../../Storage.ts"
+import type { Alarms } from "../health/alarms.ts"
+import type { Parts as RebuildParts } from "../repair/rebuild.ts"
+
+export interface Options {
+  readonly storage: Pick<Storage["Service"], "readSnapshot">
+  readonly alarms: Pick<Alarms, "raise">
+  readonly current: { readonly state: Pick<State, "applied" | "id" | "snapshot" | "snapshotting"> }
+}
+
+/** The delay between attempts to take a new snapshot, in milliseconds. */
+const retryInterval = 1000
+
+export class SnapshotRepair {
+  readonly #options: Options
+  readonly #isWanted = Latch.makeUnsafe()
+  #unreadable: Snapshot | undefined
+
+  constructor(options: Options) {
+    this.#options = options
+  }
+
+  /** Like `Storage.readSnapshot`, but a failure starts the repair. */
+  readonly readSnapshot: Options["storage"]["readSnapshot"] = (snapshot, offset, length) =>
+    Effect.suspend(() => {
+      const read = this.#options.storage.readSnapshot(snapshot, offset, length)
+      return this.#isStored(snapshot) ? Effect.tapError(read, (error) => this.#onFailure(snapshot, error)) : read
+    })
+
+  /** Whether the snapshot is current and durable. Reads of any other snapshot can fail on a healthy disk. */
+  #isStored(snapshot: Snapshot): boolean {
+    const { state } = this.#options.current
+    return isSameSnapshot(state.snapshot, snapshot) && state.snapshotting?.write === undefined &&
+      state.applied >= snapshot.index
+  }
+
+  #onFailure(snapshot: Snapshot, error: StorageError): Effect.Effect<void> {
+    if (!this.#isStored(snapshot) || this.#needsRepair) return Effect.void
+    const { alarms, current: { state: { id } } } = this.#options
+    const message = `${id} could not read its snapshot at entry ${snapshot.index}, and replaces it automatically ` +
+      `once a later entry is committed. Check this disk, and run \`effect-raft doctor\` before you stop ${id}: ${error.message}`
+    alarms.raise("disk", `snapshot of ${id}`, message)
+    this.#unreadable = snapshot
+    this.#isWanted.openUnsafe()
+    return Effect.logWarning(message)
+  }
+
+  get #needsRepair(): boolean {
+    return this.#unreadable !== undefined && isSameSnapshot(this.#options.current.state.snapshot, this.#unreadable)
+  }
+
+  run({ requestEntry, takeSnapshot }: Pick<RebuildParts, "requestEntry" | "takeSnapshot">): Effect.Effect<never> {
+    const attempt = Effect.suspend(() => {
+      if (!this.#needsRepair) {
+        this.#isWanted.closeUnsafe()
+        return Effect.void
+      }
+      const { applied, snapshot } = this.#options.current.state
+      // A new snapshot needs a new index, so an idle leader appends an entry.
+      return applied > snapshot.index ? takeSnapshot : Effect.sync(requestEntry)
+    })
+    return Effect.forever(Effect.andThen(this.#isWanted.whenOpen(attempt), Effect.sleep(retryInterval)))
+  }
+}
