@@ -224,6 +224,8 @@ describe("a quorum that cannot elect a leader", () => {
     const lacking = one("n2", { last: short, lacks: { term: 3, index: 7 } })
 
     assert.isTrue(planned(lacking, one("n3", { last: short })).mayLose)
+    const two = { last: short, membership: membership(["n2", "n3"]) }
+    assert.isTrue(planned({ ...lacking, ...two }, one("n3", two)).mayLose)
     assert.strictEqual(LastResort.plan([lacking, one("n3")]), cannot)
   })
 

@@ -10,3 +10,9 @@ it("a follower remembers the latest committed entry that it lacks, whatever the 
     assert.deepStrictEqual(lacks, { index: 9, term: 1 })
   }
 })
+
+it("a follower stops waiting for a lost entry once another entry has committed at its index", () => {
+  const waiting = { ...node({ terms: [1, 1] }), lacks: { index: 2, term: 4 } }
+  assert.isDefined(receiveMessage(waiting, append("n2", 1, [2, 1], [], 1))[0].lacks)
+  assert.isUndefined(receiveMessage(waiting, append("n2", 1, [2, 1], [], 2))[0].lacks)
+})

@@ -30,14 +30,15 @@ export const mayKeepDropped = (position: LogPosition, epoch: number, entry: Entr
   (entry === undefined || position.index > entry.last || position.index === entry.last && position.term !== entry.term)
 
 /**
- * Whether the entry at `position` still waits to commit. False if a disaster recovery has happened since startup.
- * `lastTerm` is the log's last term at startup.
+ * Whether the entry at `position` still waits to commit. False if the log was truncated before it, or if a disaster
+ * recovery has happened since startup. `lastTerm` is the log's last term at startup.
  */
 export const isPending = (raft: Raft["Service"], position: LogPosition, lastTerm: Term): Effect.Effect<boolean> =>
   Effect.zipWith(
     raft.outcomeOf(position),
     raft.summary,
-    (outcome, { term }) => outcome === "InProgress" && epochOf(term) === epochOf(lastTerm)
+    (outcome, { last, term }) =>
+      outcome === "InProgress" && last.index >= position.index && epochOf(term) === epochOf(lastTerm)
   )
 
 /**

@@ -150,6 +150,7 @@ export const plan = (summaries: ReadonlyArray<Summary>): Plan | string => {
   const lost = Membership.reachable(membership).map(({ id }) => id).filter((id) => !survivors.includes(id))
   // A corrupted survivor counts as lost if it once had entries that the new leader lacks.
   const incomplete = summaries.filter((each) => !covers(last, each)).map(({ id }) => id)
+  const isLossCertain = summaries.some(({ lacks }) => lacks !== undefined && !LogPosition.isUpToDate(last, lacks))
   const committed = summaries.reduce((highest, { commit }) => Math.max(highest, commit), 0)
   const term = summaries.reduce((highest, each) => Math.max(highest, each.term, each.lacks?.term ?? 0), 0)
   const facts: Omit<Plan, typeof isPlanned> = {
@@ -162,7 +163,7 @@ export const plan = (summaries: ReadonlyArray<Summary>): Plan | string => {
     last,
     committed: Math.min(committed, last.index),
     undecided: Math.max(0, last.index - committed),
-    mayLose: isFenced(best) || Quorum.isMajority(membership, [...lost, ...incomplete])
+    mayLose: isLossCertain || isFenced(best) || Quorum.isMajority(membership, [...lost, ...incomplete])
   }
   // The cast adds the `isPlanned` brand. No other code creates a `Plan`.
   return facts as Plan

@@ -57,6 +57,13 @@ export const requiredOfCandidates = ({ lacks, log }: State): LogPosition.LogPosi
 }
 
 /**
+ * Whether the log is committed up to the index of a missing entry, so that the entry can no longer arrive. That happens
+ * if a quorum has lost the entry. An entry of a later epoch can still arrive, because it replaces committed entries.
+ */
+const isSuperseded = ({ commit, durability, log }: State, { index, term }: LogPosition.LogPosition): boolean =>
+  Math.min(commit, durability.durable) >= index && LogPosition.epochOf(term) <= LogPosition.epochOf(Log.lastTerm(log))
+
+/**
  * Ends the repair once the durable log is as up to date as before the loss. Suppose the last lost entry had term 5. If
  * the log now ends in term 5, it has all lost entries again. If it ends in term 6, it matches the log of that term's
  * leader, which had every entry committed earlier.
@@ -67,7 +74,9 @@ export const finishRepair = (state: State): Next | undefined => {
   const term = Log.termAt(log, durable)
   const reaches = (position: LogPosition.LogPosition | undefined) =>
     position === undefined || (typeof term === "number" && LogPosition.isUpToDate({ term, index: durable }, position))
-  const complete = lacks !== undefined && reaches(lacks) ? { ...state, lacks: undefined } : state
+  const complete = lacks !== undefined && (reaches(lacks) || isSuperseded(state, lacks))
+    ? { ...state, lacks: undefined }
+    : state
   if (lost === undefined || !reaches(lost)) return next(complete)
   const [repaired, written] = write({ ...complete, lost: undefined }, { hardState: true, isRepaired: true })
   return next(repaired, written)
