@@ -8,10 +8,9 @@ import { SqlClient } from "effect/sql"
 import { cpSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs"
 import * as SqlNodes from "./SqlNodes.ts"
 
-const members = ["n1", "n2", "n3"].map((id) => ({ id, address: `${id}:1` }))
-
-/** Creates a stopped cluster in which only the log of n2 has the last write. */
-const setUp = Effect.gen(function*() {
+/** Creates a stopped cluster whose last write is missing from the logs of n1 and n3. */
+const setUp = Effect.fnUntraced(function*(voters: ReadonlyArray<string> = ["n1", "n2", "n3"]) {
+  const members = voters.map((id) => ({ id, address: `${id}:1` }))
   const nodes = yield* SqlNodes.make
   const { path, transport } = nodes
   const start = (id: string) =>
@@ -27,9 +26,9 @@ const setUp = Effect.gen(function*() {
     yield* clients[0]!.unsafe(text)
     return yield* Effect.forEach(clients, (sql) => Effect.eventually(Effect.delay(sql`SELECT n FROM t`.values, 50)))
   }, Effect.scoped)
-  yield* write(["n1", "n2", "n3"], "CREATE TABLE t (n)")
+  yield* write(voters, "CREATE TABLE t (n)")
   cpSync(path("n1"), path("shorter"), { recursive: true })
-  yield* write(["n1", "n2"], "INSERT INTO t VALUES ('last row')")
+  yield* write(voters.slice(0, 2), "INSERT INTO t VALUES ('last row')")
   rmSync(path("n1"), { recursive: true })
   renameSync(path("shorter"), path("n1"))
   return { ...nodes, write }
@@ -37,7 +36,7 @@ const setUp = Effect.gen(function*() {
 
 it.live("doctor warns about the log even if the database is corrupt", () =>
   Effect.gen(function*() {
-    const { path, run } = yield* setUp
+    const { path, run } = yield* setUp()
     const bytes = readFileSync(path("n1.db"))
     const pageSize = bytes.readUInt16BE(16)
     writeFileSync(path("n1.db"), bytes.with(Math.floor(bytes.indexOf("last row") / pageSize) * pageSize, 0xff))
@@ -48,12 +47,22 @@ it.live("doctor warns about the log even if the database is corrupt", () =>
 
 it.live("last-resort recovers a quorum that cannot elect a leader", () =>
   Effect.gen(function*() {
-    const { path, run, write } = yield* setUp
+    const { path, run, write } = yield* setUp()
     assert.include((yield* run("last-resort", path("n1"), path("n2"))).err, "a quorum of voters remains")
     const [, token = ""] = /--also (\S+)/.exec((yield* run("last-resort", path("n1"))).out) ?? []
     assert.include((yield* run("last-resort", path("n3"), "--also", token)).out, "Acknowledged commands may be lost")
     const { code, err } = yield* run("last-resort", path("n1"), path("n3"), "--carry-out")
     assert.strictEqual(code, 0, err)
+    assert.include((yield* run("doctor", path("n3"))).out, "n3.db is intact")
     assert.deepStrictEqual(yield* write(["n3", "n1"], "INSERT INTO t VALUES (2)"), [[[2]], [[2]]])
     assert.isTrue(readFileSync(path("n1.db-raft-orphaned-1")).includes("last row"))
+  }), 120_000)
+
+it.live("disaster recovery is neither applied nor recommended for a sole voter", () =>
+  Effect.gen(function*() {
+    const { path, run } = yield* setUp(["n1"])
+    const before = yield* run("doctor", path("n1"))
+    assert.include((yield* run("last-resort", path("n1"), "--carry-out")).err, "effect-raft doctor")
+    assert.deepStrictEqual((yield* run("doctor", path("n1"))).out, before.out)
+    assert.notMatch(before.out, /^ {2}log .* effect-raft recover$/m)
   }), 120_000)

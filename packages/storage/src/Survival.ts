@@ -85,15 +85,17 @@ export const carryOut = (
 ): Effect.Effect<void, NotAStorage | StorageError | TransportError | MembershipError | NotLeader | Unknown | Fatal> =>
   Effect.scoped(Effect.gen(function*() {
     const path = resolve(directory)
-    const { membership, owner } = yield* inspect(path)
+    const { membership, owner, stateFiles = [] } = yield* inspect(path)
     if (owner === undefined) return yield* new NotAStorage({ path, detail: "cannot determine which node owns it" })
     const database = yield* Inspect.databaseAt(path)
     const storage = database === undefined
       ? FileStorage.layer({ directory: path })
       : SqliteStorage.layer({ file: database })
     const network = Layer.provide(MemoryNetwork.layerTransport, MemoryNetwork.layer())
+    // Keep the recorded paths of the application's files, which `doctor` needs.
+    const files = { paths: stateFiles, size: () => 0, watch: () => Effect.never }
     const node = Raft.layer({ id: owner.node, cluster: owner.cluster }).pipe(
-      Layer.provide([storage, network, Layer.succeed(StateMachine, stubStateMachine)]),
+      Layer.provide([storage, network, Layer.succeed(StateMachine, { ...stubStateMachine, files })]),
       Layer.provide(Layer.orDie(RaftConfig.layer(limits)))
     )
     const { forceMembership } = Context.get(yield* Layer.build(Layer.fresh(node)), Raft.Raft)

@@ -23,13 +23,17 @@ const saved = "saved.backup"
 const run = (...words: ReadonlyArray<string>): string => commandLine("effect-raft", ...words)
 
 /** The log is a source only if the node can start on it. */
-const ofLog = (report: Report): ReadonlyArray<Source> => {
+const ofLog = (report: Report, databases: ReadonlyArray<Examined>): ReadonlyArray<Source> => {
   const { damage, entries, membership, otherSnapshots = [], owner, snapshot } = report
   const isBehind = otherSnapshots.some(({ index, isOrphaned }) => !isOrphaned && index > endOfLog(report))
-  if (isBehind && damage.length === 0 && owner && Membership.isSoleVoter(membership, owner.node)) return []
+  const electsItself = damage.length === 0 && owner !== undefined && Membership.isSoleVoter(membership, owner.node)
+  if (isBehind && electsItself) return []
+  const command = electsItself && databases.some(({ index = 0 }) => index > endOfLog(report))
+    ? "move the database away with its -wal and -raft-checkpoint files, and start the node"
+    : run("recover")
   const term = entries?.lastTerm ?? snapshot?.term
   return damage.every(({ _tag }) => _tag === "Lost") && membership.members.length > 0
-    ? [{ name: "log", last: endOfLog(report), term, keeps: "all services", command: run("recover") }]
+    ? [{ name: "log", last: endOfLog(report), term, keeps: "all services", command }]
     : []
 }
 
@@ -85,7 +89,12 @@ const ranked = (sources: ReadonlyArray<Source>): ReadonlyArray<Source> => {
 export const of = (report: Report, databases: ReadonlyArray<Examined>): ReadonlyArray<Source> =>
   report.owner !== undefined && Membership.isWitness(report.membership, report.owner.node)
     ? []
-    : ranked([...ofLog(report), ...ofSnapshots(report), ...ofReplay(report), ...databases.flatMap(ofDatabase)])
+    : ranked([
+      ...ofLog(report, databases),
+      ...ofSnapshots(report),
+      ...ofReplay(report),
+      ...databases.flatMap(ofDatabase)
+    ])
 
 const unknownTerm = "A source with an unknown term may have acknowledged writes that a longer log or replay lacks."
 

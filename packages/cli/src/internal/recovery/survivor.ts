@@ -1,9 +1,11 @@
 /** Summarizes a stopped node for offline disaster recovery. */
 import * as Inspection from "@effect-raft/storage/Inspection"
 import * as Survival from "@effect-raft/storage/Survival"
-import { type LastResort, LogPosition } from "effect-raft/engine"
+import { type LastResort, LogPosition, Membership } from "effect-raft/engine"
 import * as Effect from "effect/Effect"
 import * as Examine from "../sql/examine.ts"
+import { nothingChanged } from "../terminal/failure.ts"
+import * as Output from "../terminal/output.ts"
 
 /**
  * Like `Survival.summarize`, but also reads the node's SQL databases. If a database is ahead of the log, the node will
@@ -13,10 +15,16 @@ export const summarize = Effect.fnUntraced(function*(directory: string) {
   let summary: LastResort.Summary = yield* Survival.summarize(directory)
   const { owner, stateFiles = [] } = yield* Inspection.inspect(directory)
   for (const path of stateFiles) {
-    const { index = 0, term = 0 } = yield* Examine.examine(path, owner?.incarnation)
-    if (index > summary.commit && !LogPosition.isUpToDate(summary.lacks ?? summary.last, { index, term })) {
+    const { detail, index, term = 0 } = yield* Examine.examine(path, owner?.incarnation)
+    if (index === undefined) yield* Output.say(`WARNING: the plan ignores the database ${path}: ${detail}`)
+    else if (index > summary.commit && !LogPosition.isUpToDate(summary.lacks ?? summary.last, { index, term })) {
       summary = { ...summary, lacks: { index, term } }
     }
+  }
+  if (summary.lacks !== undefined && Membership.isSoleVoter(summary.membership, summary.id)) {
+    return yield* nothingChanged(
+      `${summary.id} is the only voter, and its database is ahead of its log. Run \`effect-raft doctor\` on ${directory}`
+    )
   }
   return summary
 })

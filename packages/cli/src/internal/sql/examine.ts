@@ -105,7 +105,8 @@ export const printWithRebuild = (database: Examined, mayBeLog = false): Readonly
     "  1. Run `effect-raft doctor` on the node's data directory. If the log or snapshot is corrupt, follow those steps instead. "
     + "If `doctor` warns that the log ends too early, follow that warning in step 3.",
     "  2. Stop the node. Move the database with its -wal and -raft-checkpoint files to another directory.",
-    "  3. Start any other stopped voters, then this node. It rebuilds the database from its snapshot and its log.",
+    "  3. Run the other voters. If they are a quorum, wait until they have a leader and no lag. "
+    + "Then start this node. It rebuilds the database from its snapshot and its log.",
     "  4. If the new file is corrupt too, so is the snapshot: replace this member. If no member is intact, replay "
     + "the log on a verified backup (`effect-raft sql recover --help`). Restoring the backup alone loses later writes."
   ]
