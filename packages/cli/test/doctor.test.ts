@@ -99,7 +99,7 @@ describe("effect-raft doctor", () => {
 
       assert.strictEqual(code, 1)
       assert.strictEqual(out.match(/CORRUPT/g)?.length, 2)
-      assert.strictEqual(out.match(/The node cannot restart from this snapshot/g)?.length, 1)
+      assert.strictEqual(out.match(/The node cannot send this snapshot/g)?.length, 1)
     }))
 
   it.effect("explains how to save the remaining state if there is no other member", () =>
@@ -162,7 +162,7 @@ describe("effect-raft doctor", () => {
       assert.include(lost.out, "This disk has lost entries 7 to 12.")
       change("UPDATE blocks SET checksum = 1")
       const worse = yield* effectRaft("doctor", join(database, "node.db"))
-      assert.match(worse.out, /The node cannot restart from this snapshot/)
+      assert.match(worse.out, /The node cannot send this snapshot/)
       assert.include(worse.out, "Recovery sources, best first\n  none")
     }))
 

@@ -6,6 +6,28 @@ import { join } from "node:path"
 import { contentOf } from "../../sql/test/plainFiles.ts"
 import * as SqlNodes from "./SqlNodes.ts"
 
+it.live(
+  "the advice restarts a node whose database makes its corrupt snapshot unnecessary",
+  () =>
+    Effect.gen(function*() {
+      const { run, start, succeed } = yield* SqlNodes.make
+      const options = { id: "n1", members: [{ id: "n1" }] }
+      const { directory, flags, sql, stop } = yield* start("app", options)
+      yield* sql`CREATE TABLE t AS SELECT zeroblob(1000000) AS padding, 'in the snapshot' AS x`
+      yield* succeed("snapshot", ...flags)
+      yield* stop
+      const file = join(directory, readdirSync(directory).find((name) => name.endsWith(".snapshot"))!)
+      const content = readFileSync(file)
+      writeFileSync(file, content.with(content.indexOf("in the snapshot"), 0))
+
+      assert.match((yield* run("doctor", directory)).out, /1\. .*try to start it/)
+      yield* (yield* start("app", options)).sql`PRAGMA user_version = 1`
+      yield* succeed("snapshot", ...flags)
+      yield* succeed("doctor", directory)
+    }),
+  120_000
+)
+
 it.live.each([
   { text: "in the snapshot", extension: ".snapshot", isRunning: true },
   { text: "in the snapshot", extension: ".snapshot", isRunning: false },

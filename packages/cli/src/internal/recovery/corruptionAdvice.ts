@@ -60,7 +60,7 @@ const impactOf = (damage: Damage | undefined): string => {
     case "Refused":
       return "The node cannot start."
     case "Snapshot":
-      return "The node cannot restart from this snapshot, or send it. A running node can replace it."
+      return "The node cannot send this snapshot, and may be unable to restart. A running node can replace it."
     case "Hidden":
       return "The node may start, but will stop when it reads the corrupt data."
   }
@@ -106,7 +106,9 @@ const renewSnapshot = (report: Report | undefined): string =>
  * @since 0.1.0
  */
 export const procedure = (report: Report | undefined): ReadonlyArray<string> => [
-  "Do not stop any node yet: a running node may have the only complete state. If the cluster accepts writes, send one "
+  "Do not stop any node yet: a running node may have the only complete state. "
+  + "If a stopped SQL node reports only a corrupt snapshot, copy its files and try to start it, because its database "
+  + "may make the corrupt data unnecessary. If the cluster accepts writes, send one "
   + `write and run \`effect-raft backup live.backup\`.${renewSnapshot(report)}`,
 
   "Before you start any node in the steps below, keep a copy of its data directory and SQL database. If that database "
@@ -121,7 +123,10 @@ export const procedure = (report: Report | undefined): ReadonlyArray<string> => 
   + "You are done, unless no leader is elected.",
 
   "Otherwise stop your clients, and run `effect-raft backup final.backup`. If that succeeds, it has every acknowledged "
-  + "write: restore it in the last step. If it fails, run `effect-raft snapshot ID` for each running node.",
+  + "write: restore it in the last step. If it fails, run `effect-raft snapshot ID` for each running node, then `doctor`. "
+  + "If a running node's snapshot is still corrupt, save its state: note its log's last entry and term, stop all other "
+  + "nodes, run `effect-raft recover`, and repeat the backup. In the steps below, rank that backup by the noted entry and "
+  + "term. Ignore that node's other sources, and do not start it again.",
 
   "Stop all nodes. Run `effect-raft doctor --sources PATH` on each data directory, and on any SQL database that it does "
   + "not list. Run `effect-raft verify BACKUP` on your latest backups. Choose the source with the highest term, then "

@@ -32,7 +32,7 @@ export const print = (
       : `Known to be committed: up to entry ${committed}.`,
     ...(undecided === 0 ? [] : [`${later} may be uncommitted and will be committed.`]),
     mayLose
-      ? "Acknowledged commands may be lost if no survivor has them."
+      ? "Acknowledged commands may be lost if no survivor's log has them."
       : "No acknowledged command is lost."
   ].join("\n")
 }

@@ -12,10 +12,11 @@ import * as Output from "../terminal/output.ts"
  * vote only for candidates that have the database's last entry, so a quorum may be unable to elect a leader.
  */
 export const summarize = Effect.fnUntraced(function*(directory: string) {
-  let summary: LastResort.Summary = yield* Survival.summarize(directory)
   const { owner, stateFiles = [] } = yield* Inspection.inspect(directory)
-  for (const path of stateFiles) {
-    const { detail, index, term = 0 } = yield* Examine.examine(path, owner?.incarnation)
+  const databases = yield* Effect.forEach(stateFiles, (path) => Examine.examine(path, owner?.incarnation))
+  // Read the log last, so that a node that is still running does not appear to have lost entries.
+  let summary: LastResort.Summary = yield* Survival.summarize(directory)
+  for (const { detail, index, path, term = 0 } of databases) {
     if (index === undefined) yield* Output.say(`WARNING: the plan ignores the database ${path}: ${detail}`)
     else if (index > summary.commit && !LogPosition.isUpToDate(summary.lacks ?? summary.last, { index, term })) {
       summary = { ...summary, lacks: { index, term } }
