@@ -104,6 +104,13 @@ const retired = (id: string): Service => ({ layer: Replicated.retired(id) })
 const text = (max: number) => typed(Text.check(isMaxLength(max)), "x".repeat(max))
 const list = (max: number) => typed(Schema.Array(Int).check(isMaxLength(max)), Array(max).fill(1))
 const keys = (max: number) => typed(Schema.Record(Text.check(isMaxLength(max)), Int), { ["k".repeat(max)]: 1 })
+const mail = (max: number) => {
+  const [from, body] = [Struct({ name: Text }), Text.check(isMaxLength(1_000_000))]
+  return typed(
+    Struct({ from, to: from, body, subject: Text.check(isMaxLength(max)), headers: Schema.Record(Text, Text) }),
+    { from: { name: "" }, to: { name: "" }, body: "", subject: "x".repeat(max), headers: {} }
+  )
+}
 const bytes = (max: number) => typed(Schema.Uint8Array.check(isMaxLength(max)), new Uint8Array(max))
 const upTo = (max: number) => typed(Int.check(Schema.isLessThanOrEqualTo(max)), max)
 const bigUpTo = (max: bigint) => typed(Schema.BigInt.check(Schema.isLessThanOrEqualToBigInt(max)), max)
@@ -144,6 +151,7 @@ const reversible: ReadonlyArray<Change> = [
   ["allow any string", [text(200)], [typed(Text, "x".repeat(300))]],
   ["allow longer strings than a custom check did", [custom(200)], [text(500)]],
   ["allow longer record keys", [keys(64)], [keys(128)]],
+  ["allow longer strings beside a record and a large limit", [mail(64)], [mail(128)]],
   ["loosen a custom check", [custom(200)], [custom(500)]],
   ["remove a large custom limit", [custom(5000)], [typed(Text, "x".repeat(6000))]],
   ["raise a byte limit", [bytes(1024)], [bytes(1025)]],

@@ -18,16 +18,13 @@ import { partsOf } from "../internal/service/codec/schema/schemaAst.ts"
 export const lossless = <A>(schema: Schema.Codec<A, unknown>): Schema.Codec<A, unknown> => toSchema(schema)
 
 /**
- * Returns a schema, its descendants (including record keys), and the schemas that their transformations encode to.
+ * Returns a schema, its descendants, and the schemas that their transformations encode to.
  *
  * @category getters
  * @since 0.1.0
  */
 export const schemasIn = (root: SchemaAST.AST): ReadonlySet<SchemaAST.AST> => {
   const all = new Set([root])
-  for (const ast of all) {
-    const keys = ast._tag === "Objects" ? ast.indexSignatures.map(({ parameter }) => parameter) : []
-    for (const part of [...partsOf(ast), ...keys, ...ast.encoding?.map(({ to }) => to) ?? []]) all.add(part)
-  }
+  for (const ast of all) for (const part of [...partsOf(ast), ...ast.encoding?.map(({ to }) => to) ?? []]) all.add(part)
   return all
 }

@@ -10,6 +10,8 @@ export interface Boundaries {
   /** In decimal notation, as in JSON. */
   readonly bigints: Set<string>
   readonly lengths: Set<number>
+  /** Set if these boundaries apply to the keys of records instead of values. */
+  readonly isForKeys?: boolean
 }
 
 /** The largest limits that are tested: the length of a string, and the size of a collection. */
@@ -50,8 +52,8 @@ const limitsOf = (root: SchemaAST.AST, extra: ReadonlyArray<number> = []): Bound
 
 const isInteger = (json: unknown): json is string => typeof json === "string" && /^-?\d+$/.test(json)
 
-/** Returns the boundaries at which the schema `reader` may reject what the schema `writer` allows. */
-export const boundariesOf = (writer: SchemaAST.AST, reader: SchemaAST.AST): ReadonlyArray<Boundaries> => [
+/** Returns the boundaries of values at which the schema `reader` may reject what the schema `writer` allows. */
+const valueBoundaries = (writer: SchemaAST.AST, reader: SchemaAST.AST): ReadonlyArray<Boundaries> => [
   limitsOf(reader),
   ...checksIn(reader).some(({ id }) => id === undefined)
     // Put large values in a separate set with its own size budget, so that they cannot crowd out small values.
@@ -61,6 +63,14 @@ export const boundariesOf = (writer: SchemaAST.AST, reader: SchemaAST.AST): Read
       lengths: new Set([large])
     }]
     : []
+]
+
+/** Like `valueBoundaries`, with separate sets for the key schemas of the reader's records. */
+export const boundariesOf = (writer: SchemaAST.AST, reader: SchemaAST.AST): ReadonlyArray<Boundaries> => [
+  ...valueBoundaries(writer, reader),
+  ...[...schemasIn(reader)].flatMap((ast) => ast._tag === "Objects" ? ast.indexSignatures : [])
+    .flatMap(({ parameter }) => valueBoundaries(writer, parameter))
+    .map((boundaries) => ({ ...boundaries, isForKeys: true }))
 ]
 
 /** Makes an element differ by index, as the elements of a set and the keys of a map must. */
@@ -103,8 +113,7 @@ export function* boundaryValues(
   boundaries: Boundaries,
   samples: ReadonlyArray<unknown>
 ): Iterable<unknown> {
-  const { bigints, lengths, numbers } = boundaries
-  const variesKeys = [...schemasIn(schema)].some((ast) => ast._tag === "Objects" && ast.indexSignatures.length > 0)
+  const { bigints, lengths, numbers, isForKeys = false } = boundaries
   const memberOf = memberKeyOf(schema)
   const visits = new Map<string, number>()
   function* vary(json: unknown, path: string): Iterable<unknown> {
@@ -114,11 +123,12 @@ export function* boundaryValues(
     const key = `${path} ${typeof json} ${member}`
     const count = visits.get(key) ?? 0
     visits.set(key, count + 1)
-    if (count < samplesPerPath) {
+    if (count < samplesPerPath && isForKeys) {
+      if (!Array.isArray(json)) yield* withBoundaryKeys(entries ?? [], boundaries)
+    } else if (count < samplesPerPath) {
       if (isInteger(json)) yield* bigints
       if (typeof json === "number") yield* numbers
       else for (const length of lengths) yield* resized(json, length)
-      if (variesKeys && !Array.isArray(json)) yield* withBoundaryKeys(entries ?? [], boundaries)
     }
     const tag: unknown = Reflect.get(Object(json), "_tag")
     for (const [name, part] of entries ?? []) {
