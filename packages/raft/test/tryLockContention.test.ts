@@ -1,0 +1,31 @@
+import * as TestCluster from "@effect-raft/testing/TestCluster"
+import { assert, it } from "@effect/vitest"
+import { Effect, Layer, Random } from "effect"
+import { Locks, Replicated } from "effect-raft"
+
+it.effect.each([{ normalizes: true }, { normalizes: false }, { normalizes: false, maxWait: 30 }])(
+  "overlapping try-locks keep a lock in use, and do not starve a waiter (%j)",
+  ({ maxWait, normalizes }) =>
+    TestCluster.scenario(
+      (options) => Layer.provide(Locks.layer(options), Layer.succeed(Replicated.NormalizesStates, normalizes)),
+      Effect.fnUntraced(function*(cluster) {
+        yield* cluster.leader.run(Effect.sleep(1000))
+        yield* cluster.network.change({ delay: [20, 30] })
+        let [holders, grants] = [0, 0]
+        const work = Effect.acquireUseRelease(
+          Effect.sync(() => assert.strictEqual(++holders, 1)),
+          () => Effect.map(Effect.sleep(50), () => grants++),
+          () => Effect.sync(() => holders--)
+        )
+        const poll = Effect.flatMap(Random.nextIntBetween(1, 200), Effect.sleep).pipe(
+          Effect.andThen(Locks.withLockIfAvailable(work, "x", { maxWait })),
+          Effect.forever,
+          Effect.timeoutOption("10 seconds")
+        )
+        const callers = Array.from({ length: 30 }, (_, index) => cluster.node(`n${index % 3 + 1}`).run(poll))
+        const waiter = Effect.delay(Effect.timeout(Locks.withLock(work, "x"), "3 seconds"), "5 seconds")
+        yield* Effect.all([...callers, cluster.node("n2").run(waiter)], { concurrency: "unbounded" })
+        assert.isAbove(grants, 20)
+      })
+    )
+)
