@@ -124,7 +124,8 @@ export const procedure = (report: Report | undefined): ReadonlyArray<string> => 
 
   "Otherwise stop your clients, and run `effect-raft backup final.backup`. If that succeeds, it has every acknowledged "
   + "write: restore it in the last step. If it fails, run `effect-raft snapshot ID` for each running node, then `doctor`. "
-  + "If a running node's snapshot is still corrupt, save its state: note its log's last entry and term, stop all other "
+  + "If a running node's snapshot is still corrupt, save its state. Of several such nodes, choose the one that "
+  + "has applied the most entries. Note its log's last entry and term, stop all other "
   + "nodes, run `effect-raft recover`, and repeat the backup. In the steps below, rank that backup by the noted entry and "
   + "term. Ignore that node's other sources, and do not start it again.",
 
@@ -133,7 +134,7 @@ export const procedure = (report: Report | undefined): ReadonlyArray<string> => 
   + "the highest last entry; on a tie, one that keeps all services, as backups do. Where a term is unknown, compare "
   + "last entries. A log or replay may end in entries that were never committed. Before you choose one, save each "
   + "snapshot, database or backup with an unknown term or a higher last entry, and check them later for missing "
-  + "writes. Ignore backups of other clusters, and backups or orphaned files from before an earlier `recover`. "
+  + "writes. Ignore backups of other clusters, and backups or orphaned files from before the `recover` of a past incident. "
   + "An import shows its own entry and term, but counts as its source.",
 
   "If you chose a log, start only its node and the intact nodes. Unless they elect a leader, run `effect-raft recover`. "
