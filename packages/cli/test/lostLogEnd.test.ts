@@ -23,6 +23,7 @@ const setUp = Effect.fnUntraced(function*(voters: ReadonlyArray<string> = ["n1",
     )
   const write = Effect.fnUntraced(function*(ids: ReadonlyArray<string>, text: string) {
     const clients = yield* Effect.forEach(ids, start, { concurrency: 3 })
+    for (const _ of Array(5)) yield* clients[0]!`PRAGMA user_version = 1`
     yield* clients[0]!.unsafe(text)
     return yield* Effect.forEach(clients, (sql) => Effect.eventually(Effect.delay(sql`SELECT n FROM t`.values, 50)))
   }, Effect.scoped)
@@ -65,4 +66,11 @@ it.live("disaster recovery is neither applied nor recommended for a sole voter",
     assert.include((yield* run("last-resort", path("n1"), "--carry-out")).err, "effect-raft doctor")
     assert.deepStrictEqual((yield* run("doctor", path("n1"))).out, before.out)
     assert.notMatch(before.out, /^ {2}log .* effect-raft recover$/m)
+  }), 120_000)
+
+it.live("doctor accepts a short log once last-resort has accepted the loss", () =>
+  Effect.gen(function*() {
+    const { path, succeed } = yield* setUp()
+    yield* succeed("last-resort", path("n1"), "--carry-out")
+    yield* succeed("doctor", path("n1"))
   }), 120_000)

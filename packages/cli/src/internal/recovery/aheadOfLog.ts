@@ -1,6 +1,6 @@
 /** Detects a log that has lost its end without a checksum error, for example because its last segment was deleted. */
 import * as Inspection from "@effect-raft/storage/Inspection"
-import { Membership } from "effect-raft/engine"
+import { LogPosition, Membership } from "effect-raft/engine"
 import * as Effect from "effect/Effect"
 import type { Examined } from "../sql/examine.ts"
 import { endOfLog } from "./recoverySources.ts"
@@ -12,9 +12,16 @@ export interface Ahead {
   readonly term?: number | undefined
 }
 
+/** Whether a disaster recovery has followed the database's last entry. The operator has then accepted any loss. */
+const predatesRecovery = ({ entries, snapshot }: Inspection.Report, { term }: Examined): boolean =>
+  term !== undefined && LogPosition.epochOf(term) < LogPosition.epochOf(entries?.lastTerm ?? snapshot?.term ?? 0)
+
 /** Returns the files that are ahead of the log in `report`. */
 export const find = (report: Inspection.Report, databases: ReadonlyArray<Examined>): ReadonlyArray<Ahead> =>
-  [...(report.otherSnapshots ?? []).filter(({ isOrphaned }) => !isOrphaned), ...databases]
+  [
+    ...(report.otherSnapshots ?? []).filter(({ isOrphaned }) => !isOrphaned),
+    ...databases.filter((database) => !predatesRecovery(report, database))
+  ]
     .flatMap(({ index = 0, path, term }) => index > endOfLog(report) ? [{ path, index, term }] : [])
 
 /**

@@ -34,7 +34,8 @@ export const examine = (path: string, disk: number | undefined): Effect.Effect<E
       const problem = report.problem ??
         (isOfOtherLog ? `it belongs to another log (disk ID ${report.disk})` : undefined)
       const content = report.index === 0
-        ? "but EMPTY. If the cluster has SQL data, this node has yet to rebuild its database"
+        ? "but EMPTY. If the cluster has SQL data, this node has yet to rebuild its database. "
+          + "Keep any -raft-replaced-N or -raft-orphaned-N file next to it, which may have the rows"
         : `applied up to entry ${report.index}`
       const warning = report.isDiverged ? ". Its rows MAY BE WRONG, because its node had diverged or fallen behind" : ""
       const detail = problem ?? `${FormatUnits.bytes(report.bytes)}, ${content}${warning}`
