@@ -29,3 +29,18 @@ it.effect.each([{ normalizes: true }, { normalizes: false }, { normalizes: false
       })
     )
 )
+
+it.effect.each([true, false])(
+  "a try-lock does not overtake a slow waiter (normalization: %s)",
+  (normalizes) =>
+    TestCluster.scenario(
+      (options) => Layer.provide(Locks.layer(options), Layer.succeed(Replicated.NormalizesStates, normalizes)),
+      (cluster) =>
+        cluster.leader.run(Effect.gen(function*() {
+          const request = (yield* Locks.Locks).Acquire({ name: "x", millis: 10_000, at: 0, ticket: "slow" })
+          assert.strictEqual(yield* Locks.withLock(request, "x"), 0)
+          assert.strictEqual((yield* Locks.withLockIfAvailable(Effect.void, "x"))._tag, "None")
+          assert.isAbove(yield* request, 0)
+        }))
+    )
+)
