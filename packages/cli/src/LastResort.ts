@@ -50,15 +50,13 @@ export const command = Command.make(
     )
   },
   Effect.fnUntraced(function*({ also, carryOut, directories, dryRun }) {
-    const local = yield* Effect.forEach(
-      directories,
-      (directory) => Effect.map(Survivor.summarize(directory), (summary) => ({ directory, summary }))
-    )
+    const local = yield* Effect.forEach(directories, (directory) => Survivor.summarize(directory))
     const remote = yield* Effect.forEach(also, (text) => Effect.fromResult(decode(text)))
     const summaries = [...local.map(({ summary }) => summary), ...remote]
     const plan = LastResort.plan(summaries)
     if (typeof plan === "string") return yield* nothingChanged(plan)
-    yield* Output.say(PrintPlan.print(plan))
+    const mayLose = plan.mayLose || local.some(({ snapshotIndex }) => snapshotIndex > plan.last.index)
+    yield* Output.say(PrintPlan.print({ ...plan, mayLose }))
     const leaderDirectory = local.find(({ summary }) => summary.id === plan.leader)?.directory
     if (dryRun || !carryOut) {
       const tokens = local.map(({ summary }) => encode(summary))

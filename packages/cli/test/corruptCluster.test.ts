@@ -37,7 +37,7 @@ describe("effect-raft recover with corrupt disks", () => {
         "New leader: n3 (most up-to-date log, last index 2). Survivors: n1, n2, n3.\nNo member will be removed"
       )
       assert.include(err, "Members that lost log entries: n1, n2.")
-      assert.include(err, "No acknowledged command is lost.")
+      assert.include(err, "No acknowledged command is lost, unless")
       assert.notInclude(err, "Unreachable nodes")
       assert.strictEqual((yield* awaitLeader).id, "n3")
       yield* TestClock.adjust(5000)

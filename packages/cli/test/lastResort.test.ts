@@ -5,6 +5,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
 import { Storage } from "effect-raft/Storage"
 import { TestClock } from "effect/testing"
+import { copyFileSync } from "node:fs"
 import { join } from "node:path"
 import * as PrintPlan from "../src/internal/recovery/printPlan.ts"
 import { corrupt, effectRaft, filesOf, fill, fillDatabase, temporary } from "./Directory.ts"
@@ -47,6 +48,19 @@ describe("effect-raft last-resort", () => {
         assert.include(again.err, "a quorum of voters remains")
       })
   )
+
+  it.effect("warns about a snapshot that is ahead of the survivor's log", () =>
+    Effect.gen(function*() {
+      const directory = join(yield* temporary, "n1")
+      yield* fill(directory, ["n1", "n2"])
+      const [name = ""] = filesOf(directory, ".snapshot")
+      copyFileSync(join(directory, name), join(directory, name.replace("04-", "20-")))
+
+      const { out } = yield* effectRaft("last-resort", directory)
+
+      assert.match(out, /WARNING: the log of n1 ends at entry 12, but .* includes entry 20/)
+      assert.include(out, "Acknowledged commands may be lost")
+    }))
 
   it.effect("compares survivors on several machines through their printed summaries", () =>
     Effect.gen(function*() {

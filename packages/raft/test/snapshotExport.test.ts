@@ -38,7 +38,8 @@ describe("a node that exports its snapshot", () => {
     Effect.gen(function*() {
       const readError = new StorageError({ reason: new Corrupt({ path: "s", offset: 7, detail: "another checksum" }) })
       const error = yield* Effect.flip(make(1000, readError).exporter.read({ offset: 0, length: 10 }))
-      const detail = `its snapshot cannot be read: ${readError.message}`
+      const detail =
+        `its snapshot cannot be read: ${readError.message}. Use another node, or send one write and try again`
       assert.deepStrictEqual(error, new Unreachable({ node: "n1", reason: "Refused", detail }))
     }))
 

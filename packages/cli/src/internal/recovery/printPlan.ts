@@ -26,13 +26,13 @@ export const print = (
     ...(damaged.length === 0
       ? []
       : [`Members that lost log entries: ${damaged.join(", ")}. The new leader will replicate its log to them.`]),
-    ...(mayLose ? [laterSources(last.index)] : []),
+    laterSources(last.index),
     committed === 0
       ? "No survivor knows which entries are committed, because nodes do not store the commit index."
       : `Known to be committed: up to entry ${committed}.`,
     ...(undecided === 0 ? [] : [`${later} may be uncommitted and will be committed.`]),
     mayLose
       ? "Acknowledged commands may be lost if no survivor's log has them."
-      : "No acknowledged command is lost."
+      : "No acknowledged command is lost, unless a survivor's log has lost entries without a checksum error."
   ].join("\n")
 }

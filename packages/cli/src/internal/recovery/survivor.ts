@@ -10,9 +10,10 @@ import * as Output from "../terminal/output.ts"
 /**
  * Like `Survival.summarize`, but also reads the node's SQL databases. If a database is ahead of the log, the node will
  * vote only for candidates that have the database's last entry, so a quorum may be unable to elect a leader.
+ * `snapshotIndex` is the highest index among the snapshot files that the log does not reference, or 0.
  */
 export const summarize = Effect.fnUntraced(function*(directory: string) {
-  const { owner, stateFiles = [] } = yield* Inspection.inspect(directory)
+  const { otherSnapshots = [], owner, stateFiles = [] } = yield* Inspection.inspect(directory)
   const databases = yield* Effect.forEach(stateFiles, (path) => Examine.examine(path, owner?.incarnation))
   // Read the log last, so that a node that is still running does not appear to have lost entries.
   let summary: LastResort.Summary = yield* Survival.summarize(directory)
@@ -27,5 +28,10 @@ export const summarize = Effect.fnUntraced(function*(directory: string) {
       `${summary.id} is the only voter, and its database is ahead of its log. Run \`effect-raft doctor\` on ${directory}`
     )
   }
-  return summary
+  const { id, last } = summary
+  const { index = 0, path } = otherSnapshots.at(-1) ?? {}
+  if (index > last.index) {
+    yield* Output.say(`WARNING: the log of ${id} ends at entry ${last.index}, but ${path} includes entry ${index}`)
+  }
+  return { directory, summary, snapshotIndex: index }
 })

@@ -60,9 +60,10 @@ export class SnapshotExport {
       onChunk()
       const bytes = size === 0 ? new Uint8Array(0) : yield* storage.readSnapshot(snapshot, offset, size)
       return { snapshot, bytes }
-    }).pipe(Effect.catchTag("StorageError", ({ message }) => {
+    }).pipe(Effect.catchTag("StorageError", ({ message, reason }) => {
       this.#lastRequestAt = Number.NEGATIVE_INFINITY
-      const detail = `its snapshot cannot be read: ${message}`
+      const advice = reason._tag === "Corrupt" ? ". Use another node, or send one write and try again" : ""
+      const detail = `its snapshot cannot be read: ${message}${advice}`
       return Effect.fail(new Unreachable({ node: this.#options.current.state.id, reason: "Refused", detail }))
     }))
   }
