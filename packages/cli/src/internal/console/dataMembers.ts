@@ -1,30 +1,38 @@
 /** Finds the members that have a database, for the commands that use `@effect-raft/sql/SqlOperator`. */
 import type * as SqlOperator from "@effect-raft/sql/SqlOperator"
-import type { Unreachable } from "effect-raft/RaftError"
 import * as Effect from "effect/Effect"
 import type { Cluster } from "../connection/connect.ts"
 import * as FindLeader from "../connection/findLeader.ts"
+import * as PollNodes from "../connection/pollNodes.ts"
 import * as UnreachableHints from "../connection/unreachableHints.ts"
 import { load } from "../sql/load.ts"
 import { nothingChanged } from "../terminal/failure.ts"
 
 export const loadSqlOperator = load(() => import("@effect-raft/sql/SqlOperator"))
 
+/** The status with the current membership. A removed node may respond first, with an outdated membership. */
+const latestStatus = Effect.fnUntraced(function*(cluster: Cluster) {
+  const found = yield* Effect.result(FindLeader.find(cluster))
+  if (found._tag === "Success") return found.success.status
+  const { anyResponded, unreachable } = found.failure
+  const status = anyResponded ? PollNodes.sourceOf(yield* PollNodes.make(cluster)) : undefined
+  return status ?? (yield* nothingChanged(`no node is reachable.\n${UnreachableHints.list(unreachable)}`))
+})
+
 /**
  * Returns the IDs of all members except witnesses, starting with the fastest to respond. `only` restricts the result to
  * that member.
  */
 export const find = Effect.fnUntraced(function*(cluster: Cluster, only?: string) {
-  const unreachable: Array<Unreachable> = []
-  const statusOf = (name: string) =>
-    Effect.tapError(cluster.operator.node(name).status, (error) => Effect.sync(() => unreachable.push(error)))
-  const status = yield* Effect.mapError(
-    Effect.raceAll((yield* FindLeader.namesOf(cluster)).map(statusOf)),
-    () => nothingChanged(`no node is reachable.\n${UnreachableHints.list(unreachable)}`)
-  )
+  const status = yield* latestStatus(cluster)
   const all = status.members.filter(({ isWitness }) => isWitness !== true).map(({ id }) => id)
-  const [first, ...others] = all.filter((id) => only === undefined || id === only)
-    .sort((one, other) => Number(other === status.id) - Number(one === status.id))
+  const selected = all.filter((id) => only === undefined || id === only)
+  const fastest = selected.length < 2
+    ? undefined
+    : yield* Effect.raceAll(selected.map((id) => Effect.as(cluster.operator.node(id).status, id))).pipe(
+      Effect.orElseSucceed(() => status.id)
+    )
+  const [first, ...others] = selected.sort((one, other) => Number(other === fastest) - Number(one === fastest))
   if (first !== undefined) return [first, ...others] as const
   return yield* nothingChanged(
     only === undefined

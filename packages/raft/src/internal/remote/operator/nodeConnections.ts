@@ -72,6 +72,11 @@ export class NodeConnections {
     this.#ids = members.map(({ id }) => id)
   }
 
+  /** Like `updateMembers`, but keeps unlisted members, because a lagging or removed node may not know them yet. */
+  addMembers(members: ReadonlyArray<Pick<Member, "id" | "address">>): void {
+    this.updateMembers([...members, ...this.#reported.filter(({ id }) => !members.some((each) => each.id === id))])
+  }
+
   /** Connects to a node if necessary, and returns its ID. `name` is the node's ID or address. */
   reach(name: string): Effect.Effect<NodeId, Unreachable> {
     const connect = Effect.suspend(() => {

@@ -1,0 +1,37 @@
+/** A removed node that keeps running reports an outdated membership. */
+import { assert, it } from "@effect/vitest"
+import { Effect, Layer, Logger } from "effect"
+import { Locks, MemoryNetwork, MemoryStorage, Operator } from "effect-raft"
+import * as DataMembers from "../src/internal/console/dataMembers.ts"
+import * as FakeNode from "./FakeNode.ts"
+
+it.live.each([true, false])(
+  "SQL commands skip a removed node that responds first (leader: %s)",
+  (hasLeader) =>
+    Effect.gen(function*() {
+      const members = ["n2", "n3"].map((id) => ({ id, address: id, role: "voter" as const }))
+      const cluster = FakeNode.clusterOf((id) => {
+        const role = id === "n2" && hasLeader ? "leader" : "follower"
+        const status = FakeNode.statusOf(id, {
+          role,
+          leader: undefined,
+          ...id !== "n1" && { members, membershipIndex: 5 }
+        })
+        return FakeNode.make(id, { status: Effect.delay(Effect.succeed(status), id === "n1" ? 0 : 20) })
+      })
+      assert.sameMembers([...yield* DataMembers.find(cluster)], ["n2", "n3"])
+    })
+)
+
+it.live("an operator keeps a member that another node's membership lacks", () =>
+  Effect.gen(function*() {
+    const listOf = (...ids: ReadonlyArray<string>) => ids.map((id) => ({ id, address: id }))
+    for (const [id, peer] of [["n1", "removed"], ["n2", "added"]] as const) {
+      const node = Locks.layer({ id, bootstrap: { members: listOf(id, peer) } })
+      yield* Layer.build(Layer.fresh(Layer.provide(node, MemoryStorage.layer)))
+    }
+    const operator = yield* Operator.connect({ members: listOf("n1", "n2") })
+    yield* operator.node("n2").status
+    yield* operator.node("n1").status
+    assert.include((yield* operator.members).map(({ id }) => id), "added")
+  }).pipe(Effect.provide([Layer.provide(MemoryNetwork.layerTransport, MemoryNetwork.layer()), Logger.layer([])])))
