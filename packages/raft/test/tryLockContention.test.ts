@@ -44,3 +44,22 @@ it.effect.each([true, false])(
         }))
     )
 )
+
+it.effect("an interrupted try-lock has released the lock when it returns, even without normalization", () =>
+  TestCluster.scenario(
+    (options) => Layer.provide(Locks.layer(options), Layer.succeed(Replicated.NormalizesStates, false)),
+    (cluster) =>
+      cluster.leader.run(Effect.gen(function*() {
+        const locks = yield* Locks.Locks
+        yield* cluster.network.change({ delay: [20, 20] })
+        for (let millis = 5; millis < 300; millis += 10) {
+          const name = `lock ${millis}`
+          const token = yield* locks.Acquire({ name, millis: 10_000, at: 0 })
+          yield* Effect.all([
+            Effect.timeoutOption(Locks.withLockIfAvailable(Effect.void, name), millis),
+            Effect.delay(locks.Release({ name, token }), 10)
+          ], { concurrency: 2 })
+          assert.isUndefined(yield* locks.Token({ name }, { consistency: "stale" }), name)
+        }
+      }))
+  ))

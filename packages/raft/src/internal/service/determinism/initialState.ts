@@ -73,7 +73,7 @@ const findLegacyRejection = ({ described: { codecs: { rules }, id }, initial }: 
   const reason = rejectionOf(rules.legacy, initial)
   if (reason === undefined || rejectionOf(rules.normalize, initial) !== undefined) return undefined
   return `without normalization, the initial state of ${id} does not round-trip through a snapshot, so a command that ` +
-    `returns it can make members diverge. Use another initial value, or enable normalization first: ${reason}`
+    `returns it can make members diverge. Use another value unless normalization is enabled: ${reason}`
 }
 
 const rejectionOf = (accept: Accept, state: unknown, options?: Partial<Findings>): string | undefined => {
