@@ -30,6 +30,17 @@ it.effect.each([{ normalizes: true }, { normalizes: false }, { normalizes: false
     )
 )
 
+it.effect("a try-lock whose first response is late still gets a free lock, even without normalization", () =>
+  TestCluster.scenario(
+    (options) => Layer.provide(Locks.layer(options), Layer.succeed(Replicated.NormalizesStates, false)),
+    (cluster) =>
+      cluster.leader.run(Effect.gen(function*() {
+        yield* Locks.withLock(Effect.void, "x")
+        yield* cluster.network.change({ delay: [120, 120] })
+        assert.strictEqual((yield* Locks.withLockIfAvailable(Effect.void, "x", { maxWait: 200 }))._tag, "Some")
+      }))
+  ))
+
 it.effect.each([true, false])(
   "a try-lock does not overtake a slow waiter (normalization: %s)",
   (normalizes) =>
