@@ -8,6 +8,7 @@ import { TestClock } from "effect/testing"
 import * as RemoteBackup from "../src/internal/backup/remoteBackup.ts"
 import * as PollNodes from "../src/internal/connection/pollNodes.ts"
 import * as AlarmTable from "../src/internal/diagnostics/alarmTable.ts"
+import * as BlockedMembers from "../src/internal/diagnostics/blockedMembers.ts"
 import * as Explain from "../src/internal/diagnostics/explain.ts"
 import * as History from "../src/internal/diagnostics/history.ts"
 import * as StatusReport from "../src/internal/diagnostics/statusReport.ts"
@@ -41,6 +42,13 @@ describe("polling the nodes", () => {
       const { leader, members, term } = StatusReport.make(poll, undefined, {})
       assert.deepStrictEqual([leader, term], ["n2", 3])
       assert.deepStrictEqual(members.map(({ role }) => role), ["follower", "leader", "learner"])
+    }))
+
+  it.effect("reports an outage if the quorum needs a voter that awaits a snapshot", () =>
+    Effect.gen(function*() {
+      const two = { n1: { first: 6, last: 8 }, n2: { last: 2 } }
+      assert.include(BlockedMembers.outageOf(yield* PollNodes.make(clusterOf(two)), new Map()), "snapshot to n2")
+      assert.isUndefined(BlockedMembers.outageOf(yield* PollNodes.make(clusterOf({ ...two, n3: {} })), new Map()))
     }))
 
   it.effect("without a leader, uses the latest membership and the leader reported in the highest term", () =>

@@ -29,15 +29,27 @@ export const find = ({ operator }: Cluster, { responses }: PollNodes): Effect.Ef
     { concurrency: "unbounded" }
   ).pipe(Effect.map((all) => new Map(all.flat())))
 
+/** Describes an outage in which the quorum needs voters that are behind the leader's compacted log. */
+const snapshotOutageOf = ({ leader, responses }: PollNodes): string | undefined => {
+  if (leader === undefined) return undefined
+  const voters = leader.members.filter(({ role }) => role === "voter").map(({ id }) => id)
+  const lagging = voters.filter((id) => (responses.get(id)?.last ?? leader.last) < leader.first - 1)
+  const current = voters.filter((id) => responses.has(id) && !lagging.includes(id))
+  if (lagging.length === 0 || current.length > voters.length / 2 || leader.commit === leader.last) return undefined
+  return `The reachable voters cannot commit until ${leader.id} has sent its snapshot to ${lagging.join(", ")}. `
+    + `If the transfer makes no progress, start the missing voters, or run \`effect-raft doctor\` on ${leader.id}.`
+}
+
 /**
- * Describes an outage caused by blocked voters. Returns undefined if no voter is blocked, or if a majority of the
+ * Describes an outage caused by blocked or lagging voters. Returns undefined if a majority of the
  * voters can still serve requests. Witnesses do not count.
  */
-export const outageOf = ({ leader, responses }: PollNodes, blocked: Blocked): string | undefined => {
+export const outageOf = (poll: PollNodes, blocked: Blocked): string | undefined => {
+  const { leader, responses } = poll
   const voters = (leader?.members ?? []).filter(({ isWitness, role }) => role === "voter" && isWitness !== true)
   const ids = voters.map(({ id }) => id).filter((id) => blocked.has(id))
   const healthy = voters.filter(({ id }) => responses.has(id) && !blocked.has(id))
-  if (ids.length === 0 || healthy.length > voters.length / 2) return undefined
+  if (ids.length === 0 || healthy.length > voters.length / 2) return snapshotOutageOf(poll)
   // For a damaged file, the alarm's `about` field is "ID: PATH". The alarm may be old, so also check that the member is
   // currently blocked on that path.
   const damaged = ids.filter((id) =>
