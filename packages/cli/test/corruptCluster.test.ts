@@ -31,7 +31,7 @@ describe("effect-raft recover with corrupt disks", () => {
       const { code, err, out } = yield* effectRaft("recover", "--yes")
 
       assert.strictEqual(code, 0, err)
-      assert.strictEqual(out, "n3 is the leader. The other survivors become voters once they have caught up.")
+      assert.strictEqual(out, "n3 is the leader. The other surviving voters vote again once they have caught up.")
       assert.include(
         err,
         "New leader: n3 (most up-to-date log, last index 2). Survivors: n1, n2, n3.\nNo member will be removed"

@@ -3,6 +3,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Layer, Logger } from "effect"
 import { Locks, MemoryNetwork, MemoryStorage, Operator } from "effect-raft"
 import * as DataMembers from "../src/internal/console/dataMembers.ts"
+import * as OmittedSurvivors from "../src/internal/recovery/omittedSurvivors.ts"
 import * as FakeNode from "./FakeNode.ts"
 
 it.live.each([true, false])(
@@ -35,3 +36,19 @@ it.live("an operator keeps a member that another node's membership lacks", () =>
     yield* operator.node("n1").status
     assert.include((yield* operator.members).map(({ id }) => id), "added")
   }).pipe(Effect.provide([Layer.provide(MemoryNetwork.layerTransport, MemoryNetwork.layer()), Logger.layer([])])))
+
+it.effect.each([
+  { peer: "n1", index: 7, result: "accepted" },
+  { peer: "n4", index: 7, result: "this plan ignores n4" },
+  { peer: "n1", index: 6, result: "n1 is not a member, but its log is more up to date" }
+])("a recovery plan without a running node: $result", ({ index, peer, result }) =>
+  Effect.gen(function*() {
+    const cluster = FakeNode.clusterOf((id) => FakeNode.make(id, { peers: Effect.succeed([{ id: peer }] as never) }))
+    const responses = new Map(["n1", "n2"].map((id) => [id, FakeNode.statusOf(id)]))
+    const poll = { cluster: "raft", members: [], leader: undefined, responses, unreachable: new Map() }
+    const checked = OmittedSurvivors.check(cluster, poll, { survivors: ["n2"], last: { term: 1, index } } as never)
+    assert.include(
+      yield* Effect.match(checked, { onSuccess: ([warning = "accepted"]) => warning, onFailure: JSON.stringify }),
+      result
+    )
+  }))

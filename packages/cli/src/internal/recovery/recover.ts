@@ -15,6 +15,7 @@ import * as HelpText from "../flags/helpText.ts"
 import { nothingChanged } from "../terminal/failure.ts"
 import * as Output from "../terminal/output.ts"
 import * as Progress from "../terminal/progress.ts"
+import * as OmittedSurvivors from "./omittedSurvivors.ts"
 import * as PrintPlan from "./printPlan.ts"
 
 /**
@@ -89,6 +90,7 @@ export const command = Command.make(
       Effect.fnUntraced(function*(cluster) {
         const poll = yield* PollNodes.withProgress(cluster)
         const plan = yield* planOf(cluster, poll)
+        for (const warning of yield* OmittedSurvivors.check(cluster, poll, plan)) yield* Output.complain(warning)
         const text = print(plan, poll.unreachable)
         if (dryRun) return yield* Output.print(json, `${text}\n\nNothing was changed.`, plan)
         yield* Output.complain(text)
@@ -101,7 +103,7 @@ export const command = Command.make(
         )
         const next = [
           `${plan.leader} is the leader.`,
-          ...(plan.survivors.length > 1 ? ["The other survivors become voters once they have caught up."] : []),
+          ...(plan.survivors.length > 1 ? ["The other surviving voters vote again once they have caught up."] : []),
           ...(plan.lost.length > 0 ? ["Add new members with new IDs."] : [])
         ].join(" ")
         yield* Output.print(json, next, { leader: plan.leader, index })
