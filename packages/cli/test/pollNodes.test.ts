@@ -44,9 +44,14 @@ describe("polling the nodes", () => {
       assert.deepStrictEqual(members.map(({ role }) => role), ["follower", "leader", "learner"])
     }))
 
-  it.effect("reports an outage if the quorum needs a voter that awaits a snapshot", () =>
+  it.effect("reports an outage if the quorum needs a voter that awaits an unreadable snapshot", () =>
     Effect.gen(function*() {
-      const two = { n1: { first: 6, last: 8 }, n2: { last: 2 } }
+      const alarms = [{ kind: "disk", about: "snapshot of n1", message: "", since: 0 }]
+      const two = { n1: { first: 6, snapshot: 7, last: 8, alarms }, n2: { last: 2 } }
+      for (const healthy of [{ alarms: [] }, { snapshot: 6 }]) {
+        const poll = yield* PollNodes.make(clusterOf({ ...two, n1: { ...two.n1, ...healthy } }))
+        assert.isUndefined(BlockedMembers.outageOf(poll, new Map()))
+      }
       assert.include(BlockedMembers.outageOf(yield* PollNodes.make(clusterOf(two)), new Map()), "snapshot to n2")
       assert.isUndefined(BlockedMembers.outageOf(yield* PollNodes.make(clusterOf({ ...two, n3: {} })), new Map()))
     }))

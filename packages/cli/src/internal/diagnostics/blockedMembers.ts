@@ -29,9 +29,13 @@ export const find = ({ operator }: Cluster, { responses }: PollNodes): Effect.Ef
     { concurrency: "unbounded" }
   ).pipe(Effect.map((all) => new Map(all.flat())))
 
-/** Describes an outage in which the quorum needs voters that are behind the leader's compacted log. */
+/**
+ * Describes an outage in which the quorum needs a snapshot that the leader cannot read. The leader can replace that
+ * snapshot only after a new commit.
+ */
 const snapshotOutageOf = ({ leader, responses }: PollNodes): string | undefined => {
-  if (leader === undefined) return undefined
+  // Log positions alone prove no outage, because the nodes are polled at different times.
+  if (leader?.alarms?.some(({ kind }) => kind === "disk") !== true || leader.commit > leader.snapshot) return undefined
   const voters = leader.members.filter(({ role }) => role === "voter").map(({ id }) => id)
   const lagging = voters.filter((id) => (responses.get(id)?.last ?? leader.last) < leader.first - 1)
   const current = voters.filter((id) => responses.has(id) && !lagging.includes(id))
