@@ -103,8 +103,8 @@ export interface Report {
    */
   readonly isUnfinished: boolean
   /**
-   * Set if the last segment lacks preallocated space. That is rare unless the segment was truncated or had a successor,
-   * but it does not prove a loss.
+   * Set if the last segment lacks preallocated space. This suggests, but does not prove, that the segment was truncated
+   * or that a later segment is missing.
    */
   readonly isTrimmed?: true
   /** Set if the stored alarms are unreadable. `stateFiles` is stored with them, and is then unknown. */

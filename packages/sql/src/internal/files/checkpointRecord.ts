@@ -18,7 +18,10 @@ import { hasPages, type PageSet } from "./walPages.ts"
 export interface Requirement {
   /** The lowest applied index that the database may have. */
   readonly index: number
-  /** The pages of an unfinished checkpoint. The main file may have that applied index without all of these pages. */
+  /**
+   * The pages of an unfinished checkpoint. After a crash, the main file can report `index` although it lacks some of
+   * these pages.
+   */
   readonly pending?: PageSet
 }
 
@@ -62,8 +65,8 @@ export const readApplied = (database: DatabaseSync): number => {
 }
 
 /**
- * Whether a database violates the requirement, which must have been read before `applied`. `main` is a descriptor of
- * the main file.
+ * Whether a database violates `requirement`. Read the requirement first, then the database's applied index. `main` is a
+ * descriptor of the main file.
  *
  * An unfinished checkpoint needs its WAL, unless another process has completed it. The main file then has either the
  * pending pages, or a higher applied index from a later checkpoint.

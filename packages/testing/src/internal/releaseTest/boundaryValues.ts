@@ -73,7 +73,7 @@ export const boundariesOf = (writer: SchemaAST.AST, reader: SchemaAST.AST): Read
     .map((boundaries) => ({ ...boundaries, isForKeys: true }))
 ]
 
-/** Makes an element differ by index, as the elements of a set and the keys of a map must. */
+/** Puts `index` into an element's strings and numbers, because set elements and map keys must be unique. */
 const numbered = (json: unknown, index: number): unknown =>
   replaceLeaves(json, (leaf) => typeof leaf === "string" ? `${leaf}${index}` : typeof leaf === "number" ? index : leaf)
 
