@@ -28,6 +28,18 @@ describe("effect-raft snapshot", () => {
       yield* Fiber.join(writing)
     })))
 
+  it.live("fails at once if the node has stopped applying entries", () =>
+    Effect.gen(function*() {
+      const cluster = FakeNode.clusterOf((id) =>
+        FakeNode.make(id, {
+          status: Effect.succeed(FakeNode.statusOf(id, { applied: id === "n2" ? 5 : 7 })),
+          explain: () => Effect.succeed({ blocked: "its state has diverged", reasons: [] } as never)
+        })
+      )
+      const error = yield* Effect.flip(Effect.timeout(Snapshot.take(cluster, "n2"), "10 seconds"))
+      assert.propertyVal(error, "sentence", "No snapshot was taken: its state has diverged")
+    }))
+
   it.effect("times out if the node never catches up", () =>
     Effect.gen(function*() {
       const cluster = FakeNode.clusterOf((id) =>

@@ -9,6 +9,7 @@ import * as Connect from "../connection/connect.ts"
 import * as FindLeader from "../connection/findLeader.ts"
 import * as NodeError from "../connection/nodeError.ts"
 import * as PollNodes from "../connection/pollNodes.ts"
+import * as BlockedMembers from "../diagnostics/blockedMembers.ts"
 import * as HelpText from "../flags/helpText.ts"
 import { Failure } from "../terminal/failure.ts"
 import * as Output from "../terminal/output.ts"
@@ -63,6 +64,14 @@ export const untilApplied = (
     orElse: () => Effect.fail(orElse(`${id} has not yet applied acknowledged entry ${index}`))
   }))
 
+/** Waits until the node has stopped applying entries, and returns its reason. */
+const untilBlocked = Effect.fnUntraced(function*({ operator }: Connect.Cluster, id: string) {
+  while (true) {
+    const reason = BlockedMembers.reasonOf(yield* Effect.delay(operator.node(id).explain(), "1 second"))
+    if (reason !== null) return reason
+  }
+})
+
 /** Five minutes: a node that just started may have to load a large snapshot and replay a long log. */
 const timeout = 300_000
 
@@ -74,10 +83,10 @@ export const take = Effect.fnUntraced(function*(cluster: Connect.Cluster, nodeId
   // A quorum is optional here, so that the last survivor of a cluster can be backed up.
   const atLeast = Option.getOrUndefined(yield* Effect.option(confirmedCommitIndex(cluster)))
   const id = nodeId ?? (yield* FindLeader.find(cluster)).id
-  yield* untilApplied(cluster, id, atLeast ?? 0, {
-    timeout,
-    orElse: (reason) => new Failure({ code: 1, sentence: `No snapshot was taken: ${reason}` })
-  })
+  const orElse = (reason: string) => new Failure({ code: 1, sentence: `No snapshot was taken: ${reason}` })
+  yield* untilApplied(cluster, id, atLeast ?? 0, { timeout, orElse }).pipe(
+    Effect.raceFirst(Effect.flatMap(untilBlocked(cluster, id), orElse))
+  )
   const index = yield* Effect.catchTag(
     cluster.operator.node(id).snapshot,
     "Unknown",
