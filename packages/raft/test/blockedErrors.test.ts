@@ -66,3 +66,26 @@ it.effect("locks and remote clients report that nodes cannot restore their snaps
       })
   ).pipe(Effect.provide(Logger.layer([])))
 })
+
+it.effect("a caller that waits for a lock fails once its node has diverged", () => {
+  class Cell extends Replicated.Service<Cell>()("app/Cell", {
+    state: Schema.Boolean,
+    commands: { Set: Replicated.command({}) },
+    queries: {}
+  }) {}
+  const layer = (options: Raft.Options) =>
+    Replicated.node([Cell.toLayer(false, { Set: () => [options.id === "n3", undefined] }), Locks.layer], options)
+  let error: unknown
+  return TestCluster.scenario(layer, (cluster) =>
+    Effect.gen(function*() {
+      const [n1, n3] = [cluster.node("n1"), cluster.node("n3")]
+      yield* n1.run(Locks.Locks.use((locks) => locks.Acquire({ name: "a", millis: 20_000, at: 0 })))
+      yield* Effect.forkChild(n1.run(Effect.delay(Cell.use((cell) => cell.Set({})), "2 seconds")))
+      error = yield* n3.run(Effect.flip(Effect.timeout(Locks.withLock(Effect.void, "a"), "1 minute")))
+    })).pipe(
+      // The scenario itself reports the divergence.
+      Effect.exit,
+      Effect.map(() => assert.propertyVal(error, "kind", "Blocked")),
+      Effect.provide(Logger.layer([]))
+    )
+})
