@@ -52,7 +52,9 @@ describe.concurrent("members", () => {
       yield* until(requestJson(third.http, "GET", "/kv/a?consistency=stale"), ([status]) => status === 200)
       const promoted = indexOf(yield* requestJson(leader.http, "POST", "/admin/members/n3/promote"))
       yield* until(membersOf(third.http), (members) => members === "n1 n2 n3")
-      const removed = indexOf(yield* requestJson(leader.http, "DELETE", "/admin/members/n3"))
+      // On a busy machine, the leader rejects the removal until the other voter has responded again.
+      const remove = requestJson(leader.http, "DELETE", "/admin/members/n3")
+      const removed = indexOf(yield* until(remove, ([, body]) => !JSON.stringify(body).includes("Without a response")))
       yield* until(membersOf(third.http), (members) => members === "n1 n2")
 
       assert.isTrue(added < promoted && promoted < removed, `${added} ${promoted} ${removed}`)
