@@ -82,21 +82,6 @@ export class Disputes {
     return members.length > 1 ? { after: this.tiedAt, members } : undefined
   }
 
-  /**
-   * Decides a tie against this node if a majority has outvoted it before, and its state has not been confirmed since.
-   * Otherwise a restart while another member is down would let the node serve its diverged state.
-   */
-  breakTie(divergence: MachineDivergence): MachineDivergence {
-    const { alarms, id } = this.options
-    const verdict = alarms.all.find(({ members }) => members?.length === 1 && members[0] === id)
-    const { majority, members } = divergence
-    if (majority !== undefined || !members.includes(id) || !this.isUnconfirmed || verdict === undefined) {
-      return divergence
-    }
-    if (this.tiedMachines.length > 0) return divergence
-    return { ...divergence, members: [id], majority: members.filter((each) => each !== id), message: verdict.message }
-  }
-
   /** Records a divergence that involves this node. */
   open({ after, machine, majority }: MachineDivergence): void {
     const others = this.tiedMachines.filter((each) => each !== machine)

@@ -517,8 +517,6 @@ export class DivergenceCheck {
   private reportDivergences(): Effect.Effect<void> {
     const { clock, id, membership } = this.options
     const divergences = this.hashes.findDivergences(id, membership(), clock.now())
-      // A rebuild overwrites the state, so it needs a real majority.
-      .map((each) => this.machines?.canRepair(each.machine) === true ? each : this.disputes.breakTie(each))
     return Effect.forEach(divergences, (divergence) => this.report(divergence), { discard: true })
   }
 
