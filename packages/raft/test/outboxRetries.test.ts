@@ -94,3 +94,30 @@ it.effect("without deadLetter, retries continue after the schedule ends", () =>
     assert.isBelow(attempts.length, 9)
     assert.isTrue(attempts.every((attempt) => attempt.startsWith("bad")))
   }))
+
+const throwing = Schedule.addDelay(Schedule.forever, () => {
+  throw new Error("a bug in the schedule")
+})
+
+it.effect("when the schedule throws, the item becomes a dead letter with the failure of its work", () =>
+  Effect.gen(function*() {
+    const letters: Array<unknown> = []
+    const attempts = yield* run(["bad", "a"], 10, {
+      retry: throwing,
+      deadLetter: (item, cause) => Effect.sync(() => letters.push([item, Cause.squash(cause)]))
+    })
+    assert.deepStrictEqual(attempts, ["bad 0", "a 0"])
+    assert.deepStrictEqual(letters, [["bad", "bounced"]])
+  }))
+
+it.effect("without deadLetter, a schedule that throws drops no item that next took from a queue", () =>
+  TestCluster.scenario(layer, (cluster) =>
+    cluster.leader.run(Effect.gen(function*() {
+      const queue = yield* Queue.unbounded<string>()
+      yield* Queue.offerAll(queue, ["a", "b"])
+      const attempts: Array<string> = []
+      const work = (item: string) => attempts.push(item) < 3 ? Effect.fail("bounced") : Effect.void
+      const parts = { next: Stream.fromQueue(queue), work, done: () => Effect.void }
+      yield* Effect.timeoutOption(Outbox.run("mails", parts, { retry: throwing }), "10 seconds")
+      assert.deepStrictEqual(attempts, ["a", "a", "a", "b"])
+    }))))
