@@ -124,7 +124,13 @@ describe("a snapshot", () => {
           yield "pause"
           throw thrown
         }
-        const codec = { encode: () => [], keep: () => ({ form: "", bytes: () => [] }), decode: read, read }
+        const codec = {
+          encode: () => [],
+          searchLoss: () => [],
+          keep: () => ({ form: "", bytes: () => [] }),
+          decode: read,
+          read
+        }
         return Effect.map(
           Effect.exit(restoreFrom("test/Totals", codec, Stream.empty, "checked")),
           (exit) => Exit.isFailure(exit) ? Cause.squash(exit.cause) : undefined

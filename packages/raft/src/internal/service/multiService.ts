@@ -376,6 +376,18 @@ function* withOrderHint({ described: { id } }: HostedService, reading: Reading<u
   }
 }
 
+/** Throws if a snapshot lists a running service as retired. */
+const checkNotRetired = (all: ReadonlyArray<HostedService>, retiredIds: unknown): void => {
+  const lost = all.find(({ described: { id } }) => Array.isArray(retiredIds) && retiredIds.includes(id))
+  if (lost !== undefined) {
+    throw new Codecs.Unsupported(
+      `${lost.described.id} was retired and the snapshot lacks its state, so a rollback cannot restore it. ` +
+        `Start the node with a version that has Replicated.retired("${lost.described.id}"), ` +
+        `or replace the node if the other members never retired the service. A new service needs a different ID`
+    )
+  }
+}
+
 const opening = "[\"effect-raft/services\","
 
 /**
@@ -411,14 +423,7 @@ const snapshotsOf = ({ first, others, retired }: HostedServices, replace: Replac
     yield* source.expect(",")
     const retiredIds: unknown = JSON.parse(yield* source.value())
     yield* source.expect("]")
-    const lost = all.find(({ described: { id } }) => Array.isArray(retiredIds) && retiredIds.includes(id))
-    if (lost !== undefined) {
-      throw new Codecs.Unsupported(
-        `${lost.described.id} was retired and the snapshot lacks its state, so a rollback cannot restore it. ` +
-          `Start the node with a version that has Replicated.retired("${lost.described.id}"), ` +
-          `or replace the node if the other members never retired the service. A new service needs a different ID`
-      )
-    }
+    checkNotRetired(all, retiredIds)
     return states
   }
   return {
@@ -433,6 +438,12 @@ const snapshotsOf = ({ first, others, retired }: HostedServices, replace: Replac
         before = ","
       }
       yield Text.encode(`},${JSON.stringify(retired)}]`)
+    },
+    *searchLoss(state, conversion) {
+      const states = statesOf(state)
+      for (const part of all) {
+        if (part === first || !states.isInitial(part)) yield* part.snapshots.searchLoss(states.of(part), conversion)
+      }
     },
     // Covers all states, including unchanged ones that a snapshot omits. The order of the services does not matter.
     keep(state, rule) {

@@ -16,7 +16,13 @@ import { type ApplyPacked, applyPacked, PackedCommands } from "../driver/packedC
 import { messageOf } from "../primitives/defects.ts"
 import * as Eager from "../primitives/eager.ts"
 import { type Codecs, Unsupported } from "./codec/codecs.ts"
-import { conversionFor, droppedField, dropsField, legacySnapshotConversion } from "./determinism/firstRoundTrip.ts"
+import {
+  conversionFor,
+  droppedField,
+  dropsField,
+  legacySnapshotConversion,
+  warnOfLoss
+} from "./determinism/firstRoundTrip.ts"
 import { MutationCheck } from "./determinism/mutationCheck.ts"
 import type { StableRule } from "./determinism/stabilize.ts"
 import {
@@ -328,9 +334,9 @@ class Machine {
     )
     return dropsField(codecs, snapshots, this.state, conversion).pipe(
       Effect.flatMap((drops) => {
-        if (drops) return Effect.andThen(roundTrip, Effect.logWarning(droppedField))
         // A restored state has already made an equivalent round trip.
-        return isRestored ? Effect.void : roundTrip
+        if (isRestored && !drops) return Effect.void
+        return Effect.andThen(roundTrip, warnOfLoss(droppedField, snapshots, this.state, conversion, drops))
       }),
       // If the round trip fails, log the error and continue, because every member fails in the same way. The state is
       // either the initial state or was accepted by the legacy rule.

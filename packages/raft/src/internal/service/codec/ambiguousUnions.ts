@@ -315,9 +315,10 @@ const countFields = (ast: AST, root: unknown, counting: Counting, ids: Array<AST
   return counts
 }
 
-type Finder = (ast: AST, value: unknown, result: unknown) => string | undefined
+/** `pathOf` converts the path within `value` to the path to report. Each segment of a path starts with a dot. */
+type Finder = (ast: AST, value: unknown, result: unknown, pathOf?: (path: string) => string) => string | undefined
 
-const finderOf = (counting: Counting): Finder => (ast, value, result) => {
+const finderOf = (counting: Counting): Finder => (ast, value, result, pathOf = (path) => path) => {
   const ids: Array<AST> = []
   const declared = countFields(ast, value, counting, ids)
   const { countsTypes = false, countsValues = false, fieldsOf = classFieldsOf, readsInherited = false } = counting
@@ -326,7 +327,8 @@ const finderOf = (counting: Counting): Finder => (ast, value, result) => {
   const lost = [...declared].filter(([path, count]) => (retained.get(path) ?? 0) < count)
   const [path] = lost.find(([path]) => !path.includes(typeMark)) ?? lost[0] ?? []
   if (path === undefined) return undefined
-  const [field = "", type] = path.split(typeMark)
+  const [relative = "", type] = path.split(typeMark)
+  const field = pathOf(relative)
   if (counting.reason !== undefined) return `would lose ${field.slice(1)}, because ${counting.reason}`
   if (countsValues) {
     const what = field === "" ? "its value" : `the value of ${field.slice(1)}`

@@ -35,7 +35,10 @@ const sizeOf = (chunks: Iterable<Uint8Array>) => reduce(chunks, 0, (size, { leng
 /** The state codec wraps the errors of its encoder. */
 const isLoss = (error: unknown): boolean => error instanceof LostField || error instanceof Error && isLoss(error.cause)
 
-/** Whether `conversion` drops a declared field. The `checked` variant keeps such a field or throws `LostField`. */
+/**
+ * Whether `conversion` drops a declared field. The `checked` variant keeps such a field or throws `LostField`. This
+ * test misses some losses, but must not change, because log replay depends on its result.
+ */
 export const dropsField = Effect.fnUntraced(
   function*(codecs: Codecs, { encode }: StateCodec, state: unknown, conversion: Conversion) {
     if (!codecs.isAmbiguous && !codecs.hasUnstableValues) return false
@@ -45,8 +48,29 @@ export const dropsField = Effect.fnUntraced(
   Effect.catchDefect((defect) => isExhaustion(defect) ? Effect.die(defect) : Effect.succeed(isLoss(defect)))
 )
 
-export const droppedField = "enabling normalization dropped a field from the state, as the snapshots of older " +
-  "versions do. Check the values of untagged unions and error classes"
+/** Never fails, because a warning must not change the outcome of a log entry or snapshot. */
+const findLoss = Effect.fnUntraced(
+  function*({ searchLoss }: StateCodec, state: unknown, conversion: Conversion) {
+    for (const lost of searchLoss(state, conversion)) {
+      if (lost !== undefined) return `Cause: a snapshot of ${lost}`
+      yield* Effect.yieldNow
+    }
+    return undefined
+  },
+  Effect.catchDefect(() => Effect.undefined)
+)
+
+/** Logs `event` with the path of the first field that `conversion` drops. `drops` is the result of `dropsField`. */
+export const warnOfLoss = Effect.fnUntraced(
+  function*(event: string, snapshots: StateCodec, state: unknown, conversion: Conversion, drops: boolean) {
+    const lost = yield* findLoss(snapshots, state, conversion)
+    if (lost === undefined && !drops) return
+    yield* Effect.logWarning(`${event}. ${lost ?? "Check the values of untagged unions and error classes"}`)
+  }
+)
+
+export const droppedField =
+  "enabling normalization dropped a field from the state, as the snapshots of older versions do"
 
 /** Whether older versions can restore a `checked` snapshot of a state, with the same hash under the legacy rule. */
 const keepsHash = Effect.fnUntraced(
@@ -67,12 +91,12 @@ const keepsHash = Effect.fnUntraced(
  */
 export const legacySnapshotConversion = Effect.fnUntraced(
   function*(codecs: Codecs, snapshots: StateCodec, state: unknown): Effect.fn.Return<Conversion> {
-    if (!(yield* dropsField(codecs, snapshots, state, legacyConversion))) return legacyConversion
-    const keepsField = yield* keepsHash(snapshots, state)
+    const drops = yield* dropsField(codecs, snapshots, state, legacyConversion)
+    const keepsField = drops && (yield* keepsHash(snapshots, state))
     const risk = keepsField
       ? "a field of an untagged union will be lost when normalization starts or an older version takes a snapshot"
-      : "a snapshot dropped a field of an untagged union, because normalization is disabled. A restart loses the field"
-    yield* Effect.logWarning(`${risk}. Add tags to the union's members`)
+      : "a snapshot dropped a field, because normalization is disabled. A restart loses the field"
+    yield* warnOfLoss(risk, snapshots, state, legacyConversion, drops)
     return keepsField ? "checked" : legacyConversion
   }
 )

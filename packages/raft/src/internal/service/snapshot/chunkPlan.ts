@@ -9,15 +9,14 @@ import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
 import { isAmbiguous } from "../codec/ambiguousUnions.ts"
 import { type Kind, kindOf } from "../codec/schema/shape.ts"
-import type { Codec } from "../codec/uncheckedCodec.ts"
-import { type Conversion, make as codecOf } from "./partCodec.ts"
+import { type Conversion, make as codecOf, type PartCodec } from "./partCodec.ts"
 
 export type Plan = Whole | Elements | Entries | Pair | Fields | Nullable
 
 /** A value that is encoded and decoded in one step. */
 export interface Whole {
   readonly _tag: "Whole"
-  readonly codec: Codec
+  readonly codec: PartCodec
 }
 
 /** An array, set or map. Its JSON is an array of its elements. */
@@ -25,7 +24,7 @@ export interface Elements {
   readonly _tag: "Elements"
   readonly kind: Kind
   /** The codec for a batch of elements. */
-  readonly codec: Codec
+  readonly codec: PartCodec
   readonly element: Plan
 }
 
@@ -33,14 +32,14 @@ export interface Elements {
 export interface Entries {
   readonly _tag: "Entries"
   /** The codec for a batch of entries. */
-  readonly codec: Codec
+  readonly codec: PartCodec
   readonly value: Plan
 }
 
 /** A map entry. */
 export interface Pair {
   readonly _tag: "Pair"
-  readonly key: Codec
+  readonly key: PartCodec
   readonly value: Plan
 }
 
@@ -49,7 +48,7 @@ export interface Fields {
   readonly _tag: "Fields"
   readonly names: ReadonlyArray<string>
   /** The codec for the struct without its large fields. */
-  readonly small: Codec
+  readonly small: PartCodec
   /** See `Conversion`. */
   readonly isSmallUnfiltered: boolean
   readonly large: ReadonlyMap<string, Plan>
@@ -60,7 +59,7 @@ export interface Fields {
 /** A large value that may be null or undefined. */
 export interface Nullable {
   readonly _tag: "Nullable"
-  readonly nullish: Codec
+  readonly nullish: PartCodec
   readonly value: Plan
 }
 

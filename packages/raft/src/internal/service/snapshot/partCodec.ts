@@ -51,8 +51,14 @@ export type Conversion = "checked" | "portable" | "tolerant" | "exact" | "frozen
  */
 export const legacyConversion: Conversion = "exact"
 
-/** Creates the codec. The converters for the parts are created on first use, because most states are valid. */
-export const make = (ast: AST, conversion: Conversion): Codec => {
+export interface PartCodec extends Codec {
+  readonly ast: AST
+}
+
+export const make = (ast: AST, conversion: Conversion): PartCodec => ({ ...codecOf(ast, conversion), ast })
+
+/** The converters for the parts are created on first use, because most states are valid. */
+const codecOf = (ast: AST, conversion: Conversion): Codec => {
   const lazily = (direction: Direction): Convert => {
     let convert: Convert | undefined
     return (input) => (convert ??= byParts(ast, { direction, isFrozen: conversion === "frozen" }))(input)

@@ -43,7 +43,7 @@ export const make = (plan: Plan, before = "", after = "") =>
     if (text + after !== "") yield Text.encode(text + after)
   }
 
-function* write(plan: Plan, value: unknown): Parts {
+export function* write(plan: Plan, value: unknown): Parts {
   switch (plan._tag) {
     case "Whole":
       return yield StrictJson.write(plan.codec.encode(value))
@@ -127,15 +127,16 @@ function* inBatches<A>(
  * Returns a struct's small fields. Their codec would treat a large field as undeclared. Each union would then select
  * its first matching member, which may drop fields.
  */
-const smallFieldsOf = (struct: object, { large, names }: Fields): object => {
+export const smallFieldsOf = (struct: unknown, { isSmallUnfiltered, large, names }: Fields): unknown => {
+  if (!isObject(struct) || isSmallUnfiltered) return struct
   const small = names.filter((name) => !large.has(name) && hasField(struct, name))
   return Object.fromEntries(small.map((name) => [name, Reflect.get(struct, name)]))
 }
 
 function* writeFields(struct: Fields, value: unknown): Parts {
-  const { isSmallUnfiltered, large, names, small } = struct
+  const { large, names, small } = struct
   const fields = Object(value)
-  const others = Object(small.encode(isObject(value) && !isSmallUnfiltered ? smallFieldsOf(value, struct) : value))
+  const others = Object(small.encode(smallFieldsOf(value, struct)))
   let before = "{"
   for (const name of names) {
     const plan = large.get(name)

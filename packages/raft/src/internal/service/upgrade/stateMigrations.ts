@@ -14,6 +14,7 @@ import { Rejection, type Rules } from "../determinism/stateRule.ts"
 import { isExhaustion } from "../resourceErrors.ts"
 import type { Plan } from "../snapshot/chunkPlan.ts"
 import { JsonScanner, type Reading } from "../snapshot/jsonScanner.ts"
+import * as LostFields from "../snapshot/lostFields.ts"
 import { type Conversion, legacyConversion } from "../snapshot/partCodec.ts"
 import * as StreamingDecoder from "../snapshot/streamingDecoder.ts"
 import * as StreamingEncoder from "../snapshot/streamingEncoder.ts"
@@ -27,6 +28,8 @@ export interface Migration {
 export interface StateCodec {
   /** Lazily encodes the state in chunks. The default conversion is `frozen`. */
   readonly encode: (state: unknown, conversion?: Conversion) => Iterable<Uint8Array>
+  /** Searches for a field that `encode` drops; see `lostFields.ts`. */
+  readonly searchLoss: (state: unknown, conversion: Conversion) => Iterable<string | undefined>
   /** Retains a state for the divergence check. `rule` is the rule that accepted the state. */
   readonly keep: (state: unknown, rule: keyof Rules) => KeptState
   /** Decodes the state from chunks as they arrive. */
@@ -134,6 +137,7 @@ export const make = (
   const legacyForm = `${form}-exact`
   return {
     encode,
+    searchLoss: (state, conversion) => LostFields.search(id, planFor(conversion), state),
     keep: (state, rule) =>
       rule === "legacy"
         ? { form: legacyForm, bytes: () => hashRestored(state) }
