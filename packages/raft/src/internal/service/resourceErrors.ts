@@ -19,6 +19,16 @@ export const isExhaustion = (error: unknown): boolean => {
   }
 }
 
+/** Returns `fallback` if `run` throws. Rethrows resource exhaustion, which must not decide a result. */
+export const tryOr = <A>(run: () => A, fallback: A): A => {
+  try {
+    return run()
+  } catch (error) {
+    if (isExhaustion(error)) throw error
+    return fallback
+  }
+}
+
 const hasExhaustionCause = (error: unknown): boolean => {
   let cause = error
   for (let depth = 0; depth < maxDepth && cause instanceof Error; depth++) {

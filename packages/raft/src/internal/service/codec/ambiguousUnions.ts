@@ -8,7 +8,7 @@ import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
 import * as SchemaParser from "effect/SchemaParser"
-import { isExhaustion } from "../resourceErrors.ts"
+import { isExhaustion, tryOr } from "../resourceErrors.ts"
 import { collect } from "../snapshot/collectionBuilder.ts"
 import { isCollection } from "./schema/isCollection.ts"
 import {
@@ -16,6 +16,7 @@ import {
   hasCheckedKeyParts,
   hasOverlap,
   idOf,
+  isEmptyStruct,
   isEncodedLiteral,
   membersOf,
   partsOf,
@@ -32,7 +33,7 @@ type AST = SchemaAST.AST
 /** Whether a type retains every field of an object. */
 export const isOpen = (ast: AST): boolean =>
   ["Any", "Unknown", "ObjectKeyword"].includes(ast._tag) || idOf(ast) === "effect/schema/Json"
-  || (ast._tag === "Objects" && partsOf(ast).length === 0)
+  || isEmptyStruct(ast)
 
 /** Whether two structs require different literals for one field. */
 const haveDiscriminant = (one: SchemaAST.Objects, other: SchemaAST.Objects): boolean =>
@@ -352,12 +353,7 @@ const mayChangeMember = (isSuspect: (ast: AST) => boolean): IsAtRisk => (types, 
 const asConverted = (isSuspect: (ast: AST) => boolean): Expected => ([only, ...others], value) => {
   if (only === undefined || others.length > 0 || isSuspect(only)) return value
   const codec = Schema.toCodecJson(Schema.make<Schema.Codec<unknown, unknown>>(only))
-  try {
-    return parserOf(codec.ast)(parserOf(Schema.flip(codec).ast)(value))
-  } catch (error) {
-    if (isExhaustion(error)) throw error
-    return value
-  }
+  return tryOr(() => parserOf(codec.ast)(parserOf(Schema.flip(codec).ast)(value)), value)
 }
 
 /** Runs the cheaper test, without `asConverted`, first. */

@@ -11,7 +11,7 @@ import * as SchemaAST from "effect/SchemaAST"
 import * as SchemaIssue from "effect/SchemaIssue"
 import * as SchemaTransformation from "effect/SchemaTransformation"
 import { messageOf } from "../../primitives/defects.ts"
-import { isExhaustion } from "../resourceErrors.ts"
+import { tryOr } from "../resourceErrors.ts"
 import {
   choiceTest,
   findAnyLoss,
@@ -38,14 +38,7 @@ export class LostField extends TypeError {}
 
 const failed = Symbol()
 
-const attempt = (convert: Convert, input: unknown): unknown => {
-  try {
-    return convert(input)
-  } catch (error) {
-    if (isExhaustion(error)) throw error
-    return failed
-  }
-}
+const attempt = (convert: Convert, input: unknown): unknown => tryOr(() => convert(input), failed)
 
 /** Makes a parser fail instead of dropping a field, so that a union selects a member that declares all fields. */
 const exactly = (parse: CompiledParsers.Parse): Convert => (input) => parse(input, { onExcessProperty: "error" })

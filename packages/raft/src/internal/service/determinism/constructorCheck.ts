@@ -6,7 +6,7 @@ import * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
 import { isPlainValue } from "../codec/plainData.ts"
 import { isObject } from "../codec/schema/shape.ts"
-import { isExhaustion } from "../resourceErrors.ts"
+import { tryOr } from "../resourceErrors.ts"
 import * as FixedPoint from "./fixedPoint.ts"
 import { findDataChange } from "./roundTripCheck.ts"
 import { Rejection } from "./stateRule.ts"
@@ -71,17 +71,8 @@ const tracker = (ast: SchemaAST.AST, struct: SchemaAST.Objects) => {
     return before === after ? undefined : findDataChange(struct, read(before), read(after)) ?? findUnstable(instance)
   }
   return (fields: object): ((instance: object) => string | undefined) | undefined => {
-    const before = orElse(() => write(fields), undefined)
+    const before = tryOr(() => write(fields), undefined)
     if (before === undefined) return undefined
-    return (instance) => orElse(() => findChange(before, fields, instance), "a field does not match its schema")
-  }
-}
-
-const orElse = <A>(run: () => A, fallback: A): A => {
-  try {
-    return run()
-  } catch (error) {
-    if (isExhaustion(error)) throw error
-    return fallback
+    return (instance) => tryOr(() => findChange(before, fields, instance), "a field does not match its schema")
   }
 }

@@ -8,7 +8,7 @@ import {
   mayLoseContent
 } from "../codec/ambiguousUnions.ts"
 import type { Described } from "../registry.ts"
-import { isExhaustion } from "../resourceErrors.ts"
+import { tryOr } from "../resourceErrors.ts"
 import type { StateCodec } from "../upgrade/stateMigrations.ts"
 import { matchesExactly } from "./roundTripCheck.ts"
 import { restored, stabilize } from "./stabilize.ts"
@@ -112,13 +112,9 @@ const findInherited = ({ described: { id, state }, initial }: Service): string |
 
 const findWith = (find: typeof findLostField, { described, initial, snapshots }: Service): string | undefined => {
   const { codecs, id, state: { ast } } = described
-  try {
-    const lost = find(ast, initial, stabilize(codecs, snapshots, initial))
-      ?? find(ast, initial, restored(snapshots, initial))
-    return lost === undefined ? undefined : `the initial state of ${id} ${lost}`
-  } catch (error) {
-    if (isExhaustion(error)) throw error
-    // Report nothing here, because the node already warns at startup about a state that cannot be encoded.
-    return undefined
-  }
+  const search = () =>
+    find(ast, initial, stabilize(codecs, snapshots, initial)) ?? find(ast, initial, restored(snapshots, initial))
+  // Ignore errors, because the node already warns at startup about a state that cannot be encoded.
+  const lost = tryOr(search, undefined)
+  return lost === undefined ? undefined : `the initial state of ${id} ${lost}`
 }
