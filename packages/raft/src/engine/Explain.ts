@@ -61,6 +61,8 @@ export interface Explanation {
    * explanation comes from an older version or from the engine alone.
    */
   readonly blocked?: string | null
+  /** A mismatch between members that makes the node reject commands, if there is one. `reasons` includes it. */
+  readonly misconfiguration?: string
   /** The other members. Empty unless this node is the leader. */
   readonly members: ReadonlyArray<MemberView>
 }

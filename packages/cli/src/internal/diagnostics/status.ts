@@ -40,6 +40,18 @@ const versionsOf = (cluster: Connect.Cluster, { responses, leader }: PollNodes.P
   )
 }
 
+/** Queries the members for mismatches that make them reject commands. Only one side of a mismatch may detect it. */
+const misconfigurationsOf = ({ operator }: Connect.Cluster, { members, responses }: PollNodes.PollNodes) =>
+  Effect.forEach(
+    members.filter(({ id, isWitness }) => responses.has(id) && isWitness !== true),
+    ({ id }) =>
+      Effect.match(operator.node(id).explain(), {
+        onFailure: () => [],
+        onSuccess: ({ misconfiguration }) => misconfiguration ?? []
+      }),
+    { concurrency: "unbounded" }
+  ).pipe(Effect.map((all) => [...new Set(all.flat())]))
+
 export const reportOf = Effect.fnUntraced(function*(cluster: Connect.Cluster) {
   const poll = yield* PollNodes.make(cluster)
   if (poll.leader === undefined) return StatusReport.make(poll, undefined, yield* noLeaderReasons(cluster, poll))
@@ -48,8 +60,12 @@ export const reportOf = Effect.fnUntraced(function*(cluster: Connect.Cluster) {
     Effect.map(([explanation, { membership }, versions]) => ({ explanation, membership, versions })),
     Effect.option
   )
-  const [view, blocked] = yield* Effect.all([leaderView, BlockedMembers.find(cluster, poll)], { concurrency: 2 })
-  return StatusReport.withBlocked(StatusReport.make(poll, Option.getOrUndefined(view), {}), poll, blocked)
+  const [view, blocked, misconfigurations] = yield* Effect.all(
+    [leaderView, BlockedMembers.find(cluster, poll), misconfigurationsOf(cluster, poll)],
+    { concurrency: 3 }
+  )
+  const report = StatusReport.withBlocked(StatusReport.make(poll, Option.getOrUndefined(view), {}), poll, blocked)
+  return StatusReport.withMisconfigurations(report, misconfigurations)
 })
 
 /** The escape sequence that moves the cursor up n lines and clears the screen below it. */
@@ -102,7 +118,7 @@ export const command = Command.make(
   Command.withDescription(
     "Queries every member. `applied` is its last applied index; `lag` is the number of entries it is missing. If there "
       + "is no leader, prints why. Exit codes: 0 a leader exists, 1 no leader, no node reachable, a member is stuck "
-      + "at an entry or no majority applies entries, 2 invalid usage."
+      + "at an entry, no majority applies entries or members list different services first, 2 invalid usage."
   ),
   Command.withExamples([
     { command: "effect-raft status", description: "Connect using a node's environment variables" },

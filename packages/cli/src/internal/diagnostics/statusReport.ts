@@ -54,7 +54,7 @@ export interface StatusReport {
   readonly absentLeader: string | null
   /** Each node's reasons why there is no leader. Empty if there is one. */
   readonly reasons: Readonly<Record<string, ReadonlyArray<string>>>
-  /** Describes the outage if the cluster has a leader, but too many voters have stopped applying entries. */
+  /** Describes the outage if the cluster has a leader, but cannot serve requests or rejects commands. */
   readonly outage?: string
 }
 
@@ -172,6 +172,12 @@ export const withBlocked = (
     return reason === undefined ? member : { ...member, notes: [...member.notes, reason] }
   })
   return { ...report, members, ...outage !== undefined && { outage } }
+}
+
+/** Adds the mismatches that make members reject commands to `outage`. */
+export const withMisconfigurations = (report: StatusReport, reasons: ReadonlyArray<string>): StatusReport => {
+  const lines = reasons.map((reason) => `Commands are rejected because ${reason}.`)
+  return lines.length === 0 ? report : { ...report, outage: lines.concat(report.outage ?? []).join("\n") }
 }
 
 const numberOf = (value: number | null): string => value === null ? "" : String(value)

@@ -142,7 +142,11 @@ const stepOf = Effect.map(
 
 /** Extends the engine's explanation with alarms and warnings from the node's other components. */
 const explanationOf =
-  ({ alarms, clock, current }: NodeContext, { applier }: Pick<Loop.Options, "applier">, handshake: PeerHandshake) =>
+  (
+    { alarms, clock, current }: NodeContext,
+    { applier, clients }: Effect.Success<ReturnType<typeof assemble>>,
+    handshake: PeerHandshake
+  ) =>
   (index: Index | undefined): Effect.Effect<Explain.Explanation> =>
     Effect.sync(() => {
       const now = Math.max(clock.now(), current.state.now)
@@ -154,7 +158,13 @@ const explanationOf =
         kind === "disk" && explained.has(about) ? [] : [message]
       )
       const reasons = [...explanation.reasons, ...raised, ...handshake.warnings, ...applier.warnings]
-      return { ...explanation, reasons: [...new Set(reasons)], blocked: applier.blockedReason ?? null }
+      const { misconfiguration } = clients.admission.check ?? {}
+      return {
+        ...explanation,
+        reasons: [...new Set(reasons.concat(misconfiguration ?? []))],
+        blocked: applier.blockedReason ?? null,
+        ...misconfiguration !== undefined && { misconfiguration }
+      }
     })
 
 /** Reads a chunk of the snapshot for a backup, unless the snapshot may contain a diverged state. */

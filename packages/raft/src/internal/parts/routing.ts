@@ -53,6 +53,8 @@ export const checkFor =
       get isUniform() {
         return isUniform && isSettled()
       },
+      misconfiguration: ofTyped?.misconfiguration
+        ?? ofParts.flatMap(({ check }) => check?.misconfiguration ?? [])[0],
       obstacle: (command, isKnown) => {
         if (typed !== undefined && TypedCommands.isTyped(command)) {
           return obstacleOf(SnapshotSections.typedId, ofTyped, command, isKnown)

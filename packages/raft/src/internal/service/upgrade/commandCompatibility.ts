@@ -191,15 +191,21 @@ const untilUpgraded = (id: string): string => `is rejected until ${id} runs a ve
 const serviceOf = (name: string): string => name.slice(0, Math.max(0, name.lastIndexOf("/")))
 
 /**
- * Finds this node's commands and fields that a member does not support. Commands of the first service have no prefix.
- * If the member prefixes them, the member's services are in a different order, and it supports none of the commands.
+ * Describes a member that lists another service first. Commands of the first service have no prefix. If the member
+ * prefixes them, it supports none of the commands.
  */
-const gapsOf = ({ id, hasJsonNames, advertised }: Member, { commands, first, nameOf }: Options): ReadonlyArray<Gap> => {
-  const isMisordered = Object.keys(advertised).some((name) => !commands.has(name) && serviceOf(name) === first)
-  const why = isMisordered
-    ? `is rejected because ${id} lists ${first} after another service. ` +
+const misorderOf = ({ advertised, id }: Member, { commands, first }: Options): string | undefined =>
+  Object.keys(advertised).some((name) => !commands.has(name) && serviceOf(name) === first)
+    ? `${id} lists ${first} after another service. ` +
       "The original first typed service must remain the first in Replicated.node"
-    : untilUpgraded(id)
+    : undefined
+
+/** Finds this node's commands and fields that a member does not support. */
+const gapsOf = (member: Member, options: Options): ReadonlyArray<Gap> => {
+  const [{ advertised, hasJsonNames, id }, { commands, nameOf }] = [member, options]
+  const misorder = misorderOf(member, options)
+  const isMisordered = misorder !== undefined
+  const why = isMisordered ? `is rejected because ${misorder}` : untilUpgraded(id)
   return [...commands].flatMap(([tag, { inCode, inJson }]): ReadonlyArray<Gap> => {
     if (isMisordered || !Object.hasOwn(advertised, tag)) {
       return [{ tag, includes: () => true, reason: `${nameOf(tag)} ${why}` }]
@@ -310,6 +316,7 @@ export const make = (
   const postpones = [...options.commands.values()].some(isPostponed)
   return {
     isUniform: !postpones && gaps.length === 0 && !hasNewerMember,
+    misconfiguration: all.flatMap((member) => misorderOf(member, options) ?? [])[0],
     obstacle
   }
 }
