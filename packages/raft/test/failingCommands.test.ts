@@ -168,9 +168,11 @@ describe("a node that waits for a newer version", () => {
         const nodes = yield* TypedNodes.make((id) => id === "n1" ? New.layer : Old.layer, options)
         const leader = yield* nodes.awaitLeader
         if (leader.id !== "n1") yield* TestNodes.result(leader.raft.transfer("n1"))
+        // The transfer must start before n2 reports that it is blocked.
+        yield* nodes.network.cut("n2", "n1")
         yield* TypedNodes.propose(nodes, New.encodeCommand("Double", {}))
         yield* TestClock.adjust(1000)
-        yield* TestNodes.result(nodes.get("n1").raft.transfer("n2"))
+        yield* TestNodes.result(Effect.andThen(nodes.network.heal, nodes.get("n1").raft.transfer("n2")))
         assert.strictEqual((yield* nodes.awaitLeader).id, "n2")
 
         yield* until(Effect.map(nodes.awaitLeader, ({ id }) => id === "n1" ? Option.some(id) : Option.none()))

@@ -19,6 +19,8 @@ export class NoLeader extends Data.TaggedError("NoLeader")<{
   readonly unreachable: ReadonlyArray<Unreachable>
   /** Whether at least one node responded. */
   readonly anyResponded: boolean
+  /** The statuses that the search received. */
+  readonly responses?: ReadonlyArray<RaftStatus>
   /** The error from contacting the leader. It is set only if another node named a leader. */
   readonly leader: Unreachable | undefined
 }> {
@@ -40,11 +42,11 @@ export const namesOf = ({ seeds, operator }: Cluster): Effect.Effect<ReadonlyArr
 /** Queries all nodes, follows their leader hints, and returns the first node that reports itself as the leader. */
 export const find = Effect.fnUntraced(function*(cluster: Cluster) {
   const unreachable: Array<Unreachable> = []
-  let anyResponded = false
+  const responses: Array<RaftStatus> = []
   let leaderError: Unreachable | undefined
   const statusOf = (name: string) =>
     cluster.operator.node(name).status.pipe(
-      Effect.tap(() => Effect.sync(() => void (anyResponded = true))),
+      Effect.tap((status) => Effect.sync(() => void responses.push(status))),
       Effect.tapError((error) => Effect.sync(() => void unreachable.push(error)))
     )
   const isLeader = ({ role }: RaftStatus) => role === "leader"
@@ -56,7 +58,7 @@ export const find = Effect.fnUntraced(function*(cluster: Cluster) {
   const search = names.map((name) => statusOf(name).pipe(Effect.flatMap(follow), Effect.filterOrFail(isLeader)))
   const status = yield* Effect.mapError(
     Effect.raceAll(search),
-    () => new NoLeader({ unreachable, anyResponded, leader: leaderError })
+    () => new NoLeader({ unreachable, responses, anyResponded: responses.length > 0, leader: leaderError })
   )
   return { id: status.id, node: cluster.operator.node(status.id), status } satisfies FindLeader
 })

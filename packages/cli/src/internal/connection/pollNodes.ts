@@ -32,16 +32,24 @@ export const sourceOf = ({ responses, leader }: Pick<PollNodes, "responses" | "l
 export const reportedLeader = ({ responses }: Pick<PollNodes, "responses">): LogPosition.NodeId | undefined =>
   [...responses.values()].sort((one, other) => other.term - one.term)[0]?.leader
 
-/** Polls every known node. If a response names other members, polls them too. */
-export const make = Effect.fnUntraced(function*(cluster: Cluster) {
-  const responses = new Map<LogPosition.NodeId, RaftStatus>()
-  const unreachable = new Map<string, Unreachable>()
+/**
+ * Polls every known node. If a response names other members, polls them too. Reuses the results of a failed leader
+ * `search`, so that an unresponsive node causes only one timeout.
+ */
+export const make = Effect.fnUntraced(function*(cluster: Cluster, search?: FindLeader.NoLeader) {
+  const responses = new Map(search?.responses?.map((status) => [status.id, status]))
+  const unreachable = new Map(search?.unreachable.map((error) => [error.node, error]))
+  // The search may have contacted a member by its address.
+  for (const { address, id } of yield* cluster.operator.members) {
+    const error = unreachable.get(address)
+    if (error !== undefined) unreachable.set(id, error)
+  }
   const pollNode = (name: string) =>
     Effect.map(Effect.result(cluster.operator.node(name).status), (result) => {
       if (Result.isSuccess(result)) responses.set(result.success.id, result.success)
       else unreachable.set(name, result.failure)
     })
-  const polled = new Set<string>()
+  const polled = new Set(unreachable.keys())
   while (true) {
     const names = (yield* FindLeader.namesOf(cluster)).filter((name) => !polled.has(name) && !responses.has(name))
     if (names.length === 0) break

@@ -15,7 +15,7 @@ const latestStatus = Effect.fnUntraced(function*(cluster: Cluster) {
   const found = yield* Effect.result(FindLeader.find(cluster))
   if (found._tag === "Success") return found.success.status
   const { anyResponded, unreachable } = found.failure
-  const status = anyResponded ? PollNodes.sourceOf(yield* PollNodes.make(cluster)) : undefined
+  const status = anyResponded ? PollNodes.sourceOf(yield* PollNodes.make(cluster, found.failure)) : undefined
   return status ?? (yield* nothingChanged(`no node is reachable.\n${UnreachableHints.list(unreachable)}`))
 })
 

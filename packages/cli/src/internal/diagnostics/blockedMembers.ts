@@ -17,15 +17,15 @@ const legacyReason = /^the state machine cannot .*?, and (has stopped applying e
 export const reasonOf = ({ blocked, reasons }: Pick<Explain.Explanation, "blocked" | "reasons">): string | null =>
   blocked === undefined ? reasons.find((reason) => legacyReason.test(reason)) ?? null : blocked
 
+/** Queries why a node has stopped applying entries; null if it has not, or is unreachable. */
+export const query = ({ operator }: Cluster, id: string): Effect.Effect<string | null> =>
+  Effect.match(operator.node(id).explain(), { onFailure: () => null, onSuccess: reasonOf })
+
 /** Finds the blocked members. It queries only the nodes that have an alarm or unapplied entries. */
-export const find = ({ operator }: Cluster, { responses }: PollNodes): Effect.Effect<Blocked> =>
+export const find = (cluster: Cluster, { responses }: PollNodes): Effect.Effect<Blocked> =>
   Effect.forEach(
     [...responses.values()].filter(({ alarms = [], applied, commit }) => alarms.length > 0 || applied < commit),
-    ({ id }) =>
-      Effect.match(Effect.map(operator.node(id).explain(), reasonOf), {
-        onFailure: () => [],
-        onSuccess: (reason) => reason === null ? [] : [[id, reason] as const]
-      }),
+    ({ id }) => Effect.map(query(cluster, id), (reason) => reason === null ? [] : [[id, reason] as const]),
     { concurrency: "unbounded" }
   ).pipe(Effect.map((all) => new Map(all.flat())))
 
@@ -33,7 +33,7 @@ export const find = ({ operator }: Cluster, { responses }: PollNodes): Effect.Ef
  * Describes an outage in which the quorum needs a snapshot that the leader cannot read. The leader can replace that
  * snapshot only after a new commit.
  */
-const snapshotOutageOf = ({ leader, responses }: PollNodes): string | undefined => {
+export const snapshotOutageOf = ({ leader, responses }: PollNodes): string | undefined => {
   // Log positions alone prove no outage, because the nodes are polled at different times.
   if (leader?.alarms?.some(({ kind }) => kind === "disk") !== true || leader.commit > leader.snapshot) return undefined
   const voters = leader.members.filter(({ role }) => role === "voter").map(({ id }) => id)

@@ -13,6 +13,7 @@ import { Failure } from "../terminal/failure.ts"
 import * as FormatUnits from "../terminal/formatUnits.ts"
 import * as Output from "../terminal/output.ts"
 import * as Progress from "../terminal/progress.ts"
+import * as BlockedMembers from "./blockedMembers.ts"
 
 /** The condition to wait for: a leader, all members, or one member. */
 export type Condition = "leader" | "all" | { readonly id: string }
@@ -27,7 +28,8 @@ const pollInterval = 500
 const notReadyReason = (
   id: string,
   { responses, members, unreachable }: PollNodes.PollNodes,
-  target: LogPosition.Index
+  target: LogPosition.Index,
+  blocked: BlockedMembers.Blocked
 ) => {
   const member = members.find((each) => each.id === id)
   if (member === undefined) return `${id} is not a member`
@@ -37,6 +39,7 @@ const notReadyReason = (
     return `${id} is unreachable${error === undefined ? "" : `: ${UnreachableHints.explain(error)}`}`
   }
   if (status.stopped !== undefined) return `${id} stopped after a fatal error: ${status.stopped.message}`
+  if (blocked.has(id)) return `${id} is blocked: ${blocked.get(id)}`
   if (status.leader === undefined) return `${id} has no leader`
   if (member.isWitness === true || status.applied >= target) return undefined
   return `${id} is ${FormatUnits.of(target - status.applied, "entry", "entries")} behind`
@@ -59,7 +62,8 @@ export const until = Effect.fnUntraced(function*(
     if (leader !== undefined && leader.term > target.term) target = { term: leader.term, index: leader.last }
     if (leader !== undefined && condition === "leader") return leader.id
     const ids = condition === "all" ? members.map(({ id }) => id) : typeof condition === "object" ? [condition.id] : []
-    const reasons = ids.flatMap((id) => notReadyReason(id, poll, target.index) ?? [])
+    const blocked = yield* BlockedMembers.find(cluster, poll)
+    const reasons = ids.flatMap((id) => notReadyReason(id, poll, target.index, blocked) ?? [])
     if (leader !== undefined && reasons.length === 0) return leader.id
     const leaderless = responses.size === 0 ? "no node is reachable" : "the cluster has no leader"
     onPending([...leader === undefined ? [leaderless] : [], ...responses.size === 0 ? [] : reasons].join("; "))
@@ -108,8 +112,8 @@ export const command = Command.make(
 ).pipe(
   Command.withShortDescription("Wait for a leader, a member or all members"),
   Command.withDescription(
-    "For scripts. A member is ready when it is reachable, has a leader and has applied everything committed before "
-      + "the wait started. Exit codes: 0 ready, 1 timed out, 2 invalid usage."
+    "For scripts. A member is ready when it is reachable, is not blocked, has a leader and has applied everything "
+      + "committed before the wait started. Exit codes: 0 ready, 1 timed out, 2 invalid usage."
   ),
   Command.withExamples([
     { command: "effect-raft wait --timeout 5min", description: "Wait for a new cluster to elect a leader" },

@@ -14,9 +14,9 @@ import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import type { Cluster } from "../connection/connect.ts"
 import * as FindLeader from "../connection/findLeader.ts"
-import * as NodeError from "../connection/nodeError.ts"
 import * as Retry from "../connection/retry.ts"
 import type { Failure } from "../terminal/failure.ts"
+import * as ChangeFailure from "./changeFailure.ts"
 
 export const flags = {
   ignoreHealth: Flag.Boolean("ignore-health").pipe(
@@ -69,7 +69,7 @@ const submit = (cluster: Cluster, choose: Choose, ignoresHealth: boolean): Effec
     return Retry.retry(attempt, {
       isRetryable: (error) => isRetryable(error, before !== undefined),
       resetsTimeout: ({ _tag }) => _tag === "Unknown"
-    }).pipe(Effect.mapError((error) => NodeError.toFailure(error, before !== undefined)))
+    }).pipe(Effect.catch((error) => Effect.flip(ChangeFailure.of(cluster, error, before !== undefined))))
   })
 
 /** Waits until the committed membership satisfies `isReached`. */

@@ -7,6 +7,7 @@ import * as Connect from "../connection/connect.ts"
 import * as FindLeader from "../connection/findLeader.ts"
 import * as NodeError from "../connection/nodeError.ts"
 import * as Retry from "../connection/retry.ts"
+import * as BlockedMembers from "../diagnostics/blockedMembers.ts"
 import * as HelpText from "../flags/helpText.ts"
 import { Failure } from "../terminal/failure.ts"
 import * as Output from "../terminal/output.ts"
@@ -41,6 +42,12 @@ export const command = Command.make(
       Effect.fnUntraced(function*(cluster) {
         const leader = yield* Progress.during(transfer(cluster, id), Effect.succeed(`transferring leadership to ${id}`))
         if (leader !== id) return yield* new Failure({ code: 1, sentence: `${leader} became leader instead of ${id}` })
+        // An older leader accepts a blocked target. A target can also become blocked while it catches up.
+        const blocked = yield* BlockedMembers.query(cluster, id)
+        if (blocked !== null) {
+          const sentence = `${id} was elected, but cannot serve requests and may not remain the leader: ${blocked}`
+          return yield* new Failure({ code: 1, sentence })
+        }
         yield* Output.print(json, `${id} is the leader.`, { leader })
       })
     )

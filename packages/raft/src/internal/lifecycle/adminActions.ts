@@ -1,15 +1,20 @@
 /** Administrative actions on a node. The history records each change and who requested it. */
 import * as Effect from "effect/Effect"
+import * as FollowerStatus from "../../engine/data/FollowerStatus.ts"
 import type { Index, NodeId } from "../../engine/data/LogPosition.ts"
 import type { Change } from "../../engine/data/membership/Membership.ts"
+import * as Progress from "../../engine/data/Progress.ts"
+import { isLeader, type State } from "../../engine/data/State.ts"
+import * as Successor from "../../engine/rules/election/Successor.ts"
 import type { Plan } from "../../engine/rules/membership/LastResort.ts"
-import { Busy, MembershipError, Unknown } from "../../RaftError.ts"
+import { Busy, MembershipError, TransferError, Unknown } from "../../RaftError.ts"
 import type { StuckEntries } from "../../StateMachine.ts"
 import type { Connection } from "../../Transport.ts"
 import type { CommandRouter } from "../commands/forwarding/commandRouter.ts"
 import type { Proposals } from "../commands/proposals.ts"
 import type { Applier } from "../driver/applier.ts"
 import type { AdminRequests, ChangeOptions } from "../driver/requests/adminRequests.ts"
+import type { SnapshotRepair } from "../driver/snapshots/snapshotRepair.ts"
 import type { EventHistory } from "../observability/history/eventHistory.ts"
 import type { NodeContext } from "./driverWiring.ts"
 import { validateChange } from "./memberValidation.ts"
@@ -48,11 +53,27 @@ const [pollInterval, appendInterval] = [50, 1000] as const
  */
 const skipAsLeader = Effect.fnUntraced(function*(append: () => boolean, isSlow: () => boolean, timeout: number) {
   for (let waited = 0; isSlow(); waited += pollInterval) {
-    const isLeader = waited % appendInterval !== 0 || append()
-    if (!isLeader || waited >= timeout) return yield* new Unknown({ position: undefined })
+    const isLeading = waited % appendInterval !== 0 || append()
+    if (!isLeading || waited >= timeout) return yield* new Unknown({ position: undefined })
     yield* Effect.sleep(pollInterval)
   }
 })
+
+/**
+ * Rejects a transfer to a blocked member, which would transfer leadership away again. The engine accepts such a
+ * transfer, because recorded journals must replay unchanged.
+ */
+const checkTransfer = (state: State, to: NodeId): Effect.Effect<void, TransferError> => {
+  if (!isLeader(state) || !Successor.isCandidate(state, to)) return Effect.void
+  const target = Progress.find(state.role.progress, to)
+  // An unresponsive member may be restarting with another version.
+  const isBlocked = target !== undefined && FollowerStatus.obstacleOf(target.readiness) === "Release"
+    && Progress.isAnswering(target, state.now, state.settings.electionTimeout)
+  const canAnotherLead = state.isBlocked !== true || Successor.successorOf(state) !== undefined
+  if (!isBlocked || !canAnotherLead) return Effect.void
+  const detail = `${to} has stopped applying entries, so it cannot lead. Run \`effect-raft status\` for the cause`
+  return Effect.fail(new TransferError({ reason: "NotVoter", detail }))
+}
 
 interface Parts {
   readonly applier: Pick<Applier, "parts">
@@ -60,11 +81,12 @@ interface Parts {
   readonly events: EventHistory
   readonly operations: AdminRequests
   readonly proposals: Pick<Proposals, "propose">
+  readonly repair: Pick<SnapshotRepair, "checkReadable">
 }
 
 export const make = (
   { alarms, config, current, spans }: NodeContext,
-  { applier, commands, events, operations, proposals }: Parts,
+  { applier, commands, events, operations, proposals, repair }: Parts,
   connection: Connection,
   stuck: StuckEntries | undefined
 ) => {
@@ -89,9 +111,13 @@ export const make = (
         )
       }),
     transfer: (to: NodeId, by = application) =>
-      spans.ofRequest("transfer", { "raft.to": to }, () => operations.transfer(to, `${by} requested it`)),
+      spans.ofRequest(
+        "transfer",
+        { "raft.to": to },
+        () => Effect.andThen(checkTransfer(current.state, to), operations.transfer(to, `${by} requested it`))
+      ),
     abortTransfer: operations.abortTransfer(),
-    snapshot: operations.snapshot(),
+    snapshot: Effect.tap(operations.snapshot(), (index) => repair.checkReadable(index)),
     force: (plan: Pick<Plan, "last" | "membership" | "term">, by = application) =>
       Effect.tap(
         operations.force(plan),
@@ -110,11 +136,10 @@ export const make = (
       }
       yield* record(`skipping entry ${index} was requested: ${entry.description}`, by)
       const command = stuck.skipCommand(entry.position)
-      const isLeader = () => current.state.role._tag === "Leader"
-      if (!isLeader()) return yield* Effect.asVoid(proposals.propose(command))
+      if (!isLeader(current.state)) return yield* Effect.asVoid(proposals.propose(command))
       const append = () => {
         commands.appendNow(command)
-        return isLeader()
+        return isLeader(current.state)
       }
       yield* skipAsLeader(append, () => stuck.current()?.position.index === index, config.requestTimeout)
     }),

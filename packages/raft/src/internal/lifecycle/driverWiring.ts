@@ -221,7 +221,7 @@ export const assemble = Effect.fnUntraced(
     const operations = new AdminRequests(config, inbox.wake, status)
 
     const writer = makeWriter(context, storage, sender, applier)
-    const operators = notes("operators")
+    const forOperators = { operations, operators: notes("operators"), exporter, repair }
     const histories = yield* makeHistories(context, handshake, notes, operations)
     const clients = {
       ...commandParts.clients,
@@ -230,6 +230,6 @@ export const assemble = Effect.fnUntraced(
       maxNoteBytes,
       isCutOff: () => checkStaleness(partitionedAfter * config.electionTimeout) instanceof NotLeader
     }
-    return { ...commandParts, clients, sender, applier, reads, operations, operators, ...histories, exporter, writer }
+    return { ...commandParts, clients, sender, applier, reads, ...forOperators, ...histories, writer }
   }
 )

@@ -6,7 +6,9 @@
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import { isSameSnapshot, type Snapshot } from "../../../engine/data/Log.ts"
+import type { Index } from "../../../engine/data/LogPosition.ts"
 import type { State } from "../../../engine/data/State.ts"
+import { Unknown } from "../../../RaftError.ts"
 import type { Storage, StorageError } from "../../../Storage.ts"
 import type { Alarms } from "../health/alarms.ts"
 import type { Parts as RebuildParts } from "../repair/rebuild.ts"
@@ -56,6 +58,13 @@ export class SnapshotRepair {
 
   get #needsRepair(): boolean {
     return this.#unreadable !== undefined && isSameSnapshot(this.#options.current.state.snapshot, this.#unreadable)
+  }
+
+  /** Fails if the snapshot at `index` awaits repair. Without new entries, a snapshot request returns that snapshot. */
+  checkReadable(index: Index): Effect.Effect<void, Unknown> {
+    if (!this.#needsRepair || this.#unreadable?.index !== index) return Effect.void
+    const reason = `the snapshot at entry ${index} could not be read, and is replaced once a later entry is committed`
+    return Effect.fail(new Unknown({ position: undefined, reason }))
   }
 
   run({ requestEntry, takeSnapshot }: Pick<RebuildParts, "requestEntry" | "takeSnapshot">): Effect.Effect<never> {

@@ -1,0 +1,55 @@
+/** Commands that name a member that has stopped applying entries. */
+import { assert, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { CommandUnsupported } from "effect-raft/StateMachine"
+import { TestClock } from "effect/testing"
+import * as TestNodes from "../../raft/test/TestNodes.ts"
+import * as RunningCluster from "./RunningCluster.ts"
+
+/** A cluster in which n3 cannot apply any command. */
+const make = Effect.gen(function*() {
+  const unsupported = new CommandUnsupported({ detail: "no command Double" })
+  const cluster = yield* RunningCluster.make({
+    priorities: { n1: 9 },
+    machine: (id, machine) =>
+      id === "n3" ? { ...machine, apply: (commands) => Effect.succeed(commands.map(() => unsupported)) } : machine
+  })
+  const { raft } = yield* cluster.awaitLeader
+  const propose = Effect.andThen(TestNodes.result(raft.propose("Double")), TestClock.adjust(1000))
+  return { ...cluster, raft, propose }
+})
+
+it.effect("a transfer to a blocked member is rejected without an election", () =>
+  RunningCluster.seeded(Effect.gen(function*() {
+    const { effectRaft, propose, raft } = yield* make
+    yield* propose
+    const { term } = yield* raft.status
+    const { code, err } = yield* effectRaft("transfer", "n3")
+    assert.match(err, /^Nothing was changed: .*n3 has stopped applying entries/)
+    assert.strictEqual(code, 2)
+    assert.deepInclude(yield* raft.status, { term, role: "leader" })
+    assert.deepInclude(yield* effectRaft("transfer", "n2"), { code: 0, out: "n2 is the leader." })
+  })))
+
+it.effect("a transfer fails if its target becomes blocked while it catches up", () =>
+  RunningCluster.seeded(Effect.gen(function*() {
+    const { effectRaft, network, propose } = yield* make
+    yield* network.cut("n1", "n3")
+    yield* propose
+    yield* Effect.forkChild(Effect.delay(network.heal, 200))
+    const { code, err } = yield* effectRaft("transfer", "n3")
+    assert.match(err, /n3 .*cannot serve requests.*no command Double/)
+    assert.strictEqual(code, 1)
+  })))
+
+it.effect("wait reports why a member is blocked", () =>
+  RunningCluster.seeded(Effect.gen(function*() {
+    const { effectRaft, propose } = yield* make
+    yield* propose
+    for (const condition of ["n3", "--all"]) {
+      const { code, err } = yield* effectRaft("wait", condition, "--timeout", "2s")
+      assert.match(err, /Timed out after 2s: n3 is blocked: .*no command Double/)
+      assert.strictEqual(code, 1)
+    }
+    assert.strictEqual((yield* effectRaft("wait", "n2")).code, 0)
+  })))
