@@ -6,9 +6,6 @@
  *
  *     leader picks an index ─► each member applies it and captures its state ─► hashes it and broadcasts the hash
  *
- * Capturing a state is free, but hashing it takes as long as writing a snapshot. The leader therefore spaces the checks
- * so that hashing takes at most 1% of the time. Hashing also yields to other fibers.
- *
  * A restarted node replays its log, possibly with another version. If no new entry triggers a check, the node requests
  * a check itself.
  */
@@ -24,6 +21,7 @@ import type { Notes } from "../../../Transport.ts"
 import type { EngineClock } from "../engineClock.ts"
 import type { ComparedMachines } from "../partSet.ts"
 import type { Alarms } from "./alarms.ts"
+import { CheckSchedule, maxInterval, responseTimeout, urgentTimeout } from "./checkSchedule.ts"
 import { CopyMarks, type Options as MarkOptions } from "./copyMarks.ts"
 import { Disputes, type Tie } from "./disputes.ts"
 import { advice, repairAdvice, tieAdvice } from "./divergenceAdvice.ts"
@@ -59,27 +57,8 @@ export interface Options extends MarkOptions {
   readonly repairs: boolean
 }
 
-/**
- * The interval between checks, in milliseconds. It starts short because most divergence comes with a new version and
- * shows immediately.
- */
-const [minInterval, maxInterval] = [10, 1000]
-
-/** The leader repeats an unanswered request after this many milliseconds, because a member may have been down. */
-const responseTimeout = 10_000
-
 /** The backoff for checks after startup. Under write load, a new entry arrives before the first delay ends. */
 const startupBackoffLimits = { first: 100, longest: responseTimeout }
-
-/**
- * The fraction of its time that a node may spend on checks, and the burst allowance in milliseconds. The allowance lets
- * the first checks of a small state run without delay.
- */
-const budgetFraction = 0.01
-const burstMillis = 500
-
-/** An urgent check is repeated after this many milliseconds if no quorum has responded. */
-const urgentTimeout = 250
 
 /**
  * A node compares state hashes before it sends a snapshot. It waits for the result for this many milliseconds, plus
@@ -113,13 +92,7 @@ export class DivergenceCheck {
   /** The index at which this node must capture its state; 0 if no request is pending. */
   private captureAt: Index = 0
   private captured: Captured | undefined
-  /** The index that this node last requested as the leader, and when. */
-  private lastRequest: { readonly after: Index; readonly at: number } = { after: 0, at: 0 }
-  /** The time budget for checks is exhausted until this time. */
-  private budgetExhaustedUntil = Number.NEGATIVE_INFINITY
-  /** The slowest member's hashing time in the latest check, in milliseconds. */
-  private slowest = { after: 0, took: 0 }
-  private interval = minInterval
+  private readonly schedule = new CheckSchedule()
   /**
    * If true, the leader's next applied entry wakes `run`. False while a check at a new index is scheduled.
    */
@@ -132,8 +105,6 @@ export class DivergenceCheck {
   private readonly waiters = new Set<Waiter>()
   /** When this node next requests an urgent check for its waiters. */
   private nextUrgentAt = 0
-  /** Whether a member waits for the next check. */
-  private isUrgent = false
   /** The index of the last divergence, and the index at which an alarm was last resolved. */
   private divergedAt: Index = 0
   private resolvedAt: Index = 0
@@ -244,7 +215,7 @@ export class DivergenceCheck {
     const now = clock.now()
     if (this.uncompared?.index !== index) {
       const previous = this.uncompared?.until ?? Number.NEGATIVE_INFINITY
-      const timeout = snapshotTimeout + 2 * (1 + sleepFactor) * this.slowest.took
+      const timeout = snapshotTimeout + 2 * (1 + sleepFactor) * this.schedule.slowest.took
       this.uncompared = { index, until: now < previous + snapshotTimeout ? previous : now + timeout }
       this.compareSoon()
     }
@@ -253,7 +224,7 @@ export class DivergenceCheck {
 
   /** On the leader, starts the next check without waiting for the interval or the time budget. */
   compareSoon(): void {
-    this.isUrgent = true
+    this.schedule.isUrgent = true
     this.wakeup.openUnsafe()
   }
 
@@ -320,7 +291,7 @@ export class DivergenceCheck {
     this.confirmCopy()
     const forWaiters = this.serveWaiters()
     const asLeader = this.requestAsLeader()
-    this.isIdle = asLeader === never || this.options.leaderLastIndex() === this.lastRequest.after
+    this.isIdle = asLeader === never || this.options.leaderLastIndex() === this.schedule.lastRequest.after
     const delay = Math.min(forWaiters, asLeader, this.requestWhileIdle())
     return this.renewAlarm().pipe(
       Effect.andThen(() => Effect.all(this.pendingLogs.splice(0))),
@@ -355,7 +326,7 @@ export class DivergenceCheck {
    * voter keeps reporting its old hash. It is also ignored until a quorum reports again, which may need that voter.
    */
   private isObsoleteTie(divergence: MachineDivergence): boolean {
-    const latest = Math.max(this.lastApplied, this.lastHeard, this.lastRequest.after)
+    const latest = Math.max(this.lastApplied, this.lastHeard, this.schedule.lastRequest.after)
     const isCurrent = divergence.after >= latest && this.hashes.hasQuorum(divergence.after, this.options.membership())
     return this.disputes.isClearedTie(divergence) && !isCurrent
   }
@@ -373,7 +344,7 @@ export class DivergenceCheck {
     const now = clock.now()
     if (now < this.nextUrgentAt) return this.nextUrgentAt - now
     this.nextUrgentAt = now + urgentTimeout
-    this.isUrgent = true
+    this.schedule.isUrgent = true
     this.send({ after: this.lastApplied, isUrgent: true })
     return urgentTimeout
   }
@@ -383,21 +354,15 @@ export class DivergenceCheck {
     const { clock, leaderLastIndex, membership } = this.options
     const after = this.machines === undefined ? undefined : leaderLastIndex()
     if (after === undefined) return never
-    const isNew = after > this.lastRequest.after
-    if (!isNew && !this.isUrgent && this.isComplete(after)) return never
+    const { schedule } = this
+    if (after <= schedule.lastRequest.after && !schedule.isUrgent && this.isComplete(after)) return never
     const now = clock.now()
-    const at = this.isUrgent
-      ? this.lastRequest.at + (isNew && this.hashes.hasQuorum(this.lastRequest.after, membership()) ? 0 : urgentTimeout)
-      : isNew
-      ? Math.max(this.budgetExhaustedUntil, this.lastRequest.at + this.interval)
-      : this.lastRequest.at + responseTimeout
+    const at = schedule.dueAt(after, (index) => this.hashes.hasQuorum(index, membership()))
     if (now < at) return at - now
-    this.lastRequest = { after, at: now }
-    this.isUrgent = false
-    this.interval = Math.min(maxInterval, 2 * this.interval)
+    schedule.onRequested(after, now)
     this.handleRequest(after)
     this.send({ after })
-    return this.interval
+    return schedule.interval
   }
 
   /**
@@ -456,7 +421,7 @@ export class DivergenceCheck {
   private recordHash(id: NodeId, { after, hashes, took = 0 }: HashReport, copies: ReadonlyArray<string>): void {
     const now = this.options.clock.now()
     this.hashes.add(after, id, hashes, now, copies)
-    this.chargeBudget(after, took, now)
+    this.schedule.charge(after, took, now)
   }
 
   /** Records and broadcasts this node's hash. */
@@ -467,15 +432,6 @@ export class DivergenceCheck {
     const report = { ...rest, ...(copies.length > 0 && { isCopy, copies }) }
     const state = hashes.find(([machine]) => machine === this.machines?.original())?.[1]
     this.send({ ...report, ...(state !== undefined && { state }), ...(this.options.machines && { parts: hashes }) })
-  }
-
-  /** Charges a check to the time budget. Members hash concurrently, so only the slowest one is charged. */
-  private chargeBudget(after: Index, took: number, now: number): void {
-    const before = after > this.slowest.after ? 0 : after === this.slowest.after ? this.slowest.took : took
-    if (took <= before) return
-    this.slowest = { after, took }
-    this.budgetExhaustedUntil = Math.max(this.budgetExhaustedUntil, now - burstMillis / budgetFraction) +
-      (took - before) / budgetFraction
   }
 
   private send(message: Message, to = this.members): void {
@@ -498,7 +454,7 @@ export class DivergenceCheck {
     const { after, copies = [], isCopy = false, isUrgent = false, parts, state, tie, took = 0 } = read.value
     const original = state === undefined ? [] : [[this.machines?.original() ?? sole, state] as const]
     this.lastHeard = Math.max(this.lastHeard, after)
-    if (isUrgent) this.isUrgent = this.options.leaderLastIndex() !== undefined
+    if (isUrgent) this.schedule.isUrgent = this.options.leaderLastIndex() !== undefined
     else if (state === undefined && parts === undefined) this.handlePeerRequest(after, from)
     else if (this.options.machines && parts) this.recordHash(from, { after, hashes: parts, took }, copies)
     else this.recordHash(from, { after, hashes: original, took }, isCopy ? original.map(([machine]) => machine) : [])
