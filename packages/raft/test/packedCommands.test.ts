@@ -54,7 +54,13 @@ const run = Effect.fnUntraced(
     const node = new SessionStateMachine({
       machine,
       sessionTable: new SessionTable(),
-      forwarding: { applied: () => {}, restored: () => {}, setDue: () => {}, timeAdvanced: () => {} },
+      forwarding: {
+        applied: () => {},
+        appliedWithoutReplies: () => {},
+        restored: () => {},
+        setDue: () => {},
+        timeAdvanced: () => {}
+      },
       feed: undefined,
       queryTime: { advance: () => {}, now: 0, setDue: () => {} },
       clock: new EngineClock(yield* Clock.Clock),

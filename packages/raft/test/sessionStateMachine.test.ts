@@ -26,7 +26,13 @@ const make = Effect.clockWith((clock) =>
     const sessionMachine = new SessionStateMachine({
       machine,
       sessionTable: new SessionTable(),
-      forwarding: { applied: () => {}, restored: () => {}, setDue: () => {}, timeAdvanced: () => {} },
+      forwarding: {
+        applied: () => {},
+        appliedWithoutReplies: () => {},
+        restored: () => {},
+        setDue: () => {},
+        timeAdvanced: () => {}
+      },
       feed: undefined,
       queryTime: { advance: () => {}, now: 0, setDue: () => {} },
       clock: new EngineClock(clock),

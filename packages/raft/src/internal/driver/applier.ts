@@ -19,7 +19,7 @@ import type { Index, LogPosition, NodeId } from "../../engine/data/LogPosition.t
 import { reachable } from "../../engine/data/membership/Membership.ts"
 import type { RestoreSnapshot } from "../../engine/data/Output.ts"
 import * as Entries from "../../Entries.ts"
-import { Busy, Fatal } from "../../RaftError.ts"
+import { type Busy, Fatal } from "../../RaftError.ts"
 import { CommandFailed, type RepairControl } from "../../StateMachine.ts"
 import type { Storage, StorageError } from "../../Storage.ts"
 import * as Eager from "../primitives/eager.ts"
@@ -27,8 +27,16 @@ import { SerialTasks } from "../primitives/serialTasks.ts"
 import type { Applied, ApplyTarget } from "./applyTarget.ts"
 import type { EngineClock } from "./engineClock.ts"
 import type { Alarms } from "./health/alarms.ts"
+import {
+  damagedError,
+  disputedWarning,
+  divergedError,
+  quarantinedError,
+  tiedWarning
+} from "./health/divergenceAdvice.ts"
 import { DivergenceCheck, type Options as Others } from "./health/divergenceCheck.ts"
 import { sole } from "./health/machineHashes.ts"
+import type { Quarantine } from "./health/quarantine.ts"
 import { membersOf } from "./health/stateHashes.ts"
 import { StateMachineLog } from "./health/stateMachineLog.ts"
 import type { LogCache } from "./logCache.ts"
@@ -54,6 +62,8 @@ export interface Options {
   /** The last log index at startup. Some entries up to it were already applied before the restart. */
   readonly lastAtStart: Index
   readonly onApplied: (index: Index) => void
+  /** Wakes the loop. */
+  readonly wake: () => void
   /** Undefined if the state machine has no automatic repair. */
   readonly rebuild?: RebuildParts | undefined
 }
@@ -66,28 +76,6 @@ const maxWorkMillis = 5
 
 /** The target duration of one batch, in milliseconds. */
 const targetBatchMillis = maxWorkMillis / 2
-
-const divergedError = new Busy({
-  kind: "Blocked",
-  retryAfter: 1000,
-  reason:
-    "this node's state has diverged from the majority, so it rejects queries; run `effect-raft alarms` for details"
-})
-
-/** Queries fail with this error after the state machine has reported its own state as damaged. */
-const damagedError = new Busy({
-  kind: "Blocked",
-  retryAfter: 1000,
-  reason:
-    "this node's state is damaged, so it rejects queries until it is rebuilt; run `effect-raft alarms` for details"
-})
-
-const disputedWarning = "no majority has confirmed this node's state since it differed from another member's, so " +
-  "its snapshot is withheld from voters and backups. To override this, stop the other member and clear the alarm"
-
-const tiedWarning =
-  "this node may hold the only correct state, so it installs no snapshot, and lags if it needs one. " +
-  "Resolve the tie, or clear this node's state alarm to let another member's snapshot overwrite its state"
 
 const noParts: ReadonlyArray<string> = []
 
@@ -116,6 +104,9 @@ export class Applier {
   private hasServedReads = false
   private readonly log: StateMachineLog
   private readonly divergenceCheck: DivergenceCheck
+  private readonly quarantine: Quarantine
+  /** Whether the quarantine has been reported, and its end has not. */
+  private wasQuarantined = false
   /** The current batch size in bytes. `pace` adapts it so that a batch takes about `targetBatchMillis`. */
   private batchBytes = 1
   /** Milliseconds spent on batches since the applier last yielded. */
@@ -149,6 +140,7 @@ export class Applier {
     })
     const events = {
       onHashRequested: this.tasks.start,
+      onVerdictRemoved: this.tasks.start,
       onDiverged: this.onDiverged,
       onPeerDiverged: (id: string) => this.rebuild?.onPeerDiverged(id),
       repairs: options.rebuild !== undefined,
@@ -156,6 +148,7 @@ export class Applier {
       machines: machine.parts?.queues
     }
     this.divergenceCheck = new DivergenceCheck({ ...others, ...events, clock, alarms, lastAtStart, keep: machine.keep })
+    this.quarantine = this.divergenceCheck.quarantine
     this.rebuild = options.rebuild && this.makeRebuild(options.rebuild)
     options.rebuild?.repair.attach?.(this.controlOf(sole))
     this.listenToQueues()
@@ -277,9 +270,18 @@ export class Applier {
     return this.options.snapshots.failure()
   }
 
-  /** Why this node has stopped applying entries; undefined if it has not. */
+  /** Whether this node cannot serve requests, because it has stopped applying entries or is quarantined. */
+  get isBlocked(): boolean {
+    return this.blocked.isOpen() || this.isQuarantined
+  }
+
+  private get isQuarantined(): boolean {
+    return this.quarantine.phase === "Quarantined"
+  }
+
+  /** The reason for `isBlocked`. */
   get blockedReason(): string | undefined {
-    return this.log.blocked
+    return this.log.blocked ?? this.quarantine.reason
   }
 
   /**
@@ -287,7 +289,7 @@ export class Applier {
    * majority has confirmed this node's state.
    */
   get snapshotTrust(): "Trusted" | "Disputed" | "Diverged" {
-    if (this.isDiverged || this.rebuild?.hasSuspectSnapshot === true) return "Diverged"
+    if (this.isDiverged || this.isQuarantined || this.rebuild?.hasSuspectSnapshot === true) return "Diverged"
     return this.divergenceCheck.isDisputed ? "Disputed" : "Trusted"
   }
 
@@ -316,6 +318,7 @@ export class Applier {
     const disputed = this.snapshotTrust === "Disputed" ? [disputedWarning] : []
     const lagging = this.laggingParts.map((id) => `${id} has a backlog of commands to apply on this node`)
     const warnings = [...starting, ...lagging, ...disputed, ...this.isTied ? [tiedWarning] : [], ...this.log.warnings]
+    if (!this.isDiverged && this.quarantine.reason !== undefined) warnings.push(this.quarantine.reason)
     return failure === undefined ? warnings : [...warnings, `snapshots are failing, so the log is growing: ${failure}`]
   }
 
@@ -337,34 +340,53 @@ export class Applier {
   private next(): Effect.Effect<void, Fatal | StorageError> | undefined {
     const lines = this.log.flush() ?? this.defect
     if (lines !== undefined) return lines
+    if (this.wasQuarantined !== this.isQuarantined) return this.reportQuarantine()
     const hasReadyReads = this.pendingReads.some(this.isReady)
     const other = hasReadyReads && !this.hasServedReads ? undefined : this.nextOther()
     this.hasServedReads = hasReadyReads && other === undefined
     return this.hasServedReads ? this.serveReads() : other
   }
 
-  private readonly isReady = ({ index }: Ready): boolean => index <= this.lastApplied || this.isDiverged
+  /** Whether reads can be served or rejected. Reads that have timed out count too, so that they do not accumulate. */
+  private readonly isReady = ({ index, requests }: Ready): boolean =>
+    (index <= this.lastApplied && this.quarantine.phase === "Released") || this.isDiverged || this.isQuarantined ||
+    requests.every(({ answer }) => answer === undefined)
+
+  /** Reports the start or the end of the quarantine. */
+  private reportQuarantine(): Effect.Effect<void> {
+    const { reason } = this.quarantine
+    this.wasQuarantined = this.isQuarantined
+    this.options.wake()
+    this.divergenceCheck.compareSoon()
+    if (reason !== undefined) return Effect.logWarning(reason)
+    this.options.machine.notify()
+    return Effect.logInfo("the quarantine of this node has ended")
+  }
 
   /** Returns the next task that is not a read. */
   private nextOther(): Effect.Effect<void, Fatal | StorageError> | undefined {
-    const { blocked, exclusive, restoring } = this
+    const { blocked, exclusive, quarantine, restoring } = this
     // Opening the latch resumes the rebuild, which may finish synchronously. Return an empty task, so that `next` runs
     // again.
     if (exclusive !== undefined) return exclusive.openUnsafe() ? Effect.void : undefined
     if (restoring !== undefined) return this.persisted >= restoring.after ? this.restoreSnapshot(restoring) : undefined
     if (this.reported < this.lastApplied) this.report(Math.min(this.lastApplied, this.applyLimit))
+    if (quarantine.stop <= this.lastApplied && !blocked.isOpen()) return quarantine.recheck(this.lastApplied)
     const stop = this.snapshotsDue[0]
     if (stop !== undefined && stop <= this.lastApplied) {
       this.snapshotsDue.shift()
       if (stop < this.lastApplied) return Effect.sync(() => this.options.snapshots.skip(stop))
       return Effect.map(
-        this.options.snapshots.take(stop),
+        this.options.snapshots.take(
+          stop,
+          quarantine.phase === "Released" ? undefined : "the state may still be diverged"
+        ),
         (elapsed) => this.log.warnIfSlow(elapsed, `the state machine's snapshot at entry ${stop}`)
       )
     }
     if (blocked.isOpen()) return undefined
     this.divergenceCheck.reached(this.lastApplied)
-    const to = Math.min(this.applyLimit, stop ?? this.applyLimit, this.divergenceCheck.stop)
+    const to = Math.min(this.applyLimit, stop ?? this.applyLimit, quarantine.stop, this.divergenceCheck.stop)
     return this.lastApplied < to ? this.applyBatch(to) : undefined
   }
 
@@ -427,7 +449,8 @@ export class Applier {
       replies.forEach((reply, i) => {
         if (reply instanceof CommandFailed) this.log.recordFailure(commands.indexOf(i), reply)
       })
-      machine.notify()
+      if (this.wasQuarantined) machine.discardReplies()
+      else machine.notify()
     }
     if (blockedReason !== undefined) this.block(`apply entry ${last + 1}`, blockedReason)
   }
@@ -517,8 +540,9 @@ export class Applier {
     let yieldedAt = clock.now()
     let startedAt = yieldedAt
     for (const { requests, reads, validUntil } of ready) {
-      if (this.isDiverged) {
-        for (const request of requests) reads.complete(request, Exit.fail(this.queryError))
+      if (this.isDiverged || this.isQuarantined) {
+        const error = this.isDiverged ? this.queryError : quarantinedError
+        for (const request of requests) reads.complete(request, Exit.fail(error))
         continue
       }
       for (const request of requests) {

@@ -37,6 +37,8 @@ export interface ApplyTarget {
   readonly apply: (entries: Entries) => Effect.Effect<Applied>
   /** Delivers the replies of the last applied batch to its callers, and notifies watchers. */
   readonly notify: () => void
+  /** Replaces `notify` while the state may be wrong. Callers get `Unknown`, and watchers wait for the next `notify`. */
+  readonly discardReplies: () => void
   readonly read: (query: unknown, applied: Index) => Effect.Effect<unknown>
   readonly snapshot: Effect.Effect<Taken>
   readonly restore: <E>(snapshot: Stream.Stream<Uint8Array, E>) => Effect.Effect<void, E>

@@ -64,7 +64,7 @@ const gather = (state: State, now: number, stall: DiskStall, options: Options): 
   const inputs: Array<Input> = applier.isTied ? inbox.drain(now).map(withoutChunk) : inbox.drain(now)
   const isStalled = stall.isStalled(now)
   if (isStalled !== state.isStalled) inputs.push({ _tag: "DiskStalled", now, isStalled })
-  const isBlocked = applier.blocked.isOpen()
+  const { isBlocked } = applier
   if (isBlocked !== (state.isBlocked === true)) inputs.push({ _tag: "Applied", now, index: applier.applied, isBlocked })
   const isLagging = applier.laggingParts.length > 0
   if (isLagging !== (state.isLagging === true)) {

@@ -132,6 +132,7 @@ const makeApplier = Effect.fnUntraced(
       lastIterationAt: () => current.state.now,
       lastAtStart: current.state.log.last,
       onApplied: inbox.applied,
+      wake: inbox.wake,
       rebuild: repair && { repair, notes: notes("rebuilds"), current, forwards, record, ...forRebuild }
     })
     return applier

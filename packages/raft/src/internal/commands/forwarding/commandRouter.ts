@@ -338,6 +338,11 @@ export class CommandRouter implements CommandSource {
   /** Called when a snapshot has replaced the state and the session table. */
   restored(index: Index, now: number): void {
     this.timeAdvanced(this.options.sessionTable.now, now)
+    this.appliedWithoutReplies(index)
+  }
+
+  /** Fails the commands up to `index` with `Unknown`, because their replies are not available. */
+  appliedWithoutReplies(index: Index): void {
     this.options.proposals.restored(index)
     this.release(true)
   }

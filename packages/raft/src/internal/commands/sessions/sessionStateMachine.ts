@@ -26,7 +26,7 @@ import * as SessionTableSnapshot from "./sessionTableSnapshot.ts"
 export interface Options {
   readonly machine: StateMachine["Service"]
   readonly sessionTable: SessionTable
-  readonly forwarding: Pick<CommandRouter, "applied" | "restored" | "setDue" | "timeAdvanced">
+  readonly forwarding: Pick<CommandRouter, "applied" | "appliedWithoutReplies" | "restored" | "setDue" | "timeAdvanced">
   /** Undefined if this node does not support watches. */
   readonly feed: ChangeNotifier | undefined
   readonly queryTime: Pick<QueryTime, "advance" | "now" | "setDue">
@@ -68,6 +68,8 @@ export class SessionStateMachine implements ApplyTarget {
   applied: Index = 0
   /** The batch that `notify` must publish next. */
   private newest: AppliedBatch | undefined
+  /** The end of the last batch whose replies were discarded, until `notify` reports the gap to watchers. */
+  private discarded: LogPosition | undefined
 
   constructor(options: Options) {
     this.options = options
@@ -118,13 +120,29 @@ export class SessionStateMachine implements ApplyTarget {
   }
 
   notify(): void {
-    const { newest, options: { feed, forwarding, sessionTable, machine } } = this
+    const { discarded, newest, options: { feed, forwarding, sessionTable } } = this
+    this.discarded = undefined
+    if (discarded !== undefined) feed?.restored(discarded, sessionTable.agreed)
     if (newest === undefined) return
     this.newest = undefined
     this.applied = newest.last
     forwarding.applied(newest, { term: termIn(newest, newest.last), index: newest.last })
     feed?.applied(this.parts === undefined ? newest : TypedCommands.only(newest), sessionTable.agreed)
-    const { due } = machine
+    this.updateDue(newest)
+  }
+
+  discardReplies(): void {
+    const { newest, options: { forwarding } } = this
+    if (newest === undefined) return
+    this.newest = undefined
+    this.applied = newest.last
+    this.discarded = { term: termIn(newest, newest.last), index: newest.last }
+    forwarding.appliedWithoutReplies(newest.last)
+    this.updateDue(newest)
+  }
+
+  private updateDue(newest: AppliedBatch): void {
+    const { forwarding, machine: { due }, sessionTable } = this.options
     if (due === undefined) return
     const next = this.nextChange.after(sessionTable.now, newest.due !== undefined, () => due(sessionTable.agreed))
     this.options.queryTime.setDue(next)
@@ -157,6 +175,7 @@ export class SessionStateMachine implements ApplyTarget {
   restored(position: LogPosition): string | undefined {
     const { clock, feed, forwarding, sessionTable, machine, queryTime } = this.options
     this.applied = position.index
+    this.discarded = undefined
     queryTime.advance()
     queryTime.setDue(machine.due?.(sessionTable.agreed) ?? Number.POSITIVE_INFINITY)
     forwarding.restored(position.index, clock.now())

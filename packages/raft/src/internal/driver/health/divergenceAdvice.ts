@@ -1,4 +1,5 @@
-/** The advice for operators that is logged with a state divergence. */
+/** The advice, warnings and errors that report a state divergence. */
+import { Busy } from "../../../RaftError.ts"
 
 export const advice = "Run the same version on all nodes, and make sure that handlers are deterministic. " +
   "A node that still diverges after a restart needs an empty disk"
@@ -8,3 +9,33 @@ export const tieAdvice = "Run the same version on all nodes, and make sure that 
   "replace each member that has a wrong state with a node that has a new ID, and clear the alarm"
 
 export const repairAdvice = "A member that differs from the majority rebuilds its state by itself"
+
+export const divergedError = new Busy({
+  kind: "Blocked",
+  retryAfter: 1000,
+  reason:
+    "this node's state has diverged from the majority, so it rejects queries; run `effect-raft alarms` for details"
+})
+
+/** Queries fail with this error after the state machine has reported its own state as damaged. */
+export const damagedError = new Busy({
+  kind: "Blocked",
+  retryAfter: 1000,
+  reason:
+    "this node's state is damaged, so it rejects queries until it is rebuilt; run `effect-raft alarms` for details"
+})
+
+export const disputedWarning =
+  "no majority has confirmed this node's state since it differed from another member's, so " +
+  "its snapshot is withheld from voters and backups. To override this, stop the other member and clear the alarm"
+
+export const tiedWarning =
+  "this node may hold the only correct state, so it installs no snapshot, and lags if it needs one. " +
+  "Resolve the tie, or clear this node's state alarm to let another member's snapshot overwrite its state"
+
+export const quarantinedError = new Busy({
+  kind: "Blocked",
+  retryAfter: 1000,
+  reason: "this node's state diverged before its restart, so it rejects queries until it matches a majority again; " +
+    "run `effect-raft explain` for details"
+})

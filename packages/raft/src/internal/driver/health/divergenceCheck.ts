@@ -29,13 +29,14 @@ import { type Message, messages } from "./hashMessages.ts"
 import { hashState, maxStepMillis, sleepFactor } from "./hashState.ts"
 import { type HashReport, type MachineDivergence, MachineHashes, sole, soleMachine } from "./machineHashes.ts"
 import type { OperatorStore } from "./operatorStore.ts"
+import { Quarantine } from "./quarantine.ts"
 import { membersOf } from "./stateHashes.ts"
 
 export interface Options extends MarkOptions {
   readonly id: NodeId
   readonly clock: EngineClock
   readonly alarms: Pick<Alarms, "all" | "has" | "raise" | "resolve">
-  /** Persists `Disputes` and `CopyMarks`. */
+  /** Persists `Disputes`, `CopyMarks` and `Quarantine`. */
   readonly record?: Pick<OperatorStore, "read" | "write">
   readonly membership: () => Membership
   readonly notes: Notes
@@ -53,6 +54,8 @@ export interface Options extends MarkOptions {
   readonly onDiverged: (message: string, majority: ReadonlyArray<NodeId>, machine: string) => void
   /** Called when another member is outvoted, or when the states differ and there is no majority. */
   readonly onPeerDiverged?: (machine: string) => void
+  /** Called when a comparison or an operator may have ended the quarantine. */
+  readonly onVerdictRemoved?: () => void
   /** Whether diverged members rebuild their state by themselves. */
   readonly repairs: boolean
 }
@@ -116,6 +119,7 @@ export class DivergenceCheck {
   /** The last index at which this node was outvoted or tied; 0 if there is none. */
   private ownDivergedAt: Index = 0
   private readonly disputes: Disputes
+  readonly quarantine: Quarantine
   /** The log messages of `joinTie`, which `run` writes. */
   private readonly pendingLogs: Array<Effect.Effect<void>> = []
   private readonly marks: CopyMarks
@@ -136,6 +140,7 @@ export class DivergenceCheck {
       () => [this.captureAt, this.captured?.after ?? 0, this.lastHashed]
     )
     this.disputes = new Disputes(options)
+    this.quarantine = new Quarantine(this.machines, this.hashes, options)
     // Start from the stored tie's index, so that a match of earlier states during replay cannot end the dispute.
     this.ownDivergedAt = this.divergedAt = this.disputes.tiedAt
     this.marks = new CopyMarks(this.machines?.ids ?? [], options)
@@ -289,7 +294,7 @@ export class DivergenceCheck {
     if (this.rehash.isPending && this.stop === never) this.handleRequest(this.rehash.index)
     this.rehash.isPending = false
     this.confirmCopy()
-    const forWaiters = this.serveWaiters()
+    const forWaiters = Math.min(this.reviewQuarantine(), this.serveWaiters())
     const asLeader = this.requestAsLeader()
     this.isIdle = asLeader === never || this.options.leaderLastIndex() === this.schedule.lastRequest.after
     const delay = Math.min(forWaiters, asLeader, this.requestWhileIdle())
@@ -308,6 +313,20 @@ export class DivergenceCheck {
     const forAlarm = this.ownDivergence === undefined ? never : maxInterval
     const delay = Math.min(limit, forAlarm, this.hashes.nextDeadline(id) - clock.now())
     return delay === never ? this.wakeup.await : Effect.timeoutOption(this.wakeup.await, Math.max(1, delay))
+  }
+
+  /**
+   * Reports the withheld hashes once a verdict is removed. A quarantined node requests a check, because the next
+   * scheduled check may be minutes away. Returns the milliseconds until the next review.
+   */
+  private reviewQuarantine(): number {
+    const { lastHashed, lastHeard, options: { lastAtStart, onVerdictRemoved }, quarantine } = this
+    if (quarantine.review(lastHashed)) {
+      this.handleRequest(lastHashed)
+      onVerdictRemoved?.()
+    }
+    if (quarantine.phase === "Released") return never
+    return quarantine.phase === "Quarantined" && lastHeard < lastAtStart ? this.requestUrgently() : urgentTimeout
   }
 
   /** If the alarm was cleared, an outvoted node raises it again. After a tie, the node requests a new comparison. */
@@ -334,14 +353,18 @@ export class DivergenceCheck {
   /** Resumes the waiters whose state is agreed. Returns the milliseconds until the next urgent request. */
   private serveWaiters(): number {
     if (this.waiters.size === 0) return never
-    const { clock, id, membership } = this.options
+    const { id, membership } = this.options
     const isAgreed = ({ index, machine }: Waiter) => index <= this.hashes.lastAgreement([machine], [id], membership())
     for (const waiter of [...this.waiters].filter(isAgreed)) {
       this.waiters.delete(waiter)
       waiter.resume(true)
     }
-    if (this.waiters.size === 0) return never
-    const now = clock.now()
+    return this.waiters.size === 0 ? never : this.requestUrgently()
+  }
+
+  /** Requests an urgent check from the leader. Returns the milliseconds until the request may be repeated. */
+  private requestUrgently(): number {
+    const now = this.options.clock.now()
     if (now < this.nextUrgentAt) return this.nextUrgentAt - now
     this.nextUrgentAt = now + urgentTimeout
     this.schedule.isUrgent = true
@@ -424,10 +447,12 @@ export class DivergenceCheck {
     this.schedule.charge(after, took, now)
   }
 
-  /** Records and broadcasts this node's hash. */
-  private reportHash({ hashes, ...rest }: HashReport): void {
+  /** Records and broadcasts this node's hashes, except those that `Quarantine` withholds. */
+  private reportHash({ hashes: all, ...rest }: HashReport): void {
     const { copies } = this.marks
-    this.recordHash(this.options.id, { ...rest, hashes }, copies)
+    this.recordHash(this.options.id, { ...rest, hashes: all }, copies)
+    const hashes = all.filter(([machine]) => !this.quarantine.covers(machine))
+    if (hashes.length === 0) return
     const isCopy = copies.includes(this.machines?.original() ?? sole)
     const report = { ...rest, ...(copies.length > 0 && { isCopy, copies }) }
     const state = hashes.find(([machine]) => machine === this.machines?.original())?.[1]
@@ -473,6 +498,8 @@ export class DivergenceCheck {
   private reportDivergences(): Effect.Effect<void> {
     const { clock, id, membership } = this.options
     const divergences = this.hashes.findDivergences(id, membership(), clock.now())
+      .filter(({ machine, majority }) => majority !== undefined || !this.quarantine.ignoresTie(machine))
+    for (const divergence of divergences) this.quarantine.record(divergence)
     return Effect.forEach(divergences, (divergence) => this.report(divergence), { discard: true })
   }
 

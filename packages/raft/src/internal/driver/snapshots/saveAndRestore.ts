@@ -26,9 +26,10 @@ import { SnapshotBackpressure } from "./snapshotBackpressure.ts"
 export interface SaveAndRestore {
   /**
    * Starts a snapshot of the current state, which is the state at `index`. Succeeds as soon as the state machine may
-   * continue. The result is how many milliseconds the state machine needed to create the stream.
+   * continue. The result is how many milliseconds the state machine needed to create the stream. With `rejection`, the
+   * snapshot fails for that reason.
    */
-  readonly take: (index: Index) => Effect.Effect<number>
+  readonly take: (index: Index, rejection?: string) => Effect.Effect<number>
   /** Reports that the state has already passed `index`, so that the engine requests a later snapshot. */
   readonly skip: (index: Index) => void
   /**
@@ -74,6 +75,9 @@ export interface Options {
 /** The backoff after failures, in milliseconds. */
 const backoffLimits = { first: 1000, longest: 60_000 }
 
+const capture = (machine: Options["machine"], rejection: string | undefined): Effect.Effect<Taken> =>
+  rejection === undefined ? machine.snapshot : Effect.die(new SnapshotUnavailable({ reason: rejection }))
+
 export const make = Effect.fnUntraced(
   function*(options: Options) {
     const { isWithoutState, machine, onFailed, onChunk = () => {}, onTaken, snapshotEntries, spans, storage } = options
@@ -110,7 +114,7 @@ export const make = Effect.fnUntraced(
     })
 
     const snapshots: SaveAndRestore = {
-      take: Effect.fnUntraced(function*(index) {
+      take: Effect.fnUntraced(function*(index, rejection) {
         const waiting = untilReplaceable()
         if (waiting !== undefined) {
           // Report a failure after the wait. The engine then requests whichever snapshot is due at that time.
@@ -118,7 +122,7 @@ export const make = Effect.fnUntraced(
           return 0
         }
         // Capture the state in the foreground, because the state machine resumes as soon as `take` returns.
-        const [elapsed, result] = yield* Effect.timed(Effect.exit(machine.snapshot))
+        const [elapsed, result] = yield* Effect.timed(Effect.exit(capture(machine, rejection)))
         yield* FiberHandle.clear(writing)
         const written = Exit.isSuccess(result)
           ? spans.ofSnapshot("takeSnapshot", index, write(index, result.value))

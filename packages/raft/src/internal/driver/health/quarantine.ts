@@ -1,0 +1,153 @@
+/**
+ * Quarantine: keeps a node that was outvoted before a restart from serving a state that may still be diverged.
+ *
+ * An outvoted node stores the majority's hash, called the verdict. After a restart the node is in one of three phases:
+ *
+ * - `Replaying`: requests wait while the node replays its log up to the verdict's index and hashes its state again.
+ *   If the hash now equals the verdict, the node is repaired. This check needs no other member's hash.
+ * - `Quarantined`: the hash differs or cannot be computed. The node rejects requests and takes no snapshots. It still
+ *   applies entries and compares hashes, because the other members may later move to this node's version.
+ * - `Released`: the state has matched the verdict or a majority, so the node serves requests.
+ *
+ * A node that has a verdict does not report its hashes. Otherwise it would tie with a correct member whenever the rest
+ * of the majority is down, and a tie blocks snapshots.
+ */
+import * as Effect from "effect/Effect"
+import * as Equal from "effect/Equal"
+import * as Schema from "effect/Schema"
+import type { Index, NodeId } from "../../../engine/data/LogPosition.ts"
+import { isVoter, type Membership } from "../../../engine/data/membership/Membership.ts"
+import type { EngineClock } from "../engineClock.ts"
+import type { ComparedMachines } from "../partSet.ts"
+import type { Alarms } from "./alarms.ts"
+import { hashState } from "./hashState.ts"
+import type { MachineDivergence, MachineHashes } from "./machineHashes.ts"
+import type { OperatorStore } from "./operatorStore.ts"
+import { formOf, membersOf } from "./stateHashes.ts"
+
+export interface Options {
+  readonly id: NodeId
+  readonly clock: EngineClock
+  readonly alarms: Pick<Alarms, "has" | "raise">
+  readonly record?: Pick<OperatorStore, "read" | "write">
+  readonly membership: () => Membership
+  readonly lastAtStart: Index
+}
+
+/** The majority's `hash` of a state machine at index `after`. `members` and `message` are those of the alarm. */
+const Verdict = Schema.Struct({
+  machine: Schema.String,
+  after: Schema.Natural,
+  hash: Schema.String,
+  members: Schema.Array(Schema.String),
+  message: Schema.String
+})
+type Verdict = typeof Verdict.Type
+
+const isStored = Schema.is(Schema.Array(Verdict))
+
+export class Quarantine {
+  private readonly options: Options
+  private readonly machines: ComparedMachines | undefined
+  private readonly hashes: MachineHashes
+  /** At most one for each state machine. */
+  private verdicts: ReadonlyArray<Verdict>
+  phase: "Replaying" | "Quarantined" | "Released"
+
+  constructor(machines: ComparedMachines | undefined, hashes: MachineHashes, options: Options) {
+    this.options = options
+    this.machines = machines
+    this.hashes = hashes
+    const stored = options.record?.read("verdicts")
+    // Cap each index at the end of the log, because a recovery may have shortened the log.
+    this.verdicts = (machines !== undefined && isStored(stored) ? stored : [])
+      .map((verdict) => ({ ...verdict, after: Math.min(verdict.after, options.lastAtStart) }))
+    this.phase = this.verdicts.length > 0 ? "Replaying" : "Released"
+  }
+
+  /** The index at which the applier must run `recheck`; infinity if there is none. */
+  get stop(): Index {
+    return this.phase === "Replaying" ? Math.min(...this.verdicts.map(({ after }) => after)) : Number.POSITIVE_INFINITY
+  }
+
+  /** Why this node rejects requests, for operators; undefined if it is not quarantined. */
+  get reason(): string | undefined {
+    if (this.phase !== "Quarantined") return undefined
+    return `this node is quarantined until its state matches a majority, because before its restart ` +
+      `${this.verdicts[0]?.message}. Run the same version on all nodes, and start any stopped members. ` +
+      "If this node is repaired but has a new state schema, clear its alarm"
+  }
+
+  /** Whether a verdict applies to this state machine. */
+  covers(machine: string): boolean {
+    return this.verdicts.some((verdict) => this.machinesOf(verdict).includes(machine))
+  }
+
+  /** A quarantined state is already known to differ from a majority, so it must not be protected as a tied state. */
+  ignoresTie(machine: string): boolean {
+    return this.phase !== "Released" && this.covers(machine)
+  }
+
+  /** Stores a verdict if this node is outvoted. A state machine with `repair` needs none: it discards its state. */
+  record({ after, machine, majority = [], members, message }: MachineDivergence): void {
+    if (!members.includes(this.options.id) || this.machines?.canRepair(machine) !== false) return
+    const [, hash] = majority.flatMap((id) => this.hashes.get(after, id)).find(([each]) => each === machine) ?? []
+    if (hash === undefined) return
+    this.keep([...this.verdicts.filter((each) => each.machine !== machine), { machine, after, hash, members, message }])
+  }
+
+  /** Compares the state with the verdicts. `applied` is past `stop` if the node has restored a later snapshot. */
+  readonly recheck = Effect.fnUntraced({ self: this }, function*(applied: Index) {
+    const states = applied === this.stop ? this.machines?.keep() ?? [] : []
+    const results = yield* Effect.forEach(states, ([machine, state]) => hashState(this.options.clock, machine, state))
+    const isRepaired = (verdict: Verdict) =>
+      verdict.after === applied &&
+      results.some((result) => result?.hash[1] === verdict.hash && this.machinesOf(verdict).includes(result.hash[0]))
+    this.phase = "Quarantined"
+    this.keep(this.verdicts.filter((verdict) => !isRepaired(verdict) && !this.isOverturned(verdict)))
+  })
+
+  /**
+   * Removes the verdicts that no longer apply, and returns whether there were any. `hashedAt` is the last index at
+   * which this node has hashed its state.
+   */
+  review(hashedAt: Index): boolean {
+    const { options: { alarms }, phase, verdicts } = this
+    if (verdicts.length === 0 || phase === "Replaying") return false
+    this.keep(verdicts.filter((verdict) => !this.isOverturned(verdict) && !this.isOverridden(verdict, hashedAt)))
+    if (this.phase === "Quarantined" && this.hashes.hasQuorum(hashedAt, this.options.membership())) {
+      for (const { members, message } of this.verdicts) alarms.raise("state", members, message)
+    }
+    return this.verdicts.length < verdicts.length
+  }
+
+  /** Whether the state has matched a majority since the verdict, or no other voter has a state any more. */
+  private isOverturned(verdict: Verdict): boolean {
+    const [{ id }, membership] = [this.options, this.options.membership()]
+    return Equal.equals(membersOf(membership).filter((member) => isVoter(membership, member)), [id]) ||
+      this.hashes.lastAgreement(this.machinesOf(verdict), [id], membership) >= Math.max(1, verdict.after)
+  }
+
+  /**
+   * Whether an operator has cleared the alarm of a node that now has another state schema. Such a node cannot match the
+   * verdict or the old majority, even if it is repaired.
+   */
+  private isOverridden(verdict: Verdict, hashedAt: Index): boolean {
+    const { alarms, id } = this.options
+    if (hashedAt === 0 || this.phase !== "Quarantined" || alarms.has("state", verdict.members)) return false
+    const own = this.hashes.get(hashedAt, id)
+    return own.length > 0 && own.every(([, hash]) => formOf(hash) !== formOf(verdict.hash))
+  }
+
+  /** Adding or removing a part can change a state machine's ID. An unknown ID stands for all state machines. */
+  private machinesOf({ machine }: Verdict): ReadonlyArray<string> {
+    const { machines } = this
+    return machines === undefined || machines.ids.includes(machine) ? [machine] : machines.inUse()
+  }
+
+  private keep(verdicts: ReadonlyArray<Verdict>): void {
+    if (!Equal.equals(verdicts, this.verdicts)) this.options.record?.write({ verdicts })
+    this.verdicts = verdicts
+    if (verdicts.length === 0) this.phase = "Released"
+  }
+}

@@ -1,0 +1,151 @@
+/** Tests that a restart does not let an outvoted member serve its diverged state, and does not stop a repaired one. */
+import { RunningClock } from "@effect-raft/testing"
+import { assert, describe, it } from "@effect/vitest"
+import { Context, Effect, Fiber, Layer, Logger, Schema, Stream } from "effect"
+import { Raft, Replicated } from "effect-raft"
+import * as TypedCluster from "./TypedCluster.ts"
+
+const operations = {
+  commands: { Add: Replicated.command({ success: Schema.Finite }) },
+  queries: { Total: Replicated.query({ success: Schema.Finite }) }
+}
+class Sum extends Replicated.Service<Sum>()("test/Sum", { ...operations, state: Schema.Int }) {}
+class BoxedSum extends Replicated.Service<Sum>()("test/Sum", {
+  ...operations,
+  state: Schema.Struct({ sum: Schema.Int })
+}) {}
+
+const adding = (step: number) => Sum.toLayer(0, { Add: (sum) => [sum + step, sum + step], Total: (sum) => sum })
+const [correct, wrong] = [adding(1), adding(100)]
+const newSchema = BoxedSum.toLayer(
+  { sum: 0 },
+  { Add: ({ sum }) => [{ sum: sum + 1 }, sum + 1], Total: ({ sum }) => sum }
+)
+
+const orTag = <A, E extends { readonly _tag: string }>(call: Effect.Effect<A, E>) =>
+  Effect.catch(call, ({ _tag }) => Effect.succeed(_tag))
+
+/** n2 is outvoted after the first of two commands. */
+const outvoted = Effect.gen(function*() {
+  const cluster = yield* TypedCluster.make({ snapshotEntries: 20, entriesKept: 1 })
+  const start = Effect.fnUntraced(function*(id: string, version: typeof correct) {
+    const services = yield* cluster.start(id, version)
+    const [sum, raft] = [Context.get(services, Sum), Context.get(services, Raft.Raft)]
+    return {
+      raft,
+      add: orTag(sum.Add({})),
+      total: orTag(sum.Total()),
+      changes: Stream.provideContext(Replicated.changes(Sum), services),
+      alarms: Effect.map(raft.status, ({ alarms = [] }) => alarms.map(({ about }) => about)),
+      clearAlarms: Effect.provideContext(Raft.clearAlarms("state"), services)
+    }
+  })
+  const [n1] = yield* Effect.all([start("n1", correct), start("n2", wrong), start("n3", correct)])
+  yield* cluster.lead("n1")
+  yield* Effect.replicateEffect(Effect.andThen(n1.add, Effect.sleep("5 seconds")), 2)
+  assert.deepStrictEqual(yield* n1.alarms, ["n2"])
+  return { start, stop: cluster.stop, n1 }
+})
+
+const scenario = <E>(body: (cluster: Effect.Success<typeof outvoted>) => Effect.Effect<void, E>) => () =>
+  Effect.flatMap(outvoted, body).pipe(Effect.provide(Layer.merge(RunningClock.layer, Logger.layer([]))), Effect.scoped)
+
+describe("an outvoted member that restarts unrepaired", () => {
+  for (const down of [[], ["n3"]]) {
+    it.effect(
+      `never returns a wrong result, with ${down.length} other members down`,
+      scenario(Effect.fnUntraced(function*({ n1, start, stop }) {
+        yield* Effect.forEach(down, stop)
+        const n2 = yield* start("n2", wrong)
+        for (let i = 0; i < 30; i++) {
+          const results = yield* Effect.all([n2.add, n2.total], { concurrency: 2 })
+          for (const result of results) assert.oneOf(result, ["Busy", "Unknown"])
+          yield* Effect.sleep(500)
+        }
+        assert.isNumber(yield* n1.add)
+      }))
+    )
+  }
+
+  it.effect(
+    "stays quarantined if its alarm is cleared",
+    scenario(Effect.fnUntraced(function*({ start, stop }) {
+      yield* stop("n3")
+      const n2 = yield* start("n2", wrong)
+      yield* n2.clearAlarms
+      yield* Effect.sleep("3 seconds")
+      assert.deepStrictEqual([yield* n2.total, yield* n2.alarms], ["Busy", ["n2"]])
+      assert.match((yield* n2.raft.explain()).blocked ?? "", /quarantined.*n2 has diverged from n1, n3/)
+    }))
+  )
+
+  it.effect(
+    "causes no tie that would keep a snapshot from another member",
+    scenario(Effect.fnUntraced(function*({ n1, start, stop }) {
+      yield* stop("n3")
+      yield* start("n2", wrong)
+      yield* Effect.replicateEffect(Effect.delay(n1.add, 200), 60)
+      const n3 = yield* start("n3", correct)
+      assert.deepStrictEqual([yield* n3.total, yield* n1.alarms], [62, ["n2"]])
+    }))
+  )
+
+  it.effect(
+    "takes no snapshot, so a later restart can repair it",
+    scenario(Effect.fnUntraced(function*({ n1, start, stop }) {
+      yield* stop("n3")
+      yield* start("n2", wrong)
+      yield* Effect.replicateEffect(n1.add, 60)
+      const n2 = yield* start("n2", correct)
+      assert.strictEqual(yield* n2.total, 62)
+    }))
+  )
+
+  it.effect(
+    "serves again once a majority runs its version",
+    scenario(Effect.fnUntraced(function*({ start, stop }) {
+      yield* stop("n3")
+      const n2 = yield* start("n2", wrong)
+      const changes = yield* Effect.forkChild(Stream.runCollect(Stream.take(n2.changes, 3)))
+      yield* Effect.sleep("5 seconds")
+      yield* start("n1", wrong)
+      yield* Effect.sleep("3 seconds")
+      assert.strictEqual(yield* n2.add, 300)
+      assert.deepStrictEqual((yield* Fiber.join(changes)).map(({ _tag }) => _tag), ["Applied", "Missed", "Applied"])
+    }))
+  )
+})
+
+describe("an outvoted member that restarts repaired", () => {
+  it.effect(
+    "serves its first request while another member is down",
+    scenario(Effect.fnUntraced(function*({ start, stop }) {
+      yield* stop("n3")
+      const n2 = yield* start("n2", correct)
+      assert.strictEqual(yield* n2.add, 3)
+    }))
+  )
+
+  it.effect(
+    "keeps serving and reports a tie if the only other member is now wrong",
+    scenario(Effect.fnUntraced(function*({ start, stop }) {
+      yield* Effect.forEach(TypedCluster.ids, stop)
+      yield* start("n1", wrong)
+      const n2 = yield* start("n2", correct)
+      yield* Effect.sleep("15 seconds")
+      assert.deepStrictEqual([yield* n2.total, yield* n2.alarms], [2, ["n2", "n1, n2"]])
+    }))
+  )
+
+  it.effect(
+    "with a new state schema serves once its alarm is cleared",
+    scenario(Effect.fnUntraced(function*({ start }) {
+      const n2 = yield* start("n2", newSchema)
+      yield* Effect.sleep("3 seconds")
+      assert.strictEqual(yield* n2.total, "Busy")
+      yield* n2.clearAlarms
+      yield* Effect.sleep("1 second")
+      assert.deepStrictEqual([yield* n2.add, yield* n2.alarms], [3, []])
+    }))
+  )
+})
