@@ -132,8 +132,8 @@ export const replication: ReadonlyArray<Row> = [
   {
     name: "snapshot-of-a-later-state",
     file: "raft/applier.ts",
-    find: "Math.min(this.applyLimit, stop ?? this.applyLimit, this",
-    replace: "Math.min(this.applyLimit, this",
+    find: "Math.min(this.applyLimit, stop ?? this.applyLimit, quarantine",
+    replace: "Math.min(this.applyLimit, quarantine",
     removes: "takes a snapshot at exactly the requested index"
   }
 ]
