@@ -36,19 +36,38 @@ const outvoted = Effect.gen(function*() {
       add: orTag(sum.Add({})),
       total: orTag(sum.Total()),
       changes: Stream.provideContext(Replicated.changes(Sum), services),
+      poll: Effect.provideContext(Replicated.answer(JSON.stringify({ tell: "test/Sum", wait: 10_000 })), services),
       alarms: Effect.map(raft.status, ({ alarms = [] }) => alarms.map(({ about }) => about)),
       clearAlarms: Effect.provideContext(Raft.clearAlarms("state"), services)
     }
   })
-  const [n1] = yield* Effect.all([start("n1", correct), start("n2", wrong), start("n3", correct)])
+  const [n1, n2] = yield* Effect.all([start("n1", correct), start("n2", wrong), start("n3", correct)])
   yield* cluster.lead("n1")
   yield* Effect.replicateEffect(Effect.andThen(n1.add, Effect.sleep("5 seconds")), 2)
   assert.deepStrictEqual(yield* n1.alarms, ["n2"])
-  return { start, stop: cluster.stop, n1 }
+  return { start, stop: cluster.stop, n1, n2 }
 })
 
 const scenario = <E>(body: (cluster: Effect.Success<typeof outvoted>) => Effect.Effect<void, E>) => () =>
   Effect.flatMap(outvoted, body).pipe(Effect.provide(Layer.merge(RunningClock.layer, Logger.layer([]))), Effect.scoped)
+
+it.effect(
+  "an outvoted member streams no changes until it is repaired",
+  scenario(Effect.fnUntraced(function*({ n2, start }) {
+    const firstReply = ({ changes }: typeof n2) =>
+      Stream.runCollect(Stream.take(changes, 1)).pipe(
+        Effect.map(([change]) => change?._tag === "Applied" ? change.reply : change?._tag),
+        Effect.timeout("5 seconds"),
+        orTag
+      )
+    for (const diverged of [Effect.succeed(n2), start("n2", wrong)]) {
+      const node = yield* diverged
+      assert.strictEqual(yield* firstReply(node), "TimeoutError")
+      assert.include(yield* node.poll, `"not":"now"`)
+    }
+    assert.strictEqual(yield* firstReply(yield* start("n2", correct)), 1)
+  }))
+)
 
 describe("an outvoted member that restarts unrepaired", () => {
   for (const down of [[], ["n3"]]) {
@@ -106,12 +125,14 @@ describe("an outvoted member that restarts unrepaired", () => {
     scenario(Effect.fnUntraced(function*({ start, stop }) {
       yield* stop("n3")
       const n2 = yield* start("n2", wrong)
-      const changes = yield* Effect.forkChild(Stream.runCollect(Stream.take(n2.changes, 3)))
+      const changes = yield* Effect.forkChild(Stream.runCollect(Stream.take(n2.changes, 2)))
       yield* Effect.sleep("5 seconds")
+      assert.strictEqual(yield* orTag(n2.raft.snapshot), "Unknown")
       yield* start("n1", wrong)
       yield* Effect.sleep("3 seconds")
       assert.strictEqual(yield* n2.add, 300)
-      assert.deepStrictEqual((yield* Fiber.join(changes)).map(({ _tag }) => _tag), ["Applied", "Missed", "Applied"])
+      assert.notMatch((yield* n2.raft.explain()).reasons.join(), /snapshots are failing/)
+      assert.deepStrictEqual((yield* Fiber.join(changes)).map(({ _tag }) => _tag), ["Missed", "Applied"])
     }))
   )
 })
@@ -138,14 +159,15 @@ describe("an outvoted member that restarts repaired", () => {
   )
 
   it.effect(
-    "with a new state schema serves once its alarm is cleared",
+    "with a new state schema serves once a majority has that schema",
     scenario(Effect.fnUntraced(function*({ start }) {
       const n2 = yield* start("n2", newSchema)
+      yield* n2.clearAlarms
       yield* Effect.sleep("3 seconds")
       assert.strictEqual(yield* n2.total, "Busy")
-      yield* n2.clearAlarms
-      yield* Effect.sleep("1 second")
-      assert.deepStrictEqual([yield* n2.add, yield* n2.alarms], [3, []])
+      yield* start("n3", newSchema)
+      yield* Effect.sleep("3 seconds")
+      assert.strictEqual(yield* n2.add, 3)
     }))
   )
 })

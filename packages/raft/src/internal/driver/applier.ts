@@ -32,6 +32,7 @@ import {
   disputedWarning,
   divergedError,
   quarantinedError,
+  quarantinedSnapshot,
   tiedWarning
 } from "./health/divergenceAdvice.ts"
 import { DivergenceCheck, type Options as Others } from "./health/divergenceCheck.ts"
@@ -267,7 +268,8 @@ export class Applier {
 
   /** Why the last snapshot failed; undefined if it succeeded. */
   get snapshotFailure(): string | undefined {
-    return this.options.snapshots.failure()
+    const failure = this.options.snapshots.failure()
+    return failure === quarantinedSnapshot && this.quarantine.phase === "Released" ? undefined : failure
   }
 
   /** Whether this node cannot serve requests, because it has stopped applying entries or is quarantined. */
@@ -341,6 +343,7 @@ export class Applier {
     const lines = this.log.flush() ?? this.defect
     if (lines !== undefined) return lines
     if (this.wasQuarantined !== this.isQuarantined) return this.reportQuarantine()
+    this.options.machine.withholdChanges(this.isDiverged || this.quarantine.phase !== "Released")
     const hasReadyReads = this.pendingReads.some(this.isReady)
     const other = hasReadyReads && !this.hasServedReads ? undefined : this.nextOther()
     this.hasServedReads = hasReadyReads && other === undefined
@@ -379,7 +382,7 @@ export class Applier {
       return Effect.map(
         this.options.snapshots.take(
           stop,
-          quarantine.phase === "Released" ? undefined : "the state may still be diverged"
+          quarantine.phase === "Released" ? undefined : quarantinedSnapshot
         ),
         (elapsed) => this.log.warnIfSlow(elapsed, `the state machine's snapshot at entry ${stop}`)
       )

@@ -39,6 +39,8 @@ export interface ApplyTarget {
   readonly notify: () => void
   /** Replaces `notify` while the state may be wrong. Callers get `Unknown`, and watchers wait for the next `notify`. */
   readonly discardReplies: () => void
+  /** Suspends or resumes the change streams. */
+  readonly withholdChanges: (isWithheld: boolean) => void
   readonly read: (query: unknown, applied: Index) => Effect.Effect<unknown>
   readonly snapshot: Effect.Effect<Taken>
   readonly restore: <E>(snapshot: Stream.Stream<Uint8Array, E>) => Effect.Effect<void, E>

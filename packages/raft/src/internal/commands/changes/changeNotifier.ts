@@ -12,6 +12,8 @@ import { type AppliedEntries, ChangeBuffer } from "./changeBuffer.ts"
 export class ChangeNotifier {
   readonly recent = new ChangeBuffer()
   agreed: ReadonlyArray<string> = []
+  /** Whether the buffered changes must not be read, because a diverged state may have produced them. */
+  isWithheld = false
   private count = 0
   private reason: Fatal | undefined
   private readonly waiting = new Set<() => void>()
@@ -29,6 +31,12 @@ export class ChangeNotifier {
   stop(reason: Fatal): void {
     this.reason = reason
     this.notify()
+  }
+
+  withhold(isWithheld: boolean): void {
+    if (isWithheld === this.isWithheld) return
+    this.isWithheld = isWithheld
+    if (!isWithheld) this.notify()
   }
 
   /** Records an applied batch. `agreed` lists the capabilities of all members; see `StateMachine.abilities`. */

@@ -141,6 +141,10 @@ export class SessionStateMachine implements ApplyTarget {
     this.updateDue(newest)
   }
 
+  withholdChanges(isWithheld: boolean): void {
+    this.options.feed?.withhold(isWithheld)
+  }
+
   private updateDue(newest: AppliedBatch): void {
     const { forwarding, machine: { due }, sessionTable } = this.options
     if (due === undefined) return

@@ -39,3 +39,5 @@ export const quarantinedError = new Busy({
   reason: "this node's state diverged before its restart, so it rejects queries until it matches a majority again; " +
     "run `effect-raft explain` for details"
 })
+
+export const quarantinedSnapshot = "the state may still be diverged"

@@ -54,7 +54,7 @@ export interface Options extends MarkOptions {
   readonly onDiverged: (message: string, majority: ReadonlyArray<NodeId>, machine: string) => void
   /** Called when another member is outvoted, or when the states differ and there is no majority. */
   readonly onPeerDiverged?: (machine: string) => void
-  /** Called when a comparison or an operator may have ended the quarantine. */
+  /** Called when a comparison may have ended the quarantine. */
   readonly onVerdictRemoved?: () => void
   /** Whether diverged members rebuild their state by themselves. */
   readonly repairs: boolean

@@ -23,12 +23,12 @@ import type { Alarms } from "./alarms.ts"
 import { hashState } from "./hashState.ts"
 import type { MachineDivergence, MachineHashes } from "./machineHashes.ts"
 import type { OperatorStore } from "./operatorStore.ts"
-import { formOf, membersOf } from "./stateHashes.ts"
+import { membersOf } from "./stateHashes.ts"
 
 export interface Options {
   readonly id: NodeId
   readonly clock: EngineClock
-  readonly alarms: Pick<Alarms, "has" | "raise">
+  readonly alarms: Pick<Alarms, "raise">
   readonly record?: Pick<OperatorStore, "read" | "write">
   readonly membership: () => Membership
   readonly lastAtStart: Index
@@ -74,8 +74,7 @@ export class Quarantine {
   get reason(): string | undefined {
     if (this.phase !== "Quarantined") return undefined
     return `this node is quarantined until its state matches a majority, because before its restart ` +
-      `${this.verdicts[0]?.message}. Run the same version on all nodes, and start any stopped members. ` +
-      "If this node is repaired but has a new state schema, clear its alarm"
+      `${this.verdicts[0]?.message}. Run the same version on all nodes, and start any stopped members`
   }
 
   /** Whether a verdict applies to this state machine. */
@@ -108,13 +107,13 @@ export class Quarantine {
   })
 
   /**
-   * Removes the verdicts that no longer apply, and returns whether there were any. `hashedAt` is the last index at
-   * which this node has hashed its state.
+   * Removes the verdicts that no longer apply, and returns whether there were any. Raises a cleared alarm again
+   * if the comparison at `hashedAt`, the index of this node's latest hash, has not ended the quarantine.
    */
   review(hashedAt: Index): boolean {
     const { options: { alarms }, phase, verdicts } = this
     if (verdicts.length === 0 || phase === "Replaying") return false
-    this.keep(verdicts.filter((verdict) => !this.isOverturned(verdict) && !this.isOverridden(verdict, hashedAt)))
+    this.keep(verdicts.filter((verdict) => !this.isOverturned(verdict)))
     if (this.phase === "Quarantined" && this.hashes.hasQuorum(hashedAt, this.options.membership())) {
       for (const { members, message } of this.verdicts) alarms.raise("state", members, message)
     }
@@ -126,17 +125,6 @@ export class Quarantine {
     const [{ id }, membership] = [this.options, this.options.membership()]
     return Equal.equals(membersOf(membership).filter((member) => isVoter(membership, member)), [id]) ||
       this.hashes.lastAgreement(this.machinesOf(verdict), [id], membership) >= Math.max(1, verdict.after)
-  }
-
-  /**
-   * Whether an operator has cleared the alarm of a node that now has another state schema. Such a node cannot match the
-   * verdict or the old majority, even if it is repaired.
-   */
-  private isOverridden(verdict: Verdict, hashedAt: Index): boolean {
-    const { alarms, id } = this.options
-    if (hashedAt === 0 || this.phase !== "Quarantined" || alarms.has("state", verdict.members)) return false
-    const own = this.hashes.get(hashedAt, id)
-    return own.length > 0 && own.every(([, hash]) => formOf(hash) !== formOf(verdict.hash))
   }
 
   /** Adding or removing a part can change a state machine's ID. An unknown ID stands for all state machines. */

@@ -179,7 +179,7 @@ export class StateHashes {
 export const describeTie = (members: ReadonlyArray<NodeId>, after: Index): string =>
   `the states of ${members.join(", ")} have diverged after entry ${after}, and no majority agrees`
 
-export const formOf = (state: string): string | undefined => state.split(" ")[0]
+const formOf = (state: string): string | undefined => state.split(" ")[0]
 
 /**
  * Compares all hashes that have the same form as `own`. Ignores removed members, whose old hashes would raise the alarm

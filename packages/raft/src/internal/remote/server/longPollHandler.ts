@@ -91,8 +91,8 @@ export const changes = Effect.fnUntraced(function*(
 ): Effect.fn.Return<ResponseBody> {
   const service = services.get(tell)
   const source = service?.described.changes
-  // If this member lacks the service, send the client to another member, which may run a newer version.
-  if (source === undefined) return reject(1000)
+  // If this member lacks the service or may have diverged, send the client to another member.
+  if (source === undefined || source.feed.isWithheld) return reject(1000)
   let at = after
   const onProgress = (position: Place) => void (at = position)
   const hold = limit <= shortWait ? 0 : limit

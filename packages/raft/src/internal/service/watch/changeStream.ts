@@ -46,14 +46,15 @@ export const next = (
   Effect.suspend(() => {
     const { feed, read } = source
     const { stopped, version } = feed
+    const afterChange = (at: Place | undefined): Effect.Effect<Page, Fatal> =>
+      stopped ?? Effect.flatMap(feed.changed(version), () => next(source, at, onProgress))
+    if (feed.isWithheld) return afterChange(after)
     const page = feed.recent.read(after, pageSize)
     if (page._tag === "Missed") return Effect.succeed({ changes: [page], at: page.at })
     const changes = page.events.map(read).filter((change) => change !== undefined)
     if (changes.length > 0) return Effect.succeed({ changes, at: page.at })
     onProgress(page.at)
-    if (page.isFull) return next(source, page.at, onProgress)
-    if (stopped !== undefined) return Effect.fail(stopped)
-    return Effect.flatMap(feed.changed(version), () => next(source, page.at, onProgress))
+    return page.isFull ? next(source, page.at, onProgress) : afterChange(page.at)
   })
 
 /** Creates a stream of changes by fetching one page after another. */
