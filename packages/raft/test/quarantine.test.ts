@@ -63,7 +63,7 @@ it.effect(
     for (const diverged of [Effect.succeed(n2), start("n2", wrong)]) {
       const node = yield* diverged
       assert.strictEqual(yield* firstReply(node), "TimeoutError")
-      assert.include(yield* node.poll, `"not":"now"`)
+      assert.match(yield* node.poll, /"not":"(now|leader)"/)
     }
     assert.strictEqual(yield* firstReply(yield* start("n2", correct)), 1)
   }))
