@@ -1,11 +1,11 @@
 /**
- * Pipelines the apply path: the node continues with its log while the writer process applies earlier commands.
+ * Pipelines the apply path: the node queues further commands while the writer process applies earlier commands.
  *
- * A worker message may have to wait for a CPU. If the node waited for each response, a busy machine would apply one
- * command at a time. The writer handles calls in order, so a later call sees all earlier commands.
+ * The writer may wait for a CPU before it handles each message. If the node waited for each response, a busy machine
+ * would apply one command at a time. The writer handles calls in order, so a later call sees all earlier commands.
  *
- * On a follower, most commands have no local caller. They are buffered until a local request needs them, because
- * waking the writer takes longer than applying a command.
+ * On a follower, most commands have no local caller. They are buffered for `maxBufferDelay` or until a local request
+ * needs them, because waking the writer takes longer than applying a command.
  */
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"

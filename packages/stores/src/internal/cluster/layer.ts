@@ -16,7 +16,7 @@ import type { Mailboxes } from "./service/mailboxesService.ts"
  */
 const minLockExpiration = 6000
 
-/** `isRemote` is true if this process is not a cluster member. */
+/** `isRemote` is true if this process is a remote client, not a Raft member. */
 export const layer = (
   { lockExpiration = "35 seconds", maxRequests = 200_000, workflowRetention = "30 days" }: Options,
   isRemote: boolean

@@ -32,7 +32,10 @@ export interface Calls<Action, Result> {
   readonly stages: ReadonlyArray<Stage<Action, Result>>
   /** The calls of unknown outcome, in invocation order. */
   readonly unknown: ReadonlyArray<Call<Action, Result>>
-  /** Labels a call of unknown outcome. Calls with equal labels are interchangeable from `moment` on. */
+  /**
+   * Labels a call of unknown outcome. From time `moment` in the history, the search treats calls with equal labels as
+   * equivalent.
+   */
   readonly kindOf: (action: Action, moment: number) => string
 }
 
@@ -91,12 +94,15 @@ const callOf = <State, Action, Result>(
   const isRead = model.isRead?.(action, expected?.result) ?? false
   if (isRead && expected === undefined) return undefined
   const call = { operation, bit: takeBit(), expected, isRead, isBlind: false }
-  // Check a blind call's result now, because the search never checks a call that it skips as overwritten.
+  // The search may skip a blind write that another write overwrites, so check its result here.
   const isBlind = !isRead && (model.isBlind?.(action) ?? false) && linearize(model, model.initial, call) !== undefined
   return { ...call, isBlind }
 }
 
-/** Returns the invocations and returns in order. On a tie invocations come first, which allows more orders. */
+/**
+ * Returns the invocations and returns in order. At equal times, invocations sort before returns, so the calls count as
+ * concurrent.
+ */
 const momentsOf = <Action, Result>(operations: ReadonlyArray<Operation<Action, Result>>) =>
   operations
     .flatMap((operation) => {

@@ -60,8 +60,8 @@ export class OperatorStore {
   }
 
   /**
-   * Like `write`, but defers the flush by up to a second. If the node stops before its first flush, these sections are
-   * dropped, so that a short-lived process does not wait for the disk.
+   * Like `write`, but defers the flush by up to a second. Shutdown skips the deferred flush if nothing has been flushed
+   * since startup, so that a short-lived process does not wait for the disk.
    */
   writeLater(sections: Readonly<Record<string, unknown>>): void {
     this.add(sections)

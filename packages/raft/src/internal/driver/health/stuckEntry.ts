@@ -1,9 +1,9 @@
 /**
- * Monitors an entry that the state machine cannot finish: raises an alarm, and lets an operator skip the entry. For a
- * part without `StuckEntries`, skipping is not possible, so the monitor only raises an alarm while a call hangs.
+ * Monitors an entry that the state machine cannot finish: raises an alarm, and lets an operator skip the entry. A
+ * `Part` that does not implement `StuckEntries` cannot skip entries, so a hanging call only raises the alarm.
  *
- * The skip command is appended after the stuck entry, so the applier cannot reach it. The monitor therefore reads
- * the committed commands after a slow entry, and passes them to the state machine ahead of time.
+ * The skip command is appended after the stuck entry, so the applier cannot reach it. As soon as an entry is slow, the
+ * monitor therefore lets the state machine search the later committed commands for a skip command.
  */
 import * as Effect from "effect/Effect"
 import type { Index } from "../../../engine/data/LogPosition.ts"

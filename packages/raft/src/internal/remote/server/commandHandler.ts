@@ -35,7 +35,10 @@ export interface Options {
   readonly applied: () => Index
   readonly state: () => State
   readonly nameOf: (key: string) => Index | undefined
-  /** The index of a session's latest entry in this member's session table. That entry may not be applied yet. */
+  /**
+   * The log index of a session's latest entry, according to this member's session table. That entry may not be applied
+   * yet.
+   */
   readonly lastOf: (session: Index) => Index
   readonly services: ReadonlyMap<string, ServedService>
   readonly parts?: ServedParts
@@ -69,7 +72,7 @@ export const handle = (
 ): Effect.Effect<ResponseBody> =>
   Effect.suspend((): Effect.Effect<ResponseBody> => {
     const { applied, deadlines, admission, lastOf, nameOf, sessions, wake } = options
-    // If this member is blocked, send the client to another member. A blocked member produces no replies.
+    // A blocked state machine cannot compute results, so send the client to another member.
     if (options.state().isBlocked === true) return Effect.succeed({ not: "now" })
     // Make the client retry while the session's commands are being applied, because their replies are not cached yet.
     if (session !== undefined && lastOf(session) > applied()) return Effect.succeed({ not: "now", pause: 50 })
@@ -87,8 +90,8 @@ export const handle = (
     if (isServicePending) return Effect.succeed({ not: "now", pause: 1000 })
     const admitted = targets.map((target, index) => admit(admission, target, calls[index]?.[2]))
     const commands = admitted.map((command) => isCommand(command) ? command : undefined)
-    // Cancel only in an existing session. Otherwise there is nothing to cancel, and the cancellation would open a
-    // session for a client that may be unauthorized.
+    // If another member may have accepted a command that this member rejects, cancel its sequence number. Skip this if
+    // there is no session: cancelling would open one for a possibly unauthorized client.
     const cancelsRejected = isInDoubt === true && session !== undefined
     const outcomes = admitted.map((command): Outcome => cancelsRejected || isCommand(command) ? open : command)
     // A request without commands opens the session.
@@ -179,8 +182,8 @@ const forOlderClient = (outcome: Outcome): Outcome =>
   "busy" in outcome || "absent" in outcome ? { lost: true } : outcome
 
 /**
- * Converts a result to an outcome. `rejection` is set if this member rejected the command. The result may still be a
- * success, because another member may have accepted the command.
+ * Converts a result to an outcome. `rejection` is set if this member rejected the command. `outcome` may still be a
+ * success, if another member accepted an earlier attempt.
  */
 const outcomeOf = (target: Target | undefined, outcome: Delivered, rejection: Outcome | undefined): Outcome => {
   if (outcome === undefined) return { lost: true }
@@ -193,7 +196,7 @@ const outcomeOf = (target: Target | undefined, outcome: Delivered, rejection: Ou
     return Cause.hasDies(outcome.cause) ? { died: messageOf(error) } : { lost: true }
   }
   if (target?.part !== undefined) return PartMessages.outcomeOf(outcome.value)
-  // Report the reply as lost if this member has no schema to encode it. Another member accepted the command.
+  // If the command succeeded through another member, this member may lack the schema to encode the reply.
   if (target?.operation === undefined) return { lost: true }
   const { operation, tag } = target
   try {
