@@ -1,8 +1,9 @@
 /**
  * Pipelines the apply path: the node queues further commands while the writer process applies earlier commands.
  *
- * The writer may wait for a CPU before it handles each message. If the node waited for each response, a busy machine
- * would apply one command at a time. The writer handles calls in order, so a later call sees all earlier commands.
+ * Each call to the writer can be delayed until the OS schedules that process. If the node waited for each response, a
+ * busy machine would apply one command at a time. The writer handles calls in order, so each call sees the effects of
+ * all earlier calls.
  *
  * On a follower, most commands have no local caller. They are buffered for `maxBufferDelay` or until a local request
  * needs them, because waking the writer takes longer than applying a command.

@@ -33,8 +33,8 @@ export interface Calls<Action, Result> {
   /** The calls of unknown outcome, in invocation order. */
   readonly unknown: ReadonlyArray<Call<Action, Result>>
   /**
-   * Labels a call of unknown outcome. From time `moment` in the history, the search treats calls with equal labels as
-   * equivalent.
+   * Labels a call of unknown outcome. Calls with the same label are interchangeable at `moment` and at every later
+   * point in the history.
    */
   readonly kindOf: (action: Action, moment: number) => string
 }
@@ -94,7 +94,7 @@ const callOf = <State, Action, Result>(
   const isRead = model.isRead?.(action, expected?.result) ?? false
   if (isRead && expected === undefined) return undefined
   const call = { operation, bit: takeBit(), expected, isRead, isBlind: false }
-  // The search may skip a blind write that another write overwrites, so check its result here.
+  // Check a blind write's result now: if the write is overwritten, the search may skip it without checking.
   const isBlind = !isRead && (model.isBlind?.(action) ?? false) && linearize(model, model.initial, call) !== undefined
   return { ...call, isBlind }
 }

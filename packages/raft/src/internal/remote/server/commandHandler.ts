@@ -90,8 +90,8 @@ export const handle = (
     if (isServicePending) return Effect.succeed({ not: "now", pause: 1000 })
     const admitted = targets.map((target, index) => admit(admission, target, calls[index]?.[2]))
     const commands = admitted.map((command) => isCommand(command) ? command : undefined)
-    // If another member may have accepted a command that this member rejects, cancel its sequence number. Skip this if
-    // there is no session: cancelling would open one for a possibly unauthorized client.
+    // When rejecting a retried command, cancel its sequence number: another member may have accepted an earlier
+    // attempt. Skip this if there is no session, because cancelling would open one for a possibly unauthorized client.
     const cancelsRejected = isInDoubt === true && session !== undefined
     const outcomes = admitted.map((command): Outcome => cancelsRejected || isCommand(command) ? open : command)
     // A request without commands opens the session.
@@ -159,8 +159,8 @@ const encodeCommand = ({ described, operation, part, service, tag }: Target, pay
 }
 
 /**
- * Strings up to this length are encoded directly into the entry. For longer strings, `maxSizeOf` overestimates too
- * much.
+ * Strings up to this length are encoded directly into the entry. Longer strings are encoded first, because the size
+ * bound from `maxSizeOf` is too loose for the admission check.
  */
 const maxInlineLength = 1024
 
@@ -182,8 +182,8 @@ const forOlderClient = (outcome: Outcome): Outcome =>
   "busy" in outcome || "absent" in outcome ? { lost: true } : outcome
 
 /**
- * Converts a result to an outcome. `rejection` is set if this member rejected the command. `outcome` may still be a
- * success, if another member accepted an earlier attempt.
+ * Converts a command's result (`outcome`) to the client's format. `rejection` is set if this member rejected the
+ * command. A rejected command may still have succeeded, if another member accepted an earlier attempt.
  */
 const outcomeOf = (target: Target | undefined, outcome: Delivered, rejection: Outcome | undefined): Outcome => {
   if (outcome === undefined) return { lost: true }
