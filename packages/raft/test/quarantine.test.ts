@@ -36,7 +36,7 @@ const outvoted = Effect.gen(function*() {
       add: orTag(sum.Add({})),
       total: orTag(sum.Total()),
       changes: Stream.provideContext(Replicated.changes(Sum), services),
-      poll: Effect.provideContext(Replicated.answer(JSON.stringify({ tell: "test/Sum", wait: 10_000 })), services),
+      answer: (request: object) => Effect.provideContext(Replicated.answer(JSON.stringify(request)), services),
       alarms: Effect.map(raft.status, ({ alarms = [] }) => alarms.map(({ about }) => about)),
       clearAlarms: Effect.provideContext(Raft.clearAlarms("state"), services)
     }
@@ -48,8 +48,10 @@ const outvoted = Effect.gen(function*() {
   return { start, stop: cluster.stop, n1, n2 }
 })
 
+const virtualTime = Layer.merge(RunningClock.layer, Logger.layer([]))
+
 const scenario = <E>(body: (cluster: Effect.Success<typeof outvoted>) => Effect.Effect<void, E>) => () =>
-  Effect.flatMap(outvoted, body).pipe(Effect.provide(Layer.merge(RunningClock.layer, Logger.layer([]))), Effect.scoped)
+  Effect.flatMap(outvoted, body).pipe(Effect.provide(virtualTime), Effect.scoped)
 
 it.effect(
   "an outvoted member streams no changes until it is repaired",
@@ -63,7 +65,7 @@ it.effect(
     for (const diverged of [Effect.succeed(n2), start("n2", wrong)]) {
       const node = yield* diverged
       assert.strictEqual(yield* firstReply(node), "TimeoutError")
-      assert.match(yield* node.poll, /"not":"(now|leader)"/)
+      assert.match(yield* node.answer({ tell: "test/Sum", wait: 10_000 }), /"not":"(now|leader)"/)
     }
     assert.strictEqual(yield* firstReply(yield* start("n2", correct)), 1)
   }))
@@ -85,6 +87,16 @@ describe("an outvoted member that restarts unrepaired", () => {
       }))
     )
   }
+
+  it.effect(
+    "rejects remote commands during its replay, which fills the reply cache",
+    scenario(Effect.fnUntraced(function*({ start, stop }) {
+      yield* Effect.forEach(TypedCluster.ids, stop)
+      const n2 = yield* start("n2", wrong)
+      const response = yield* n2.answer({ do: [["test/Sum", "Add", {}]], key: "0102030405060708", first: 1, wait: 100 })
+      assert.include(response, `"not":"now"`)
+    }))
+  )
 
   it.effect(
     "stays quarantined if its alarm is cleared",
@@ -171,3 +183,19 @@ describe("an outvoted member that restarts repaired", () => {
     }))
   )
 })
+
+it.effect("quarantined members confirm each other if they form a majority", () =>
+  Effect.gen(function*() {
+    const voters = ["n1", "n2", "n3", "n4", "n5"]
+    const cluster = yield* TypedCluster.make({}, voters)
+    const start = (ids: ReadonlyArray<string>, version: typeof correct) =>
+      Effect.forEach(ids, (id) => Effect.map(cluster.start(id, version), Context.get(Sum))).pipe(
+        Effect.tap(Effect.sleep("5 seconds"))
+      )
+    yield* Effect.forEach(yield* start(voters, correct), (sum) => sum.Add({}))
+    yield* cluster.lead("n5")
+    yield* start(["n1", "n2"], wrong)
+    yield* Effect.forEach(voters, cluster.stop)
+    const majority = yield* start(["n1", "n2", "n3"], adding(2))
+    assert.deepStrictEqual(yield* Effect.forEach(majority, (sum) => orTag(sum.Total())), [10, 10, 10])
+  }).pipe(Effect.provide(virtualTime), Effect.scoped))

@@ -12,7 +12,9 @@ import { type AppliedEntries, ChangeBuffer } from "./changeBuffer.ts"
 export class ChangeNotifier {
   readonly recent = new ChangeBuffer()
   agreed: ReadonlyArray<string> = []
-  /** Whether the buffered changes must not be read, because a diverged state may have produced them. */
+  /**
+   * Whether buffered changes and cached replies must not be served, because a diverged state may have produced them.
+   */
   isWithheld = false
   private count = 0
   private reason: Fatal | undefined

@@ -16,7 +16,7 @@ import type { Membership } from "../../../engine/data/membership/Membership.ts"
 import type { Alarms } from "./alarms.ts"
 import { type MachineDivergence, sole } from "./machineHashes.ts"
 import type { OperatorStore } from "./operatorStore.ts"
-import { describeTie, type Divergence, membersOf } from "./stateHashes.ts"
+import { type Divergence, membersOf } from "./stateHashes.ts"
 
 export interface Options {
   readonly id: NodeId
@@ -121,7 +121,9 @@ export class Disputes {
     const { id, membership } = this.options
     const tied = membersOf(membership()).filter((member) => members.includes(member)).sort()
     if (after <= this.tiedAt || tied.length < 2) return undefined
-    const message = `${describeTie(tied, after)} (${id} copied another member's state, which may be wrong)`
+    const message =
+      `${tied.join(", ")} report that states have diverged after entry ${after}, and no majority agrees ` +
+      `(${id} copied another member's state, which may be wrong)`
     return { after, members: [...new Set([...tied, id])].sort(), majority: undefined, message }
   }
 }

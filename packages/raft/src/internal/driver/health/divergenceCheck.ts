@@ -316,7 +316,7 @@ export class DivergenceCheck {
   }
 
   /**
-   * Reports the withheld hashes once a verdict is removed. A quarantined node requests a check, because the next
+   * Reports this node's hashes again once a verdict is removed. A quarantined node requests a check, because the next
    * scheduled check may be minutes away. Returns the milliseconds until the next review.
    */
   private reviewQuarantine(): number {
@@ -447,16 +447,18 @@ export class DivergenceCheck {
     this.schedule.charge(after, took, now)
   }
 
-  /** Records and broadcasts this node's hashes, except those that `Quarantine` withholds. */
+  /** Records and broadcasts this node's hashes. */
   private reportHash({ hashes: all, ...rest }: HashReport): void {
     const { copies } = this.marks
     this.recordHash(this.options.id, { ...rest, hashes: all }, copies)
     const hashes = all.filter(([machine]) => !this.quarantine.covers(machine))
-    if (hashes.length === 0) return
+    const outvoted = all.filter((hash) => !hashes.includes(hash))
     const isCopy = copies.includes(this.machines?.original() ?? sole)
-    const report = { ...rest, ...(copies.length > 0 && { isCopy, copies }) }
+    const report = { ...rest, ...(copies.length > 0 && { isCopy, copies }), ...(outvoted.length > 0 && { outvoted }) }
     const state = hashes.find(([machine]) => machine === this.machines?.original())?.[1]
-    this.send({ ...report, ...(state !== undefined && { state }), ...(this.options.machines && { parts: hashes }) })
+    // A message with neither `state` nor `parts` would be a request.
+    const hasParts = this.options.machines !== undefined || state === undefined
+    this.send({ ...report, ...(state !== undefined && { state }), ...(hasParts && { parts: hashes }) })
   }
 
   private send(message: Message, to = this.members): void {
@@ -476,13 +478,16 @@ export class DivergenceCheck {
     const read = isClient ? Option.none() : messages.read(bytes)
     // Ignore non-members, which could use an unbounded number of IDs.
     if (Option.isNone(read) || !this.members.includes(from)) return
-    const { after, copies = [], isCopy = false, isUrgent = false, parts, state, tie, took = 0 } = read.value
+    const { after, copies = [], isCopy = false, isUrgent = false, outvoted = [], parts, state, tie, took = 0 } =
+      read.value
     const original = state === undefined ? [] : [[this.machines?.original() ?? sole, state] as const]
     this.lastHeard = Math.max(this.lastHeard, after)
     if (isUrgent) this.schedule.isUrgent = this.options.leaderLastIndex() !== undefined
     else if (state === undefined && parts === undefined) this.handlePeerRequest(after, from)
     else if (this.options.machines && parts) this.recordHash(from, { after, hashes: parts, took }, copies)
     else this.recordHash(from, { after, hashes: original, took }, isCopy ? original.map(([machine]) => machine) : [])
+    const admitted = outvoted.filter(([machine]) => this.quarantine.isQuarantined(machine))
+    this.recordHash(from, { after, hashes: admitted }, copies)
     if (tie !== undefined) this.joinTie(tie)
     this.wakeup.openUnsafe()
   }

@@ -2,6 +2,8 @@
 import * as Schema from "effect/Schema"
 import * as JsonChannel from "../peers/jsonChannel.ts"
 
+const Hashes = Schema.Array(Schema.Tuple([Schema.String, Schema.String]))
+
 /**
  * A message of the divergence check:
  *
@@ -16,7 +18,9 @@ import * as JsonChannel from "../peers/jsonChannel.ts"
 const Message = Schema.Struct({
   after: Schema.Natural,
   state: Schema.optionalKey(Schema.String),
-  parts: Schema.optionalKey(Schema.Array(Schema.Tuple([Schema.String, Schema.String]))),
+  parts: Schema.optionalKey(Hashes),
+  /** The hashes of states that a majority has outvoted. Only quarantined members use them; see `quarantine.ts`. */
+  outvoted: Schema.optionalKey(Hashes),
   took: Schema.optionalKey(Schema.Natural),
   isCopy: Schema.optionalKey(Schema.Boolean),
   copies: Schema.optionalKey(Schema.Array(Schema.String)),

@@ -176,7 +176,7 @@ export class StateHashes {
   }
 }
 
-export const describeTie = (members: ReadonlyArray<NodeId>, after: Index): string =>
+const describeTie = (members: ReadonlyArray<NodeId>, after: Index): string =>
   `the states of ${members.join(", ")} have diverged after entry ${after}, and no majority agrees`
 
 const formOf = (state: string): string | undefined => state.split(" ")[0]

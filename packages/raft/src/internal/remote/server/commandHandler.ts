@@ -12,6 +12,7 @@ import type { State } from "../../../engine/data/State.ts"
 import { Busy } from "../../../RaftError.ts"
 import * as Text from "../../../shared/Text.ts"
 import type { Admission } from "../../commands/admission.ts"
+import type { ChangeNotifier } from "../../commands/changes/changeNotifier.ts"
 import { maxSizeOf } from "../../commands/entryFormat.ts"
 import * as SessionKey from "../../commands/sessions/sessionKey.ts"
 import type { Outcome as Delivered, Sessions } from "../../commands/sessions/sessions.ts"
@@ -32,6 +33,7 @@ export interface Options {
   readonly admission: Pick<Admission, "admitsAll" | "rejectionOf">
   readonly sessions: Pick<Sessions, "submit">
   readonly wake: () => void
+  readonly feed: Pick<ChangeNotifier, "isWithheld">
   readonly applied: () => Index
   readonly state: () => State
   readonly nameOf: (key: string) => Index | undefined
@@ -72,8 +74,8 @@ export const handle = (
 ): Effect.Effect<ResponseBody> =>
   Effect.suspend((): Effect.Effect<ResponseBody> => {
     const { applied, deadlines, admission, lastOf, nameOf, sessions, wake } = options
-    // A blocked state machine cannot compute results, so send the client to another member.
-    if (options.state().isBlocked === true) return Effect.succeed({ not: "now" })
+    // Send the client to another member if this member cannot compute replies, or may have cached wrong replies.
+    if (options.state().isBlocked === true || options.feed.isWithheld) return Effect.succeed({ not: "now" })
     // Make the client retry while the session's commands are being applied, because their replies are not cached yet.
     if (session !== undefined && lastOf(session) > applied()) return Effect.succeed({ not: "now", pause: 50 })
     if (session !== undefined && session > applied()) {
