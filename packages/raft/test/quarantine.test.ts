@@ -199,3 +199,18 @@ it.effect("quarantined members confirm each other if they form a majority", () =
     const majority = yield* start(["n1", "n2", "n3"], adding(2))
     assert.deepStrictEqual(yield* Effect.forEach(majority, (sum) => orTag(sum.Total())), [10, 10, 10])
   }).pipe(Effect.provide(virtualTime), Effect.scoped))
+
+it.effect("the old hash of an outvoted member does not help to outvote a correct member", () =>
+  Effect.gen(function*() {
+    const cluster = yield* TypedCluster.make()
+    const n1 = Context.get(yield* cluster.start("n1", correct), Sum)
+    yield* Effect.all([cluster.start("n2", wrong), cluster.start("n3", correct)])
+    yield* cluster.lead("n1")
+    yield* Effect.andThen(n1.Add({}), Effect.sleep("5 seconds"))
+    yield* cluster.stop("n2")
+    const n3 = Context.get(yield* cluster.start("n3", wrong), Sum)
+    yield* Effect.sleep("5 seconds")
+    yield* cluster.start("n2", correct)
+    yield* Effect.sleep("15 seconds")
+    assert.deepStrictEqual(yield* Effect.forEach([n1, n3], (sum) => orTag(sum.Total())), [1, "Busy"])
+  }).pipe(Effect.provide(virtualTime), Effect.scoped))

@@ -442,8 +442,9 @@ export class DivergenceCheck {
   }
 
   private recordHash(id: NodeId, { after, hashes, took = 0 }: HashReport, copies: ReadonlyArray<string>): void {
-    const now = this.options.clock.now()
-    this.hashes.add(after, id, hashes, now, copies)
+    const { clock, id: own, membership } = this.options
+    const now = clock.now()
+    this.hashes.add(after, id, hashes, { own, membership: membership(), now }, copies)
     this.schedule.charge(after, took, now)
   }
 

@@ -7,7 +7,7 @@ import type { Membership } from "../../../engine/data/membership/Membership.ts"
 import { typedId } from "../../../shared/SnapshotSections.ts"
 import type { KeptState } from "../../../StateMachine.ts"
 import type { ComparedMachines } from "../partSet.ts"
-import { type Divergence, StateHashes } from "./stateHashes.ts"
+import { type Divergence, type Observer, StateHashes } from "./stateHashes.ts"
 
 /** The ID of a node's only state machine. */
 export const sole = ""
@@ -49,9 +49,11 @@ export class MachineHashes {
   }
 
   /** Ignores the hashes of state machines that this node does not run. */
-  add(after: Index, id: NodeId, hashes: Hashes, now: number, copies: ReadonlyArray<string>): void {
+  add(after: Index, id: NodeId, hashes: Hashes, observer: Observer, copies: ReadonlyArray<string>): void {
     for (const [machine, state] of hashes) {
-      this.byMachine.get(machine)?.add(after, id, state, now, copies.includes(machine))
+      const collected = this.byMachine.get(machine)
+      collected?.expireOutvoted(after, id, state, observer)
+      collected?.add(after, id, state, observer.now, copies.includes(machine))
     }
   }
 

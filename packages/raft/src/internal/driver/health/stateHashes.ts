@@ -20,6 +20,13 @@ export interface Divergence {
   readonly message: string
 }
 
+/** The node that collects the hashes: its ID, its membership and its current time. */
+export interface Observer {
+  readonly own: NodeId
+  readonly membership: Membership
+  readonly now: number
+}
+
 /** The hashes at one index. */
 interface Comparison {
   readonly states: Map<NodeId, string>
@@ -81,6 +88,20 @@ export class StateHashes {
     if (this.all.size <= maxComparisons) return
     const pinned = this.pinned()
     this.all.delete(Math.min(...[...this.all.keys()].filter((index) => !pinned.includes(index))))
+  }
+
+  /**
+   * Must be called before `add`. If a member changes its hash, removes the hashes that the comparison had outvoted,
+   * except that of this node (`own`). Those members may have been repaired since, so their old hashes must not count
+   * toward a new majority.
+   */
+  expireOutvoted(after: Index, id: NodeId, state: string, { membership, now, own }: Observer): void {
+    const comparison = this.all.get(after)
+    if (comparison === undefined || (comparison.states.get(id) ?? state) === state) return
+    const majority = [...groupsOf(comparison).values()].find((group) => isDecisive(group, comparison, membership))
+    if (majority?.includes(id) !== true) return
+    const states = new Map([...comparison.states].filter(([member]) => member === own || majority.includes(member)))
+    if (states.size < comparison.states.size) this.all.set(after, { ...comparison, states, since: now })
   }
 
   get(after: Index, id: NodeId): string | undefined {
