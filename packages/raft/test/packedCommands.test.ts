@@ -56,7 +56,7 @@ const run = Effect.fnUntraced(
       sessionTable: new SessionTable(),
       forwarding: {
         applied: () => {},
-        appliedWithoutReplies: () => {},
+        discardReplies: () => {},
         restored: () => {},
         setDue: () => {},
         timeAdvanced: () => {}

@@ -22,6 +22,8 @@ const newSchema = BoxedSum.toLayer(
   { Add: ({ sum }) => [{ sum: sum + 1 }, sum + 1], Total: ({ sum }) => sum }
 )
 
+const remoteAdd = { do: [["test/Sum", "Add", {}]], key: "0102030405060708", first: 1, wait: 1000 }
+
 const orTag = <A, E extends { readonly _tag: string }>(call: Effect.Effect<A, E>) =>
   Effect.catch(call, ({ _tag }) => Effect.succeed(_tag))
 
@@ -93,8 +95,7 @@ describe("an outvoted member that restarts unrepaired", () => {
     scenario(Effect.fnUntraced(function*({ start, stop }) {
       yield* Effect.forEach(TypedCluster.ids, stop)
       const n2 = yield* start("n2", wrong)
-      const response = yield* n2.answer({ do: [["test/Sum", "Add", {}]], key: "0102030405060708", first: 1, wait: 100 })
-      assert.include(response, `"not":"now"`)
+      assert.include(yield* n2.answer(remoteAdd), `"not":"now"`)
     }))
   )
 
@@ -214,3 +215,27 @@ it.effect("the old hash of an outvoted member does not help to outvote a correct
     yield* Effect.sleep("15 seconds")
     assert.deepStrictEqual(yield* Effect.forEach([n1, n3], (sum) => orTag(sum.Total())), [1, "Busy"])
   }).pipe(Effect.provide(virtualTime), Effect.scoped))
+
+it.effect.each([true, false])(
+  "a member that a snapshot repairs serves no wrong cached reply (restart: %s)",
+  (restarts) =>
+    Effect.gen(function*() {
+      const cluster = yield* TypedCluster.make({ entriesKept: 1 })
+      const [n1, running] = yield* Effect.all([
+        cluster.start("n1", correct),
+        cluster.start("n2", wrong),
+        cluster.start("n3", correct)
+      ])
+      yield* Effect.andThen(cluster.lead("n1"), Effect.sleep("3 seconds"))
+      const request = Replicated.answer(JSON.stringify(remoteAdd))
+      assert.include(yield* Effect.provideContext(request, n1), `{"ok":1}`)
+      yield* Effect.sleep("3 seconds")
+      const n2 = restarts ? yield* cluster.start("n2", wrong) : running
+      yield* Effect.delay(cluster.network.partition([["n2"], ["n1", "n3"]]), "1 second")
+      yield* Effect.replicateEffect(Context.get(n1, Sum).Add({}), 9)
+      yield* Effect.delay(Context.get(n1, Raft.Raft).snapshot, "3 seconds")
+      yield* Effect.andThen(cluster.network.heal, Effect.sleep("4 seconds"))
+      assert.strictEqual(yield* Context.get(n2, Sum).Total(), 10)
+      assert.include(yield* Effect.provideContext(request, n2), `{"lost":true}`)
+    }).pipe(Effect.provide(virtualTime), Effect.scoped)
+)

@@ -28,7 +28,7 @@ const make = Effect.clockWith((clock) =>
       sessionTable: new SessionTable(),
       forwarding: {
         applied: () => {},
-        appliedWithoutReplies: () => {},
+        discardReplies: () => {},
         restored: () => {},
         setDue: () => {},
         timeAdvanced: () => {}

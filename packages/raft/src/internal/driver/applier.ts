@@ -33,7 +33,8 @@ import {
   divergedError,
   quarantinedError,
   quarantinedSnapshot,
-  tiedWarning
+  tiedWarning,
+  uncheckedWarning
 } from "./health/divergenceAdvice.ts"
 import { DivergenceCheck, type Options as Others } from "./health/divergenceCheck.ts"
 import { sole } from "./health/machineHashes.ts"
@@ -317,7 +318,9 @@ export class Applier {
     const starting = isStarting
       ? [`this node is still replaying its log, and has reached entry ${this.lastApplied}`]
       : []
-    const disputed = this.snapshotTrust === "Disputed" ? [disputedWarning] : []
+    const disputed = this.snapshotTrust === "Disputed"
+      ? [this.quarantine.phase === "Replaying" ? uncheckedWarning : disputedWarning]
+      : []
     const lagging = this.laggingParts.map((id) => `${id} has a backlog of commands to apply on this node`)
     const warnings = [...starting, ...lagging, ...disputed, ...this.isTied ? [tiedWarning] : [], ...this.log.warnings]
     if (!this.isDiverged && this.quarantine.reason !== undefined) warnings.push(this.quarantine.reason)
@@ -361,7 +364,10 @@ export class Applier {
     this.wasQuarantined = this.isQuarantined
     this.options.wake()
     this.divergenceCheck.compareSoon()
-    if (reason !== undefined) return Effect.logWarning(reason)
+    if (reason !== undefined) {
+      this.options.machine.discardReplies()
+      return Effect.logWarning(reason)
+    }
     this.options.machine.notify()
     return Effect.logInfo("the quarantine of this node has ended")
   }
@@ -520,7 +526,8 @@ export class Applier {
   private onRestored(position: LogPosition, dispatched: Index): void {
     this.fromDisk = undefined
     this.blocked.closeUnsafe()
-    if (this.isDiverged) this.divergenceCheck.forgetOwnHashes()
+    const wasDiverged = this.isDiverged
+    if (wasDiverged) this.divergenceCheck.forgetOwnHashes()
     this.isDiverged = false
     this.parts?.restored()
     this.lastApplied = position.index
@@ -528,6 +535,7 @@ export class Applier {
     // Report the index even if it is unchanged, to wake the loop.
     this.reported = Math.max(this.reported, dispatched)
     this.options.onApplied(this.reported)
+    if (wasDiverged) this.options.machine.discardReplies()
     const blockedReason = this.options.machine.restored(position)
     if (blockedReason !== undefined) this.block(`apply entry ${this.lastApplied + 1}`, blockedReason)
     const remaining = [...this.divergences].filter(([id]) => this.parts?.isDiverged(id) === true)

@@ -37,7 +37,10 @@ export interface ApplyTarget {
   readonly apply: (entries: Entries) => Effect.Effect<Applied>
   /** Delivers the replies of the last applied batch to its callers, and notifies watchers. */
   readonly notify: () => void
-  /** Replaces `notify` while the state may be wrong. Callers get `Unknown`, and watchers wait for the next `notify`. */
+  /**
+   * Replaces `notify` while the state may be wrong, and empties the reply cache. Callers get `Unknown`, and watchers
+   * wait for the next `notify`.
+   */
   readonly discardReplies: () => void
   /** Suspends or resumes the change streams. */
   readonly withholdChanges: (isWithheld: boolean) => void

@@ -341,8 +341,14 @@ export class CommandRouter implements CommandSource {
     this.appliedWithoutReplies(index)
   }
 
+  /** Discards the pending and cached replies up to `index`, because a diverged state may have computed them. */
+  discardReplies(index: Index): void {
+    this.clients.clearReplies()
+    this.appliedWithoutReplies(index)
+  }
+
   /** Fails the commands up to `index` with `Unknown`, because their replies are not available. */
-  appliedWithoutReplies(index: Index): void {
+  private appliedWithoutReplies(index: Index): void {
     this.options.proposals.restored(index)
     this.release(true)
   }

@@ -26,7 +26,7 @@ import * as SessionTableSnapshot from "./sessionTableSnapshot.ts"
 export interface Options {
   readonly machine: StateMachine["Service"]
   readonly sessionTable: SessionTable
-  readonly forwarding: Pick<CommandRouter, "applied" | "appliedWithoutReplies" | "restored" | "setDue" | "timeAdvanced">
+  readonly forwarding: Pick<CommandRouter, "applied" | "discardReplies" | "restored" | "setDue" | "timeAdvanced">
   /** Undefined if this node does not support watches. */
   readonly feed: ChangeNotifier | undefined
   readonly queryTime: Pick<QueryTime, "advance" | "now" | "setDue">
@@ -133,11 +133,11 @@ export class SessionStateMachine implements ApplyTarget {
 
   discardReplies(): void {
     const { newest, options: { forwarding } } = this
+    forwarding.discardReplies(newest?.last ?? this.applied)
     if (newest === undefined) return
     this.newest = undefined
     this.applied = newest.last
     this.discarded = { term: termIn(newest, newest.last), index: newest.last }
-    forwarding.appliedWithoutReplies(newest.last)
     this.updateDue(newest)
   }
 

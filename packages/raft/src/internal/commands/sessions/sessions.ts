@@ -72,7 +72,7 @@ export class Sessions {
   private readonly changed = new Set<ForwardSender>()
   /** Senders that wait for a cancellation. A cancellation has no reply, so every `release` checks these senders. */
   private readonly inDoubt = new Set<ForwardSender>()
-  private readonly replies = new ReplyCache()
+  private replies = new ReplyCache()
   private target: Target | undefined
   /** The next time at which `flush` needs a timer wakeup. */
   deadline = never
@@ -165,6 +165,10 @@ export class Sessions {
       sender.onResponse(from, now, response)
       this.fresh.add(sender)
     }
+  }
+
+  clearReplies(): void {
+    this.replies = new ReplyCache()
   }
 
   /** Caches and delivers the replies to an applied series of commands. */
