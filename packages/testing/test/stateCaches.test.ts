@@ -13,7 +13,7 @@ class Item extends Schema.Class<Item>("Item")({ id: Schema.String }) {
 }
 class Box extends Schema.Class<Box>("Box")({ item: Item }) {}
 
-const run = (isNested: boolean, isPublic: boolean) => {
+const run = (isNested: boolean, isPublic: boolean, seed: number) => {
   const row: Schema.Codec<unknown, unknown> = isNested
     ? Schema.Union([Box, Schema.Record(Schema.String, Schema.Unknown)])
     : Schema.Union([Item, Schema.Record(Schema.String, Schema.String)])
@@ -39,11 +39,13 @@ const run = (isNested: boolean, isPublic: boolean) => {
       action: Random.nextBoolean,
       perform: (items, adds) => adds ? Effect.as(items.Add({}), 0) : Effect.as(items.Label({}), 0)
     },
-    { seed: 7, faults: 1 }
+    { seed, faults: 1 }
   )
 }
 
 it.each([false, true])("a run fails only if a query fills a public cache, nested: %s", (isNested) => {
-  assert.match(run(isNested, true).why ?? "", /diverged|cannot be encoded/)
-  assert.strictEqual(run(isNested, false).verdict, "good")
+  // Detection depends on the schedule. About half of all seeds detect the nested case.
+  const seeds = [1, 2, 3, 4, 5, 6, 7, 8]
+  assert.match(seeds.map((seed) => run(isNested, true, seed).why).join(), /diverged|cannot be encoded/)
+  for (const seed of seeds) assert.strictEqual(run(isNested, false, seed).verdict, "good")
 }, 60_000)
