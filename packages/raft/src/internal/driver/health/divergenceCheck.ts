@@ -487,7 +487,7 @@ export class DivergenceCheck {
     else if (state === undefined && parts === undefined) this.handlePeerRequest(after, from)
     else if (this.options.machines && parts) this.recordHash(from, { after, hashes: parts, took }, copies)
     else this.recordHash(from, { after, hashes: original, took }, isCopy ? original.map(([machine]) => machine) : [])
-    const admitted = outvoted.filter(([machine]) => this.quarantine.isQuarantined(machine))
+    const admitted = outvoted.filter(([machine]) => this.quarantine.comparesOutvoted(machine))
     this.recordHash(from, { after, hashes: admitted }, copies)
     if (tie !== undefined) this.joinTie(tie)
     this.wakeup.openUnsafe()

@@ -19,7 +19,7 @@ const Message = Schema.Struct({
   after: Schema.Natural,
   state: Schema.optionalKey(Schema.String),
   parts: Schema.optionalKey(Hashes),
-  /** The hashes of states that a majority has outvoted. Only quarantined members use them; see `quarantine.ts`. */
+  /** The hashes of states that a majority has outvoted. Only outvoted members use them; see `quarantine.ts`. */
   outvoted: Schema.optionalKey(Hashes),
   took: Schema.optionalKey(Schema.Natural),
   isCopy: Schema.optionalKey(Schema.Boolean),

@@ -9,8 +9,8 @@
  *   applies entries and compares hashes, because the other members may later move to this node's version.
  * - `Released`: the state has matched the verdict or a majority, so the node serves requests.
  *
- * A node that has a verdict marks its hashes as outvoted, and only quarantined members compare them. Otherwise the node
- * would tie with a correct member whenever the rest of the majority is down, and a tie blocks snapshots.
+ * A node that has a verdict marks its hashes as outvoted, and only members with a verdict compare them. Otherwise the
+ * node would tie with a correct member whenever the rest of the majority is down, and a tie blocks snapshots.
  */
 import * as Effect from "effect/Effect"
 import * as Equal from "effect/Equal"
@@ -82,8 +82,9 @@ export class Quarantine {
     return this.verdicts.some((verdict) => this.machinesOf(verdict).includes(machine))
   }
 
-  isQuarantined(machine: string): boolean {
-    return this.phase === "Quarantined" && this.covers(machine)
+  /** Whether this node compares other members' outvoted hashes. It may need them to match a majority. */
+  comparesOutvoted(machine: string): boolean {
+    return this.phase !== "Replaying" && this.covers(machine)
   }
 
   /** A quarantined state is already known to differ from a majority, so it must not be protected as a tied state. */
