@@ -240,25 +240,34 @@ it.effect.each([true, false])(
     }).pipe(Effect.provide(virtualTime), Effect.scoped)
 )
 
-it.effect("two outvoted members that a snapshot repairs confirm each other", () =>
-  Effect.gen(function*() {
-    const voters = ["n1", "n2", "n3", "n4", "n5"]
-    const cluster = yield* TypedCluster.make({ entriesKept: 1 }, voters)
-    const wrongOnce = Sum.toLayer(0, { Add: (sum) => [sum === 0 ? 100 : sum + 1, 0], Total: (sum) => sum })
-    const [n1, , n3] = yield* Effect.all([
-      cluster.start("n1", wrongOnce),
-      cluster.start("n2", wrongOnce),
-      cluster.start("n3", correct),
-      cluster.start("n4", correct),
-      cluster.start("n5", correct)
-    ])
-    const add = Effect.andThen(Context.get(n3, Sum).Add({}), Effect.sleep("2 seconds"))
-    yield* Effect.andThen(cluster.lead("n3"), add)
-    yield* cluster.network.partition([["n1", "n2"], ["n3", "n4", "n5"]])
-    yield* Effect.replicateEffect(add, 4)
-    yield* Context.get(n3, Raft.Raft).snapshot
-    yield* Effect.forEach(["n4", "n5"], cluster.stop)
-    yield* Effect.andThen(cluster.network.heal, Effect.sleep("15 seconds"))
-    assert.strictEqual(yield* Context.get(n1, Sum).Total(), 5)
-    assert.notMatch((yield* Context.get(n1, Raft.Raft).explain()).reasons.join(), /withheld/)
-  }).pipe(Effect.provide(virtualTime), Effect.scoped))
+it.effect.each([true, false])(
+  "a repaired member can match another outvoted member, but never ties with it (equal: %s)",
+  (isEqual) =>
+    Effect.gen(function*() {
+      const voters = ["n1", "n2", "n3", "n4", "n5"]
+      const cluster = yield* TypedCluster.make({ entriesKept: 1 }, voters)
+      const wrongOnce = Sum.toLayer(0, { Add: (sum) => [sum === 0 ? 100 : sum + 1, 0], Total: (sum) => sum })
+      const [n1, , n3] = yield* Effect.all([
+        cluster.start("n1", wrongOnce),
+        cluster.start("n2", isEqual ? wrongOnce : wrong),
+        cluster.start("n3", correct),
+        cluster.start("n4", correct),
+        cluster.start("n5", correct)
+      ])
+      const add = Effect.andThen(Context.get(n3, Sum).Add({}), Effect.sleep("2 seconds"))
+      yield* Effect.andThen(cluster.lead("n3"), add)
+      yield* cluster.network.partition(
+        isEqual ? [["n1", "n2"], ["n3", "n4", "n5"]] : [["n1"], ["n2", "n3", "n4", "n5"]]
+      )
+      yield* Effect.replicateEffect(add, 4)
+      yield* Context.get(n3, Raft.Raft).snapshot
+      yield* Effect.forEach(["n4", "n5"], cluster.stop)
+      if (!isEqual) yield* cluster.start("n2", wrong)
+      yield* Effect.andThen(cluster.network.heal, Effect.sleep("15 seconds"))
+      assert.strictEqual(yield* Context.get(n1, Sum).Total(), 5)
+      assert.notMatch(
+        (yield* Context.get(n1, Raft.Raft).explain()).reasons.join(),
+        isEqual ? /withheld/ : /no majority agrees/
+      )
+    }).pipe(Effect.provide(virtualTime), Effect.scoped)
+)

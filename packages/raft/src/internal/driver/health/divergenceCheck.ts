@@ -483,12 +483,12 @@ export class DivergenceCheck {
       read.value
     const original = state === undefined ? [] : [[this.machines?.original() ?? sole, state] as const]
     this.lastHeard = Math.max(this.lastHeard, after)
+    const isReport = state !== undefined || parts !== undefined
     if (isUrgent) this.schedule.isUrgent = this.options.leaderLastIndex() !== undefined
-    else if (state === undefined && parts === undefined) this.handlePeerRequest(after, from)
+    else if (!isReport) this.handlePeerRequest(after, from)
     else if (this.options.machines && parts) this.recordHash(from, { after, hashes: parts, took }, copies)
     else this.recordHash(from, { after, hashes: original, took }, isCopy ? original.map(([machine]) => machine) : [])
-    const admitted = outvoted.filter(([machine]) => this.quarantine.comparesOutvoted(machine))
-    this.recordHash(from, { after, hashes: admitted }, copies)
+    if (isReport) this.recordHash(from, { after, hashes: this.quarantine.admit(from, outvoted) }, copies)
     if (tie !== undefined) this.joinTie(tie)
     this.wakeup.openUnsafe()
   }
@@ -504,7 +504,7 @@ export class DivergenceCheck {
   private reportDivergences(): Effect.Effect<void> {
     const { clock, id, membership } = this.options
     const divergences = this.hashes.findDivergences(id, membership(), clock.now())
-      .filter(({ machine, majority }) => majority !== undefined || !this.quarantine.ignoresTie(machine))
+      .filter((each) => each.majority !== undefined || !this.quarantine.ignoresTie(each))
     for (const divergence of divergences) this.quarantine.record(divergence)
     return Effect.forEach(divergences, (divergence) => this.report(divergence), { discard: true })
   }

@@ -21,7 +21,7 @@ import type { EngineClock } from "../engineClock.ts"
 import type { ComparedMachines } from "../partSet.ts"
 import type { Alarms } from "./alarms.ts"
 import { hashState } from "./hashState.ts"
-import type { MachineDivergence, MachineHashes } from "./machineHashes.ts"
+import type { Hashes, MachineDivergence, MachineHashes } from "./machineHashes.ts"
 import type { OperatorStore } from "./operatorStore.ts"
 import { membersOf } from "./stateHashes.ts"
 
@@ -52,6 +52,8 @@ export class Quarantine {
   private readonly hashes: MachineHashes
   /** At most one for each state machine. */
   private verdicts: ReadonlyArray<Verdict>
+  /** For each member, the state machines that its latest report has marked as outvoted. */
+  private readonly outvotedPeers = new Map<NodeId, ReadonlyArray<string>>()
   phase: "Replaying" | "Quarantined" | "Released"
 
   constructor(machines: ComparedMachines | undefined, hashes: MachineHashes, options: Options) {
@@ -82,14 +84,21 @@ export class Quarantine {
     return this.verdicts.some((verdict) => this.machinesOf(verdict).includes(machine))
   }
 
-  /** Whether this node compares other members' outvoted hashes. It may need them to match a majority. */
-  comparesOutvoted(machine: string): boolean {
-    return this.phase !== "Replaying" && this.covers(machine)
+  /** Returns the outvoted hashes of a member's report that this node may need to match a majority. */
+  admit(from: NodeId, outvoted: Hashes): Hashes {
+    if (outvoted.length === 0) this.outvotedPeers.delete(from)
+    else this.outvotedPeers.set(from, outvoted.map(([machine]) => machine))
+    return this.phase === "Replaying" ? [] : outvoted.filter(([machine]) => this.covers(machine))
   }
 
-  /** A quarantined state is already known to differ from a majority, so it must not be protected as a tied state. */
-  ignoresTie(machine: string): boolean {
-    return this.phase !== "Released" && this.covers(machine)
+  /**
+   * Whether a tie involves this node's quarantined state, or is caused only by other outvoted members. Those states are
+   * already known to differ from a majority, so they need no protection.
+   */
+  ignoresTie({ after, machine, members }: MachineDivergence): boolean {
+    if (this.phase !== "Released" && this.covers(machine)) return true
+    const others = members.filter((id) => this.outvotedPeers.get(id)?.includes(machine) !== true)
+    return others.length < members.length && this.hashes.areEqual([machine], after, others)
   }
 
   /** Stores a verdict if this node is outvoted. A state machine with `repair` needs none: it discards its state. */
