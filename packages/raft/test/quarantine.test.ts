@@ -271,3 +271,18 @@ it.effect.each([true, false])(
       )
     }).pipe(Effect.provide(virtualTime), Effect.scoped)
 )
+
+it.effect("a member that matches its verdict sends its snapshot to a voter that the quorum needs", () =>
+  Effect.gen(function*() {
+    const cluster = yield* TypedCluster.make({ entriesKept: 1 }, ["n1", "n2", "n3", "n4", "n5"])
+    yield* Effect.forEach(["n1", "n2"], (id) => cluster.start(id, wrong))
+    yield* Effect.forEach(["n3", "n5"], (id) => cluster.start(id, correct))
+    const add = Context.get(yield* cluster.start("n4", correct), Sum).Add({})
+    yield* Effect.all([cluster.lead("n4"), add, Effect.sleep("5 seconds")])
+    yield* Effect.forEach(["n3", "n5"], cluster.stop)
+    const n2 = Context.get(yield* cluster.start("n2", correct), Raft.Raft)
+    yield* Effect.all([Effect.sleep("5 seconds"), cluster.lead("n2"), Effect.replicateEffect(add, 9), n2.snapshot])
+    const n3 = Context.get(yield* cluster.start("n3", correct), Sum)
+    yield* Effect.andThen(cluster.stop("n1"), Effect.sleep("10 seconds"))
+    assert.strictEqual(yield* orTag(n3.Add({})), 11)
+  }).pipe(Effect.provide(virtualTime), Effect.scoped))

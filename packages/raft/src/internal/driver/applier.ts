@@ -270,7 +270,7 @@ export class Applier {
   /** Why the last snapshot failed; undefined if it succeeded. */
   get snapshotFailure(): string | undefined {
     const failure = this.options.snapshots.failure()
-    return failure === quarantinedSnapshot && this.quarantine.phase === "Released" ? undefined : failure
+    return failure === quarantinedSnapshot && this.isReleased ? undefined : failure
   }
 
   /** Whether this node cannot serve requests, because it has stopped applying entries or is quarantined. */
@@ -280,6 +280,11 @@ export class Applier {
 
   private get isQuarantined(): boolean {
     return this.quarantine.phase === "Quarantined"
+  }
+
+  /** False during a quarantine, and during the replay that decides whether a quarantine is needed. */
+  private get isReleased(): boolean {
+    return this.quarantine.phase === "Released"
   }
 
   /** The reason for `isBlocked`. */
@@ -346,7 +351,7 @@ export class Applier {
     const lines = this.log.flush() ?? this.defect
     if (lines !== undefined) return lines
     if (this.wasQuarantined !== this.isQuarantined) return this.reportQuarantine()
-    this.options.machine.withholdChanges(this.isDiverged || this.quarantine.phase !== "Released")
+    this.options.machine.withholdChanges(this.isDiverged || !this.isReleased)
     const hasReadyReads = this.pendingReads.some(this.isReady)
     const other = hasReadyReads && !this.hasServedReads ? undefined : this.nextOther()
     this.hasServedReads = hasReadyReads && other === undefined
@@ -355,7 +360,7 @@ export class Applier {
 
   /** Whether reads can be served or rejected. Reads that have timed out count too, so that they do not accumulate. */
   private readonly isReady = ({ index, requests }: Ready): boolean =>
-    (index <= this.lastApplied && this.quarantine.phase === "Released") || this.isDiverged || this.isQuarantined ||
+    (index <= this.lastApplied && this.isReleased) || this.isDiverged || this.isQuarantined ||
     requests.every(({ answer }) => answer === undefined)
 
   /** Reports the start or the end of the quarantine. */
@@ -386,10 +391,7 @@ export class Applier {
       this.snapshotsDue.shift()
       if (stop < this.lastApplied) return Effect.sync(() => this.options.snapshots.skip(stop))
       return Effect.map(
-        this.options.snapshots.take(
-          stop,
-          quarantine.phase === "Released" ? undefined : quarantinedSnapshot
-        ),
+        this.options.snapshots.take(stop, this.isReleased ? undefined : quarantinedSnapshot),
         (elapsed) => this.log.warnIfSlow(elapsed, `the state machine's snapshot at entry ${stop}`)
       )
     }

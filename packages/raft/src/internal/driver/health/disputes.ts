@@ -38,8 +38,11 @@ export class Disputes {
   tiedAt: Index
   /** The state machines whose tie has not ended. Ignored once the alarm is cleared. */
   private tied: ReadonlyArray<string>
+  /** The state machines that have caused `isUnconfirmed`. */
+  private disputed: ReadonlyArray<string>
 
-  constructor(options: Options) {
+  /** `machines` lists all state machines of this node. */
+  constructor(machines: ReadonlyArray<string>, options: Options) {
     this.options = options
     const { lastAtStart, record } = options
     // Older versions store only the alarm. If it names this node and another member, assume a tie at the last index.
@@ -47,6 +50,9 @@ export class Disputes {
       record?.write({ isUnconfirmed: true, tied: [sole], tiedAt: lastAtStart })
     }
     this.isUnconfirmed = record?.read("isUnconfirmed") === true
+    // Older versions do not store which state machines differed, so assume that all did.
+    const disputed = record?.read("disputed")
+    this.disputed = isMachineList(disputed) && disputed.length > 0 ? disputed : machines
     const tied = record?.read("tied")
     this.tied = isMachineList(tied) ? tied : []
     const tiedAt = record?.read("tiedAt")
@@ -87,9 +93,11 @@ export class Disputes {
     const others = this.tiedMachines.filter((each) => each !== machine)
     const tied = majority === undefined ? [...others, machine].sort() : others
     const tiedAt = majority === undefined ? Math.max(this.tiedAt, after) : this.tiedAt
-    if (!this.isUnconfirmed || !Equal.equals(tied, this.tied) || tiedAt > this.tiedAt) {
-      this.options.record?.write({ isUnconfirmed: true, tied, tiedAt })
+    const disputed = [...new Set([...this.isUnconfirmed ? this.disputed : [], machine])]
+    if (!this.isUnconfirmed || !Equal.equals([disputed, tied, tiedAt], [this.disputed, this.tied, this.tiedAt])) {
+      this.options.record?.write({ isUnconfirmed: true, disputed, tied, tiedAt })
     }
+    this.disputed = disputed
     this.tied = tied
     this.isUnconfirmed = true
     this.tiedAt = tiedAt
@@ -105,7 +113,12 @@ export class Disputes {
   /** Records that this node's state matches a majority. */
   settle(): void {
     this.isUnconfirmed = false
-    this.options.record?.write({ isUnconfirmed: false })
+    this.options.record?.write({ isUnconfirmed: false, disputed: [] })
+  }
+
+  /** Ends the dispute if it is only about the `repaired` state machines, and none of them is in a tie. */
+  settleIfOnly(repaired: ReadonlyArray<string>): void {
+    if (this.tiedMachines.length === 0 && this.disputed.every((machine) => repaired.includes(machine))) this.settle()
   }
 
   /** Whether this node has already reported this tie or a later tie, and the alarm has been cleared since. */

@@ -135,12 +135,10 @@ export class DivergenceCheck {
   constructor(options: Options) {
     this.options = options
     this.machines = options.machines ?? (options.keep && soleMachine(options.keep, options.repairs))
-    this.hashes = new MachineHashes(
-      this.machines?.ids ?? [sole],
-      () => [this.captureAt, this.captured?.after ?? 0, this.lastHashed]
-    )
-    this.disputes = new Disputes(options)
-    this.quarantine = new Quarantine(this.machines, this.hashes, options)
+    const ids = this.machines?.ids ?? [sole]
+    this.hashes = new MachineHashes(ids, () => [this.captureAt, this.captured?.after ?? 0, this.lastHashed])
+    this.disputes = new Disputes(ids, options)
+    this.quarantine = new Quarantine(this.machines, this.hashes, { ...options, disputes: this.disputes })
     // Start from the stored tie's index, so that a match of earlier states during replay cannot end the dispute.
     this.ownDivergedAt = this.divergedAt = this.disputes.tiedAt
     this.marks = new CopyMarks(this.machines?.ids ?? [], options)

@@ -4,7 +4,7 @@
  * An outvoted node stores the majority's hash, called the verdict. After a restart the node is in one of three phases:
  *
  * - `Replaying`: requests wait while the node replays its log up to the verdict's index and hashes its state again.
- *   If the hash now equals the verdict, the node is repaired. This check needs no other member's hash.
+ *   If the hash now equals the verdict, the node is repaired and its dispute ends. No other member has to report.
  * - `Quarantined`: the hash differs or cannot be computed. The node rejects requests and takes no snapshots. It still
  *   applies entries and compares hashes, because the other members may later move to this node's version.
  * - `Released`: the state has matched the verdict or a majority, so the node serves requests.
@@ -20,6 +20,7 @@ import { isVoter, type Membership } from "../../../engine/data/membership/Member
 import type { EngineClock } from "../engineClock.ts"
 import type { ComparedMachines } from "../partSet.ts"
 import type { Alarms } from "./alarms.ts"
+import type { Disputes } from "./disputes.ts"
 import { hashState } from "./hashState.ts"
 import type { Hashes, MachineDivergence, MachineHashes } from "./machineHashes.ts"
 import type { OperatorStore } from "./operatorStore.ts"
@@ -32,6 +33,7 @@ export interface Options {
   readonly record?: Pick<OperatorStore, "read" | "write">
   readonly membership: () => Membership
   readonly lastAtStart: Index
+  readonly disputes: Pick<Disputes, "settleIfOnly">
 }
 
 /** The majority's `hash` of a state machine at index `after`. `members` and `message` are those of the alarm. */
@@ -116,6 +118,7 @@ export class Quarantine {
     const isRepaired = (verdict: Verdict) =>
       verdict.after === applied &&
       results.some((result) => result?.hash[1] === verdict.hash && this.machinesOf(verdict).includes(result.hash[0]))
+    this.options.disputes.settleIfOnly(this.verdicts.filter(isRepaired).map(({ machine }) => machine))
     this.phase = "Quarantined"
     this.keep(this.verdicts.filter((verdict) => !isRepaired(verdict) && !this.isOverturned(verdict)))
   })
