@@ -26,9 +26,10 @@ import { FileSystem } from "effect/FileSystem"
 import type * as Layer from "effect/Layer"
 import { Scope } from "effect/Scope"
 import * as Stream from "effect/Stream"
+import { keptStateCases } from "./internal/suites/keptStateCases.ts"
 import { diskCases, divergenceCases } from "./internal/suites/part/diskCases.ts"
 import { type DiskCase, Fixture } from "./internal/suites/part/fixture.ts"
-import { skippableTest } from "./internal/suites/skippableTest.ts"
+import { declareSkippable, type SkippableCase, warnIfSkipped } from "./internal/suites/skippableTest.ts"
 import * as StateMachineTest from "./StateMachineTest.ts"
 
 /**
@@ -52,8 +53,13 @@ const NewMachine = Context.Reference<Effect.Effect<StateMachine["Service"]>>(
   }
 )
 
+/** Omits the cases for `keep`, which `divergenceCases` covers. */
+const sharedCases = (subject: Subject) =>
+  StateMachineTest.cases({ ...subject, machine: Effect.flatten(NewMachine) })
+    .filter(([title]) => !Object.hasOwn(keptStateCases, title))
+
 const stateMachineCases = (subject: Subject): ReadonlyArray<DiskCase> =>
-  StateMachineTest.cases({ ...subject, machine: Effect.flatten(NewMachine) }).map(([title, check]) => [
+  sharedCases(subject).map(([title, check]) => [
     title,
     Effect.fnUntraced(function*(fixture) {
       const clock = yield* Clock.Clock
@@ -73,8 +79,7 @@ const stateMachineCases = (subject: Subject): ReadonlyArray<DiskCase> =>
     })
   ])
 
-/** Each case succeeds with the reason why it was skipped, or with undefined if it ran. */
-const skippableCases = (subject: Subject) => {
+const skippableCases = (subject: Subject): ReadonlyArray<SkippableCase> => {
   if (subject.commands.length < 4) throw new RangeError("PartTest needs at least four commands")
   const fixture = new Fixture(subject)
   return [...stateMachineCases(subject), ...diskCases, ...divergenceCases].map(([title, check, needs]) => {
@@ -97,13 +102,7 @@ const skippableCases = (subject: Subject) => {
  * @since 0.1.0
  */
 export const cases = (subject: Subject): ReadonlyArray<readonly [title: string, check: Effect.Effect<void>]> =>
-  skippableCases(subject).map(([title, run]) => [
-    title,
-    Effect.flatMap(
-      run,
-      (reason) => reason === undefined ? Effect.void : Effect.logWarning(`skipped "${title}": ${reason}`)
-    )
-  ])
+  skippableCases(subject).map(warnIfSkipped)
 
 /**
  * Declares the tests in Vitest under `name`. Skips the cases for `disk`, `keep` or `repair` if the state machine lacks
@@ -114,8 +113,6 @@ export const cases = (subject: Subject): ReadonlyArray<readonly [title: string, 
  */
 export const suite = (name: string, subject: Subject): void => {
   describe(`${name} as Part`, () => {
-    for (const [title, run] of skippableCases(subject)) {
-      skippableTest(title, (skip) => Effect.map(run, (reason) => reason === undefined ? undefined : skip(reason)))
-    }
+    skippableCases(subject).forEach(declareSkippable)
   })
 }

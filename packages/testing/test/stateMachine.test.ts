@@ -1,6 +1,6 @@
 import * as StateMachineTest from "@effect-raft/testing/StateMachineTest"
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Exit, HashMap, Schema, Stream } from "effect"
+import { Effect, Exit, HashMap, Logger, Schema, Stream } from "effect"
 import * as Replicated from "effect-raft/Replicated"
 import * as StateMachine from "effect-raft/StateMachine"
 
@@ -173,4 +173,75 @@ describe("a bug in a typed service", () => {
     Effect.map(failing(bill(bug)), (failed) => {
       assert.isTrue(failed.some((each) => each.includes(title)), failed.join("; "))
     }))
+})
+
+describe("the cases for `keep`", () => {
+  interface Counts {
+    commands: number
+    batches: number
+    restores: number
+  }
+  type Keep = (counts: Counts) => StateMachine.KeptState | undefined
+
+  const counter = (keep: Keep | undefined): StateMachineTest.Subject => ({
+    commands: ["a", "b", "c", "d"].map(bytes),
+    queries: ["count"],
+    machine: Effect.sync(() => {
+      const counts: Counts = { commands: 0, batches: 0, restores: 0 }
+      return StateMachine.makeBatched({
+        apply: (commands) => (counts.batches++, commands.map(() => ++counts.commands)),
+        read: () => counts.commands,
+        snapshot: () => bytes(counts.commands),
+        restore: (snapshot) => {
+          counts.commands = Number(text.decode(snapshot))
+          counts.restores++
+        },
+        keep: keep && (() => keep(counts))
+      })
+    })
+  })
+  const kept = (value: unknown, form = "count") => ({ form, bytes: () => [bytes(value)] })
+  const unencodable = { form: "count", bytes: () => assert.fail("cannot be encoded") }
+
+  const run = Effect.fnUntraced(function*(keep: Keep | undefined) {
+    const logged: Array<string> = []
+    const logger = Logger.make(({ message }) => logged.push(String(message)))
+    const failed = yield* Effect.provide(failing(counter(keep)), Logger.layer([logger]))
+    return { failed, skipped: logged.filter((line) => line.startsWith("skipped")).length }
+  })
+
+  it.effect.each<readonly [string, Keep]>([
+    ["batches", ({ batches }) => kept(batches)],
+    ["restore", ({ commands, restores }) => kept([commands, restores])],
+    ["later commands", (counts) => ({ form: "count", bytes: () => [bytes(counts.commands)] })],
+    ["clock", () => kept(Date.now())]
+  ])(
+    "fail if the bytes depend on the %s",
+    ([title, keep]) => Effect.map(run(keep), ({ failed }) => assert.include(failed.join(), title))
+  )
+
+  it.effect.each<readonly [string, Keep]>([
+    ["is unavailable right after a restore", ({ batches, commands }) => batches === 0 ? undefined : kept(commands)],
+    ["sometimes cannot be encoded", ({ batches, commands }) => batches === 3 ? unencodable : kept(commands)],
+    ["changes its form", ({ batches, commands }) => batches === 0 ? kept("", "other") : kept(commands)],
+    ["is chunked in different ways", ({ batches, commands }) => ({
+      form: "count",
+      bytes: () => [bytes([commands]).slice(0, batches), bytes([commands]).slice(batches)]
+    })],
+    ["is ready later", ({ batches, commands }) => {
+      let value = batches
+      return { form: "count", bytes: () => [bytes(value)], ready: Effect.sync(() => value = commands) }
+    }]
+  ])(
+    "pass if the captured state %s",
+    ([, keep]) => Effect.map(run(keep), (result) => assert.deepStrictEqual(result, { failed: [], skipped: 0 }))
+  )
+
+  it.effect.each<readonly [string, Keep | undefined]>([
+    ["is absent", undefined],
+    ["captures nothing", () => undefined]
+  ])(
+    "are skipped if `keep` %s",
+    ([, keep]) => Effect.map(run(keep), (result) => assert.deepStrictEqual(result, { failed: [], skipped: 3 }))
+  )
 })

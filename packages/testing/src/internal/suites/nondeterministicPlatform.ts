@@ -5,9 +5,10 @@
  * `platform` replaces globals while an effect runs. The effect must not suspend, or other code would see the replaced
  * globals.
  */
-import type * as Clock from "effect/Clock"
+import * as Clock from "effect/Clock"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
+import * as Random from "effect/Random"
 
 interface Platform {
   Date: DateConstructor
@@ -75,3 +76,10 @@ export const platform = <A, E>(seed: number, effect: Effect.Effect<A, E>): Effec
       })
     )
   })
+
+/** Runs the effect with a clock and random numbers that depend on the seed, including the platform's globals. */
+export const withSeededPlatform = <A, E>(seed: number, effect: Effect.Effect<A, E>): Effect.Effect<A, E> =>
+  platform(
+    seed,
+    effect.pipe(Random.withSeed(`${seed}`), Effect.provideService(Clock.Clock, clock(seed)))
+  )

@@ -13,3 +13,18 @@ export const skippableTest = <E>(title: string, body: (skip: Skip) => Effect.Eff
     onTestFinished(() => result.catch(() => undefined))
     return result
   })
+
+/** A case that succeeds with the reason why it was skipped, or with undefined if it ran. */
+export type SkippableCase = readonly [title: string, run: Effect.Effect<string | undefined>]
+
+export const declareSkippable = ([title, run]: SkippableCase): void =>
+  skippableTest(title, (skip) => Effect.map(run, (reason) => reason === undefined ? undefined : skip(reason)))
+
+/** Converts a case for a runner that cannot skip. */
+export const warnIfSkipped = ([title, run]: SkippableCase): readonly [title: string, check: Effect.Effect<void>] => [
+  title,
+  Effect.flatMap(
+    run,
+    (reason) => reason === undefined ? Effect.void : Effect.logWarning(`skipped "${title}": ${reason}`)
+  )
+]
