@@ -37,14 +37,14 @@ describe("withLockIfAvailable", () => {
       yield* assertIsFree
     })))
 
-  it.effect.each([0, 1000])(
-    "with maxWait %i, gives up on a held lock and leaves the queue",
+  it.effect.each([0, 1000, -1000, Number.NaN])(
+    "with maxWait %d, gives up on a held lock and leaves the queue",
     (maxWait) =>
       onLeader(Effect.gen(function*() {
         const holder = yield* hold(3000)
         const [result, millis] = yield* timed(mustNotRun.pipe(Locks.withLockIfAvailable("a", { maxWait })))
         assert.isTrue(Option.isNone(result))
-        assert.closeTo(millis, maxWait + 50, 50)
+        assert.closeTo(millis, (maxWait > 0 ? maxWait : 0) + 50, 50)
         yield* Fiber.join(holder)
         yield* assertIsFree
       }))
