@@ -47,6 +47,15 @@ const maxWarnings = 256
 /** Advertises the admission check on forwarded commands. Capabilities are URI-encoded, so none has this name. */
 const admissionFlag = "@door"
 
+/** Encodes a capability as one word of the attribute. A capability may contain the ID of a service or part. */
+const wordOf = (capability: string): string => {
+  if (capability.isWellFormed()) return encodeURIComponent(capability)
+  throw new TypeError(
+    `the capability ${JSON.stringify(capability)} is not valid Unicode. ` +
+      "Remove the lone surrogate from the ID of the service or part, or from `abilities`"
+  )
+}
+
 /** Whether a capability only turns on one of effect-raft's own stricter rules. Services also run without it. */
 const isRule = (capability: string): boolean => /^-?effect-raft\/[a-z-]+$/.test(capability)
 
@@ -65,7 +74,7 @@ const withFormat = (
   if (format === 0) return { attributes: given, omitted: [] }
   const attributes = { ...given }
   const advertise = (capabilities: ReadonlyArray<string>, ...rest: ReadonlyArray<string>) => {
-    attributes[attribute] = [format, electionTimeout, admissionFlag, ...capabilities.map(encodeURIComponent), ...rest]
+    attributes[attribute] = [format, electionTimeout, admissionFlag, ...capabilities.map(wordOf), ...rest]
       .join(" ")
   }
   const isFull = () => sizeOf(attributes) > maxAttributeBytes
@@ -230,7 +239,7 @@ export class PeerHandshake {
     if (id === this.current.state.id) return true
     const words = abilitiesOf({ attributes: this.peerAttributes.get(id) ?? {} })
     return words.includes(admissionFlag) &&
-      agreed.map(encodeURIComponent).every((word) => words.includes(word) || words.includes(`-${word}`))
+      agreed.map(wordOf).every((word) => words.includes(word) || words.includes(`-${word}`))
   }
 
   private get others(): PeerMetadata {
@@ -245,7 +254,7 @@ export class PeerHandshake {
     const isUnknown = members.some((member) => member.incarnation !== undefined && !this.peerAttributes.has(member.id))
     const common = isUnknown ?
       [] :
-      this.abilities.filter((ability) => met.every((peer) => abilitiesOf(peer).includes(encodeURIComponent(ability))))
+      this.abilities.filter((ability) => met.every((peer) => abilitiesOf(peer).includes(wordOf(ability))))
     this.cached = { membership, met, common }
     return this.cached
   }
