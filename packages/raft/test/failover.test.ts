@@ -245,6 +245,18 @@ describe("a client", () => {
       assert.deepStrictEqual(known, [undefined, 5, 5, 8, 8, undefined, 5])
     }))
 
+  it.effect("moves to the next URL once after a membership change, because its node may have been removed", () =>
+    Effect.gen(function*() {
+      const replies: Array<Reply> = [{}, { members: [{ id: "n2", address: "b" }], membersAt: 5 }]
+      const { send, contacted, known } = make(() => replies.shift() ?? {}, {
+        members: () => ["/a", "/b"],
+        hasProxies: true
+      })
+      for (let count = 0; count < 4; count++) yield* send()
+      assert.deepStrictEqual(contacted, ["/a", "/a", "/b", "/b"])
+      assert.deepStrictEqual(known, [undefined, undefined, 5, 5])
+    }))
+
   it.effect("assumes that a member without a leader may already have forwarded a command", () =>
     Effect.gen(function*() {
       for (const [not, expected] of [["leader", "MayHave"], ["now", "DidNot"], ["session", "DidNot"]] as const) {

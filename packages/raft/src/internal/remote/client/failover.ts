@@ -316,13 +316,15 @@ class Members implements Failover {
       this.membersIndex = membersAt
       this.endpoints.updateMembers?.(members)
     }
-    const hasLeft = members.length > 0 && !members.some(({ id }) => id === member)
+    // Over HTTP, `member` is a URL and matches no ID. The client then fails over whenever it receives a member list,
+    // because the URL may belong to a removed node, which still serves stale reads.
+    const mayHaveLeft = members.length > 0 && !members.some(({ id }) => id === member)
     // Fail over if the member has no outcome (it may be partitioned) or lacks an operation (it may be older).
     const isOpen = outcomes.some((outcome) => "open" in outcome || "absent" in outcome) ||
       lacksSession(request, response)
     // Also fail over if the member lacks any query of a shared long poll. Another member may support them all.
     const isAbsent = any.some(([, { outcomes = [] }]) => outcomes.some((outcome) => "absent" in normalize(outcome)))
-    if (hasLeft || isOpen || isAbsent || not === "leader" || not === "now") this.advance(member)
+    if (mayHaveLeft || isOpen || isAbsent || not === "leader" || not === "now") this.advance(member)
     if (leader !== undefined) this.prefer(leader, member)
   }
 
