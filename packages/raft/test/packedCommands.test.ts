@@ -8,6 +8,7 @@ import type { StateMachine } from "effect-raft/StateMachine"
 import { SessionStateMachine } from "../src/internal/commands/sessions/sessionStateMachine.ts"
 import { SessionTable } from "../src/internal/commands/sessions/sessionTable.ts"
 import { EngineClock } from "../src/internal/driver/engineClock.ts"
+import { noForwarding } from "./NoForwarding.ts"
 import { SeededRandom } from "./SeededRandom.ts"
 
 class Pair extends Replicated.Service<Pair>()("test/Pair", {
@@ -54,13 +55,7 @@ const run = Effect.fnUntraced(
     const node = new SessionStateMachine({
       machine,
       sessionTable: new SessionTable(),
-      forwarding: {
-        applied: () => {},
-        discardReplies: () => {},
-        restored: () => {},
-        setDue: () => {},
-        timeAdvanced: () => {}
-      },
+      forwarding: noForwarding,
       feed: undefined,
       queryTime: { advance: () => {}, now: 0, setDue: () => {} },
       clock: new EngineClock(yield* Clock.Clock),

@@ -6,6 +6,7 @@ import { type EntryMetadata, join, rowOf } from "../src/internal/commands/entryF
 import { SessionStateMachine } from "../src/internal/commands/sessions/sessionStateMachine.ts"
 import { SessionTable } from "../src/internal/commands/sessions/sessionTable.ts"
 import { EngineClock } from "../src/internal/driver/engineClock.ts"
+import { noForwarding } from "./NoForwarding.ts"
 
 /** A state with an overdue timed change that takes effect once all members support it. */
 const make = Effect.clockWith((clock) =>
@@ -26,13 +27,7 @@ const make = Effect.clockWith((clock) =>
     const sessionMachine = new SessionStateMachine({
       machine,
       sessionTable: new SessionTable(),
-      forwarding: {
-        applied: () => {},
-        discardReplies: () => {},
-        restored: () => {},
-        setDue: () => {},
-        timeAdvanced: () => {}
-      },
+      forwarding: noForwarding,
       feed: undefined,
       queryTime: { advance: () => {}, now: 0, setDue: () => {} },
       clock: new EngineClock(clock),
