@@ -20,9 +20,10 @@ interface Assertion {
 
 const assertionsOf = (module: string, { isType, isValue, name, parameters }: Exported): ReadonlyArray<Assertion> => {
   const namespace = name.slice(0, name.lastIndexOf(".") + 1)
+  const qualify = (type: string) => parameters.some(({ name }) => name === type) ? type : `Old.${namespace}${type}`
   const declared = parameters.map(({ constraint, name }) => {
     if (constraint === undefined) return name
-    return `${name} extends ${constraint.replace(/\b[A-Z]\w+/g, (type) => `Old.${namespace}${type}`)}`
+    return `${name} extends ${constraint.replace(/\b[A-Z]\w+/g, qualify)}`
   })
   const isGeneric = parameters.length > 0
   const generics = isGeneric ? `<${declared.join()}>` : ""

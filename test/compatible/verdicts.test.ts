@@ -1,5 +1,5 @@
 /**
- * Tests that the state check accepts and rejects the same states as the latest released version. Its result can decide
+ * Tests that the state check accepts and rejects the same states as each release since 0f91b06. Its result can decide
  * whether a command takes effect, so any change would make a node that replays the log reach a different state.
  */
 import { assert, it } from "@effect/vitest"
@@ -13,9 +13,13 @@ import * as Seeds from "../../packages/raft/test/Seeds.ts"
 import { releases, unpack } from "../released/Release.ts"
 import { randomOf, schemaOf, valueOf } from "./RandomStates.ts"
 
-const release = releases.at(-1) ?? ""
-const module = join(unpack(release), "node_modules/effect-raft/dist/Replicated.js")
-const released: typeof Current = await import(/* @vite-ignore */ pathToFileURL(module).href)
+const versions = await Promise.all(
+  releases.slice(releases.indexOf("0f91b06")).map(async (release) => {
+    const module = join(unpack(release), "node_modules/effect-raft/dist/Replicated.js")
+    const released: typeof Current = await import(/* @vite-ignore */ pathToFileURL(module).href)
+    return { release, released }
+  })
+)
 
 /** Builds state machines with the given version. The command `Become` sets the state to the value under test. */
 const nodeOf = Effect.fnUntraced(function*(replicated: typeof Current, schema: Schema.Codec<unknown, unknown>) {
@@ -60,9 +64,9 @@ const nodeOf = Effect.fnUntraced(function*(replicated: typeof Current, schema: S
   })
 })
 
-it.effect.each(Seeds.several(1, 20))(
-  `new states get the same result as in ${release}, seed %i`,
-  (seed) =>
+it.effect.each(versions.flatMap((version) => Seeds.several(1, 20).map((seed) => ({ ...version, seed }))))(
+  "new states get the same result as in $release, seed $seed",
+  ({ released, seed }) =>
     Effect.gen(function*() {
       const random = randomOf(seed)
       const counts = { accepted: 0, rejected: 0 }
