@@ -220,16 +220,27 @@ const follow = Effect.fnUntraced(function*(cluster: Cluster, out: string) {
   return yield* fromBestSource(cluster, out, intact)
 })
 
+/**
+ * Raises the term, which a snapshot file does not store. Call this before the first write: a SQL node that restarts
+ * with content proposes a no-op a second later (`startupSample.ts`), and that entry could follow the last snapshot.
+ */
+const raiseTerm = Effect.fnUntraced(function*({ node, start, stop }: Cluster) {
+  for (const term of [1, 2, 3]) {
+    const hasTerm = Effect.map(node("n1").raft.status, (status) => status.term >= term && status.commit >= term)
+    assert.isTrue(yield* eventually(hasTerm, 100))
+    yield* Effect.andThen(stop("n1"), start("n1"))
+  }
+})
+
 /** Runs one case. Returns the remedy that the procedure led to, and the number of acknowledged writes that are lost. */
 export const run = Effect.fnUntraced(function*(options: Case) {
   const cluster = yield* makeCluster(options)
   const { doctor, ids, node, path, start, stop } = cluster
   yield* Effect.forEach(ids, (id) => start(id), { concurrency: "unbounded" })
+  if (options.endsWithSnapshot === true) yield* raiseTerm(cluster)
   let acknowledged = 0
   while (acknowledged < 20) {
     yield* node("n1").write
-    // Restarts raise the term, which a snapshot file does not store.
-    if (options.endsWithSnapshot === true && acknowledged < 3) yield* Effect.andThen(stop("n1"), start("n1"))
     if (++acknowledged % 10 !== 0) continue
     for (const id of ids) {
       yield* node(id).count
