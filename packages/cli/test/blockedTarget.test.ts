@@ -25,7 +25,7 @@ it.effect("a transfer to a blocked member is rejected without an election", () =
     yield* propose
     const { term } = yield* raft.status
     const { code, err } = yield* effectRaft("transfer", "n3")
-    assert.match(err, /^Nothing was changed: .*n3 has stopped applying entries/)
+    assert.match(err, /^Nothing was changed: .*n3 is blocked, so it cannot lead/)
     assert.strictEqual(code, 2)
     assert.deepInclude(yield* raft.status, { term, role: "leader" })
     assert.deepInclude(yield* effectRaft("transfer", "n2"), { code: 0, out: "n2 is the leader." })

@@ -8,7 +8,7 @@ import { errorOf } from "../src/internal/commands/commandResult.ts"
 
 it.each(["DidNotHappen", "MayHaveHappened"] as const)("a command that timed out on a blocked node: %s", (outcome) => {
   const { message } = errorOf({ outcome, position: undefined, isBehind: true, isBlocked: true })
-  assert.match(message, /has stopped applying its log/)
+  assert.match(message, /this node is blocked/)
   assert.notMatch(message, /try again|still/)
 })
 
@@ -62,7 +62,7 @@ it.effect("locks and remote clients report that nodes cannot restore their snaps
           Effect.provide(Replicated.client([Locks.Locks], { members })),
           Effect.provideService(Transport, { join: cluster.network.join })
         )
-        assert.include(message, "has stopped applying entries")
+        assert.include(message, "it is blocked after entry")
       })
   ).pipe(Effect.provide(Logger.layer([])))
 })

@@ -60,7 +60,7 @@ describe("a state that has diverged from the majority", () => {
 
       assert.deepStrictEqual(yield* alarms(nodes), ["n2", "n2", "n2"])
       assert.isTrue(Exit.isSuccess(yield* TypedNodes.propose(nodes, add)))
-      assert.match(yield* reasonsOf(nodes, (yield* nodes.awaitLeader).id), /^n2 has stopped applying its log after/m)
+      assert.match(yield* reasonsOf(nodes, (yield* nodes.awaitLeader).id), /^n2 is blocked after/m)
       const results = yield* Effect.forEach(["n1", "n2", "n3"], (id) => total(nodes, id))
       assert.deepStrictEqual(results.map(Exit.isSuccess), [true, false, true])
       assert.match(String(results[1]), /Busy.*this node's state has diverged from the majority, so it rejects queries/)

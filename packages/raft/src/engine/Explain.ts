@@ -57,8 +57,8 @@ export interface Explanation {
   /** Human-readable reasons, most important first. */
   readonly reasons: ReadonlyArray<string>
   /**
-   * Why the node has stopped applying entries, or null if it has not. `reasons` includes this reason. Absent if the
-   * explanation comes from an older version or from the engine alone.
+   * Why the node has stopped applying entries or is quarantined; otherwise null. `reasons` includes this reason. Absent
+   * if the explanation comes from an older version or from the engine alone.
    */
   readonly blocked?: string | null
   /** A mismatch between members that makes the node reject commands, if there is one. `reasons` includes it. */
@@ -254,11 +254,11 @@ const diskMismatches = (state: State): ReadonlyArray<string> =>
     `The new disk lacks its votes and acknowledged entries. Remove ${id} and add the node under a new id`
   )
 
-/** Members that store the log but have reported that they no longer apply it. */
+/** Members that store the log but have reported that they cannot serve requests. */
 const blockedMembers = ({ role }: State<Leader>): ReadonlyArray<string> =>
   role.progress.filter(({ readiness }) => FollowerStatus.obstacleOf(readiness) === "Release").map(({ id, readiness }) =>
-    `${id} has stopped applying its log after entry ${FollowerStatus.appliedOf(readiness)}, because it needs a ` +
-    `different application version or a rebuild of its state. Query ${id} for the cause`
+    `${id} is blocked after entry ${FollowerStatus.appliedOf(readiness)}, because it needs a ` +
+    `different application version or a rebuild of its state, or is quarantined. Query ${id} for the cause`
   )
 
 const losses = (state: State): ReadonlyArray<string> =>

@@ -1,6 +1,6 @@
 /**
- * Finds the members that have stopped applying entries. These blocked members still vote, so a cluster can have a
- * leader and yet serve no requests.
+ * Finds the blocked members, which have stopped applying entries or are quarantined. Blocked members still vote, so a
+ * cluster can have a leader and yet serve no requests.
  */
 import type { Explain } from "effect-raft/engine"
 import * as Effect from "effect/Effect"
@@ -13,11 +13,11 @@ export type Blocked = ReadonlyMap<string, string>
 /** Older versions have no `blocked` field. This pattern matches the message that they put in `reasons` instead. */
 const legacyReason = /^the state machine cannot .*?, and (has stopped applying entries|applies nothing from there on): /
 
-/** Why a node has stopped applying entries; null if it has not. */
+/** Why a node is blocked; null if it is not. */
 export const reasonOf = ({ blocked, reasons }: Pick<Explain.Explanation, "blocked" | "reasons">): string | null =>
   blocked === undefined ? reasons.find((reason) => legacyReason.test(reason)) ?? null : blocked
 
-/** Queries why a node has stopped applying entries; null if it has not, or is unreachable. */
+/** Queries why a node is blocked; null if it is not, or is unreachable. */
 export const query = ({ operator }: Cluster, id: string): Effect.Effect<string | null> =>
   Effect.match(operator.node(id).explain(), { onFailure: () => null, onSuccess: reasonOf })
 
@@ -61,9 +61,8 @@ export const outageOf = (poll: PollNodes, blocked: Blocked): string | undefined 
       kind === "disk" && about.startsWith(`${id}: `) && blocked.get(id)?.includes(about.slice(`${id}: `.length))
     )
   )
-  const headline = `${healthy.length} of ${voters.length} voters can serve requests: ${
-    ids.join(", ")
-  } stopped applying entries.`
+  const headline = `${healthy.length} of ${voters.length} voters can serve requests: `
+    + `${ids.join(", ")} ${ids.length === 1 ? "is" : "are"} blocked.`
   if (damaged.length === 0) return headline
   const condition = healthy.length === 0 ? "No voter can supply a snapshot, so" : "If the rebuild does not finish,"
   return `${headline} ${condition} restart ${damaged.join(", ")}. `

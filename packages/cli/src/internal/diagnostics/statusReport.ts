@@ -160,7 +160,7 @@ export const make = (
   reasons
 })
 
-/** Adds a note to each member that has stopped applying entries, and sets `outage` if too many have. */
+/** Adds a note to each blocked member, and sets `outage` if there are too many. */
 export const withBlocked = (
   report: StatusReport,
   poll: PollNodes.PollNodes,

@@ -16,7 +16,7 @@ interface TimedOutCommand {
   readonly position: LogPosition | undefined
   /** Whether this node still has other entries to apply, for example after a restart. */
   readonly isBehind: boolean
-  /** Whether this node has stopped applying entries, so that waiting does not help. */
+  /** Whether this node has stopped applying entries or is quarantined, so that waiting does not help. */
   readonly isBlocked?: boolean
 }
 
@@ -25,7 +25,7 @@ const retryAfter = 1000
 
 /** The error for a command that timed out. */
 export const errorOf = ({ outcome, isBehind, isBlocked, position }: TimedOutCommand): Busy | NotLeader | Unknown => {
-  const lag = isBlocked === true ? "this node has stopped applying its log" : "this node is still replaying its log"
+  const lag = isBlocked === true ? "this node is blocked" : "this node is still replaying its log"
   if (outcome === "DidNotHappen") {
     return isBehind
       ? new Busy({ kind: isBlocked === true ? "Blocked" : "Lagging", retryAfter, reason: lag })

@@ -79,14 +79,14 @@ const exitOf = (rejection: Rejection): Exit.Exit<never, Busy> =>
   rejection instanceof Busy ? Exit.fail(rejection) : Exit.die(rejection)
 
 /**
- * The rejection from a node that has stopped applying its log. The node could still forward a command, but the caller
- * would never get the reply. The caller might then hold a lock or a job without knowing it.
+ * The rejection from a node that has stopped applying its log or is quarantined. The node could still forward a
+ * command, but the caller would never get the reply. The caller might then hold a lock or a job without knowing it.
  */
 const blocked = Exit.fail(
   new Busy({
     kind: "Blocked",
     retryAfter: 1000,
-    reason: "this node has stopped applying its log, so it rejects commands; run `effect-raft explain` for details"
+    reason: "this node is blocked, so it rejects commands; run `effect-raft explain` for details"
   })
 )
 

@@ -71,7 +71,7 @@ const checkTransfer = (state: State, to: NodeId): Effect.Effect<void, TransferEr
     && Progress.isAnswering(target, state.now, state.settings.electionTimeout)
   const canAnotherLead = state.isBlocked !== true || Successor.successorOf(state) !== undefined
   if (!isBlocked || !canAnotherLead) return Effect.void
-  const detail = `${to} has stopped applying entries, so it cannot lead. Run \`effect-raft status\` for the cause`
+  const detail = `${to} is blocked, so it cannot lead. Run \`effect-raft status\` for the cause`
   return Effect.fail(new TransferError({ reason: "NotVoter", detail }))
 }
 

@@ -199,7 +199,7 @@ const withReason = (
   const isPending = applied < commit && outcomes.length > 0 && outcomes.every((outcome) => "open" in outcome)
   if (!isRejected && !isPending) return body
   const detail = isBlocked
-    ? `it has stopped applying entries after entry ${applied}; run \`effect-raft explain\` for the reason`
+    ? `it is blocked after entry ${applied}; run \`effect-raft explain\` for the reason`
     : `it is still applying its log, and has reached entry ${applied} of ${commit}`
   if (isRejected) return { detail, ...body }
   return isChange ? { ...body, detail } : { not: "now", pause: retryWhenFull, detail }
