@@ -14,6 +14,7 @@ import { existsSync, readdirSync, realpathSync, statSync } from "node:fs"
 import * as Paths from "./internal/flags/paths.ts"
 import * as AheadOfLog from "./internal/recovery/aheadOfLog.ts"
 import * as CorruptionAdvice from "./internal/recovery/corruptionAdvice.ts"
+import * as DivergenceWarning from "./internal/recovery/divergenceWarning.ts"
 import * as RecoverySources from "./internal/recovery/recoverySources.ts"
 import * as Examine from "./internal/sql/examine.ts"
 import { Failure, type OfBackup } from "./internal/terminal/failure.ts"
@@ -161,6 +162,7 @@ const format = (
       : verdict(report, ahead),
     ...needsRecovery ? [] : databases.flatMap((database) => Examine.printWithRebuild(database)),
     ...report.areAlarmsUnreadable ? [unreadableAlarms] : [],
+    ...DivergenceWarning.ofDirectory(report),
     ...listsSources && !needsRecovery && ahead.length > 0
       ? ["", "Recovery steps, if the log has lost its end", ...numbered(CorruptionAdvice.procedure(report))]
       : [],

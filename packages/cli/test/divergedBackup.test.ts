@@ -6,7 +6,7 @@ import { Context, Effect, Layer, Logger, Schedule, Schema } from "effect"
 import { MemoryNetwork, Raft, Replicated } from "effect-raft"
 import { Storage } from "effect-raft/Storage"
 import { TestConsole } from "effect/testing"
-import { existsSync, mkdirSync } from "node:fs"
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { effectRaft, fill, temporary } from "./Directory.ts"
 
@@ -70,6 +70,32 @@ it.live.each(["files", "sqlite"])(
   30_000
 )
 
+it.live.each(["files", "sqlite"])(
+  "doctor and last-resort warn only about the directory of a diverged node: %s",
+  (kind) =>
+    Effect.gen(function*() {
+      const root = yield* temporary
+      yield* diverge(root, kind)
+      for (const command of [["doctor"], ["doctor", "--sources"], ["doctor", "--json"], ["last-resort"]]) {
+        const { code, out } = yield* effectRaft(...command, join(root, "n2"))
+        assert.include(out, "the state of n2 has diverged from n1, n3")
+        assert.strictEqual(code, 0)
+        assert.notInclude((yield* effectRaft(...command, join(root, "n1"))).out, "diverge")
+      }
+    }).pipe(Effect.provide(TestConsole.layer)),
+  30_000
+)
+
+it.live("the directory of an outvoted node is still suspect after its alarm is cleared", () =>
+  Effect.gen(function*() {
+    const root = yield* temporary
+    yield* diverge(root, "files")
+    const [directory, record] = [join(root, "n2"), join(root, "n2", "alarms.json")]
+    writeFileSync(record, JSON.stringify({ ...JSON.parse(readFileSync(record, "utf8")), alarms: [] }))
+    assert.include((yield* effectRaft("backup", directory, join(root, "n2.backup"))).err, "n2 has diverged")
+    assert.include((yield* effectRaft("doctor", directory)).out, "n2 has diverged")
+  }).pipe(Effect.provide(TestConsole.layer)), 30_000)
+
 it.live("a snapshot from before a rebuild is backed up only on request, although the alarm is cleared", () =>
   Effect.gen(function*() {
     const [directory, root] = [yield* temporary, yield* temporary]
@@ -83,7 +109,9 @@ it.live("a snapshot from before a rebuild is backed up only on request, although
 
     yield* recordRebuildAt(3)
     assert.strictEqual((yield* effectRaft("backup", directory, join(root, "newer.backup"))).code, 0)
+    assert.notInclude((yield* effectRaft("doctor", directory)).out, "WARNING")
     yield* recordRebuildAt(4)
+    assert.match((yield* effectRaft("doctor", directory)).out, /WARNING.*may affect snapshots up to entry 4/)
     const file = join(root, "older.backup")
     const { code, err } = yield* effectRaft("backup", directory, file)
     assert.deepStrictEqual([code, existsSync(file)], [2, false])

@@ -68,7 +68,7 @@ export interface Options {
   /** A log index that the backup must include, such as the result of `Raft.snapshot`. Default: 0. */
   readonly atLeast?: number | undefined
   /**
-   * Allows a backup of a possibly diverged state. This covers two cases: the node has a divergence alarm and no
+   * Allows a backup of a possibly diverged state. This covers two cases: the node has recorded a divergence and no
    * majority confirms its state, or the node rebuilt its state after the snapshot. Default: `false`.
    */
   readonly allowsDiverged?: boolean | undefined

@@ -17,6 +17,7 @@ import type { Identity, StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import { resolve } from "node:path"
+import * as Divergence from "./internal/backup/divergence.ts"
 import * as InterruptedRestore from "./internal/backup/interruptedRestore.ts"
 import * as Inspect from "./internal/inspection/inspect.ts"
 import { type InspectionResult, isDamage, type NotAStorage } from "./internal/inspection/inspectionResult.ts"
@@ -109,6 +110,8 @@ export interface Report {
   readonly isTrimmed?: true
   /** Set if the stored alarms are unreadable. `stateFiles` is stored with them, and is then unknown. */
   readonly areAlarmsUnreadable?: true
+  /** Why the node's state or latest snapshot may have diverged. Absent if no unresolved divergence is stored. */
+  readonly divergence?: string
   /**
    * Whether a restore into this storage was interrupted. A node started on the storage waits for a leader, and the next
    * restore overwrites the storage.
@@ -158,6 +161,8 @@ export const inspect = (directory: string): Effect.Effect<Report, NotAStorage | 
     const stateFiles = StateFiles.pathsIn(found.alarms)
     const isSnapshotWhole = snapshot !== undefined && snapshots !== undefined && inSnapshot.length === 0
     const otherSnapshots = yield* intactSnapshots(path, found, isSnapshotWhole ? snapshot.index : undefined)
+    const latest = (snapshot ?? otherSnapshots.at(-1))?.index ?? Number.POSITIVE_INFINITY
+    const divergence = Divergence.whySuspect(owner?.node ?? "", found.alarms, log, latest)
     const report: Report = {
       directory: path,
       owner,
@@ -174,6 +179,7 @@ export const inspect = (directory: string): Effect.Effect<Report, NotAStorage | 
       isRestorationInterrupted: InterruptedRestore.matches(recovered),
       ...found.isTrimmed === true && { isTrimmed: true },
       ...!isJson(found.alarms ?? "{}") && { areAlarmsUnreadable: true },
+      ...divergence !== undefined && { divergence },
       ...stateFiles.length > 0 && { stateFiles },
       ...olderSnapshotDamage.length > 0 && { olderSnapshotDamage },
       ...otherSnapshots.length > 0 && { otherSnapshots },

@@ -33,10 +33,13 @@ const backupFailed = (code: 1 | 2, reason: string) =>
 
 /** Makes the node take a snapshot that includes index `atLeast`, and starts reading the snapshot. */
 const readFrom = Effect.fnUntraced(function*(cluster: Cluster, id: string, atLeast: LogPosition.Index) {
+  // Wait for a blocked node too, because it may be rebuilding its state.
+  let cause = ""
+  const findCause = Effect.map(Snapshot.untilBlocked(cluster, id), (blocked) => cause = `: ${blocked}`)
   yield* Snapshot.untilApplied(cluster, id, atLeast, {
     timeout: catchUpTimeout,
-    orElse: (reason) => backupFailed(1, reason)
-  })
+    orElse: (reason) => backupFailed(1, reason + cause)
+  }).pipe(Effect.raceFirst(Effect.andThen(Effect.ignore(findCause), Effect.never)))
   const node = cluster.operator.node(id)
   yield* Effect.catchTag(
     node.snapshot,

@@ -64,8 +64,8 @@ export const untilApplied = (
     orElse: () => Effect.fail(orElse(`${id} has not yet applied acknowledged entry ${index}`))
   }))
 
-/** Waits until the node has stopped applying entries, and returns its reason. */
-const untilBlocked = Effect.fnUntraced(function*({ operator }: Connect.Cluster, id: string) {
+/** Waits until the node is blocked, and returns its reason. */
+export const untilBlocked = Effect.fnUntraced(function*({ operator }: Connect.Cluster, id: string) {
   while (true) {
     const reason = BlockedMembers.reasonOf(yield* Effect.delay(operator.node(id).explain(), "1 second"))
     if (reason !== null) return reason

@@ -15,6 +15,7 @@ import * as HelpText from "../flags/helpText.ts"
 import { nothingChanged } from "../terminal/failure.ts"
 import * as Output from "../terminal/output.ts"
 import * as Progress from "../terminal/progress.ts"
+import * as DivergenceWarning from "./divergenceWarning.ts"
 import * as OmittedSurvivors from "./omittedSurvivors.ts"
 import * as PrintPlan from "./printPlan.ts"
 
@@ -91,6 +92,7 @@ export const command = Command.make(
         const poll = yield* PollNodes.withProgress(cluster)
         const plan = yield* planOf(cluster, poll)
         for (const warning of yield* OmittedSurvivors.check(cluster, poll, plan)) yield* Output.complain(warning)
+        for (const warning of DivergenceWarning.ofSurvivors(poll, plan.survivors)) yield* Output.complain(warning)
         const text = print(plan, poll.unreachable)
         if (dryRun) return yield* Output.print(json, `${text}\n\nNothing was changed.`, plan)
         yield* Output.complain(text)

@@ -6,6 +6,7 @@ import * as Effect from "effect/Effect"
 import * as Examine from "../sql/examine.ts"
 import { nothingChanged } from "../terminal/failure.ts"
 import * as Output from "../terminal/output.ts"
+import * as DivergenceWarning from "./divergenceWarning.ts"
 
 /**
  * Like `Survival.summarize`, but also reads the node's SQL databases. If a database is ahead of the log, the node will
@@ -13,7 +14,9 @@ import * as Output from "../terminal/output.ts"
  * `snapshotIndex` is the highest index among the snapshot files that the log does not reference, or 0.
  */
 export const summarize = Effect.fnUntraced(function*(directory: string) {
-  const { otherSnapshots = [], owner, stateFiles = [] } = yield* Inspection.inspect(directory)
+  const report = yield* Inspection.inspect(directory)
+  const { otherSnapshots = [], owner, stateFiles = [] } = report
+  for (const warning of DivergenceWarning.ofDirectory(report)) yield* Output.say(warning)
   const databases = yield* Effect.forEach(stateFiles, (path) => Examine.examine(path, owner?.incarnation))
   // Read the log last, so that a node that is still running does not appear to have lost entries.
   let summary: LastResort.Summary = yield* Survival.summarize(directory)

@@ -11,6 +11,8 @@ const decode = Schema.decodeUnknownOption(Schema.fromJsonString(Schema.Struct({
     members: Schema.optionalKey(Schema.Array(Schema.String)),
     message: Schema.String
   })),
+  /** An outvoted node keeps these until its state matches a majority, even if its alarm is cleared. */
+  verdicts: Schema.optionalKey(Schema.Array(Schema.Struct({ message: Schema.String }))),
   /** False once a majority has confirmed the node's state. Older versions do not store it. */
   isUnconfirmed: Schema.optionalKey(Schema.Boolean),
   /** Snapshots up to this index are suspect: they predate a rebuild, or may have come from a diverged peer. */
@@ -18,8 +20,8 @@ const decode = Schema.decodeUnknownOption(Schema.fromJsonString(Schema.Struct({
 })))
 
 /**
- * Returns the message of an unresolved divergence alarm about `node`. The same alarm makes a running node reject remote
- * backups. A single-member cluster is exempt, because it has no majority to differ from. If the log is lost, the
+ * Returns the message of an unresolved divergence alarm or verdict about `node`. Either makes a running node reject
+ * remote backups. A single-member cluster is exempt, because it has no majority to differ from. If the log is lost, the
  * members and the node ID are unknown, so any divergence alarm counts.
  */
 const alarmAbout = (node: string, stored: string | undefined, log: Log.Log): string | undefined => {
@@ -29,7 +31,7 @@ const alarmAbout = (node: string, stored: string | undefined, log: Log.Log): str
   if (record === undefined || record.isUnconfirmed === false || isAlone) return undefined
   return record.alarms.find(({ about, kind, members }) =>
     kind === "state" && (known.length === 0 || (members ?? about.split(", ")).includes(node))
-  )?.message
+  )?.message ?? record.verdicts?.[0]?.message
 }
 
 /** Returns the index up to which the snapshots of `node` may contain a diverged state. */

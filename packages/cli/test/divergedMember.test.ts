@@ -1,0 +1,68 @@
+/** What the commands report about a running member whose state has diverged. */
+import { assert, it } from "@effect/vitest"
+import { Effect, Schema } from "effect"
+import { Replicated } from "effect-raft"
+import { TestClock } from "effect/testing"
+import * as TestNodes from "../../raft/test/TestNodes.ts"
+import * as RunningCluster from "./RunningCluster.ts"
+
+class Sum extends Replicated.Service<Sum>()("test/Sum", {
+  state: Schema.Int,
+  commands: { Add: Replicated.command({}) },
+  queries: {}
+}) {}
+
+const add = Sum.encodeCommand("Add", {})
+
+const machine = (id: string) =>
+  Effect.runSync(Sum.toLayer(0, { Add: (sum) => [sum + (id === "n2" ? 2 : 1), undefined] }).machine)
+
+/** A cluster in which n2 is outvoted after the first of two commands. */
+const outvoted = Effect.gen(function*() {
+  const cluster = yield* RunningCluster.make({ priorities: { n1: 9 }, machine })
+  const { raft } = yield* cluster.awaitLeader
+  yield* Effect.replicateEffect(TestNodes.elapse(raft.propose(add), 5000), 2)
+  return cluster
+})
+
+/** n3 is down, so no majority can outvote the restarted n2 again. */
+const quarantined = Effect.tap(
+  outvoted,
+  ({ start, stop }) => Effect.all([stop("n3"), stop("n2"), start("n2"), TestClock.adjust(5000)])
+)
+
+for (const [name, make] of Object.entries({ outvoted, quarantined })) {
+  it.effect(`a backup from a member that is ${name} fails, and reports the divergence`, () =>
+    RunningCluster.seeded(Effect.gen(function*() {
+      const { effectRaft } = yield* make
+      const { code, err } = yield* effectRaft("backup", "-", "--from", "n2")
+      assert.match(err, /Nothing was backed up: .*diverged/)
+      assert.strictEqual(code, 1)
+    })))
+}
+
+it.effect.each(["n2", "n3"])(
+  "recover warns only if a survivor has diverged: %s survives",
+  (survivor) =>
+    RunningCluster.seeded(Effect.gen(function*() {
+      const { effectRaft, stop } = yield* outvoted
+      yield* Effect.forEach(["n1", "n2", "n3"].filter((id) => id !== survivor), (id) => stop(id))
+      yield* TestClock.adjust(5000)
+      for (const flag of ["--dry-run", "--yes"]) {
+        const { code, err } = yield* effectRaft("recover", flag)
+        assert.deepStrictEqual([code, /WARNING.*n2 has diverged from n1, n3/.test(err)], [0, survivor === "n2"])
+      }
+    }))
+)
+
+it.effect("a quarantined member, which still applies entries, is reported as blocked", () =>
+  RunningCluster.seeded(Effect.gen(function*() {
+    const { effectRaft, get } = yield* quarantined
+    assert.include((yield* get("n2").raft.explain()).blocked, "quarantined")
+    for (const command of [["status"], ["explain"], ["transfer", "n2"]]) {
+      const { err, out } = yield* effectRaft(...command)
+      assert.notInclude(out + err, "stopped applying")
+      assert.include(out + err, "n2 is blocked")
+    }
+    assert.include(String(yield* TestNodes.result(get("n2").raft.propose(add))), "this node is blocked")
+  })))
