@@ -1,4 +1,4 @@
-/** SQL data and clusters of the last release with format version 1, upgraded to format version 2. */
+/** Upgrades the SQL data and clusters of released versions. */
 import * as Sql from "@effect-raft/sql"
 import { assert, it } from "@effect/vitest"
 import { Effect, Exit, Fiber, Logger, Schedule } from "effect"
@@ -8,11 +8,16 @@ import { join } from "node:path"
 import { pathToFileURL } from "node:url"
 import { temporaryDirectory } from "../../packages/sql/test/temporaryDirectory.ts"
 import { freePorts } from "../freePorts.ts"
-import { copyPrograms } from "../released/Release.ts"
+import { copyPrograms, type releases } from "../released/Release.ts"
 import * as Current from "./SqlNode.ts"
 
-const programs = copyPrograms("0f91b06", [join(import.meta.dirname, "SqlNode.ts")])
-const Released: typeof Current = await import(/* @vite-ignore */ pathToFileURL(join(programs, "SqlNode.ts")).href)
+const load = (release: typeof releases[number]): Promise<typeof Current> => {
+  const programs = copyPrograms(release, [join(import.meta.dirname, "SqlNode.ts")])
+  return import(/* @vite-ignore */ pathToFileURL(join(programs, "SqlNode.ts")).href)
+}
+
+/** The last release with format version 1. */
+const Released = await load("0f91b06")
 
 const membersOf = (count: number) =>
   Effect.map(freePorts(count), (ports) => ports.map((port, at) => ({ id: `n${at + 1}`, address: `127.0.0.1:${port}` })))
@@ -121,49 +126,57 @@ it.live("a generated column that would change keeps format version 1 until its t
     assert.deepStrictEqual(yield* restarted.sql`UPDATE t SET d = d RETURNING h`, [{ h: 1.5 }])
   })))
 
-it.live("a rolling upgrade under load keeps format version 1 until the last node is upgraded", () =>
-  quietly(Effect.gen(function*() {
-    const directory = yield* temporaryDirectory
-    const members = yield* membersOf(3)
-    const nodes = yield* Effect.forEach(members, (member) => Released.start(directory, members, member))
-    for (const text of [...schema, "CREATE TABLE counted (n INTEGER)"]) yield* nodes[0]!.sql.unsafe(text)
+it.live.each([
+  { release: "0f91b06", Older: Released, format: 1 },
+  { release: "5fae3e6", Older: await load("5fae3e6"), format: 2 }
+])(
+  "a rolling upgrade from $release under load has format $format until the last node",
+  ({ format, Older }) =>
+    quietly(Effect.gen(function*() {
+      const directory = yield* temporaryDirectory
+      const members = yield* membersOf(3)
+      const nodes = yield* Effect.forEach(members, (member) => Older.start(directory, members, member))
+      for (const text of [...schema, "CREATE TABLE counted (n INTEGER)"]) yield* nodes[0]!.sql.unsafe(text)
 
-    const acknowledged: Array<number> = []
-    let count = 0
-    const write = (at: number) =>
-      Effect.suspend(() => {
-        const [{ sql }, n] = [nodes[at]!, ++count]
-        const insert = sql`INSERT INTO counted VALUES (${n})`
-        const written = n % 2 === 0 ? insert : sql.withTransaction(Effect.andThen(sql`SELECT unixepoch(1)`, insert))
-        return Effect.map(written, () => acknowledged.push(n))
-      }).pipe(Effect.timeout("2 seconds"), Effect.ignoreCause, Effect.delay(10), Effect.forever, Effect.forkChild)
-    const writers = yield* Effect.forEach([0, 1, 2], write)
+      const acknowledged: Array<number> = []
+      let count = 0
+      const write = (at: number) =>
+        Effect.suspend(() => {
+          const [{ sql }, n] = [nodes[at]!, ++count]
+          const insert = sql`INSERT INTO counted VALUES (${n})`
+          const written = n % 2 === 0 ? insert : sql.withTransaction(Effect.andThen(sql`SELECT unixepoch(1)`, insert))
+          return Effect.map(written, () => acknowledged.push(n))
+        }).pipe(Effect.timeout("2 seconds"), Effect.ignoreCause, Effect.delay(10), Effect.forever, Effect.forkChild)
+      const writers = yield* Effect.forEach([0, 1, 2], write)
 
-    // The first node is rolled back once.
-    const steps = [[0, Current], [0, Released], [0, Current], [1, Current], [2, Current]] as const
-    for (const [step, [at, version]] of steps.entries()) {
-      yield* nodes[at]!.stop
-      const node = nodes[at] = yield* version.start(directory, members, members[at]!)
-      const goal = acknowledged.length + 20
-      yield* Effect.repeat(Effect.sleep(20), { until: () => acknowledged.length >= goal })
-      yield* changed(node.sql, step)
-      const isLast = step === steps.length - 1
-      for (const { sql } of nodes) assert.strictEqual(yield* isLast ? upgraded(sql) : versionOf(sql), isLast ? 2 : 1)
-      // The release must be able to restore it.
-      if (step === 0) yield* node.raft.snapshot
-    }
-    yield* Fiber.interruptAll(writers)
+      // The first node is rolled back once.
+      const steps = [[0, Current], [0, Older], [0, Current], [1, Current], [2, Current]] as const
+      for (const [step, [at, version]] of steps.entries()) {
+        yield* nodes[at]!.stop
+        const node = nodes[at] = yield* version.start(directory, members, members[at]!)
+        const goal = acknowledged.length + 20
+        yield* Effect.repeat(Effect.sleep(20), { until: () => acknowledged.length >= goal })
+        yield* changed(node.sql, step)
+        const isLast = step === steps.length - 1
+        for (const { sql } of nodes) {
+          assert.strictEqual(yield* isLast ? upgraded(sql) : versionOf(sql), isLast ? 2 : format)
+        }
+        // The release must be able to restore it.
+        if (step === 0) yield* node.raft.snapshot
+      }
+      yield* Fiber.interruptAll(writers)
 
-    const [first, ...others] = yield* Effect.forEach(nodes, ({ sql }) => contentOf(sql))
-    for (const other of others) assert.deepStrictEqual(other, first)
-    for (const { raft, sql } of nodes) {
-      const stored = (yield* sql`SELECT n FROM counted`.values).flat()
-      assert.includeMembers(stored, acknowledged)
-      assert.strictEqual(new Set(stored).size, stored.length)
-      yield* assertIntact(sql)
-      assert.isEmpty(((yield* raft.status).alarms ?? []).filter(({ kind }) => kind === "state"))
-    }
-  })))
+      const [first, ...others] = yield* Effect.forEach(nodes, ({ sql }) => contentOf(sql))
+      for (const other of others) assert.deepStrictEqual(other, first)
+      for (const { raft, sql } of nodes) {
+        const stored = (yield* sql`SELECT n FROM counted`.values).flat()
+        assert.includeMembers(stored, acknowledged)
+        assert.strictEqual(new Set(stored).size, stored.length)
+        yield* assertIntact(sql)
+        assert.isEmpty(((yield* raft.status).alarms ?? []).filter(({ kind }) => kind === "state"))
+      }
+    }))
+)
 
 it.live("a new cluster has version 2 from its first statement, while a member is down", () =>
   quietly(Effect.gen(function*() {
