@@ -272,17 +272,21 @@ it.effect.each([true, false])(
     }).pipe(Effect.provide(virtualTime), Effect.scoped)
 )
 
-it.effect("a member that matches its verdict sends its snapshot to a voter that the quorum needs", () =>
-  Effect.gen(function*() {
-    const cluster = yield* TypedCluster.make({ entriesKept: 1 }, ["n1", "n2", "n3", "n4", "n5"])
-    yield* Effect.forEach(["n1", "n2"], (id) => cluster.start(id, wrong))
-    yield* Effect.forEach(["n3", "n5"], (id) => cluster.start(id, correct))
-    const add = Context.get(yield* cluster.start("n4", correct), Sum).Add({})
-    yield* Effect.all([cluster.lead("n4"), add, Effect.sleep("5 seconds")])
-    yield* Effect.forEach(["n3", "n5"], cluster.stop)
-    const n2 = Context.get(yield* cluster.start("n2", correct), Raft.Raft)
-    yield* Effect.all([Effect.sleep("5 seconds"), cluster.lead("n2"), Effect.replicateEffect(add, 9), n2.snapshot])
-    const n3 = Context.get(yield* cluster.start("n3", correct), Sum)
-    yield* Effect.andThen(cluster.stop("n1"), Effect.sleep("10 seconds"))
-    assert.strictEqual(yield* orTag(n3.Add({})), 11)
-  }).pipe(Effect.provide(virtualTime), Effect.scoped))
+it.effect.each(["replay", "snapshot"])(
+  "a member that a %s has repaired sends its snapshot to a voter that the quorum needs",
+  (repair) =>
+    Effect.gen(function*() {
+      const cluster = yield* TypedCluster.make({ entriesKept: 1 }, ["n1", "n2", "n3", "n4", "n5"])
+      yield* Effect.forEach(["n1", "n2"], (id) => cluster.start(id, wrong))
+      yield* Effect.forEach(["n3", "n5"], (id) => cluster.start(id, correct))
+      const n4 = yield* cluster.start("n4", correct)
+      const addFive = Effect.replicateEffect(Effect.andThen(Context.get(n4, Sum).Add({}), Effect.sleep("2 seconds")), 5)
+      yield* Effect.all([cluster.lead("n4"), addFive, cluster.stop("n2"), addFive, cluster.stop("n5")])
+      yield* repair === "replay" ? cluster.stop("n3") : Context.get(n4, Raft.Raft).snapshot
+      const n2 = Context.get(yield* cluster.start("n2", correct), Raft.Raft)
+      yield* Effect.all([Effect.sleep("15 seconds"), cluster.lead("n2"), cluster.stop("n3"), addFive, n2.snapshot])
+      const n3 = Context.get(yield* cluster.start("n3", correct), Sum)
+      yield* Effect.andThen(cluster.stop("n1"), Effect.sleep("10 seconds"))
+      assert.strictEqual(yield* orTag(n3.Add({})), 16)
+    }).pipe(Effect.provide(virtualTime), Effect.scoped)
+)

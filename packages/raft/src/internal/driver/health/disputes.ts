@@ -40,6 +40,8 @@ export class Disputes {
   private tied: ReadonlyArray<string>
   /** The state machines that have caused `isUnconfirmed`. */
   private disputed: ReadonlyArray<string>
+  /** Whether a tie was unresolved after the latest divergence. Unlike `tied`, this outlasts a snapshot install. */
+  private wasTied: boolean
 
   /** `machines` lists all state machines of this node. */
   constructor(machines: ReadonlyArray<string>, options: Options) {
@@ -58,6 +60,7 @@ export class Disputes {
     const tiedAt = record?.read("tiedAt")
     // Cap the index at the end of the log, because a recovery may have shortened the log.
     this.tiedAt = typeof tiedAt === "number" ? Math.min(tiedAt, lastAtStart) : 0
+    this.wasTied = this.tied.length > 0 || (record?.read("wasTied") ?? this.tiedAt > 0) === true
   }
 
   /** The IDs in all `state` alarms that name this node. */
@@ -77,6 +80,14 @@ export class Disputes {
     return membersOf(membership()).filter((member) => member === id || named.includes(member))
   }
 
+  /**
+   * The members that must all match before a majority that includes copies can end the dispute. After a tie, any party
+   * may be the correct one. A member that was outvoted together with this node is known to be wrong, so it is omitted.
+   */
+  get mustMatch(): ReadonlyArray<NodeId> {
+    return this.wasTied ? this.parties : [this.options.id]
+  }
+
   /** The state machines with an unresolved tie. */
   get tiedMachines(): ReadonlyArray<string> {
     return this.tied.length === 0 || this.isDisputed ? this.tied : []
@@ -94,9 +105,12 @@ export class Disputes {
     const tied = majority === undefined ? [...others, machine].sort() : others
     const tiedAt = majority === undefined ? Math.max(this.tiedAt, after) : this.tiedAt
     const disputed = [...new Set([...this.isUnconfirmed ? this.disputed : [], machine])]
-    if (!this.isUnconfirmed || !Equal.equals([disputed, tied, tiedAt], [this.disputed, this.tied, this.tiedAt])) {
-      this.options.record?.write({ isUnconfirmed: true, disputed, tied, tiedAt })
+    const wasTied = tied.length > 0
+    const before = [this.disputed, this.tied, this.tiedAt, this.wasTied]
+    if (!this.isUnconfirmed || !Equal.equals([disputed, tied, tiedAt, wasTied], before)) {
+      this.options.record?.write({ isUnconfirmed: true, disputed, tied, tiedAt, wasTied })
     }
+    this.wasTied = wasTied
     this.disputed = disputed
     this.tied = tied
     this.isUnconfirmed = true

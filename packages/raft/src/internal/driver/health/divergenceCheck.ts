@@ -518,7 +518,7 @@ export class DivergenceCheck {
       const machines = this.machines?.ids.includes(machine) === true ? [machine] : inUse
       return machines.length > 0 && hashes.isDecided(machines, tiedAt, membership())
     })
-    if (disputes.isUnconfirmed && this.isSettled(Math.max(1, ownDivergedAt), disputes.parties)) disputes.settle()
+    if (disputes.isUnconfirmed && this.isSettled(Math.max(1, ownDivergedAt), disputes.mustMatch)) disputes.settle()
   }
 
   /** Whether this node's state has matched a majority. If that majority relies on copies, `parties` must match too. */
