@@ -388,6 +388,25 @@ const checkNotRetired = (all: ReadonlyArray<HostedService>, retiredIds: unknown)
   }
 }
 
+/**
+ * Captures the states for the divergence check, in an order that does not depend on the list of services. Omits a
+ * service that the cluster has not enabled yet, so that members with and without that service are still compared.
+ */
+const keepOf = (parts: HostedServices): StateCodec["keep"] => (state, rule, agreed) => {
+  const states = statesOf(state)
+  const isPending = (part: HostedService) =>
+    agreed?.includes(serviceCapability(part.described.id, parts)) === false && states.isInitial(part)
+  const kept = [parts.first, ...parts.others.filter((part) => !isPending(part))]
+    .toSorted((one, other) => one.described.id < other.described.id ? -1 : 1)
+    .map((part) => part.snapshots.keep(states.of(part), rule))
+  return {
+    form: kept.map(({ form }) => form).join("+"),
+    *bytes() {
+      for (const { bytes } of kept) yield* bytes()
+    }
+  }
+}
+
 const opening = "[\"effect-raft/services\","
 
 /**
@@ -395,7 +414,8 @@ const opening = "[\"effect-raft/services\","
  * There is one exception: no service is retired, and all services after the first still have their initial state. The
  * snapshot then has the single-service format, so members that run only the first service can read it.
  */
-const snapshotsOf = ({ first, others, retired }: HostedServices, replace: Replace): StateCodec => {
+const snapshotsOf = (parts: HostedServices, replace: Replace): StateCodec => {
+  const { first, others, retired } = parts
   const all = [first, ...others]
   function* read(...[source, conversion]: Parameters<StateCodec["read"]>): ReturnType<StateCodec["read"]> {
     let states = new States(new Map())
@@ -445,17 +465,7 @@ const snapshotsOf = ({ first, others, retired }: HostedServices, replace: Replac
         if (part === first || !states.isInitial(part)) yield* part.snapshots.searchLoss(states.of(part), conversion)
       }
     },
-    // Covers all states, including unchanged ones that a snapshot omits. The order of the services does not matter.
-    keep(state, rule) {
-      const kept = all.toSorted((one, other) => one.described.id < other.described.id ? -1 : 1)
-        .map((part) => part.snapshots.keep(statesOf(state).of(part), rule))
-      return {
-        form: kept.map(({ form }) => form).join("+"),
-        *bytes() {
-          for (const { bytes } of kept) yield* bytes()
-        }
-      }
-    },
+    keep: keepOf(parts),
     read,
     *decode(source, conversion) {
       const states = yield* read(source, conversion)

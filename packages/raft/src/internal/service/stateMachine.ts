@@ -138,6 +138,8 @@ class Machine {
   private isStable = false
   /** Identifies the rule and its options. Capabilities that do not affect states leave it unchanged. */
   private ruleKey: string | undefined
+  /** The capabilities that the cluster has enabled. */
+  private agreed: ReadonlyArray<string> = []
   /** The revision of the state that was last restored from a snapshot. */
   private restoredRevision: number | undefined
   /** Whether that snapshot needed a migration. */
@@ -272,7 +274,7 @@ class Machine {
   }
 
   keep(): StateMachine.KeptState {
-    return this.options.snapshots.keep(this.state, this.rule)
+    return this.options.snapshots.keep(this.state, this.rule, this.agreed)
   }
 
   restore<E>(chunks: Stream.Stream<Uint8Array, E>, conversion = this.conversion): Effect.Effect<void, E> {
@@ -290,6 +292,7 @@ class Machine {
    * method encodes and decodes the whole state once.
    */
   agree(agreed: ReadonlyArray<string>): Effect.Effect<void> {
+    this.agreed = agreed
     const [before, rule, findings] = [this.rule, ruleFor(agreed), findingsFor(agreed)]
     const isStable = rule !== "legacy" && agreed.includes(stableCapability)
     const ruleKey = JSON.stringify([rule, isStable, findings])

@@ -30,8 +30,11 @@ export interface StateCodec {
   readonly encode: (state: unknown, conversion?: Conversion) => Iterable<Uint8Array>
   /** Searches for a field that `encode` drops; see `lostFields.ts`. */
   readonly searchLoss: (state: unknown, conversion: Conversion) => Iterable<string | undefined>
-  /** Retains a state for the divergence check. `rule` is the rule that accepted the state. */
-  readonly keep: (state: unknown, rule: keyof Rules) => KeptState
+  /**
+   * Retains a state for the divergence check. `rule` is the rule that accepted the state. Pass the enabled capabilities
+   * as `agreed` to omit services that are not enabled.
+   */
+  readonly keep: (state: unknown, rule: keyof Rules, agreed?: ReadonlyArray<string>) => KeptState
   /** Decodes the state from chunks as they arrive. */
   readonly decode: (source: JsonScanner, conversion?: Conversion) => Reading<unknown>
   /** Like `decode`, but leaves any trailing bytes to the caller. */
