@@ -214,11 +214,15 @@ describe("the cases for `keep`", () => {
     ["batches", ({ batches }) => kept(batches)],
     ["restore", ({ commands, restores }) => kept([commands, restores])],
     ["later commands", (counts) => ({ form: "count", bytes: () => [bytes(counts.commands)] })],
-    ["clock", () => kept(Date.now())]
+    ["clock", () => kept(Date.now())],
+    ["clock", () => ({ form: "count", bytes: () => [bytes(new Date().toDateString())] })]
   ])(
     "fail if the bytes depend on the %s",
     ([title, keep]) => Effect.map(run(keep), ({ failed }) => assert.include(failed.join(), title))
   )
+
+  it.effect("fail if the form has a space", () =>
+    Effect.map(run(({ commands }) => kept(commands, "count v2")), ({ failed }) => assert.lengthOf(failed, 3)))
 
   it.effect.each<readonly [string, Keep]>([
     ["is unavailable right after a restore", ({ batches, commands }) => batches === 0 ? undefined : kept(commands)],

@@ -14,11 +14,12 @@ interface Serialized {
 }
 
 /** Returns undefined if `ready` or `bytes` fails, because a node then skips the comparison. */
-const serialize = Effect.fnUntraced(function*(kept: KeptState | undefined) {
+const serialize = Effect.fnUntraced(function*(kept: KeptState | undefined, seed: number) {
   if (kept === undefined) return undefined
   yield* kept.ready ?? Effect.void
   // Copy each chunk before reading the next chunk, which may reuse the buffer.
-  return { form: kept.form, bytes: Array.from(kept.bytes(), (chunk) => [...chunk]).flat() }
+  const read = Effect.sync(() => Array.from(kept.bytes(), (chunk) => [...chunk]).flat())
+  return { form: kept.form, bytes: yield* withSeededPlatform(seed, read) }
 }, Effect.catchDefect(() => Effect.undefined))
 
 const keepAfter = (machine: Machine, commands: ReadonlyArray<Command>) =>
@@ -37,13 +38,14 @@ const compare = (scenario: Scenario) =>
     const machine = yield* make
     if (machine.keep === undefined) return "the state machine lacks `keep`"
     const states: Array<Serialized | undefined> = []
-    for (const command of commands) states.push(yield* serialize(yield* keepAfter(machine, [command])))
+    for (const command of commands) states.push(yield* serialize(yield* keepAfter(machine, [command]), 1))
     let compared = 0
     yield* scenario(make, commands, (count, kept) =>
-      Effect.map(serialize(kept), (found) => {
+      Effect.map(serialize(kept, 2), (found) => {
         const expected = states[count - 1]
         if (expected === undefined || found?.form !== expected.form) return
         compared++
+        assert.notInclude(found.form, " ", "the form of `keep`")
         assert.deepStrictEqual(found.bytes, expected.bytes, `the bytes of \`keep\` after command ${count}`)
       }))
     return compared > 0 ? undefined : "`keep` returned no states that can be compared"
