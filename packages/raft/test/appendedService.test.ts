@@ -1,9 +1,11 @@
-/** Tests the divergence check during a rolling upgrade that adds a service. */
+/** Tests the divergence check and log replay during a rolling upgrade that adds a service. */
 import { RunningClock } from "@effect-raft/testing"
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Layer, Logger, Schema } from "effect"
 import { type Raft, Replicated } from "effect-raft"
 import * as TypedCluster from "./TypedCluster.ts"
+
+const virtualTime = Layer.merge(RunningClock.layer, Logger.layer([]))
 
 const definition = { state: Schema.Int, commands: { Add: Replicated.command({}) }, queries: {} }
 class Existing extends Replicated.Service<Existing>()("test/Existing", definition) {}
@@ -33,4 +35,32 @@ it.effect.each([
     for (const raft of cluster.rafts()) {
       assert.deepStrictEqual(((yield* raft.status).alarms ?? []).map(({ about }) => about), diverged)
     }
-  }).pipe(Effect.provide(Layer.merge(RunningClock.layer, Logger.layer([]))), Effect.scoped))
+  }).pipe(Effect.provide(virtualTime), Effect.scoped))
+
+const Untagged = Schema.Union([Schema.Struct({ x: Schema.Int }), Schema.Struct({ y: Schema.Int })])
+class Shapes extends Replicated.Service<Shapes>()("test/Shapes", { state: Untagged, commands: {}, queries: {} }) {}
+
+const fields = { owner: Schema.NonEmptyString, limit: Schema.Union([Schema.FiniteFromString, Schema.Literal("none")]) }
+const operations = { commands: {}, queries: { Limit: Replicated.query({ success: Schema.String }) } }
+class Plan extends Replicated.Service<Plan>()("test/Plan", { ...operations, state: Schema.Struct(fields) }) {}
+class PlanWithShape extends Replicated.Service<Plan>()("test/Plan", {
+  ...operations,
+  state: Schema.Struct({ ...fields, shape: Schema.optionalKey(Untagged) })
+}) {}
+
+/** The empty owner fails its check. The oldest codec then disables all checks, and decodes "none" as NaN. */
+const unowned = { owner: "", limit: "none" } as const
+const handlers = { Limit: ({ limit }: { readonly limit: unknown }) => String(limit) }
+const plan = Plan.toLayer(unowned, handlers)
+
+it.effect.each<{ where: string; version: (options: Raft.Options) => ReturnType<typeof plan> }>([
+  { where: "service", version: (options) => Replicated.node([plan, Shapes.toLayer({ x: 1 }, {})], options) },
+  { where: "field", version: PlanWithShape.toLayer(unowned, handlers) }
+])("an untagged union in an added $where does not change how the log replays", ({ version }) =>
+  Effect.gen(function*() {
+    const cluster = yield* TypedCluster.make({}, ["n1"])
+    for (const each of [plan, version]) {
+      const service = Context.get(yield* cluster.start("n1", each), Plan)
+      assert.strictEqual(yield* Effect.delay(service.Limit(), "3 seconds"), "none")
+    }
+  }).pipe(Effect.provide(virtualTime), Effect.scoped))

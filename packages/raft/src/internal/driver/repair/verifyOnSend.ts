@@ -1,8 +1,8 @@
 /**
- * Runs `Repair.verify`, a full comparison of the members' states, when the leader starts to send a snapshot to a voter.
- * Each install replaces an independently computed state with a copy of the leader's. A rolling restart can do that to
- * every voter in turn, which would hide an error in the leader's state. The receiver runs `verify` too, but only after
- * it has caught up, which may be too late.
+ * Runs `Repair.verify`, a full comparison of the members' states, when the leader sends a snapshot's last chunk to a
+ * voter. Each install replaces an independently computed state with a copy of the leader's. A rolling restart can do
+ * that to every voter in turn, which would hide an error in the leader's state. The receiver runs `verify` too, but
+ * only after it has caught up, which may be too late.
  *
  * The snapshot does not wait for the result. Otherwise a tie between the other members would block the receiver. The
  * cluster may need the receiver to form a quorum or to break that tie.

@@ -10,12 +10,15 @@ import { LostField } from "../codec/losslessCodec.ts"
 import { isExhaustion } from "../resourceErrors.ts"
 import { type Conversion, legacyConversion } from "../snapshot/partCodec.ts"
 import { roundTrip, type StateCodec } from "../upgrade/stateMigrations.ts"
-import { unionCapability, valueCapability } from "./stateRule.ts"
+import { fieldCapability, unionCapability, valueCapability } from "./stateRule.ts"
 
 /** Selects the codec of the oldest version that can apply an entry with these capabilities. */
 export const conversionFor = ({ hasAmbiguousUnion }: Codecs, agreed: ReadonlyArray<string>): Conversion => {
   if (agreed.includes(valueCapability)) return legacyConversion
-  return hasAmbiguousUnion && !agreed.includes(unionCapability) ? "original" : "frozen"
+  // Prefer the capabilities to the schemas, which may have gained a union since the entry was logged. Every version
+  // that has `fieldCapability` also has the `frozen` codec.
+  if (agreed.includes(fieldCapability) || agreed.includes(unionCapability)) return "frozen"
+  return hasAmbiguousUnion ? "original" : "frozen"
 }
 
 /** Consumes chunks, and yields to other fibers after each one. */
