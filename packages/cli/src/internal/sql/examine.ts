@@ -103,11 +103,12 @@ export const printWithRebuild = (database: Examined, mayBeLog = false): Readonly
     "",
     "Recovery steps for the database",
     ...mayBeLog ? [unlessLog] : [],
-    "  1. Run `effect-raft doctor` on the node's data directory. If the log or snapshot is corrupt, follow those steps instead. "
-    + "If `doctor` warns that the log ends too early, follow that warning in step 3.",
+    "  1. Run `effect-raft doctor` on the node's data directory. "
+    + "If it reports a corrupt log or snapshot, follow the steps that it prints instead. "
+    + "If it warns that the log ends too early, follow its advice when you reach step 3.",
     "  2. Stop the node. Move the database with its -wal and -raft-checkpoint files to another directory.",
     "  3. Run the other voters. If they are a quorum, wait until they have a leader and no lag. "
-    + "Then start this node. It rebuilds the database from its snapshot and its log.",
+    + "In either case, start this node next. It rebuilds the database from its snapshot and its log.",
     "  4. If the new file is corrupt too, so is the snapshot: replace this member. If no member is intact, replay "
     + "the log on a verified backup (`effect-raft sql recover --help`). Restoring the backup alone loses later writes."
   ]
