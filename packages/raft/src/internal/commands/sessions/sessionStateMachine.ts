@@ -249,6 +249,7 @@ export class SessionStateMachine implements ApplyTarget {
     const missing = sessionTable.agreed.filter((each) => !abilities.includes(each) && !abilities.includes(`-${each}`))
     if (missing.length === 0) return undefined
     sessionTable.isAhead = true
-    return `the cluster has enabled ${missing.join(", ")}, which this version does not support`
+    return `the cluster has enabled ${missing.join(", ")}, which this version does not support. `
+      + "Run a version that does. If you have removed a service, keep its `Replicated.retired` layer"
   }
 }
