@@ -107,7 +107,8 @@ export interface Options<Config extends RaftConfig.Input = Partial<RaftConfig.Op
   readonly config?: Config
   /**
    * Provides a custom storage and transport for each node, in place of the in-memory ones. `Nemesis.damagedDisk` and
-   * `Nemesis.lostDisk` have no effect on custom storage, and the run does not compare the nodes' logs.
+   * `Nemesis.lostDisk` have no effect on custom storage, and a run with custom storage does not compare the nodes'
+   * logs.
    */
   readonly ground?: (
     id: string,
@@ -160,8 +161,8 @@ const smallLimits = { requestTimeout: 2000, snapshotEntries: 40, entriesKept: 10
 const noNode = Symbol("isGone")
 
 /**
- * Creates a function that sends a request to a random node, records the outcome, and sleeps. It returns whether the
- * request succeeded.
+ * Creates a function that sends a request to a random node, records the outcome, and sleeps. That function returns
+ * whether the request succeeded.
  */
 const clientOf = <Self, Service, State, Action, Result>(
   subject: Subject<Self, Service, State, Action, Result, Release<NoInfer<Self>>["layer"]>,
@@ -278,7 +279,8 @@ const verdictOf = <State, Action, Result>(
   if (found._tag === "NotLinearizable") return { verdict: "not linearizable", why: found.picture }
   if (stuck !== undefined) return { verdict: "stuck", why: stuck }
   if (divergence !== undefined) return { verdict: "unsafe", why: divergence }
-  // A mutated state may keep its hash and fail only in snapshots. A node's status does not report that failure.
+  // A mutated state may keep its hash and fail only when a snapshot encodes it. Search the trace, because a node's
+  // status does not report that failure.
   const unencodable = trace.find((line) => /Warn the snapshot .*: the state of .+ cannot be encoded: /.test(line))
   if (unencodable !== undefined) return { verdict: "unsafe", why: unencodable }
   return found._tag === "Undecided"

@@ -6,9 +6,9 @@
  *     │ u32  │ u8     │ u8   │ u16    │ u32      │ size bytes
  *
  * `checksum` is the CRC-32 of the payload. `header` is the low half of the CRC-32 of the preceding six bytes. Without
- * it, a corrupt size could make the decoder wait for bytes that never arrive. `layout` is the version of this header
- * format. The payload format depends on the protocol version negotiated in the handshake. The decoder checks a frame's
- * size before allocating memory, and buffers at most one incomplete frame per stream.
+ * this header check, a corrupt size could make the decoder wait for bytes that never arrive. `layout` is the version of
+ * this header format. The payload format depends on the protocol version negotiated in the handshake. The decoder
+ * checks a frame's size before allocating memory, and buffers at most one incomplete frame per stream.
  *
  * A large frame may be fragmented so that small frames can be interleaved. The fragments (`Kind.part`) carry a second
  * stream of frames with the same limits. Fragments need no payload checksum, because each inner frame has its own.
@@ -134,7 +134,8 @@ export class FrameDecoder {
   #partial: Buffer | undefined
   #filled = 0
   /**
-   * The decoder for the fragment stream, once enabled. `#fragmentRemaining` counts the current fragment's unread bytes.
+   * The decoder for the fragment stream, set by `expectParts`. `#fragmentRemaining` counts the current fragment's
+   * unread bytes.
    */
   #fragments: FrameDecoder | undefined
   #fragmentRemaining = 0

@@ -6,9 +6,9 @@
  * address, a copied configuration, or a port that now belongs to another cluster. A node that rejects a peer sends the
  * reason before closing the connection. The handshake state machine (`handshakeExchange.ts`) authenticates the IDs.
  *
- * Any two versions must be able to decode each other's hellos and rejections, so existing fields never change. Newer
- * versions append fields, which older versions ignore. The format of all later frames depends on the protocol version:
- * each node advertises a range, and both use the newest version that they share.
+ * Any two versions of this package must be able to decode each other's hellos and rejections, so existing fields never
+ * change. Newer versions append fields, which older versions ignore. The format of all later frames depends on the
+ * protocol version: each node advertises a range, and both use the newest version that they share.
  *
  * A node accepts peers that are not in its membership. A follower that missed a membership change must receive messages
  * from its new leader (§4.2), and a joining node has no membership yet.
@@ -103,7 +103,7 @@ export interface Hello extends Omit<Self, "past" | "judge" | "onPeerDown"> {
 }
 
 /**
- * Validates a node's identity for use in a hello. Returns an error message, or undefined if it is valid.
+ * Validates a node's identity for use in a hello. Returns an error message, or undefined if the identity is valid.
  *
  * @category guards
  * @since 0.1.0
@@ -121,8 +121,8 @@ export const fault = (
 }
 
 /**
- * Validates a name. `what` labels it in the message, for example "a node". Returns an error message, or undefined if it
- * is valid.
+ * Validates a name. Returns an error message, or undefined if the name is valid. `what` is the name's owner in that
+ * message, for example "a node".
  *
  * @category guards
  * @since 0.1.0

@@ -43,12 +43,12 @@ export interface TcpOptions {
   readonly clientSecret?: Redacted.Redacted<string> | undefined
   /**
    * Whether the node also accepts peers without a secret, for use while adding or removing a secret. The secret does
-   * not protect the cluster until this is off on all nodes. Default: `false`.
+   * not protect the cluster until this option is off on all nodes. Default: `false`.
    */
   readonly isSecretOptional: boolean
   /**
-   * The newest protocol version that this node uses. Set it during a rolling upgrade to keep a rollback possible. If
-   * the value is too low, the node uses its oldest supported version. Default: the newest supported version.
+   * The newest protocol version that this node uses. Set it during a rolling upgrade to keep a rollback possible. The
+   * minimum is 2, which selects the oldest supported version. Default: the newest supported version.
    */
   readonly maxProtocol: number
   /**
@@ -58,8 +58,8 @@ export interface TcpOptions {
    */
   readonly maxFrameBytes: number
   /**
-   * The maximum number of bytes queued per peer; a single message may exceed it. Heartbeats, votes and responses may
-   * use another 64 KiB. Side-channel messages have their own budget of `maxQueueBytes`. Default: 32 MiB.
+   * The maximum number of bytes queued per peer; a single message may exceed this limit. Heartbeats, votes and
+   * responses may use another 64 KiB. Side-channel messages have their own budget of `maxQueueBytes`. Default: 32 MiB.
    */
   readonly maxQueueBytes: number
   /**
@@ -70,8 +70,8 @@ export interface TcpOptions {
   /** The maximum number of inbound connections from other nodes. Default: 256. */
   readonly maxConnections: number
   /**
-   * The maximum number of connected remote clients. Operators have eight additional slots unless this is 0. Default:
-   * 1024.
+   * The maximum number of connected remote clients. Operators have eight additional slots unless this option is 0.
+   * Default: 1024.
    */
   readonly maxClients?: number
   /** The timeout for connecting and, separately, for the handshake. Default: 2000. */

@@ -72,7 +72,8 @@ export interface Waiting {
   /** The bytes of the snapshot chunk in this write. */
   readonly bytes?: ReadonlyArray<Entry>
   /**
-   * The entries that a witness's snapshot covers. That snapshot holds no data, but the invariants need these terms.
+   * The entries that a witness's snapshot covers. That snapshot holds no data, but the invariants need the entries'
+   * terms.
    */
   readonly covered?: ReadonlyArray<Entry>
 }
@@ -110,7 +111,7 @@ const receive = ({ received }: Stored, { bytes = [], write: { chunk, write } }: 
   return { snapshot: chunk.snapshot, bytes: chunk.offset === 0 ? bytes : [...before, ...bytes] }
 }
 
-/** Finds the snapshot that the write makes current. It must be complete. */
+/** Finds the snapshot that the write makes current. The snapshot must be complete. */
 const adopt = (
   { taken }: Stored,
   received: Received | undefined,
@@ -198,13 +199,13 @@ export const crash = (disk: Disk, keeping: number): Disk => {
   return make(stored)
 }
 
-/** Returns the term runs of the entries that follow index `previous`. */
+/** Returns the term runs of `entries`. `previous` is the index before the first entry. */
 export const runs = (entries: ReadonlyArray<Entry>, previous = 0): ReadonlyArray<Log.Run> =>
   entries.flatMap(({ term }, offset) =>
     entries[offset - 1]?.term === term ? [] : [{ start: previous + offset + 1, term }]
   )
 
-/** Returns the membership entries among the entries that follow index `previous`. */
+/** Returns the membership entries among `entries`. `previous` is the index before the first entry. */
 export const memberships = (entries: ReadonlyArray<Entry>, previous = 0): ReadonlyArray<Log.MembershipEntry> =>
   entries.flatMap(({ membership }, offset) =>
     membership === undefined ? [] : [{ index: previous + offset + 1, membership }]

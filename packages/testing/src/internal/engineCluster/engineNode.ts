@@ -105,7 +105,7 @@ const ownContent = (node: Node, term: number, membership: Membership.Membership 
 const originOf = ({ origin }: Membership.Membership): string => origin === undefined ? "" : ` of cluster ${origin}`
 
 /**
- * Returns the entries of an append. A received entry is copied from its message, even if it is a membership. The
+ * Returns the entries of an append. A received entry, even a membership entry, is copied from its message. The
  * invariants can then check the engine's log metadata against an independent copy.
  */
 export const contentsOf = (node: Node, append: Output.Append): ReadonlyArray<Disk.Entry> => {

@@ -165,7 +165,9 @@ const creditOf = ({ role }: State.State, id: LogPosition.NodeId): string => {
   return `${progress?.match} ${progress?.acknowledged} ${progress?.heardAt}`
 }
 
-/** Checks that a node ignores a member's votes and acknowledgements if their disk ID differs from the recorded ID. */
+/**
+ * Checks that a node ignores a member's votes and acknowledgements if they carry a disk ID other than the recorded one.
+ */
 export const checkUnknownDisks = (
   { forgetful }: Changes,
   before: State.State,

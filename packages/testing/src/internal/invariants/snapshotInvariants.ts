@@ -90,7 +90,7 @@ const checkContents = ({ applied, found }: Snapshots, { contents, id, state }: H
   hold("entries marked as applied are in the state machine", contents.length >= state.applied, () => id)
   applied.set(id, contents.length)
   if (found.has(contents)) return
-  // Also allow a removed node to lack payloads, because it may have been a witness.
+  // A witness may lack payloads. So may a removed node, because it may have been a witness.
   const self = Membership.find(Log.membership(state.log), id)
   const mayLack = self === undefined || self.isWitness === true
   for (const [offset, entry] of contents.entries()) {

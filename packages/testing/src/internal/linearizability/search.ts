@@ -3,14 +3,15 @@
  *
  * The algorithm is just-in-time linearization (Wing & Gong; Lowe). The search visits the returns of calls in order.
  * Each return is a *stage*, and the returning call is *due*: the search must linearize it now at the latest. The search
- * may first linearize other *open* (in-flight) calls. If no order gives the recorded result, it backtracks. Choices are
- * on an explicit stack, so long histories need no recursion. Five rules prune the search without changing the verdict:
+ * may first linearize other *open* (in-flight) calls. If no order gives the recorded result, the search backtracks.
+ * Choices are on an explicit stack, so long histories need no recursion. Five rules prune the search without changing
+ * the verdict:
  *
  * - A read is linearized as soon as its result matches, because it does not change the state.
  * - A *blind* call, such as a write, ignores the previous state. Suppose that writes A and B are open, and the search
  *   linearizes B. B may have overwritten A before anyone read A, so A is now *free*. The search may skip a free call,
  *   or linearize it *visibly* (apply it to the state). A call of unknown outcome is always free.
- * - A blind call is deferred until it is due, unless the next call in the order observes its effect.
+ * - A blind call is deferred until it is due, unless the next call in the order observes the blind call's effect.
  * - A search position (`Position`) is skipped if a visited position *covers* it. The visited position must have the
  *   same stage and state, a superset of the `settled` calls, and a subset of the `used` calls.
  * - If no later call can distinguish two calls of unknown outcome, only one of the two is tried.
@@ -161,8 +162,8 @@ const seenBefore = <State, Action, Result>(identify: (state: State) => string | 
 
 /**
  * Normalizes `used`, so that equivalent positions compare equal. For example, if one of three interchangeable calls is
- * used, the result marks the first. This scans all calls of unknown outcome, so the search skips it until the first
- * backtrack.
+ * used, the result marks the first of the three as used. Normalization scans all calls of unknown outcome, so the
+ * search skips it until the first backtrack.
  */
 const canonical = <State, Action, Result>(
   { kindOf, stages, unknown }: Calls<Action, Result>,
@@ -256,7 +257,7 @@ const step = <State, Action, Result>(
   return { stage: at.stage, state: after.state, settled, used: at.used | call.bit, linearized, isUnseen: call.isBlind }
 }
 
-/** Tries each call that may precede the due call, preferring calls that make its result match. */
+/** Tries each call that may precede the due call, preferring calls that make the due call's result match. */
 const othersAt = <State, Action, Result>(
   model: Model<State, Action, Result>,
   calls: Calls<Action, Result>,

@@ -135,7 +135,7 @@ export const setOf = (symmetry: Symmetry, ids: ReadonlyArray<NodeId>): number =>
   return set
 }
 
-/** Returns the canonical number of a cluster ID. 0 and 1 mean that there is none. */
+/** Returns the canonical number of a cluster ID. The values 0 and 1 mean that there is no cluster ID. */
 export const originOf = ({ origins }: Symmetry, origin: number | undefined): number => {
   if (origin === undefined || origin <= 1) return origin ?? 0
   const known = origins.get(origin) ?? origins.size + 2

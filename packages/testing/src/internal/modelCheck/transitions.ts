@@ -42,12 +42,12 @@ export interface Limits {
   /** Operator requests as script commands, with `?` for any leader. Each happens at most once. */
   readonly wishes: ReadonlyArray<string>
   readonly readers: "leaders" | "all"
-  /** States with a later term or more messages in flight are checked but not expanded. */
+  /** A state is checked but not expanded if a term exceeds `maxTerm` or the messages in flight exceed `maxFlights`. */
   readonly maxTerm: number
   readonly maxFlights: number
   /** Whether each link is FIFO. */
   readonly isOrdered: boolean
-  /** Whether stale replies, which their receiver no longer waits for, are delivered. */
+  /** Whether stale replies are delivered. A reply is stale if its receiver no longer waits for it. */
   readonly keepsSpent: boolean
 }
 
@@ -103,8 +103,8 @@ const isLeader = ({ state }: Node): boolean => state.role._tag === "Leader"
 const leftOf = ({ left }: World, kind: keyof Allowance): number => left[kinds.indexOf(kind)] ?? 0
 
 /**
- * Whether a node suspects that its leader is down, or the allowance has `hints` left. If not, leases cannot affect
- * elections.
+ * Whether a node suspects that its leader is down, or the allowance has `hints` left. If neither is true, leases cannot
+ * affect elections.
  */
 export const hasHints = (world: World): boolean =>
   leftOf(world, "hints") > 0 || [...world.cluster.nodes.values()].some(({ state }) => state.suspect !== undefined)

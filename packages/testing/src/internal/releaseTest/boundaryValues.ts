@@ -21,8 +21,8 @@ const [maxCharacters, maxElements] = [2 ** 20, 10_000]
 const samplesPerPath = 3
 
 /**
- * The numbers and lengths to try against a custom check, whose limits cannot be read. They are not tried against
- * regular expressions, which can backtrack exponentially on a long string.
+ * The numbers and lengths to try against a custom check, whose limits cannot be read. These values are not tried
+ * against regular expressions, which can backtrack exponentially on a long string.
  */
 const powersOfTwo = Array.from({ length: 9 }, (_, exponent) => 16 << exponent)
 const large = 2 ** 16
@@ -52,7 +52,7 @@ const limitsOf = (root: SchemaAST.AST, extra: ReadonlyArray<number> = []): Bound
 
 const isInteger = (json: unknown): json is string => typeof json === "string" && /^-?\d+$/.test(json)
 
-/** Returns the boundaries of values at which the schema `reader` may reject what the schema `writer` allows. */
+/** Returns the boundary values at which the schema `reader` may reject what the schema `writer` allows. */
 const valueBoundaries = (writer: SchemaAST.AST, reader: SchemaAST.AST): ReadonlyArray<Boundaries> => [
   limitsOf(reader),
   ...checksIn(reader).some(({ id }) => id === undefined)

@@ -26,7 +26,7 @@ const countFor = (root: SchemaAST.AST): number => {
 /** The maximum number and total JSON length of a command's variants. Each set of boundaries has its own budget. */
 const [maxVariants, maxCharacters] = [5000, 64 * 1024 * 1024]
 
-/** The maximum number of JSON characters in a message. */
+/** The maximum number of JSON characters in an error message. */
 const maxShown = 500
 
 interface Options {
@@ -37,7 +37,7 @@ interface Options {
 const fieldsIn = (root: SchemaAST.AST): ReadonlyArray<PropertyKey> =>
   [...schemasIn(root)].flatMap((ast) => ast._tag === "Objects" ? ast.propertySignatures.map(({ name }) => name) : [])
 
-/** Returns the samples without the fields that only the schema `source` declares, if they are still valid. */
+/** Removes from each sample the fields that only the schema `source` declares. Drops samples that become invalid. */
 const withoutNewFields = (samples: ReadonlyArray<Step>, source: SchemaAST.AST, reader: SchemaAST.AST) => {
   const known = new Set(fieldsIn(reader))
   const added = fieldsIn(source).filter((name) => !known.has(name))
@@ -126,7 +126,7 @@ export const replayObstacle = Effect.fnUntraced(function*({ after, before }: Ver
       `If no log contains it and no caller sends it, ${found.advice}`
 })
 
-/** Creates a test for whether an upgraded node admits a command while another member runs the old version. */
+/** Creates a predicate for whether an upgraded node admits a command while another member runs the old version. */
 const admissionDuringUpgrade = Effect.fnUntraced(function*({ after, before }: Versions) {
   const check = (yield* after.machine).checkFor?.([{ id: "older", attributes: before.attributes ?? {} }])
   return (bytes: Uint8Array) => Effect.succeed(check?.obstacle(bytes) === undefined)
@@ -147,7 +147,8 @@ export const checkNewValues = Effect.fnUntraced(function*(versions: Versions, op
  */
 export const rollbackObstacle = Effect.fnUntraced(function*(versions: Versions, options: Options) {
   const isAdmitted = yield* admissionDuringUpgrade(versions)
-  // The old version reports a new record key as an unknown field. Unlike a declared field, such a key is admitted.
+  // The old version reports a new record key as an unknown field. The new version admits such a key during the upgrade,
+  // but rejects a newly declared field.
   const found = yield* findRejected(
     versions.after,
     versions.before,

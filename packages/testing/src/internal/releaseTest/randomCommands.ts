@@ -55,7 +55,7 @@ export class Writer {
     return { name, json, bytes, delay, writer: this, isShared: this.isKnown(bytes) }
   }
 
-  /** Returns the step with another JSON payload, or undefined if the schema rejects it. */
+  /** Returns the step with another JSON payload, or undefined if the schema rejects that payload. */
   rewrite({ name, delay }: Step, json: unknown): Step | undefined {
     try {
       return this.write(name, this.decoders.get(name)?.(json), delay)
@@ -102,7 +102,7 @@ interface GenerateOptions {
 
 const messageOf = (defect: unknown): string => defect instanceof Error ? defect.message : String(defect)
 
-/** The initial pool of shared values. */
+/** The initial pool of values that commands reuse. */
 const common: ReadonlyArray<unknown> = [1, 2, 3, "a", "b", "1", "2"]
 
 const delays = [0, 0, 0, 0, 1, 1000, 60_000, 3_600_000, 86_400_000, "due", "due"] as const

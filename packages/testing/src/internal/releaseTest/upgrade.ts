@@ -55,7 +55,7 @@ class Node {
     return this.machine.due?.(agreed) ?? Number.POSITIVE_INFINITY
   }
 
-  /** Advances the cluster time to `now`, then applies the step's command, if any, at this position. */
+  /** Advances the cluster time to `now`, then applies the step's command, if any, as command number `steps`. */
   apply(
     step: Step | undefined,
     steps: number,

@@ -82,7 +82,10 @@ export class SimulatedScheduler {
     else if (owner.status === "paused") owner.held.push(run)
   }
 
-  /** Returns the Effect scheduler for a process. It ignores priorities, because code must not rely on them. */
+  /**
+   * Returns the Effect scheduler for a process. The scheduler ignores task priorities, because code must not rely on
+   * them.
+   */
   schedulerOf(owner: Owner): Scheduler.Scheduler {
     const dispatcher: Scheduler.SchedulerDispatcher = {
       scheduleTask: (task) => {

@@ -79,7 +79,7 @@ const maxSteps = 50_000_000
 /** How long a scenario waits for a leader, in milliseconds. */
 const leaderTimeout = 60_000
 
-/** Creates a node handle. `find` resolves its ID. */
+/** Creates a node handle. `find` resolves the node's ID. */
 const nodeOf = <Services>(
   cluster: SimulatedCluster<Services>,
   isolated: Set<string>,
@@ -105,8 +105,8 @@ const nodeOf = <Services>(
 }
 
 /**
- * Runs an effect, and dies with `message` if the process exits first. The effect may then be blocked on the dead
- * process, so this function interrupts it without waiting.
+ * Runs an effect, and dies with `message` if the node's process exits first. The effect may then be blocked on the dead
+ * process, so this function interrupts the effect without waiting for it.
  */
 const untilExit = <A, E, R>(program: Effect.Effect<A, E, R>, ended: Effect.Effect<unknown>, message: string) =>
   Effect.flatMap(Effect.forkDetach(program, { startImmediately: true }), (fiber) => {

@@ -43,7 +43,7 @@ export type Traits = Pick<Membership.Member, "priority" | "isWitness" | "metadat
 export interface Options<Self> {
   /** The versions, oldest first. Nodes start on the oldest. */
   readonly releases: ReadonlyArray<Release<Self>>
-  /** The service that is exposed to faults as `Running.service`. */
+  /** The key of the service that a `Nemesis.Fault` can access as `Running.service`. */
   readonly key?: Context.Key<Self, unknown>
   /** The initial members. */
   readonly ids: ReadonlyArray<string>
@@ -90,8 +90,8 @@ export class SimulatedCluster<Self> {
   /** Returns the current position in the client history: after all recorded events, and before the next. */
   historyPosition: () => number = () => 0
   /**
-   * Each membership change from an operator has a unique number. `marks` is the next number, and `rejected` holds the
-   * numbers of rejected changes.
+   * `marks` is the unique number that the next membership change from an operator gets. `rejected` holds the numbers of
+   * rejected changes.
    */
   marks = 0
   readonly rejected = new Set<string>()
@@ -251,7 +251,7 @@ export class SimulatedCluster<Self> {
     if (taken._tag === "None" || backup === undefined) return
     if (statuses.some(({ commit }) => commit > backup.snapshot.index)) return
     const end = this.historyPosition()
-    // Grow the old log. After the restore, clients then remember indexes that the new cluster has not reached.
+    // Grow the old log, so that clients remember indexes that the restored cluster has not reached.
     yield* Effect.timeoutOption(this.openSessions(leading, yield* Random.nextIntBetween(0, 2000)), 5000)
     yield* Effect.sleep(yield* Random.nextIntBetween(0, 300))
     const restoring = this.historyPosition()

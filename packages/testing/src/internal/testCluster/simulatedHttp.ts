@@ -15,7 +15,7 @@ import * as Random from "effect/Random"
  * @since 0.1.0
  */
 export interface ProxyFaults {
-  /** The probability of a connection reset: before the node receives the request, after it, or during the response. */
+  /** The probability of a connection reset: before or after the node receives the request, or during the response. */
   readonly cut: number
   /** The probability that a node receives the request a second time, possibly much later. */
   readonly double: number
@@ -67,7 +67,7 @@ const refused = Object.assign(new Error("connect ECONNREFUSED"), { code: "ECONNR
 const reset = Object.assign(new Error("read ECONNRESET"), { code: "ECONNRESET" })
 
 /**
- * The error statuses of a proxy. Only after 502 or 504 may the request still reach a node.
+ * The error statuses of a proxy. The request may still reach a node only if the status is 502 or 504.
  */
 const proxyStatuses = [401, 429, 502, 503, 504] as const
 
@@ -126,7 +126,7 @@ export class Web {
     return respond(status, Exit.succeed("<html>"), status === 429 || status === 503 ? "1" : null)
   })
 
-  /** Delivers the request again later, and discards the response. */
+  /** Delivers the request after a random delay, and discards the response. */
   private readonly deliverLater = (url: string, body: string) =>
     Effect.flatMap(
       Random.nextIntBetween(0, 4000),

@@ -4,8 +4,8 @@
  * It retries forever, because a member may be down for a week or its DNS name may not exist yet. It uses capped
  * exponential backoff, with jitter so that the nodes of a restarting cluster do not all dial simultaneously.
  *
- * A lost connection is redialled immediately. If that fails too, the member is reported down (`Self.onPeerDown`), which
- * lets followers replace a dead leader without an election timeout.
+ * A lost connection is redialled immediately. If the redial fails, the member is reported down (`Self.onPeerDown`),
+ * which lets followers replace a dead leader without an election timeout.
  *
  * A client dials only once, and receives the reason if the connection fails.
  *
@@ -29,7 +29,8 @@ import { Conversation, type Ending, endingOf, Lost, type NodeContext } from "./c
 import type { TransportLog } from "./transportLog.ts"
 
 /**
- * Validates a member's ID and address. Returns a message if other nodes cannot dial it, and undefined otherwise.
+ * Validates a member's ID and address. Returns a message if other nodes cannot dial the member, and undefined
+ * otherwise.
  *
  * @category guards
  * @since 0.1.0
@@ -147,7 +148,7 @@ export const dialOnce = (
     )
   )
 
-/** Supervises a client's connection, and reports its node as down when it closes. */
+/** Supervises a client's connection, and reports the node as down when the connection closes. */
 const superviseForClient = ({ card }: NodeContext, connection: Conversation): Effect.Effect<void> =>
   Effect.map(connection.attend, () => {
     if (connection.wasOpen && connection.peer !== undefined) card.onPeerDown?.(connection.peer.node)

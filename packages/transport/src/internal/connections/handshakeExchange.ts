@@ -27,8 +27,8 @@ import { isFor, namesIn } from "../tls/certificateValidation.ts"
 import { WireError } from "../wire/wireError.ts"
 
 /**
- * The peer's certificate. TLS has verified that the peer holds its private key. `missing` if one was required but not
- * presented; undefined if none is required.
+ * The peer's certificate. TLS has verified that the peer holds its private key. The value is `missing` if a certificate
+ * was required but not presented; undefined if none is required.
  *
  * @category models
  * @since 0.1.0
@@ -45,7 +45,7 @@ export interface LocalIdentity extends Self {
   readonly protocols: Handshake.Protocols
   /** Identifies the node's process. */
   readonly session: number
-  /** The node authenticates with the first secret and accepts any of them. If empty, it requires no proof. */
+  /** The node authenticates with the first secret and accepts any of them. With no secrets, it requires no proof. */
   readonly secrets: ReadonlyArray<Redacted.Redacted<string>>
   /** Additional secrets accepted from clients. */
   readonly clientSecrets?: ReadonlyArray<Redacted.Redacted<string>>
@@ -184,8 +184,8 @@ export class Introduction {
 }
 
 /**
- * Editors and `echo` may add a trailing newline or a byte order mark to a secret's file. Returns the secret with and
- * without each of these. A node authenticates with its secret unmodified, and its peers accept any variant.
+ * Returns the secret with and without a trailing newline and a byte order mark, which editors and `echo` may add to a
+ * secret's file. A node authenticates with its secret unmodified, and its peers accept any variant.
  */
 const fileVariants = (secret: Redacted.Redacted<string>): ReadonlyArray<string> => {
   const text = Redacted.value(secret).replace(/^\ufeff/, "").replace(/[\r\n]+$/, "")

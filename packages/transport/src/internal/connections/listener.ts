@@ -41,7 +41,8 @@ export interface Handlers {
 }
 
 /**
- * Creates a server that is not yet listening. Closing the scope closes all its connections and frees its address.
+ * Creates a server that is not yet listening. Closing the scope closes all the server's connections and frees its
+ * address.
  *
  * @category constructors
  * @since 0.1.0
@@ -155,7 +156,8 @@ const bindRetry = { duration: 60_000, interval: 250 }
 
 /**
  * Listens until the scope closes. Container platforms publish a DNS name only after the node has started, so the host
- * name may be unknown or still point to another machine. In that case, calls `onWait` once and retries for one minute.
+ * name may be unknown or still point to another machine. In that case, this function calls `onWait` once and retries
+ * for one minute.
  *
  * @category constructors
  * @since 0.1.0

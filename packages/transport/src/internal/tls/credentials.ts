@@ -97,8 +97,8 @@ export class Credentials {
 }
 
 /**
- * Returns why other nodes would reject the certificate at time `now`, or undefined if it is valid. A client has no
- * `node`.
+ * Returns why other nodes would reject the certificate at time `now`, or undefined if it is valid. `node` is undefined
+ * for a client.
  *
  * @category getters
  * @since 0.1.0
@@ -112,7 +112,7 @@ export const faultOf = (
 }
 
 /**
- * The subject and expiry time of the certificate in the node's chain that expires first.
+ * The subject and expiry time of whichever certificate in the node's chain expires first.
  *
  * @category getters
  * @since 0.1.0

@@ -8,9 +8,9 @@
  * first index and terms from the message's fields. It finds membership changes by decoding the entries. A snapshot's
  * membership cannot be derived from entries, so it is sent explicitly, encoded like a membership entry.
  *
- * The receiver validates every message: no position has a later term than the message, term runs increase, the entry
- * sizes add up to the data size, a chunk lies within its snapshot, and memberships are well formed. Every length is
- * checked against the available bytes, and frame size is limited.
+ * The receiver validates every message: no position has a later term than the message, the runs have increasing terms,
+ * the entry sizes add up to the data size, a chunk lies within its snapshot, and memberships are well formed. Every
+ * length is checked against the available bytes, and frame size is limited.
  *
  * @since 0.1.0
  */
@@ -76,7 +76,7 @@ const encodeAs = <T extends Tag>(
   return seal(kind, writer.buffer, payload?.length === 0 ? undefined : payload)
 }
 
-/** Throws if the attached entries or chunk do not match the message, since the receiver could not decode it. */
+/** Throws if the attached entries or chunk do not match the message, since the receiver could not decode the frame. */
 const assertConsistent = ({ chunk, entries, message }: Envelope): void => {
   const count = entries?.ends.length ?? 0
   const declaredCount = message._tag === "AppendEntries" ? message.last - message.previous.index : 0

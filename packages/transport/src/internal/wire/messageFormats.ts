@@ -74,7 +74,8 @@ export const formats: { readonly [T in Tag]: Format<MessageOf<T>> } = {
     write: (writer, message) => {
       writer.u53(message.round)
       writer.bool(message.granted)
-      // Older versions cannot decode the membership. It is sent only to newer nodes, which report a cluster ID.
+      // Older versions cannot decode the membership. It is sent only to nodes that report a cluster ID, which older
+      // versions never do.
       if (message.membership !== undefined) writer.raw(encodeMembership(message.membership))
     },
     read: (reader, header) => withoutEntries(readPreVoteReply(reader, header))

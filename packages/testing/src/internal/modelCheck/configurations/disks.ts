@@ -53,7 +53,7 @@ export const snapshotsInDisorder: Configuration = {
 }
 
 /**
- * A snapshot is installed on a slow disk, and the node may crash before it is complete.
+ * A snapshot is installed on a slow disk, and the node may crash before the installation is complete.
  *
  * @category configurations
  * @since 0.1.0

@@ -20,7 +20,7 @@ interface Subject {
 export type DiskCase = readonly [
   title: string,
   check: (fixture: Fixture) => Effect.Effect<unknown, unknown, FileSystem | Scope>,
-  /** The optional members of `Part.Machine` without which the case would test nothing. */
+  /** The optional members of `Part.Machine` that the case needs in order to test anything. */
   needs?: ReadonlyArray<"disk" | "keep" | "repair">
 ]
 
