@@ -101,8 +101,8 @@ const isFile = (path: string): boolean => existsSync(path) && statSync(path).isF
 const hasLock = (file: string): boolean => existsSync(`${realpathSync(file)}-lock`)
 
 /**
- * The user may pass a SQL database, or its directory, instead of the node's data directory. This function detects that
- * case and checks the database. Otherwise `doctor` would mistake the file for a corrupt `SqliteStorage`.
+ * Checks the SQL database if the user passed its file or directory instead of the node's data directory. Without this
+ * step, `doctor` would mistake the file for a corrupt `SqliteStorage`.
  */
 const databaseInsteadOfLog = (path: string, inspected: Result.Result<Inspection.Report, OfBackup>) => {
   const file = Result.getOrUndefined(inspected)?.damage[0]?.path ?? path
@@ -114,7 +114,10 @@ const databaseInsteadOfLog = (path: string, inspected: Result.Result<Inspection.
     : Effect.undefined
 }
 
-/** A directory that has a lock file but no log may belong to a node whose files were deleted. */
+/**
+ * Adds the recovery steps to the error if the path has a lock file but no log. The path may belong to a node whose
+ * files were deleted.
+ */
 const withProcedure = (error: OfBackup): OfBackup => {
   if (error._tag !== "NotAStorage" || !error.detail.includes("neither a log")) return error
   const { message, path } = error

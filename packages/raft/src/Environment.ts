@@ -124,9 +124,9 @@ const units = {
  * A duration setting, parsed to milliseconds. Accepts a number with a unit: `ms`, `millis`, `s`, `sec`, `min`, or the
  * spelled-out `millisecond`, `second` and `minute`, singular or plural.
  *
- * A number without a unit means milliseconds. It is rejected if it is at most 60 and was probably meant as seconds,
- * judging by `typical`, the setting's usual value in milliseconds. For example, `time(5000)` rejects `5`, because 5 s
- * is closer to 5000 ms (by ratio) than 5 ms is. It accepts `5 ms`.
+ * A number without a unit means milliseconds. However, a number up to 60 is rejected if it was probably meant as
+ * seconds. That guess is based on `typical`, the setting's usual value in milliseconds. For example, `time(5000)`
+ * rejects `5`, because 5 s is closer to 5000 ms (by ratio) than 5 ms is. It accepts `5 ms`.
  *
  * @category kinds
  * @since 0.1.0

@@ -81,7 +81,10 @@ export const misfit = (recovered: Recovered, write: StorageWrite): string | unde
   return (boundary && validateBoundary(extended(kept, entries), boundary)) ?? validateSnapshot(recovered, write)
 }
 
-/** Checks that the snapshot never moves backwards, and covers every compacted entry so that no gap precedes the log. */
+/**
+ * Checks that the snapshot never moves backwards. The snapshot must also cover every compacted entry, leaving no gap
+ * before the log.
+ */
 const validateSnapshot = ({ log, snapshot: before }: Recovered, write: StorageWrite): string | undefined => {
   const { boundary, snapshot } = write
   if (snapshot !== undefined && before !== undefined && snapshot.index < before.index) {
@@ -130,8 +133,8 @@ export const damaged = (intact: Recovered, { term }: { readonly term: number }):
 })
 
 /**
- * Corruption can leave a log that ends before the snapshot's last entry. This function replaces such a log with an
- * empty log that starts after the snapshot.
+ * If corruption left a log that ends before the snapshot's last entry, replaces that log with an empty one that starts
+ * after the snapshot.
  *
  * @category combinators
  * @since 0.1.0

@@ -220,7 +220,8 @@ export interface Connection {
   /** The maximum size of the entries or snapshot chunk in one message, in bytes. Undefined if there is no limit. */
   readonly maxEntryBytes?: number
   /**
-   * Validates a member's ID and address. Returns why other nodes could not connect to it, or undefined if it is valid.
+   * Validates a member's ID and address. Returns why other nodes would be unable to connect to the member, or undefined
+   * if it is valid.
    */
   readonly faultOfMember?: (member: Member) => string | undefined
   /**

@@ -57,8 +57,8 @@ export interface Explanation {
   /** Human-readable reasons, most important first. */
   readonly reasons: ReadonlyArray<string>
   /**
-   * Why the node has stopped applying entries or is quarantined; otherwise null. `reasons` includes this reason. Absent
-   * if the explanation comes from an older version or from the engine alone.
+   * Why the node has stopped applying entries or is quarantined; otherwise null. The same string is also in `reasons`.
+   * Absent if the explanation comes from an older version or from the engine alone.
    */
   readonly blocked?: string | null
   /** A mismatch between members that makes the node reject commands, if there is one. `reasons` includes it. */
@@ -69,7 +69,7 @@ export interface Explanation {
 
 const ago = (state: State, at: number): number => Math.round(state.now - at)
 
-/** A response alone proves no progress, because a member with a stalled disk still responds to heartbeats. */
+/** A response alone does not prove progress, because a member with a stalled disk still responds to heartbeats. */
 const isAdvancing = (
   { log, now, settings }: State,
   { advancedAt = now, match, readiness }: Progress.Progress

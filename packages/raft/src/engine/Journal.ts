@@ -1,7 +1,7 @@
 /**
  * Records the engine's inputs as JSON lines, and replays them step by step.
  *
- * Each line holds one step's number and inputs. If the state was changed between two steps, the line also holds the
+ * Each line holds one step's number and inputs. If the state was changed outside a step, the next line also holds the
  * state. Every thousandth line always includes the state, so the tail of a journal is also a valid journal. Journals
  * contain no payloads, because the engine never sees them.
  */

@@ -58,7 +58,7 @@ const unfinished = "Not compared: the scan has not finished within --timeout. Th
 /**
  * Selects the tables that members do not hash:
  *
- * - R*Tree tables before format version 3, which added the column `version` to the internal table
+ * - R*Tree tables before format version 3, which added the column `version` to the table `effect_raft`
  * - full-text tables that store only an index, and therefore have no `_content` shadow table
  */
 const unhashedQuery = `WITH shadows AS (SELECT name FROM temp.pragma_table_list WHERE type = 'shadow')

@@ -2,8 +2,8 @@
  * The interactive shell. It keeps no history file, because statements may contain secrets.
  *
  * After an error or Ctrl-C, the shell blocks writes until the user enters `.continue`. The next lines may be the rest
- * of a pasted script, which not every terminal distinguishes from typed input. `COMMIT` and `ROLLBACK` do not unblock
- * writes, because a script can contain them.
+ * of a pasted script, and some terminals do not distinguish pasted from typed input. `COMMIT` and `ROLLBACK` do not
+ * unblock writes, because a script can contain them.
  */
 import type * as SqlOperator from "@effect-raft/sql/SqlOperator"
 import * as Effect from "effect/Effect"
@@ -42,7 +42,7 @@ const runItem = Effect.fnUntraced(function*(runner: Runner, item: SqlOperator.It
   } else if (pending > 0) yield* Output.complain(`${rowsOf(pending)} changed, not committed yet`)
 })
 
-/** The lines that the user has typed, whether they may write, and the statement that Ctrl-C cancels. */
+/** The lines that the user has typed, whether writes are allowed, and the statement that Ctrl-C cancels. */
 class Input {
   readonly #lines: Queue.Queue<string | undefined>
   readonly #readline: ReturnType<typeof createInterface>
@@ -114,7 +114,8 @@ const runUnlessBlocked = Effect.fnUntraced(
   function*(runner: Runner, input: Input, parser: Parser, item: SqlOperator.Item) {
     if (item.kind === "dot" && parseDot(item.text).name === "continue") {
       input.blockedBy = undefined
-      // A script's final `ON` was skipped too. Running it would have made a resumed `DROP TABLE` cascade.
+      // A script's final `PRAGMA foreign_keys = ON` was skipped along with its writes. With foreign keys on, a
+      // `DROP TABLE` would cascade when the user resumes the script.
       if (runner.session.ignoresForeignKeys) yield* Output.complain(keysOff)
     }
     if (input.blockedBy === undefined) return yield* runItem(runner, item)
@@ -135,7 +136,7 @@ const runItems = Effect.fnUntraced(
     let wasInTransaction = false
     const report = Effect.fnUntraced(function*(failure: string) {
       yield* Output.complain(failure)
-      // Say whether the transaction is still open, because a failed COMMIT ends it here, unlike in SQLite.
+      // Say whether the transaction is still open, because in this shell, unlike in SQLite, a failed COMMIT ends it.
       if (runner.session.isAborted) yield* Output.complain("The transaction is aborted. Run ROLLBACK to end it")
       else if (isInTransaction()) {
         yield* Output.complain("The transaction is still open. To start again, run ROLLBACK first")

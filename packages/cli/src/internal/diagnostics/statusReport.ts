@@ -22,7 +22,10 @@ export interface MemberReport {
   readonly term: number | null
   readonly commit: number | null
   readonly applied: number | null
-  /** The number of entries missing. Null until the member has reported its log position to the leader. */
+  /**
+   * The number of the leader's entries that the member lacks. Null until the member has reported its log position to
+   * the leader.
+   */
   readonly lag: number | null
   /** Disk usage in bytes. */
   readonly dataBytes: number | null
@@ -52,9 +55,9 @@ export interface StatusReport {
   readonly unreachable: Readonly<Record<string, string>>
   /** Set if the nodes name a leader that the CLI cannot reach. */
   readonly absentLeader: string | null
-  /** Each node's reasons why there is no leader. Empty if there is one. */
+  /** Each node's reasons why there is no leader. Empty if the cluster has a leader. */
   readonly reasons: Readonly<Record<string, ReadonlyArray<string>>>
-  /** Describes the outage if the cluster has a leader, but cannot serve requests or rejects commands. */
+  /** Describes the outage if the cluster has a leader, but either rejects commands or cannot serve requests. */
   readonly outage?: string
 }
 
@@ -160,7 +163,7 @@ export const make = (
   reasons
 })
 
-/** Adds a note to each blocked member, and sets `outage` if there are too many. */
+/** Adds a note to each blocked member, and sets `outage` if too few voters can serve requests. */
 export const withBlocked = (
   report: StatusReport,
   poll: PollNodes.PollNodes,
@@ -174,7 +177,7 @@ export const withBlocked = (
   return { ...report, members, ...outage !== undefined && { outage } }
 }
 
-/** Adds the mismatches that make members reject commands to `outage`. */
+/** Extends `outage` with the configuration mismatches that make members reject commands. */
 export const withMisconfigurations = (report: StatusReport, reasons: ReadonlyArray<string>): StatusReport => {
   const lines = reasons.map((reason) => `Commands are rejected because ${reason}.`)
   return lines.length === 0 ? report : { ...report, outage: lines.concat(report.outage ?? []).join("\n") }

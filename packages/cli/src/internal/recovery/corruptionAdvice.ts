@@ -99,8 +99,9 @@ const renewSnapshot = (report: Report | undefined): string =>
 /**
  * The recovery procedure. `report` is undefined if nothing is left of the storage.
  *
- * The write in the first step forces a new snapshot. Sources are compared while all nodes are stopped, because a start
- * changes the files. Only the chosen log and intact nodes are started, so that shorter logs cannot outvote that log.
+ * The write in the first step forces a new snapshot. Recovery sources are compared while all nodes are stopped, because
+ * starting a node changes its files. Only the intact nodes and the node with the chosen log are started, so that nodes
+ * with shorter logs cannot outvote it.
  *
  * @category conversions
  * @since 0.1.0

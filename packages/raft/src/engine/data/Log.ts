@@ -229,7 +229,8 @@ export const previousMembership = (log: Log): Membership =>
 
 /**
  * The latest membership that includes `id`: the current membership, or the previous membership if `id` was just
- * removed. Until the removal commits, a removed node may still vote, and a removed witness still has no payloads.
+ * removed. The previous membership matters until the removal commits: a removed node may still vote, and a removed
+ * witness must still be treated as having no payloads.
  */
 export const membershipOf = (log: Log, id: NodeId): Membership => {
   const current = membership(log)

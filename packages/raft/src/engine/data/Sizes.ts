@@ -4,9 +4,9 @@
  * Some limits are in bytes, but the engine has no payloads. The driver reports the size of each batch of entries. Marks
  * store the cumulative size at the ends of selected batches, and sizes between marks are interpolated linearly.
  *
- * The gap between two marks is at most the largest of one batch, 16 KiB, and 1/16 of the bytes appended after the gap.
- * The number of marks is therefore logarithmic in the log's size. After a restart, the storage supplies the marks. If
- * it supplies none, existing entries count as 0 bytes.
+ * The gap between two marks is at most one batch, 16 KiB, or 1/16 of the bytes appended after the gap, whichever is
+ * largest. The number of marks is therefore logarithmic in the log's size. After a restart, the storage supplies the
+ * marks. If it supplies none, existing entries count as 0 bytes.
  *
  * @stability experimental
  */
@@ -90,9 +90,9 @@ export const within = (sizes: Sizes, from: Index, limit: Index, bytes: number): 
 }
 
 /**
- * An index such that the entries after it, up to `to`, have at least `bytes`. Returns 0 if there is no such mark. Both
- * ends are rounded down to a mark, because interpolation is wrong where entry sizes differ. The range thus exceeds
- * `bytes` by at most two gaps.
+ * Finds a range that ends at entry `to` and has a size of at least `bytes`. Returns the index just before that range,
+ * or 0 if the marks cover too few bytes. Both ends are rounded down to a mark, because interpolation is wrong where
+ * entry sizes differ. The range thus exceeds `bytes` by at most two gaps.
  */
 export const startOfLast = (sizes: Sizes, to: Index, bytes: number): Index => {
   if (bytes === 0) return to

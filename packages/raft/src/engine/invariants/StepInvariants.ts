@@ -297,8 +297,8 @@ export const ofStep: InvariantSet<Step> = {
   "a lease never outlasts the quorum's election timeouts, and is not used during a transfer": (step) => {
     const { after, before } = step
     if (!isLeader(after)) return true
-    // Use the later deadline of the old and new voters. If this step changed the voters, the old voters still honor the
-    // lease.
+    // Compute the deadline for the old and the new voters, and use the later one. If this step changed the voters, the
+    // old voters still honor the lease.
     const promised = Math.max(Heartbeat.quorumDeadline(after), Heartbeat.quorumDeadline({ ...after, log: before.log }))
     return all(
       step,

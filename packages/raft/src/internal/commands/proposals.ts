@@ -125,8 +125,8 @@ export class Proposals {
   }
 
   /**
-   * Proposes a command and returns the state machine's reply. The optional `applied` callback runs first. `isKnown`
-   * means that the command was encoded with its service's schemas.
+   * Proposes a command and returns the state machine's reply. The optional `applied` callback runs just before the
+   * caller gets the reply. `isKnown` means that the command was encoded with its service's schemas.
    */
   propose(command: Uint8Array | string, isKnown = false, applied?: Applied): Effect.Effect<unknown, RequestError> {
     return Effect.callback((resume) => this.submit(command, isKnown, resume, applied))
@@ -322,7 +322,10 @@ export class Proposals {
   }
 }
 
-/** A separate function, because inside `submit` this closure would allocate for every command, even if unused. */
+/**
+ * Wraps `resume` to call `applied` first. If this closure were inside `submit`, it would cause an allocation for every
+ * command, even if unused.
+ */
 const withApplied = (applied: Applied, resume: Resume): Resume => (exit, index, isForwarded = false) => {
   if (index !== undefined) applied(index, isForwarded)
   resume(exit)

@@ -147,8 +147,8 @@ export const record = (current: Membership, seen: (id: NodeId) => number | undef
 })
 
 /**
- * Whether `after` differs from `before` only by disk IDs added by `record`. Compares by value, because memberships are
- * deserialized from messages.
+ * Whether `after` has the same members, roles and pending changes as `before`, except for any disk IDs that `record`
+ * has added. Compares by value, because memberships are deserialized from messages.
  */
 export const isRecorded = (before: Membership, after: Membership): boolean =>
   isSameSet(before.voters, after.voters) && isSameSet(before.promoting, after.promoting)

@@ -2,8 +2,9 @@
  * The cluster ID (`origin`), which identifies the cluster that a log belongs to.
  *
  * Once the entry with the cluster ID is known to be committed, a node *confirms* the ID by writing it into its log
- * boundary. Nodes advertise only confirmed IDs. The first leader may be replaced before its entry commits, and the next
- * leader may choose another ID. The first leader must still be able to join that cluster.
+ * boundary. Nodes advertise only confirmed IDs, because an unconfirmed ID can change: if the first leader is replaced
+ * before its entry commits, the next leader may choose another ID. The first leader must then still be able to join the
+ * cluster.
  *
  * After confirming, a node rejects peers from other clusters (`PeerHandshake`), and accepts messages from leaders and
  * candidates only if they advertise the same ID (`isAccepted`). All checks are skipped for messages without a cluster

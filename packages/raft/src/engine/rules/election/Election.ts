@@ -2,8 +2,8 @@
  * Leader election (§3.4, §3.6.1, §9.6).
  *
  * A follower without leader contact first runs a pre-vote. If a quorum grants it, the node increments its term and
- * requests votes, and with a quorum of votes it becomes leader. A node with an empty log would bootstrap a cluster by
- * winning, so additional checks apply (`Bootstrap`).
+ * requests votes, and with a quorum of votes it becomes leader. If a node with an empty log wins, it bootstraps a new
+ * cluster, so additional checks apply (`Bootstrap`).
  */
 import * as Equal from "effect/Equal"
 import * as Chance from "../../data/Chance.ts"
@@ -86,7 +86,7 @@ const startPreVote = (state: State): Next => {
 
 /**
  * Starts a new pre-vote attempt. A `FastFailover` retry continues the previous attempt instead, because a round trip
- * may take longer than a time slot.
+ * may take longer than this node's failover time slot.
  */
 const becomePreCandidate = (state: State): State<PreCandidate> => {
   const { role } = state
@@ -172,8 +172,8 @@ const startElection = (state: State, isTransfer: boolean): Next => {
  * would reject. A delayed request has no effect, because the term or last entry has changed.
  *
  * A busy node (obstacle `Work`) ignores the request, so the old leader stays. A node that is blocked until an
- * application upgrade cannot serve requests either. It still accepts, because the old leader may run an older version
- * that cannot select a better target. Once elected, the node transfers leadership again.
+ * application upgrade accepts the transfer, although it cannot serve clients either. The reason is that the old leader
+ * may run an older version that cannot select a better target. Once elected, the node transfers leadership again.
  */
 export const onTimeoutNow = (state: State, { from, last }: TimeoutNow): Next =>
   Membership.isVoter(Log.membership(state.log), state.id) && Roles.mayStartElection(state)

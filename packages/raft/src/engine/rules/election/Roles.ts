@@ -73,7 +73,10 @@ export const changeNeedsLeader = (request: Handle): Output => ({
 export const isFenced = ({ log, term }: State): boolean =>
   epochOf(term) > epochOf(Log.lastTerm(log)) && Log.membership(log).members.length > 0
 
-/** Whether this node must neither vote nor start elections, because its log may lack entries that it acknowledged. */
+/**
+ * Whether this node is barred from voting and from starting elections, because its log may lack entries that it
+ * acknowledged.
+ */
 export const isBarredFromElections = (state: State): boolean => isFenced(state) || LogRepair.isRepairing(state)
 
 /**

@@ -6,8 +6,8 @@
  * applied index. Priority breaks ties.
  *
  * Each member reports its own obstacle in its replies (`FollowerStatus`). Older versions report nothing, so they rank
- * below members known to be ready. Without a leader, no node can compare members, so a node with an obstacle delays its
- * election and starts it only if no other node wins.
+ * below members known to be ready. Only a leader can compare members. When there is no leader, a node with an obstacle
+ * therefore delays its election, and starts it only if no other node wins.
  */
 import * as FollowerStatus from "../../data/FollowerStatus.ts"
 import * as Log from "../../data/Log.ts"

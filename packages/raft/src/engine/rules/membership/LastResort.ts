@@ -9,11 +9,11 @@
  * Disaster recovery also applies when a quorum is reachable but cannot elect a leader (`canElect`), for example after
  * disk corruption. A corrupted log is shorter but valid up to its end, so it is compared like any other.
  *
- * If removed nodes return, they must neither be trusted nor continue as a separate cluster. The forced membership
- * therefore starts a new epoch: a term that no earlier election can reach. A node that sees the new term stays out of
- * elections until it has an entry from the new epoch (`Roles.isFenced`). The term is persisted, so a restart does not
- * lift the fence. If a non-member from an earlier epoch contacts the leader, the leader replies with its term
- * (`MessageFilter`).
+ * If removed nodes return, they must not be trusted, and they must not continue as a separate cluster. The forced
+ * membership therefore starts a new epoch: a term that no earlier election can reach. A node that sees the new term
+ * stays out of elections until it has an entry from the new epoch (`Roles.isFenced`). The term is persisted, so a
+ * restart does not lift the fence. If a non-member from an earlier epoch contacts the leader, the leader replies with
+ * its term (`MessageFilter`).
  */
 import type { ForceMembership } from "../../data/Input.ts"
 import * as Log from "../../data/Log.ts"

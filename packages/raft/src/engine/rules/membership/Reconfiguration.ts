@@ -163,9 +163,9 @@ export const continueChange = (state: State): Next | undefined => {
 }
 
 /**
- * Records the members' disk IDs in the membership. A member that returns with a different disk has lost its votes and
- * acknowledged entries, and must not be counted (openraft#2002). To save entries, the leader waits until all members
- * have responded or until the second heartbeat round.
+ * Records the members' disk IDs in the membership. If a member returns with a different disk, it has lost both its
+ * votes and the entries that it acknowledged, so it must not count toward a quorum (openraft#2002). To save entries,
+ * the leader waits until all members have responded or until its third heartbeat round starts.
  */
 const recordDisks = (state: State): Next | undefined => {
   if (!isLeader(state) || !isSettled(state) || state.incarnation === undefined) return undefined
@@ -221,7 +221,7 @@ const releaseRemoved = (state: State): Next | undefined => {
 
 /**
  * Handles a pre-vote from a node that was removed while offline. The leader replicates to the node for one election
- * timeout. The node must advertise this cluster's ID, or it would receive a foreign cluster's log.
+ * timeout. The node must advertise this cluster's ID, so that the log is never sent to a node of another cluster.
  */
 export const serveRemoved = (state: State<Leader>, { message: { from }, past }: Receive): State<Leader> => {
   const { log, now, role, settings: { electionTimeout } } = state

@@ -31,8 +31,8 @@ import * as LeaderLease from "./LeaderLease.ts"
 // ---- on the leader ----
 
 /**
- * Lease reads and optimistic reads may skip the heartbeat round before the returned time `until`. A lease read also
- * renews the lease request in the returned state.
+ * Returns the deadline (`until`) for serving a read without a heartbeat round. Only lease reads and optimistic reads
+ * can skip the round. A lease read also renews the lease request in the returned state.
  */
 const skipRound = (
   state: State<Leader>,
@@ -65,7 +65,7 @@ const confirmByRound = (state: State<Leader>, read: number, asker: Asker | undef
 
 /**
  * Handles a read index request from another node. With a lease, the leader replies immediately and need not send the
- * expiry.
+ * lease's expiry time.
  */
 export const onRequestRead = (before: State<Leader>, request: RequestRead): Next => {
   const { from, read, round: nonce } = request

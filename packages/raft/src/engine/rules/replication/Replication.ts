@@ -102,8 +102,9 @@ export const sendToMembers = (state: State): Next | undefined => {
 }
 
 /**
- * Adds the due messages to `outputs`. A member gets the entries that fit in its window, or else a heartbeat if a new
- * round or the commit index is due. Returns the updated leader role, or the same object if nothing was sent.
+ * Adds the due messages to `outputs`. A member gets the entries that fit in its window. If there are none, it gets a
+ * heartbeat when a new round or commit index must be announced. Returns the updated leader role, or the same object if
+ * nothing was sent.
  */
 export const sendUpdates = (state: State<Leader>, outputs: Array<Output>): Leader => {
   const { commit, now, role, settings } = state

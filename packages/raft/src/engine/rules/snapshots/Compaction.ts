@@ -48,7 +48,7 @@ const smallSnapshot = 1024 * 1024
 
 /**
  * Whether the entries since the last snapshot are as large as that snapshot. Also true if their sizes are unknown after
- * a restart; otherwise each restart would defer compaction further.
+ * a restart, so that repeated restarts cannot keep deferring compaction.
  */
 const hasOutgrown = ({ handed, log: { sizes }, snapshot: { index, size } }: State): boolean =>
   size <= smallSnapshot || (sizes[0]?.index ?? handed) > index || Sizes.between(sizes, index, handed) >= size
@@ -141,8 +141,8 @@ const recordSnapshot = (state: State, { checksum, index, size }: Taken): Next =>
 }
 
 /**
- * Where to compact for a snapshot at `index`. The log keeps `factor * entriesKept` entries up to `index`, or fewer if
- * fewer entries reach `factor * maxKeptBytes` bytes.
+ * Where to compact for a snapshot at `index`. Counting back from `index`, the log keeps `factor * entriesKept` entries
+ * or about `factor * maxKeptBytes` bytes, whichever is less.
  */
 const boundaryWithin = ({ log, settings }: State, index: Index, factor: number): Index => {
   const { entriesKept, maxKeptBytes = Number.POSITIVE_INFINITY } = settings

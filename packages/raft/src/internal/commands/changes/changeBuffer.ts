@@ -61,8 +61,8 @@ const maxBytes = 16 * 1024 * 1024
 const maxReplyBytes = 32 * 1024 * 1024
 
 /**
- * The maximum bytes of commands and replies per page, unless a single change is larger. Batches with larger replies are
- * split, so that they can be evicted gradually.
+ * The maximum bytes of commands and replies per page, unless a single change is larger. A batch whose replies exceed
+ * this limit is split, so that it can be evicted gradually.
  */
 const maxPageBytes = 1024 * 1024
 

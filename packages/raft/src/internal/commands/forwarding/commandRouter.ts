@@ -157,7 +157,8 @@ export class CommandRouter implements CommandSource {
     const { leader, term } = state
     if (leader === undefined) return "engine"
     this.firstLeaderAt = Math.min(this.firstLeaderAt, now)
-    // Hold new commands until those of earlier terms are decided. Any that the new leader lacks are resent first.
+    // Hold new commands until those of earlier terms are decided. If the new leader lacks any of the earlier commands,
+    // they are resent first.
     if (this.options.proposals.isUndecided(term)) return "wait"
     // A new leader first appends the commands that it had forwarded as a follower. Its later commands go straight to
     // the engine, without sequence numbers.

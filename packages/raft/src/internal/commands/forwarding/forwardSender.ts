@@ -27,7 +27,10 @@ export type Receiver = (exit: Exit.Exit<unknown, Busy | Unknown>, index?: Index,
 
 /** A command to forward to the leader. */
 export interface ForwardedCommand {
-  /** Undefined to cancel the sequence number. The receiver still learns whether the number was already applied. */
+  /**
+   * The command, or undefined to cancel its sequence number. After a cancellation, `receiver` still learns whether the
+   * number was already applied.
+   */
   readonly payload: Uint8Array | string | undefined
   /** The command's offset in its request. */
   readonly offset?: number

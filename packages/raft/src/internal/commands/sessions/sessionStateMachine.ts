@@ -68,7 +68,7 @@ export class SessionStateMachine implements ApplyTarget {
   applied: Index = 0
   /** The batch that `notify` must publish next. */
   private newest: AppliedBatch | undefined
-  /** The end of the last batch whose replies were discarded, until `notify` reports the gap to watchers. */
+  /** The end of the last batch whose replies were discarded. Cleared when `notify` reports the gap to watchers. */
   private discarded: LogPosition | undefined
 
   constructor(options: Options) {

@@ -1,11 +1,11 @@
 /**
- * The session table: deduplicates commands and holds the cluster time. Every node maintains one alongside its state
+ * The session table: deduplicates commands and holds the cluster time. Every node maintains a table alongside its state
  * machine.
  *
- * A command that crosses the network may be logged twice, because its sender retransmits it until a leader has it. The
- * sender therefore opens a session and gives its commands sequence numbers. A command is applied only if it has its
- * session's next sequence number. All nodes process the same log, so their tables agree, and snapshots include the
- * table.
+ * A command that crosses the network may be logged twice, because its sender retransmits until a leader has the
+ * command. The sender therefore opens a session and gives its commands sequence numbers. A command is applied only if
+ * it has its session's next sequence number. All nodes process the same log, so their tables agree, and snapshots
+ * include the table.
  *
  * When there are too many sessions, the least recently used one is evicted. Sessions never expire by time: a client
  * that is idle overnight keeps its session.

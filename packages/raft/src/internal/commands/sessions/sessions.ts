@@ -53,8 +53,9 @@ export const nodeKeyPrefix = 0
 const never = Number.POSITIVE_INFINITY
 
 /**
- * `open` holds each sender from its first command to its last reply. Each of these senders is also in either `opening`
- * or `bySession`. The other sets are work lists that avoid scanning all of `open`.
+ * Manages the senders of all sessions. The set `open` holds each sender from its first command to its last reply. Each
+ * of these senders is also in either `opening` or `bySession`. The other sets are work lists that avoid scanning all of
+ * `open`.
  */
 export class Sessions {
   private readonly options: Options
@@ -64,7 +65,7 @@ export class Sessions {
   private readonly open = new Set<ForwardSender>()
   /** Senders whose session is not in the session table yet, each with its `opened` callback. */
   private readonly opening = new Map<ForwardSender, CommandRequest["opened"]>()
-  /** The remaining senders, by session ID. */
+  /** Senders whose session is in the session table, by session ID. */
   private readonly bySession = new Map<Index, Set<ForwardSender>>()
   /** Senders that may have something to send: new ones, and those with a response from the leader. */
   private readonly fresh = new Set<ForwardSender>()
