@@ -110,7 +110,7 @@ export const takeOrLeave: typeof takeOrEnqueue = (state, request, now) => {
   return [token === 0 ? release(state, { ...request, token }, now) : taken, token]
 }
 
-/** Returns undefined if the waiter must retry, and otherwise the latest token. Each waiter watches this result. */
+/** The result that each waiter watches: the latest token, or undefined if the waiter must retry. */
 export const tokenFor = ({ token, turns = Turns.empty }: State, name: string, ticket: string): number | undefined =>
   Turns.mustAsk(turns, name, ticket) ? undefined : token
 

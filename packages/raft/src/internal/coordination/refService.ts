@@ -135,7 +135,7 @@ export const modify = <A, B, E, R>(
       return Turns.requestProbes(ref).pipe(Effect.andThen(ref.Join(ticket)), Effect.andThen(waitInQueue(ref, name)))
     }))
     // The last result of `compute`, reused until another caller writes. `compute` may block the process for so long
-    // that the caller loses its turn. If such callers recomputed on every turn, they would retry forever.
+    // that the caller loses its turn. If that caller recomputed on every turn, it would retry forever.
     let computed: { readonly after: string; readonly reply: B; readonly next: A } | undefined
     const updateLoop = Effect.fnUntraced(function*(scope: Scope.Scope) {
       let isSlow = false

@@ -107,7 +107,7 @@ export class Applier {
   private readonly log: StateMachineLog
   private readonly divergenceCheck: DivergenceCheck
   private readonly quarantine: Quarantine
-  /** Whether the quarantine has been reported, and its end has not. */
+  /** The value of `isQuarantined` that was last reported. */
   private wasQuarantined = false
   /** The current batch size in bytes. `pace` adapts it so that a batch takes about `targetBatchMillis`. */
   private batchBytes = 1
@@ -301,17 +301,19 @@ export class Applier {
     return this.divergenceCheck.isDisputed ? "Disputed" : "Trusted"
   }
 
-  /** Whether this node must install no snapshot; see `disputes.ts`. A damaged or outvoted state is not protected. */
+  /**
+   * Whether a tie (see `disputes.ts`) blocks snapshot installs. Ignores state machines that are damaged or outvoted.
+   */
   get isTied(): boolean {
     return this.divergenceCheck.tiedMachines.some((id) => !this.divergences.has(id))
   }
 
-  /** See `DivergenceCheck.awaitsComparison`. */
+  /** Whether the snapshot at `index` must wait for a state comparison; see `DivergenceCheck.awaitsComparison`. */
   awaitsComparison(index: Index, peers: ReadonlyArray<NodeId>): boolean {
     return this.divergenceCheck.awaitsComparison(index, peers)
   }
 
-  /** See `verifyOnSend.ts`. */
+  /** Requests a `Repair.verify` for a snapshot that is being sent; see `verifyOnSend.ts`. */
   onSnapshotReleased(snapshot: Snapshot): void {
     this.rebuild?.verifyOnSend.request(snapshot)
   }

@@ -50,7 +50,8 @@ export interface Options extends Outputs.Parts {
 
 /**
  * Removes the payload from a snapshot chunk. The engine treats the chunk as lost, but still follows the leader and
- * responds. An empty snapshot needs no payload to be installed, so its chunk gets a nonzero length.
+ * responds. An empty snapshot would be installed even without a payload. To prevent that, its chunk gets a nonzero
+ * length.
  */
 const withoutChunk = (input: Input): Input => {
   if (input._tag !== "Receive" || input.message._tag !== "InstallSnapshot") return input

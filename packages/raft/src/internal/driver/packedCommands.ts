@@ -41,7 +41,7 @@ export class PackedCommands {
     return packed
   }
 
-  /** Adds a command whose payload is `bytes` from `start` to `end`. It must follow the previous command's payload. */
+  /** Adds a command whose payload is `bytes` from `start` to `end`. Payloads must be added in buffer order. */
   add(start: number, end: number, index: Index, term: Term, now: number): void {
     const { numbers } = this
     const at = width * this.count++

@@ -70,7 +70,7 @@ export interface HttpClientOptions<Time extends Duration.Input = number> extends
   readonly urls: ReadonlyArray<string>
   /**
    * HTTP headers to send with each request, for example for authentication. If you pass an effect, it runs for each
-   * request. It runs again if the server rejects the headers, so it can refresh a token.
+   * request. If the server rejects the headers, the effect runs again, so that it can refresh a token.
    */
   readonly headers?: Headers | Effect.Effect<Headers> | undefined
 }

@@ -60,8 +60,8 @@ const skipAsLeader = Effect.fnUntraced(function*(append: () => boolean, isSlow: 
 })
 
 /**
- * Rejects a transfer to a blocked member, which would transfer leadership away again. The engine accepts such a
- * transfer, because recorded journals must replay unchanged.
+ * Rejects a transfer to a blocked member, because that member would transfer leadership away again. This check is
+ * outside the engine, because recorded journals must replay unchanged.
  */
 const checkTransfer = (state: State, to: NodeId): Effect.Effect<void, TransferError> => {
   if (!isLeader(state) || !Successor.isCandidate(state, to)) return Effect.void
@@ -92,7 +92,10 @@ export const make = (
 ) => {
   const application = `the application on ${current.state.id}`
   const record = (message: string, by: string) => Effect.sync(() => events.add("changed", message, by))
-  /** Records that a change has an unknown outcome. The caller retries after each timeout, so repeats are skipped. */
+  /**
+   * Records that a change has an unknown outcome. The caller retries after each timeout, so duplicate events are
+   * skipped.
+   */
   const recordUnknown = (change: Change, by: string) => {
     const message = `it is not known whether ${describeChange(change)}`
     const last = events.all.findLast(({ kind }) => kind === "changed")

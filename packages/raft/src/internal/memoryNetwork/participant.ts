@@ -72,8 +72,8 @@ export class Participant {
   }
 
   /**
-   * The number of in-flight messages per sender. Raft and side-channel messages are counted separately, and `content`
-   * selects the kind.
+   * The number of in-flight messages per sender. Raft and side-channel messages are counted separately, and the type of
+   * `content` selects which counts to return.
    */
   inFlight(content: Arrival["content"]): Map<NodeId, number> {
     return Text.isBytes(content) ? this.#notes : this.#messages

@@ -102,13 +102,16 @@ export class ApplyQueue {
     return oldest === undefined ? 0 : this.#now() - oldest.since
   }
 
-  /** `dispatched` is the last entry that the applier has processed. */
+  /** The part's status. `dispatched` is the last entry that the applier has processed. */
   status(dispatched: Index): PartStatus {
     const applied = Math.min(dispatched, this.#stopped?.applied ?? this.#applied)
     return { id: this.part.id, applied, queued: this.#commands, queuedBytes: this.#bytes, ...this.part.report }
   }
 
-  /** Runs a call after all earlier commands and before all later ones. Returns an `Exit` if it has completed. */
+  /**
+   * Runs a call after all earlier commands and before all later ones. Returns an `Exit` if the call completes
+   * synchronously.
+   */
   run<A, E>(call: Effect.Effect<A, E>): Effect.Effect<A, E | Busy> {
     this.#open = undefined
     return this.#enqueue(call)

@@ -60,9 +60,9 @@ export interface Disk {
   /** Returns the position of the last command in the state; term and index 0 if there is none. */
   readonly position: Effect.Effect<LogPosition>
   /**
-   * Sets the state aside and continues with an empty one, bound to the same log. The node calls it if the committed log
-   * does not contain `position`, as after a disaster recovery. Do not delete the old state, because it may be the only
-   * copy of some commands.
+   * Sets the state aside and continues with an empty one, bound to the same log. The node calls `reset` if the
+   * committed log does not contain `position`, as after a disaster recovery. Do not delete the old state, because it
+   * may be the only copy of some commands.
    */
   readonly reset: Effect.Effect<void>
 }
@@ -101,7 +101,7 @@ export interface Report {
 export interface Connected<Client> {
   /** The implementation of the service that the part provides. */
   readonly client: Client
-  /** The operations for remote clients. Without it, only the node's own process can use the part. */
+  /** The operations for remote clients. If absent, only the node's own process can use the part. */
   readonly served?: Served | undefined
   /**
    * Handles an `Operator`'s `requestPart` call; `by` is the operator's name. The handler runs once per request, outside
@@ -148,10 +148,9 @@ export interface Definition<Self, Client> {
   /** Peer metadata, which is added to the node's `attributes`. */
   readonly attributes?: Readonly<Record<string, string>> | undefined
   /**
-   * Set this only to convert a state machine from `Raft.layer` into a part while keeping its logs and snapshots.
-   * Receives a command or the first 16 bytes of a snapshot, and returns whether the bytes belong to this part. The
-   * part's commands and snapshots are then stored without the part's ID, and must not start with `[` or 0xFF. A node
-   * can have one such part.
+   * Returns whether a command, or the first 16 bytes of a snapshot, belongs to this part. Set this only to convert a
+   * state machine from `Raft.layer` into a part while keeping its logs and snapshots. The part's commands and snapshots
+   * are then stored without the part's ID, and must not start with `[` or 0xFF. A node can have only one such part.
    */
   readonly recognizes?: ((bytes: Uint8Array) => boolean) | undefined
 }

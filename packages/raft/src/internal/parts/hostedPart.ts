@@ -44,11 +44,11 @@ export class HostedPart {
   #lastTerm: Term | undefined
   /** Set once the part is connected. */
   onRequest: Connected<unknown>["onRequest"]
-  /** See `PartSet.running`. */
+  /** The call in flight; see `PartSet.running`. */
   running: RunningCall | undefined
-  /** See `PartSet.restoresOf`. */
+  /** How many times a snapshot has started to replace this part's state since startup. */
   restores = 0
-  /** See `PartSet.hasKeptDisk`. */
+  /** Whether the part kept its disk instead of restoring its section of the last snapshot. */
   hasKeptDisk = false
   readonly #prefix: Uint8Array
   readonly #report: Opened<unknown>["report"]
@@ -56,7 +56,7 @@ export class HostedPart {
   #stored: LogPosition = { term: 0, index: 0 }
   /**
    * Blocks calls at startup. If the log lacks the disk's last command (`#unconfirmed`), the latch opens once that
-   * command is committed or lost. Otherwise it is open by the time the node has started.
+   * command is committed or lost. If the log has the command, the latch is open by the time the node has started.
    */
   readonly #isConfirmed = Latch.makeUnsafe(true)
   #unconfirmed: LogPosition | undefined
@@ -129,7 +129,7 @@ export class HostedPart {
     this.#isConfirmed.closeUnsafe()
   })
 
-  /** Must run once the node has started. Resets a state whose last command the log has lost. */
+  /** Must run once the node has started. Resets the state if the log has lost the state's last command. */
   confirm(raft: Raft["Service"]): Effect.Effect<void> {
     const position = this.#unconfirmed
     if (position === undefined) {
@@ -167,8 +167,8 @@ export class HostedPart {
   }
 
   /**
-   * Calls the state machine after checking the disk against the log. A restore passes its snapshot's `entry` to check
-   * against too.
+   * Calls the state machine after checking the disk against the log. For a restore, the disk is also checked against
+   * the snapshot's `entry`.
    */
   #whenConfirmed<A, E>(use: (machine: Machine) => Effect.Effect<A, E>, entry?: Entry): Effect.Effect<A, E> {
     const run = Effect.suspend(() => {
@@ -196,7 +196,7 @@ export class HostedPart {
     this.#needsRestore = presumed.hasSkipped
   })
 
-  /** See `PartSet.stored`. */
+  /** The last command on the disk, as of startup or the last restore. */
   get stored(): LogPosition {
     return this.#stored
   }
@@ -227,7 +227,7 @@ export class HostedPart {
     }, commands)
   }
 
-  /** See `PartSet.beforeRestore`. */
+  /** Records the epoch of the snapshot that is about to be restored; see `PartSet.beforeRestore`. */
   beforeRestore(term: Term): void {
     this.#epochs.latest = epochOf(term)
   }

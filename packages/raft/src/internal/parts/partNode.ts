@@ -78,8 +78,8 @@ const binding = (storage: Storage["Service"], parts: ReadonlyArray<HostedPart>):
 })
 
 /**
- * Whether a command is for this node. A part with `recognizes` may once have run alone and logged invalid commands. If
- * the node has such a part, unknown commands without a prefix count as that part's.
+ * Whether a command belongs to a service of this node. A part with `recognizes` may once have run alone and logged
+ * invalid commands. If the node has such a part, unknown commands without a prefix count as that part's.
  */
 const isOwn = (parts: ReadonlyArray<HostedPart>, hasTyped: boolean) => (command: Uint8Array): boolean =>
   TypedCommands.isTyped(command)

@@ -4,7 +4,7 @@
  *
  * It also tracks which state machines all members run. During a rolling upgrade, an older member would skip a new state
  * machine's commands and diverge. The node therefore admits those commands only after the cluster has enabled the
- * capability `runs <id>`. A state machine that has already received commands does not wait.
+ * capability `runs <id>`. A state machine that has already received commands does not need the capability.
  */
 import * as Effect from "effect/Effect"
 import { typedId } from "../../shared/SnapshotSections.ts"

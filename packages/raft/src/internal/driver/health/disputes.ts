@@ -3,11 +3,12 @@
  * node. It ends when the node's state matches a majority, or when the alarm is cleared. A dispute survives restarts.
  *
  * A tie is a mismatch without a majority. A tied node may hold the only correct state, so it installs no snapshot. The
- * receiver enforces this rule, because the sender may have missed the tie. A lagging node cannot compare its own state,
- * so a tie also ends when the other members form an independent majority.
+ * snapshot's receiver enforces this rule, because the sender may have missed the tie. A lagging node cannot compare its
+ * own state, so a tie also ends when the other members form a majority of independently computed states.
  *
- * The receiver may have missed the tie too, so tied members announce it. A node whose state is an unconfirmed copy may
- * have copied a disputed state. That node joins the announced tie, and then withholds its snapshot from voters.
+ * The receiver may have missed the tie too, so tied members announce it. A node that has restored another member's
+ * snapshot may have copied a disputed state. If its copy is still unconfirmed, that node joins the announced tie, and
+ * then withholds its snapshot from voters.
  */
 import * as Equal from "effect/Equal"
 import * as Schema from "effect/Schema"
@@ -81,8 +82,9 @@ export class Disputes {
   }
 
   /**
-   * The members that must all match before a majority that includes copies can end the dispute. After a tie, any party
-   * may be the correct one. A member that was outvoted together with this node is known to be wrong, so it is omitted.
+   * A majority that includes copies ends the dispute only if all of these members match that majority. After a tie, any
+   * party may be the correct one. A member that was outvoted together with this node is known to be wrong, so it is
+   * omitted.
    */
   get mustMatch(): ReadonlyArray<NodeId> {
     return this.wasTied ? this.parties : [this.options.id]

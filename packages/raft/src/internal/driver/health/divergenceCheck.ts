@@ -44,7 +44,7 @@ export interface Options extends MarkOptions {
   readonly leaderLastIndex: () => Index | undefined
   /** The last log index at startup. */
   readonly lastAtStart: Index
-  /** See `StateMachine`. */
+  /** Captures the state for hashing; see `StateMachine`. */
   readonly keep: (() => KeptState | undefined) | undefined
   /** Replaces `keep` on a node with several state machines. */
   readonly machines?: ComparedMachines | undefined
@@ -103,7 +103,7 @@ export class DivergenceCheck {
   /** When this node next requests hashes in `requestWhileIdle`; undefined until the first request is due. */
   private nextRequestAt: number | undefined
   private readonly startupBackoff = new Backoff(startupBackoffLimits)
-  /** Counts the calls of `dropHashes`, which invalidate a hash in progress. */
+  /** Counts the calls of `dropHashes`. Each call invalidates any hash in progress. */
   private generation = 0
   private readonly waiters = new Set<Waiter>()
   /** When this node next requests an urgent check for its waiters. */
@@ -150,7 +150,7 @@ export class DivergenceCheck {
     return this.captureAt > this.lastApplied ? this.captureAt : never
   }
 
-  /** See `disputes.ts`. */
+  /** Whether this node's state is disputed after a hash mismatch; see `disputes.ts`. */
   get isDisputed(): boolean {
     return this.disputes.isDisputed
   }
@@ -179,7 +179,7 @@ export class DivergenceCheck {
 
   /**
    * Must be called before this node restores another member's snapshot; see `stateHashes.ts` for the rule. Comparisons
-   * from `index` on can confirm the copy. With `needsVerify`, only comparisons after `onVerified` can.
+   * from `index` on can confirm the copy. With `needsVerify`, only comparisons after `onVerified` count.
    */
   markAsCopy(index: Index, needsVerify = false): void {
     if (this.machines === undefined) return
@@ -199,8 +199,9 @@ export class DivergenceCheck {
 
   /**
    * Whether this node's snapshot at `index` must wait until its state has been compared with that of `peers`. A leader
-   * starts that comparison. The wait is limited, because a member may never report a hash. If a newer snapshot replaces
-   * the waiting snapshot, it inherits the deadline. Otherwise a node under load would never complete a transfer.
+   * starts that comparison. The wait is limited, because a member may never report a hash. A snapshot that replaces the
+   * waiting snapshot inherits its deadline. If the deadline restarted, a node under load would never complete a
+   * transfer.
    */
   awaitsComparison(index: Index, peers: ReadonlyArray<NodeId>): boolean {
     const { clock, id, membership } = this.options
@@ -248,7 +249,7 @@ export class DivergenceCheck {
     this.wakeup.openUnsafe()
   }
 
-  /** See `RepairControl`. */
+  /** Waits until this node's state matches a quorum's, at or after `index`; see `RepairControl`. */
   awaitAgreement(index: Index, machine = sole): Effect.Effect<boolean> {
     return Effect.callback((resume) => {
       const waiter: Waiter = { index, machine, resume: (isAgreed) => resume(Effect.succeed(isAgreed)) }
@@ -259,7 +260,10 @@ export class DivergenceCheck {
     })
   }
 
-  /** See `RepairControl`. Requests the hashes at the commit index, because a member cannot hash an earlier state. */
+  /**
+   * Implements `RepairControl.pollPeers`. Requests the hashes at the commit index, because a member cannot hash an
+   * earlier state.
+   */
   pollPeers(index: Index, commit = index, machine = sole): boolean {
     this.send({ after: commit })
     return 2 * this.hashes.countSince(machine, index, this.members) >= this.members.length
@@ -314,8 +318,8 @@ export class DivergenceCheck {
   }
 
   /**
-   * Reports this node's hashes again once a verdict is removed. A quarantined node requests a check, because the next
-   * scheduled check may be minutes away. Returns the milliseconds until the next review.
+   * Reports this node's hashes again once the quarantine has removed a verdict. A quarantined node requests a check,
+   * because the next scheduled check may be minutes away. Returns the milliseconds until the next review.
    */
   private reviewQuarantine(): number {
     const { lastHashed, lastHeard, options: { lastAtStart, onVerdictRemoved }, quarantine } = this
@@ -340,7 +344,8 @@ export class DivergenceCheck {
   /**
    * Whether to ignore a tie (a mismatch without a majority) whose alarm an operator has cleared. Raising the alarm
    * again would block the snapshot that a lagging voter needs. The tie is ignored if the log has grown, because that
-   * voter keeps reporting its old hash. It is also ignored until a quorum reports again, which may need that voter.
+   * voter keeps reporting its old hash. The tie is also ignored until a quorum reports again, because the quorum may
+   * need that voter.
    */
   private isObsoleteTie(divergence: MachineDivergence): boolean {
     const latest = Math.max(this.lastApplied, this.lastHeard, this.schedule.lastRequest.after)
@@ -420,7 +425,8 @@ export class DivergenceCheck {
   }
 
   /**
-   * If a lagging peer requests a disputed index again, also sends it this node's applied index; see `isObsoleteTie`.
+   * Handles a peer's request. A lagging peer that requests a disputed index again also receives this node's applied
+   * index; see `isObsoleteTie`.
    */
   private handlePeerRequest(after: Index, from: NodeId): void {
     const { lastApplied, ownDivergedAt } = this
@@ -491,7 +497,10 @@ export class DivergenceCheck {
     this.wakeup.openUnsafe()
   }
 
-  /** See `disputes.ts`. Raises the alarm synchronously, because the same message may release a waiting snapshot. */
+  /**
+   * Joins a tie that a peer has announced; see `disputes.ts`. Raises the alarm synchronously, because the same message
+   * may release a waiting snapshot.
+   */
   private joinTie(tie: Tie): void {
     const joined = this.disputes.toJoin(tie)
     if (joined === undefined || this.isSettled(joined.after, joined.members)) return
@@ -529,9 +538,9 @@ export class DivergenceCheck {
   }
 
   /**
-   * Confirms the state that this node copied from another member, the source. Any decided comparison after the snapshot
-   * is enough (`StateHashes.isDecided`), because it would have exposed a wrong source. At the snapshot's own index, the
-   * source's hash may be older than the snapshot, so this node's hash must match too.
+   * Confirms the state that this node copied from another member (the source). Any decided comparison after the
+   * snapshot is enough (`StateHashes.isDecided`), because it would have exposed a wrong source. At the snapshot's own
+   * index, the source's hash may be older than the snapshot, so this node's hash must match too.
    */
   private confirmCopy(): void {
     const { hashes, options: { id, membership } } = this

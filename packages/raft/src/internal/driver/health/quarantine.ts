@@ -1,5 +1,5 @@
 /**
- * Quarantine: keeps a node that was outvoted before a restart from serving a state that may still be diverged.
+ * Quarantine: when an outvoted node restarts, its state may still be diverged, so the node must not serve it yet.
  *
  * An outvoted node stores the majority's hash, called the verdict. After a restart the node is in one of three phases:
  *
@@ -9,8 +9,9 @@
  *   applies entries and compares hashes, because the other members may later move to this node's version.
  * - `Released`: the state has matched the verdict or a majority, so the node serves requests.
  *
- * A node that has a verdict marks its hashes as outvoted, and only members with a verdict compare them. Otherwise the
- * node would tie with a correct member whenever the rest of the majority is down, and a tie blocks snapshots.
+ * A node that has a verdict marks its hashes as outvoted, and only members with a verdict compare such hashes. Without
+ * that mark, the node would tie with a correct member whenever the rest of the majority is down, and a tie blocks
+ * snapshots.
  */
 import * as Effect from "effect/Effect"
 import * as Equal from "effect/Equal"
@@ -86,7 +87,9 @@ export class Quarantine {
     return this.verdicts.some((verdict) => this.machinesOf(verdict).includes(machine))
   }
 
-  /** Returns the outvoted hashes of a member's report that this node may need to match a majority. */
+  /**
+   * Filters the outvoted hashes in a member's report. Returns those that may form a majority with this node's hashes.
+   */
   admit(from: NodeId, outvoted: Hashes): Hashes {
     if (outvoted.length === 0) this.outvotedPeers.delete(from)
     else this.outvotedPeers.set(from, outvoted.map(([machine]) => machine))
@@ -124,8 +127,8 @@ export class Quarantine {
   })
 
   /**
-   * Removes the verdicts that no longer apply, and returns whether there were any. Raises a cleared alarm again
-   * if the comparison at `hashedAt`, the index of this node's latest hash, has not ended the quarantine.
+   * Removes the verdicts that no longer apply, and returns whether there were any. `hashedAt` is the index of this
+   * node's latest hash. If the comparison at that index has not ended the quarantine, a cleared alarm is raised again.
    */
   review(hashedAt: Index): boolean {
     const { options: { alarms }, phase, verdicts } = this

@@ -76,7 +76,7 @@ export class StateHashes {
     this.pinned = pinned
   }
 
-  /** Records a member's hash at an index. The first word of `state` is its form; see `KeptState`. */
+  /** Records a member's hash at an index. The first word of `state` identifies its encoding (`KeptState.form`). */
   add(after: Index, id: NodeId, state: string, now: number, isCopy: boolean): void {
     const comparison: Comparison = this.all.get(after) ??
       { states: new Map(), copies: new Set(), since: now, isPending: true }
@@ -91,8 +91,8 @@ export class StateHashes {
   }
 
   /**
-   * Must be called before `add`. If a member changes its hash, removes the hashes that the comparison had outvoted,
-   * except that of this node (`own`). Those members may have been repaired since, so their old hashes must not count
+   * Must be called before `add`. If a member of the majority changes its hash, removes the outvoted members' hashes,
+   * except this node's (`own`). The outvoted members may have been repaired since, so their old hashes must not count
    * toward a new majority.
    */
   expireOutvoted(after: Index, id: NodeId, state: string, { membership, now, own }: Observer): void {

@@ -30,14 +30,14 @@ import { areDisjoint, type ServiceKind } from "./serviceKinds.ts"
 const attribute = "effect-raft"
 
 /**
- * The attribute bytes that every transport can carry. Above this size, the node shortens or omits the attributes that
- * it adds itself.
+ * The total attribute size that every transport can carry, in bytes. Above this size, the node shortens or omits the
+ * attributes that it adds itself.
  */
 const maxAttributeBytes = 4096
 
 /**
- * The maximum number of tracked peers, because a peer can use any number of IDs. The oldest non-members are evicted
- * first.
+ * The maximum number of tracked peers. The limit is needed because a peer can use any number of IDs. The oldest
+ * non-members are evicted first.
  */
 const maxPeers = 256
 
@@ -56,7 +56,10 @@ const wordOf = (capability: string): string => {
   )
 }
 
-/** Whether a capability only turns on one of effect-raft's own stricter rules. Services also run without it. */
+/**
+ * Whether a capability only turns on one of effect-raft's own stricter rules. Services can run without such a
+ * capability.
+ */
 const isRule = (capability: string): boolean => /^-?effect-raft\/[a-z-]+$/.test(capability)
 
 /**

@@ -79,7 +79,7 @@ export interface Options {
   readonly exporter: Pick<SnapshotExport, "read">
   /** The index of this node's current snapshot. */
   readonly snapshotIndex: () => Index
-  /** The last applied index. Undefined if this node's state or snapshot may be wrong, so that `to` must not copy it. */
+  /** The last applied index. Undefined if this node's state or snapshot may be wrong and `to` must not copy it. */
   readonly trustedIndex: (to: NodeId) => Index | undefined
   /** Whether the current snapshot must wait for a comparison with the members other than `to`. */
   readonly awaitsComparison: (to: NodeId) => boolean
@@ -151,8 +151,8 @@ export class PeerSnapshots {
   }
 
   /**
-   * Sends a `VerifyRequest`, and waits for its result. Returns undefined if the request has failed. The wait lasts
-   * while the member responds, because a retry would restart a long scan.
+   * Sends a `VerifyRequest`, and waits for its result. Returns undefined if the request has failed. Keeps waiting as
+   * long as the member responds, because a retry would restart a long scan.
    */
   verifyOn(member: NodeId, verifyAfter: Index): Effect.Effect<Index | undefined> {
     return Effect.suspend(() => this.request(member, { id: ++this.lastId, verifyAfter })).pipe(
@@ -216,8 +216,8 @@ export class PeerSnapshots {
     if (applied === undefined) return Effect.succeed("rejected")
     if (applied < atLeast) return Effect.succeed("pending")
     const verify = offset === 0 && !skipsVerify && atLeast > this.verified.covers ? this.options.verify() : undefined
-    // Run `verify` before serving the snapshot. It fails if the requester is the leader, or if this node cannot forward
-    // commands. In those cases the requester verifies its copy after the restore.
+    // Run `verify` before serving the snapshot. `verify` fails if the requester is the leader, or if this node cannot
+    // forward commands. In those cases the requester verifies its copy after the restore.
     if (verify !== undefined) return prepare(this.recordVerify(verify, to, applied))
     if (offset === 0 && snapshotIndex() < Math.max(atLeast, this.verified.index)) return prepare(takeSnapshot)
     if (offset === 0 && awaitsComparison(to)) return Effect.succeed("pending")

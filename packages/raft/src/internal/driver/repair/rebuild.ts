@@ -1,7 +1,7 @@
 /**
  * Rebuilds a diverged state from the snapshot of a member that agrees with the majority. See `StateMachine.Repair`.
  *
- * The node's own snapshot may have been taken after it diverged, and its own log would give the same wrong result
+ * The node's own snapshot may have been taken after the divergence, and its own log would give the same wrong result
  * again. The fetched snapshot includes every entry that this node has applied, so the state only moves forward. The
  * node then replaces its own snapshot, so that it never sends the diverged state to another member or to a backup.
  */
@@ -229,7 +229,7 @@ export class Rebuild {
     return forwards || leader === id ? undefined : leader
   }
 
-  /** See `RepairControl`. */
+  /** Makes the leader run `Repair.verify` for this node; see `RepairControl`. */
   readonly verifyOnLeader: Effect.Effect<boolean> = Effect.gen({ self: this }, function*() {
     const { delegate, options: { applier, current } } = this
     // Pass the commit index, because an earlier `verify` command may already be scanning this node's state.
@@ -240,8 +240,8 @@ export class Rebuild {
   })
 
   /**
-   * Runs `verify`, on the leader if this node cannot propose commands. Returns an index at or after the verify
-   * command's entry, or undefined on failure.
+   * Runs `verify`, or delegates it to the leader if this node cannot propose commands. Returns an index at or after the
+   * verify command's entry, or undefined on failure.
    */
   private runVerify(): Effect.Effect<Index | undefined> {
     const { delegate, options: { applier }, verify } = this

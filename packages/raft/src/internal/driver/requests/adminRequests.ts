@@ -54,8 +54,8 @@ interface Request<E = unknown> extends Caller<E> {
 }
 
 /**
- * A snapshot request first checks for a failed attempt after `failureTimeout`, and then every `failureInterval`. If the
- * last attempt has failed, the request fails without waiting for `requestTimeout`. Both are in milliseconds.
+ * A pending snapshot request checks whether the last attempt has failed: first after `failureTimeout`, and then every
+ * `failureInterval` (both in milliseconds). If so, the request fails without waiting for `requestTimeout`.
  */
 const [failureTimeout, failureInterval] = [8000, 500] as const
 

@@ -121,7 +121,10 @@ export class Reads {
     else this.enqueue(request, consistency === "lease" && isOptimistic === true ? "optimistic" : consistency)
   }
 
-  /** An idle state machine responds synchronously. Otherwise the read needs a timeout: an entry may be stuck. */
+  /**
+   * Serves a stale read, synchronously if the state machine is idle. A read that must wait gets a timeout, because an
+   * entry may be stuck.
+   */
   private serveStale(request: ReadRequest): void {
     this.executor.read({ index: 0, validUntil: Number.POSITIVE_INFINITY, requests: [request], reads: this })
     this.executor.start()

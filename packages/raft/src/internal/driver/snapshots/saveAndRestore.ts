@@ -33,14 +33,14 @@ export interface SaveAndRestore {
   /** Reports that the state has already passed `index`, so that the engine requests a later snapshot. */
   readonly skip: (index: Index) => void
   /**
-   * Replaces the state with the snapshot. Returns false if the read fails because a newer snapshot has arrived, which
-   * `isWanted` reports.
+   * Replaces the state with the snapshot. Returns false if the read fails because a newer snapshot has arrived
+   * (`isWanted` returns false).
    */
   readonly restore: (
     snapshot: Snapshot,
     isWanted: () => boolean
   ) => Effect.Effect<boolean | SnapshotUnsupported, Fatal | StorageError>
-  /** See `SnapshotBackpressure.throttle`. */
+  /** Slows the applier while a snapshot is being written; see `SnapshotBackpressure.throttle`. */
   readonly throttle: (applied: Index, bytes: number) => Effect.Effect<void> | undefined
   /** Why the last snapshot failed; undefined if it succeeded. */
   readonly failure: () => string | undefined

@@ -33,7 +33,7 @@ export interface HistoryEvent {
    * - `failed`: a node stopped with a fatal error.
    * - `crashed`: a node restarted, and its previous run had recorded no stop.
    * - `lost`: a node no longer responds to the leader, and has not reported a stop.
-   * - `returned`: a lost node responds again, or a node responds whose restart the leader missed.
+   * - `returned`: a lost node responds again, or a stopped node responds after a restart that the leader missed.
    * - `changed`: an operator or an application changed the cluster.
    * - `backup`: a backup was taken.
    */
@@ -53,7 +53,7 @@ const maxLength = { message: 300, by: 100 }
 /** A member on a busy machine may be briefly unresponsive. Outages under this many milliseconds are not recorded. */
 const minOutageMillis = 5000
 
-/** How long the leader waits for the `started` event of a stopped member that responds again, in milliseconds. */
+/** When a stopped member responds again, the leader waits this many milliseconds for its `started` event. */
 const startedTimeout = 5000
 
 const Name = Schema.String.check(Schema.isMaxLength(255))

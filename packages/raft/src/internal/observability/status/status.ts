@@ -47,7 +47,7 @@ export interface Status extends ProcessInfo {
   /** The fatal error that stopped the node; undefined while it runs. */
   readonly stopped: Fatal | undefined
   /**
-   * A description of the data that this node's disk has lost, until an operator clears the alarm.
+   * A description of the data that this node's disk has lost. Present until an operator clears the alarm.
    *
    * @deprecated Use `alarms`, which includes it.
    */
@@ -60,7 +60,7 @@ export interface Status extends ProcessInfo {
   readonly parts?: ReadonlyArray<PartStatus>
 }
 
-/** During a membership change, this includes the members that are being removed. */
+/** Lists the members and their roles, including members that are being removed. */
 const membersOf = (membership: Membership): ReadonlyArray<MemberStatus> =>
   reachable(membership).map((member) => ({ ...member, role: isVoter(membership, member.id) ? "voter" : "learner" }))
 

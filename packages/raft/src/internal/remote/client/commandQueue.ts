@@ -144,7 +144,7 @@ class CommandQueue {
     if (this.isRestored()) return this.resetSession()
     const { not, origin, session } = result.response
     this.session = session
-    // Also proceed with an older member, which sends no cluster ID and opens the session with the first command.
+    // An older member sends no cluster ID and opens the session with the first command, so proceed in that case too.
     this.isOpened = session !== undefined || (not === undefined && origin === undefined)
   })
 
@@ -152,7 +152,8 @@ class CommandQueue {
     const batch = this.callers.batches.first(this.queue)
     const { before, ...tracking } = PendingCalls.tracking(batch)
     const excluded = batch.find(PendingCalls.isWaiting)?.excluded
-    // Cancel the request if a caller times out before it is sent, because that caller gets a "did not happen" error.
+    // Cancel the request if it is still unsent when a caller times out, because that caller gets a "did not happen"
+    // error.
     const maySend = () => batch.every(mustKeep)
     const options = { attempts: this.attempts, excluded, maySend, ...tracking }
     const start = this.callers.now

@@ -2,7 +2,7 @@
  * Failover between cluster members.
  *
  * The client sticks to one member. If that member does not respond, the client moves to the next member, and goes back
- * only after all other members have failed. The client prefers the leader if it is reachable, which avoids forwarding.
+ * only after all other members have failed. To avoid forwarding, the client prefers the leader if it is reachable.
  */
 import * as Effect from "effect/Effect"
 import { Unreachable } from "../../../RaftError.ts"
@@ -83,7 +83,7 @@ export interface Options {
   readonly only?: string | undefined
   /** Sends the request to the unreachable leader, to test whether it is back. A failed probe changes nothing. */
   readonly isProbe?: boolean
-  /** See `Attempt`. */
+  /** Returns false to cancel the request just before it is sent; see `Attempt`. */
   readonly maySend?: () => boolean
   /** Called just before the request is sent. From then on it may arrive. */
   readonly onSend?: (member: string) => void
@@ -95,8 +95,8 @@ export interface Options {
 
 export interface Failover {
   /**
-   * Sends a request to one member, with a total timeout of `timeout` milliseconds. It backs off after a failure, so the
-   * caller can retry immediately.
+   * Sends a request to one member, with a total timeout of `timeout` milliseconds. After a failure, it backs off before
+   * returning, so the caller can retry immediately.
    */
   readonly request: (request: Request, timeout: number, options?: Options) => Effect.Effect<MemberResponse | Failure>
   /** The outcome of a rejected request: `MayHaveHappened` if there may be proxies, and otherwise `DidNotHappen`. */

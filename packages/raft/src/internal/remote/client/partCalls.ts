@@ -175,8 +175,8 @@ class PartCalls {
   })
 
   /**
-   * Requests the next chunk. Another member would have to repeat the work, so this retries a slow or leaderless member
-   * for up to half the timeout.
+   * Requests the next chunk. Another member would have to repeat the work, so this method retries a slow or leaderless
+   * member for up to half the timeout.
    */
   readonly #poll = Effect.fnUntraced({ self: this }, function*(head: Head, only: string, from: number) {
     const attempts = new RetryPolicy()

@@ -27,9 +27,9 @@ interface Group {
 const maxRequestsPerGroup = 4
 
 /**
- * A request carries at most half of the pending queries, or this many if that is more. The member can then process one
- * half while the client processes the other. The halves stay separate, because the callers in each half resume at the
- * same time.
+ * A request may carry this many queries or half of the pending queries, whichever is more. Splitting lets the member
+ * process one half while the client processes the other. The halves stay separate, because the callers in each half
+ * resume at the same time.
  */
 const minSplitSize = 64
 

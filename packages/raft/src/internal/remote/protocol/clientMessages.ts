@@ -26,8 +26,8 @@ export const shortWait = 500
 
 /**
  * The client's protocol version. Version 2 adds the outcomes `busy` and `absent`, and lets a member respond to only the
- * first few commands of a request. From version 3, if a payload's schema has no fields, the client sends none. Older
- * clients do not send `speaks`, and older members ignore it.
+ * first few commands of a request. From version 3, the client sends no payload fields if the payload's schema declares
+ * none. Older clients do not send `speaks`, and older members ignore it.
  */
 const Speaks = Schema.optionalKey(Natural)
 export const speaks = 3
@@ -53,7 +53,7 @@ const RunCommands = Schema.Struct({
   /**
    * Set if another member may have accepted some of the commands. If the receiving member rejects a command, it
    * proposes a cancellation of the sequence number. Either the command or the cancellation reaches the log first, and
-   * the member waits to report which. Older members ignore this field.
+   * the member waits and reports which one did. Older members ignore this field.
    */
   isInDoubt: Schema.optionalKey(Schema.Literal(true)),
   speaks: Speaks,

@@ -50,7 +50,7 @@ type Members = Pick<Response, "members" | "membersAt">
 
 /**
  * For this many milliseconds after a membership change, every response to an older client includes the member list.
- * Such clients request the list once a minute, and an operator may replace all members faster than that.
+ * Such clients request the list once a minute, and an operator may replace all members within that minute.
  */
 const announceMembersFor = 60_000
 

@@ -161,8 +161,8 @@ const encodeCommand = ({ described, operation, part, service, tag }: Target, pay
 }
 
 /**
- * Strings up to this length are encoded directly into the entry. Longer strings are encoded first, because the size
- * bound from `maxSizeOf` is too loose for the admission check.
+ * Strings up to this length are encoded directly into the entry. Longer strings are encoded into a separate buffer
+ * first, because the size bound from `maxSizeOf` is too loose for the admission check.
  */
 const maxInlineLength = 1024
 

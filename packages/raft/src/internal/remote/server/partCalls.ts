@@ -1,7 +1,7 @@
 /**
  * Runs the queries and requests that remote clients send to parts.
  *
- * A call may not finish within one request, and its result may not fit into one message. Each
+ * A call may outlast one request, and its result may be too large for one message. Each
  * call therefore runs in its own fiber, and the client polls for the result, chunk by chunk. A call is interrupted when
  * its client cancels it or stops polling. A transport may duplicate a request, so the member remembers recent call IDs
  * and does not restart a call that has ended.

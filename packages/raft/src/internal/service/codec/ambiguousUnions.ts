@@ -63,7 +63,10 @@ export const hasAmbiguousUnion = (ast: AST): boolean =>
       canDropFields(first) && all.slice(index + 1).some((later) => mayShadow(first, later))
     ))
 
-/** The schemas that a value passes through when it is encoded. Empty for a class, whose struct `partsOf` returns. */
+/**
+ * The schemas that a value passes through when it is encoded. Empty for a class, because `partsOf` already returns its
+ * struct.
+ */
 const linksOf = (ast: AST): ReadonlyArray<AST> =>
   structOf(ast) === undefined ? ast.encoding?.map(({ to }) => to) ?? [] : []
 
@@ -190,7 +193,7 @@ const typesAt = (ast: AST, name: string, fieldsOf = classFieldsOf): ReadonlyArra
   return (declared.length > 0 ? declared : struct.indexSignatures).map(({ type }) => type)
 }
 
-/** Extends `names` with every field that `value` has and a struct in `types` declares. This adds getters. */
+/** Extends `names` with the fields of `value` that are declared by a struct in `types`, including getters. */
 const withDeclared = (
   names: ReadonlyArray<string>,
   types: ReadonlyArray<AST>,
@@ -200,7 +203,7 @@ const withDeclared = (
   return [...new Set([...names, ...declared.map(({ name }) => String(name)).filter((name) => hasField(value, name))])]
 }
 
-/** Whether a type may declare the elements of a byte array as fields. Otherwise the bytes need not be visited. */
+/** Whether a type may declare the elements of a byte array as fields. If not, the bytes can be skipped. */
 const mayDeclareIndexes = (ast: AST): boolean =>
   typesAt(ast, "0").length > 0
   || (ast._tag === "Objects" && ast.propertySignatures.some(({ name }) => /^\d+$/.test(String(name))))
@@ -240,10 +243,13 @@ interface Counting {
   readonly countsValues?: boolean
   /** Whether to visit inherited and non-enumerable fields too, as Effect's codecs do. */
   readonly readsInherited?: boolean
-  /** Rules older than `fieldCapability` pass `structOf`, which misses a class that has a further encoding. */
+  /**
+   * Returns the fields of a class. Rules older than `fieldCapability` pass `structOf`, which misses a class that has a
+   * further encoding.
+   */
   readonly fieldsOf?: typeof classFieldsOf
   readonly onInherited?: (path: string) => void
-  /** The cause to report for a loss, if it is not a union. */
+  /** The cause to report for a loss. By default, the message names a union as the cause. */
   readonly reason?: string
 }
 
@@ -316,7 +322,10 @@ const countFields = (ast: AST, root: unknown, counting: Counting, ids: Array<AST
   return counts
 }
 
-/** `pathOf` converts the path within `value` to the path to report. Each segment of a path starts with a dot. */
+/**
+ * Describes what `value` lost in its conversion to `result`. `pathOf` converts the path within `value` to the path to
+ * report. Each segment of a path starts with a dot.
+ */
 type Finder = (ast: AST, value: unknown, result: unknown, pathOf?: (path: string) => string) => string | undefined
 
 const finderOf = (counting: Counting): Finder => (ast, value, result, pathOf = (path) => path) => {
@@ -341,14 +350,17 @@ const finderOf = (counting: Counting): Finder => (ast, value, result, pathOf = (
 
 const matchesSeveral: IsAtRisk = (_types, _members, matching) => matching.length > 1
 
-/** Also considers the encoded form. For example, an instance matches only one class, but its JSON may match several. */
+/**
+ * Like `matchesSeveral`, but also considers the encoded form. For example, an instance matches only one class, but its
+ * JSON may match several.
+ */
 const mayChangeMember = (isSuspect: (ast: AST) => boolean): IsAtRisk => (types, members, matching) =>
   matching.length > 1 || (members.length > 1 && types.some(isSuspect))
   || members.some((member) => linksOf(member).some(isSuspect))
 
 /**
  * Encodes and decodes a value with its own union member, so that fields omitted on purpose are not reported as lost.
- * Returns the value unchanged unless exactly one member matches and that member is unambiguous.
+ * Converts the value only if exactly one member matches and that member is unambiguous.
  */
 const asConverted = (isSuspect: (ast: AST) => boolean): Expected => ([only, ...others], value) => {
   if (only === undefined || others.length > 0 || isSuspect(only)) return value
@@ -356,7 +368,7 @@ const asConverted = (isSuspect: (ast: AST) => boolean): Expected => ([only, ...o
   return tryOr(() => parserOf(codec.ast)(parserOf(Schema.flip(codec).ast)(value)), value)
 }
 
-/** Runs the cheaper test, without `asConverted`, first. */
+/** Creates a `Finder` that runs a cheap test first, and uses `asConverted` only to confirm a loss. */
 const lossFinderOf = (isSuspect: (ast: AST) => boolean, options?: Partial<Counting>): Finder => {
   const counting = { isAtRisk: mayChangeMember(isSuspect), countsTags: true, ...options }
   const [findMissing, findDropped] = [finderOf(counting), finderOf({ ...counting, expected: asConverted(isSuspect) })]
@@ -403,15 +415,15 @@ export const findChangedValue = lossFinderOf(mayChangeValue, {
 })
 
 /**
- * Like `findLostField`, but only in values that match several members. Normalization finds other losses by comparison.
- * This function's results must never change, because logged entries depend on them.
+ * Like `findLostField`, but checks only values that match several members. Normalization finds other losses by
+ * comparison. This function's results must never change, because logged entries depend on them.
  */
 export const findShadowedField = finderOf({ isAtRisk: matchesSeveral, countsTags: false, fieldsOf: structOf })
 
 /** Replaces `findShadowedField` once `fieldCapability` is enabled. Ignores the caches of every `Schema.Class`. */
 export const findShadowedData = finderOf({ isAtRisk: matchesSeveral, countsTags: false })
 
-/** Describes an entry that a record drops, because a part of its template literal key fails a check. */
+/** Describes a record entry that is dropped because a part of its template literal key fails a check. */
 export const findLostKey = finderOf({
   isAtRisk: (_types, _members, matching) => matching.some(isCheckedRecord),
   countsTags: false,

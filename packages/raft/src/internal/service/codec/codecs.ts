@@ -43,8 +43,8 @@ interface Definition {
 export interface Codecs {
   readonly encodeCommand: (tag: string, payload: unknown) => string
   /**
-   * A command may declare an empty payload, yet older versions logged any fields that the caller passed. With
-   * `isStrict`, such fields are rejected as unknown.
+   * Decodes a logged command. Older versions logged any fields that the caller passed, even if the command declares an
+   * empty payload. With `isStrict`, such fields are rejected as unknown.
    */
   readonly decodeCommand: (text: string, isStrict?: boolean) => readonly [tag: string, payload: unknown]
   /**
@@ -74,9 +74,9 @@ export interface Codecs {
   readonly hasVoidMember: boolean
   /** Whether a union may drop a field while the state is encoded or decoded. */
   readonly isAmbiguous: boolean
-  /** See `typeCapability`. */
+  /** Whether the state schema needs `typeCapability`. */
   readonly needsExactTypes: boolean
-  /** See `valueCapability`. */
+  /** Whether the state schema needs `valueCapability`. */
   readonly needsExactValues: boolean
   /** Whether a restore may change a state that was normalized without `valueCapability`. */
   readonly hasUnstableValues: boolean
@@ -105,7 +105,10 @@ interface Command {
   readonly isTrusted: boolean
   /** Whether the schema allows arbitrarily deep payloads. */
   readonly isUnbounded: boolean
-  /** An empty struct allows arbitrarily deep JSON, which `isUnbounded` does not report. */
+  /**
+   * Whether the schema has an empty struct. Such a struct allows arbitrarily deep JSON, which `isUnbounded` does not
+   * report.
+   */
   readonly hasEmptyStruct: boolean
 }
 
@@ -297,7 +300,8 @@ export const make = ({ commands, nameOf = (tag) => tag, state }: Definition): Co
     needsExactTypes: mayLoseContent(state.ast) || isMisjudged(state.ast)
       || some(state.ast, (each) => structOf(each) !== undefined),
     hashState: StateHash.make(state.ast),
-    // Without unstable values, the first round trip may use `frozen`, and legacy snapshots must match it.
+    // If the state has no unstable values, the round trip that enables normalization may use `frozen`. Legacy snapshots
+    // must then use `frozen` too.
     planFor: (conversion) => planFor(conversion === legacyConversion && !hasUnstableValues ? "frozen" : conversion),
     stateFingerprint: `${fingerprint(state)} ${StateHash.layoutOf(state.ast)}`
   }

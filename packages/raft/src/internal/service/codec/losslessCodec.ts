@@ -45,9 +45,15 @@ const exactly = (parse: CompiledParsers.Parse): Convert => (input) => parse(inpu
 
 interface CheckOptions {
   readonly derive?: Derive
-  /** Also rejects a value that changes its type. Snapshots do not set it, because a state may already have one. */
+  /**
+   * Also rejects a value whose type would change. Snapshots omit this option, because a state may already contain such
+   * a value.
+   */
   readonly checksTypes?: boolean
-  /** If false, a property that a constructor derives can make decoding fail, as in older versions. */
+  /**
+   * Whether to ignore properties that a constructor derives. If false, such a property can make decoding fail, as in
+   * older versions.
+   */
   readonly ignoresDerived?: boolean
 }
 
@@ -103,7 +109,8 @@ export const checkedDecoder = (schema: AnySchema, codec: Codec): Convert => {
   const hasChoice = choiceTest(schema.ast, SchemaAST.toEncoded(json.ast))
   return (input) => {
     const value = decode(input)
-    // Skip the comparison if only one member matches. It would always fail for an encoder that adds a random nonce.
+    // Skip the comparison if only one member matches. The comparison would always fail for an encoder that adds a
+    // random nonce.
     if (!hasChoice(input)) return value
     const texts = [attempt(textOf, value), attempt(() => textOf(decodeExactly(input)), input)]
     if (texts[0] === texts[1] || texts.includes(failed)) return value
