@@ -57,7 +57,8 @@ export interface Options {
   readonly syncBytes?: number | undefined
   /**
    * The number of snapshots to retain, including the current one. Older snapshots serve only for point-in-time
-   * recovery. To recover from a snapshot, the log must still contain every later entry. Default: 1. Maximum: 1000.
+   * recovery. Recovery from a snapshot requires that the log still contains every later entry. Default: 1. Maximum:
+   * 1000.
    */
   readonly snapshotsKept?: number | undefined
   /**
@@ -67,7 +68,7 @@ export interface Options {
    * - `"thread-pool"`: in the background, without blocking the process.
    * - `"adaptive"` (default): in a blocking call while recent fsyncs average less than 1 ms. The exception is a leader
    *   whose followers can form a quorum without it. Commits need not wait for that leader's fsync, so it uses the
-   *   thread pool for batches over 4 KiB.
+   *   thread pool (with direct I/O, only for batches over 4 KiB).
    */
   readonly syncOn?: SyncOn | undefined
   /**

@@ -133,7 +133,7 @@ export interface Report {
     readonly index: number
     /** The term of the entry at `index`. Absent if it is unknown. */
     readonly term?: number
-    /** Whether the node has set the file aside. A disaster recovery may have dropped its entries since. */
+    /** Whether the node has set the file aside. A disaster recovery may since have dropped the snapshot's entries. */
     readonly isOrphaned: boolean
   }>
   /** The corruption that affects the node. Empty if the log and the current snapshot are intact. */

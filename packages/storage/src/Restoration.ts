@@ -165,7 +165,7 @@ export const carryOut = (
 ): Effect.Effect<void, RestorationError | StorageError, Storage> => Effect.andThen(store(backup, plan), finish(plan))
 
 /**
- * Fails with `NotEmpty` if the directory contains files, unless an interrupted restore left them all.
+ * Fails with `NotEmpty` if the directory contains files, unless all are leftovers of an interrupted restore.
  *
  * @category guards
  * @since 0.1.0

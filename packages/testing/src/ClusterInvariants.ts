@@ -37,7 +37,7 @@ const epochOf = ({ state: { log } }: Observed): number => LogPosition.epochOf(Lo
 
 /**
  * A forced reconfiguration starts a new epoch and can lose committed entries. As soon as any node's log reaches that
- * epoch, the history does too. It drops the committed entries that are missing from that log.
+ * epoch, the history enters the epoch too, and drops the committed entries that are missing from that log.
  */
 const advanceEpoch = (history: History, node: Observed): void => {
   const epoch = epochOf(node)

@@ -29,7 +29,7 @@ export interface Configuration extends Partial<Omit<Transitions.Limits, "allowan
   readonly name: string
   /** A short description. */
   readonly about: string
-  /** Script commands, without `> `. The unit of time is the heartbeat interval, which is half an election timeout. */
+  /** Script commands, without `> `. By default, the election timeout is 1 ms and the heartbeat interval is 0.5 ms. */
   readonly setup: ReadonlyArray<string>
   /** The maximum number of events of each kind on the path to a state. Default: 0. */
   readonly allowance: Partial<Transitions.Allowance>
@@ -164,7 +164,10 @@ const limitsOf = (
   wishes
 })
 
-/** One time unit is half an election timeout. All nodes have the same timeout, so the search is deterministic. */
+/**
+ * The search measures time in heartbeat intervals, each half an election timeout. All nodes have the same timeout, so
+ * the search is deterministic.
+ */
 const baseSettings = "settings electionTimeout=1 heartbeatInterval=0.5"
 
 const linesOf = ({ setup }: Configuration): ReadonlyArray<string> => {

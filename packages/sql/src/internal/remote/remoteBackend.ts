@@ -22,7 +22,7 @@ interface Done {
   readonly member: string
 }
 
-/** Also encodes `startsReserved` as `conflictsToReserve` conflicts, because older members ignore the flag. */
+/** Older members ignore `startsReserved`, so this also reports enough conflicts to make them reserve. */
 const encodeContention = ({ conflicts, name, startsReserved }: Contention): TransactionRef["contention"] =>
   startsReserved === true ? { name, conflicts: conflictsToReserve, startsReserved } : { name, conflicts }
 
@@ -31,7 +31,7 @@ const mayHaveReserved = ({ lease, unanswered = 0 }: Contention): boolean => leas
 const outcomeOf = ({ head: { refusal: rejection }, items: [resultSet = { rows: [] }] }: Done): Outcome =>
   rejection === undefined ? resultSet : { rejection }
 
-/** Converts the response to a request outside a transaction. */
+/** Converts a response whose request was not part of a transaction. */
 const doneOf = ({ head, items, member }: MemberResponse): Effect.Effect<Done, Failure> => {
   if (head._tag === "Done") return Effect.succeed({ head, items, member })
   return head._tag === "Failed" ? Effect.fail(head.error) : Effect.die(new Error(`unexpected response ${head._tag}`))
@@ -40,7 +40,7 @@ const doneOf = ({ head, items, member }: MemberResponse): Effect.Effect<Done, Fa
 const doneOrConflictOf = (response: MemberResponse): Effect.Effect<Done, Conflict | Failure> =>
   response.head._tag === "Lost" ? Effect.fail(new Conflict(response.head.question)) : doneOf(response)
 
-/** Converts the response to a commit. A commit that is in doubt is never reported as "did not happen". */
+/** Converts a commit's response. A commit that is in doubt is never reported as "did not happen". */
 const replyOf = (response: MemberResponse): Effect.Effect<Reply, Failure> => {
   const { head, isInDoubt = false } = response
   if (head._tag === "Lost") return Effect.succeed({ conflict: head.question })
@@ -62,7 +62,7 @@ const makeSender = (members: Failover) => {
   /** The member's cache token for each transaction. */
   const known = new WeakMap<Command, string>()
 
-  /** `more` holds the statement to execute, if any. */
+  /** Sends one request of a transaction. `more` holds the statement to execute, if any. */
   const sendInTransaction = Effect.fnUntraced(function*(
     transaction: Command,
     headOf: (ref: TransactionRef) => RequestHead,

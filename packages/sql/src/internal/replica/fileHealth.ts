@@ -5,9 +5,9 @@
  * node without other members stops instead, because it can rebuild the file from its own snapshot and log only at
  * startup.
  *
- * If a statement's error suggests corruption, the integrity check must confirm it first. Otherwise a statement could
- * take members out of service. If a log entry fails here but other members have applied it, that also confirms
- * corruption.
+ * If a statement's error suggests corruption, the integrity check must first confirm the corruption. Otherwise a
+ * statement could take members out of service. If a log entry fails here but other members have applied it, that also
+ * confirms corruption.
  */
 import { CommandUnsupported, type FileControl, type RepairControl, type StateMachine } from "effect-raft/StateMachine"
 import * as Cause from "effect/Cause"
@@ -64,7 +64,7 @@ export class FileHealth {
   /** The file metadata at the writer's last successful check. */
   #confirmed: Stamp | undefined
   #repair: RepairControl | undefined
-  /** The suspended entry that other members had already passed at the last poll. */
+  /** The index of the suspended entry, if other members had already passed it at the last poll. */
   #passed: number | undefined
   /** The disk usage at the last poll, in bytes. */
   diskBytes: number
@@ -212,8 +212,8 @@ export class FileHealth {
   }
 
   /**
-   * Dies if the file is damaged. If the file's stamp has changed, waits for the writer to check the file, and dies if
-   * the writer is stuck.
+   * Dies if the file is damaged. If the file's stamp has changed, waits for the writer to check the file. That wait
+   * dies if the writer is stuck.
    */
   readonly #verify: Effect.Effect<void> = Effect.suspend(() => {
     if (this.#found !== undefined) return this.#reject(this.#found)

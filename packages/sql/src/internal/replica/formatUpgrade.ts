@@ -31,8 +31,8 @@ export const attributes = { [attribute]: `${newest}` }
 const pollInterval = 1000
 
 /**
- * The delay before the next attempt, in milliseconds. Failed attempts block writes for about 0.1% of the time. After
- * a skip, the operator gets an hour to drop the index.
+ * The delay before the next attempt, in milliseconds. It is chosen so that failed attempts block writes for about 0.1%
+ * of the time. An operator who has skipped the upgrade gets an hour to drop the index that stalled it.
  */
 const retryDelay = ({ millis }: FailedUpgrade): number =>
   millis === undefined ? 3_600_000 : Math.max(60_000, 1000 * millis)
@@ -56,7 +56,7 @@ export const fixed = (version: 1 | 2): FormatUpgrade => ({ version, ensure: Effe
 type Node = Pick<Raft["Service"], "peers" | "propose" | "read" | "status">
 
 /**
- * The newest version that the other members have announced, and whether all of them have connected. Witnesses are
+ * The newest version that every connected member supports, and whether all other members have connected. Witnesses are
  * ignored, because they apply no commands.
  */
 const supportOf = ({ peers, status }: Node): Effect.Effect<{ version: FormatVersion; isComplete: boolean }> =>
@@ -84,7 +84,7 @@ class Upgrader implements FormatUpgrade {
   #failedIndex = 0
   /** The time left until the next attempt, in milliseconds. */
   #delay = 0
-  /** The last proposal. Concurrent statements share it, because each entry could rebuild the indexes again. */
+  /** The last proposal. Concurrent statements share it, because each upgrade entry could rebuild the indexes again. */
   #attempt: Fiber.Fiber<void, NotLeader | Busy | Fatal | Unknown> | undefined
 
   constructor(raft: Node, call: Call<Database>, scope: Scope) {
@@ -103,7 +103,10 @@ class Upgrader implements FormatUpgrade {
       : Effect.catchTag(this.#beforeStatement, "Unknown", unknownAsBusy)
   )
 
-  /** Checks until the database is upgraded. An empty database is upgraded by its first statement instead. */
+  /**
+   * Polls the members' versions and upgrades when they allow it. An empty database is upgraded by its first statement
+   * instead.
+   */
   readonly run: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     while (this.#stored < newest) {
       yield* Effect.ignore(Effect.gen({ self: this }, function*() {
@@ -130,7 +133,7 @@ class Upgrader implements FormatUpgrade {
 
   readonly #beforeStatement = Effect.gen({ self: this }, function*() {
     const { isComplete, version } = yield* supportOf(this.#raft)
-    // Until all members have connected, only an empty database may upgrade. Above version 1, none is empty.
+    // Until all members have connected, only an empty database may upgrade. An empty database is always at version 1.
     if (version <= this.#stored || !isComplete && this.#stored > 1) return
     const local = yield* this.#refresh
     if (isComplete) return yield* this.#upgradeTo(version)
@@ -159,8 +162,8 @@ class Upgrader implements FormatUpgrade {
 
 /**
  * Keeps an operator's skip command from upgrading a version 1 database, which would bypass `database/upgradeCheck.ts`.
- * Peers of versions 2 and 3 support only the skip command that upgrades. This needs its own fiber, because a stuck
- * entry blocks `Upgrader.run`.
+ * The skip still upgrades if a peer announces version 2 or 3, because such a peer supports no other kind of skip. This
+ * loop needs its own fiber, because a stuck entry blocks `Upgrader.run`.
  */
 const chooseSkipVersion = Effect.fnUntraced(function*({ peers }: Node, format: FormatUpgrade, stuck: StuckApply) {
   while (format.version === 1) {

@@ -24,7 +24,7 @@ const stillApplying = "the write may or may not take effect: this node is still 
   + "which an operator may skip; run `effect-raft alarms` for details"
 
 interface Batch {
-  /** Counts the batches from 1. */
+  /** The batch's sequence number, starting at 1. */
   readonly number: number
   readonly commands: ReadonlyArray<Command>
   readonly startedAt: number
@@ -121,7 +121,8 @@ export class SlowApply {
         if (yield* isOverdue) break
       }
       if (!this.#wasSlow(timeout)) return yield* error
-      // Replace Raft's error, which may promise that the command will take effect. An operator can still skip it.
+      // Replace Raft's error, which may promise that the command will take effect. An operator can still skip the
+      // command.
       return yield* new Unknown({ position: error.position, reason: stillApplying })
     })
     return Effect.ensuring(wait, Effect.sync(() => this.#waiters.delete(waiter)))

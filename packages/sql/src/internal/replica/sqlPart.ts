@@ -71,8 +71,8 @@ const open = Effect.fnUntraced(function*(options: Options) {
   const hashes = new RecentHashes()
   const vacuums = new Vacuum.SnapshotAfterVacuum()
   const binding = new LogBinding(options.file, replica)
-  // Reload the sample whenever the node reads the position. The node does that whenever the database may have changed
-  // without a command: at startup, and after a restore or a reset.
+  // Reload the content sample each time the node reads the position. That read happens whenever the database may have
+  // changed without a command: at startup, and after a restore or a reset.
   const disk = { bind: binding.bind, reset: binding.reset, position: Effect.tap(binding.position, database.loadSample) }
   const repair = new SelfRepair(call)
   const repaired = repair.extend(reservations.intercept(slowApply.observe(vacuums.observe(hashes.observe(database)))))

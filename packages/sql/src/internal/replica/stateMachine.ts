@@ -67,7 +67,8 @@ const receive = Effect.fnUntraced(function*<E>(call: Replica["call"], snapshot: 
 type Parts = Pick<Replica, "call" | "image" | "onReplaced" | "pipeline" | "stuck" | "untilImageOpen">
 
 /**
- * Reads the stored content sample by applying `position` again. The database skips the entry, but returns its sample.
+ * Reads the stored content sample by sending the entry at `position` again. The database skips that entry as already
+ * applied, but still returns the sample.
  */
 const storedSample = (call: Replica["call"], position: Position): Effect.Effect<Sampled | undefined> =>
   position.index === 0
@@ -83,7 +84,7 @@ type Machine = StateMachine["Service"] & {
   readonly loadSample: (position: Position) => Effect.Effect<void>
 }
 
-/** `onChange` receives the names of the changed tables. */
+/** Creates the state machine. `onChange` receives the names of the changed tables. */
 export const make = (
   { call, image, onReplaced, pipeline, stuck, untilImageOpen = Effect.void }: Parts,
   onChange: (tables: ReadonlyArray<string>) => void

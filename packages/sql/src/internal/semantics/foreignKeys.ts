@@ -100,7 +100,7 @@ export class ForeignKeys {
   }
 
   /**
-   * Undoes a pragma that has failed. SQLite applies a pragma before it finds a syntax error that follows it. This may
+   * Undoes a pragma that has failed. SQLite applies a pragma even if a syntax error follows the pragma. Undoing it may
    * discard pending violations, so the caller must then roll back to a savepoint, which restores them.
    */
   undoPragma(): void {

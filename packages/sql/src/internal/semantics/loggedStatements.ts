@@ -66,7 +66,7 @@ export class LoggedStatements {
     return this.#foreignKeys.ignores(compiled)
   }
 
-  /** Throws the statement's error. */
+  /** Runs a statement, and throws if it fails. */
   run(statement: LoggedStatement): ResultSet {
     const { kind, request } = statement
     this.#isRunning = true
@@ -136,7 +136,7 @@ export class LoggedStatements {
     const pragma = pragmaOf(tokens)
     if (isAlone && pragma?.name === "foreign_keys" && !isOn(pragma.argument ?? "on")) throw new Error(lonePragma)
     if (isTableFromQuery(tokens)) { for (const table of prepared.access.created) this.#inspected.add(table) }
-    // In other DDL, disable the clock, because only indexes, generated columns and CHECKs can call date functions.
+    // Disable the clock in other DDL, where only indexes, generated columns and CHECKs can call date functions.
     else if (!isDropTable(request.sql)) restart().barredFunctions = dateFunctions
     const result = this.#execute(prepared, request)
     if (pragma !== undefined) this.#foreignKeys.observe(pragma)

@@ -34,14 +34,14 @@ export interface TableFacts {
   /** The lowercased module name of a virtual table. */
   readonly module: string | undefined
   readonly columns: ReadonlyArray<string>
-  /** The queries for the table, or for a virtual table's shadow tables. Empty without row IDs. */
+  /** The queries for the table, or for a virtual table's shadow tables. Empty if the table has no row IDs. */
   readonly rowIds: ReadonlyArray<RowIdQueries>
   /** Whether a constraint may have `ON CONFLICT REPLACE`, or `ON CONFLICT ROLLBACK`. */
   readonly mayReplace: boolean
   readonly mayRollBack: boolean
   /** The expressions of its indexes, generated columns and `CHECK` constraints that call date functions. */
   readonly dateExpressions: ReadonlyArray<string>
-  /** The `dateExpressions`, each under the condition on which SQLite evaluates it. */
+  /** The `dateExpressions`, each guarded by the condition under which SQLite evaluates it. */
   readonly dateProbes: ReadonlyArray<string>
   /** The date functions that `dateExpressions` call. */
   readonly rowFunctions: ReadonlyArray<string>
@@ -117,7 +117,7 @@ export class SchemaCache {
 
   #readViews(): Map<string, Array<string>> {
     const views = new Map<string, Array<string>>()
-    // A virtual table, such as `fts5vocab`, may read other tables like a view. Neither has a root page.
+    // Treat virtual tables as views, because some, such as `fts5vocab`, read other tables. Both kinds lack a root page.
     const query = "SELECT name, sql FROM sqlite_schema WHERE type IN ('view', 'table') AND rootpage = 0"
     for (const { name, sql } of this.#internal.rows(query)) {
       for (const word of new Set(tokensOf(String(sql)).map(unquoted))) {

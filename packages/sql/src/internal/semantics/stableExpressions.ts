@@ -1,6 +1,6 @@
 /**
- * Recognizes expressions that compute the same in format version 1 as in later versions, for every row. The rules are
- * conservative. They decide the outcome of a logged upgrade, so changing them needs a new format version.
+ * Recognizes expressions that compute the same value in format version 1 as in later versions, for every row. The rules
+ * are conservative. They decide the outcome of a logged upgrade, so changing them needs a new format version.
  *
  * `unixepoch()` returns a `REAL` in version 1, and an `INTEGER` afterwards. Three other functions differ only for
  * unusual arguments: `strftime` for an integer format, `log` for non-numeric text, and `pow` for ±1 raised to infinity
@@ -53,7 +53,10 @@ const isExactTerm = (term: Tokens): boolean =>
     ? !callsEpoch(term.slice(1)) && smallFactor.test(wordsOf(term.slice(listAt(term, 1).close + 1)))
     : smallConstant.test(wordsOf(term))
 
-/** Whether the expression is a sum of `unixepoch()` calls and constants. Its type changes, but its value does not. */
+/**
+ * Whether the expression is a sum of `unixepoch()` calls and constants. Such a sum changes its type after version 1,
+ * but not its value.
+ */
 export const isExactSum = (tokens: Tokens): boolean => {
   const terms = split(isParenthesized(tokens) ? tokens.slice(1, -1) : tokens, ["+", "-"])
   return terms.length <= maxTerms && terms.every(isExactTerm)
@@ -76,8 +79,9 @@ const isNumericComparison = (tokens: Tokens, columns: ReadonlyArray<string>): bo
 }
 
 /**
- * Whether the type of `unixepoch()` cannot affect the result. It may be compared with `columns`, which must not have
- * `TEXT` affinity: that would compare `'1.0'` in version 1, and `'1'` afterwards.
+ * Whether the result is independent of the type that `unixepoch()` returns. The expression may compare that call with
+ * `columns`, which must not have `TEXT` affinity: such a column would be compared with `'1.0'` in version 1, and `'1'`
+ * afterwards.
  */
 export const ignoresEpochType = (tokens: Tokens, columns: ReadonlyArray<string>, depth = 0): boolean => {
   if (!callsEpoch(tokens)) return true

@@ -18,7 +18,7 @@ export interface RowIdRisk {
   readonly hasPlainKeys: boolean
   /**
    * Whether a row's key or its table can change after the guard has checked the row. After that check, SQLite runs the
-   * application's BEFORE triggers. It also evaluates the key again, so `random()` returns another value.
+   * application's BEFORE triggers. SQLite also evaluates the key again, so `random()` returns another value.
    */
   readonly isVolatile: boolean
 }
@@ -58,7 +58,10 @@ const listsPlainKeys = (insert: Tokens, keys: ReadonlyArray<string>, insertable:
   return [undefined, "on", "returning"].includes(insert[at]?.word)
 }
 
-/** Whether this is a BEFORE trigger that may write. The timing follows `CREATE TRIGGER name` and defaults to BEFORE. */
+/**
+ * Whether this is a BEFORE trigger that may write. The timing keyword comes after `CREATE TRIGGER name`, and defaults
+ * to BEFORE.
+ */
 const writesBefore = (trigger: Tokens): boolean =>
   !["after", "instead"].includes(trigger[3]?.word ?? "") &&
   trigger.some(({ word }, at) =>
@@ -112,7 +115,7 @@ const copiesRowId = (insert: Tokens, keys: ReadonlyArray<string>, sourceKeys: Re
     )
 }
 
-/** Throws if the write sets a row ID in one of SQLite's own tables. */
+/** Analyzes a write. Throws if the write sets a row ID in one of SQLite's own tables. */
 export const riskOf = (internal: Internal, schema: SchemaCache, sql: string, access: StatementAccess): RowIdRisk => {
   const { deleted, filled, inserted, triggers, updated } = access
   // Include virtual tables that are only updated, because setting their key to NULL can generate a row ID.

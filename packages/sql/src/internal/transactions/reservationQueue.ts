@@ -48,7 +48,7 @@ export class ReservationQueue {
     return this.#queue.values().next().value
   }
 
-  /** The position of the latest reservation that has requested reports, even if it has ended. Initially -1. */
+  /** The position of the latest reservation that uses the write barrier, even if it has ended. Initially -1. */
   get lastBarrier(): number {
     return this.#lastBarrier
   }

@@ -1,7 +1,7 @@
 /**
  * Reservations guarantee progress: a transaction that keeps conflicting, or is expensive to replay, appends an expiring
- * reservation to the log. Each member then holds back its other writers until the reservation ends. A transaction
- * that cannot be retried first waits for the writes that were already in flight: see `writeBarrier.ts`. Other
+ * reservation to the log. Each member then holds back its other writers until the reservation ends. If the transaction
+ * cannot be retried, it first waits for the writes that were already in flight: see `writeBarrier.ts`. Other
  * transactions retry instead, because the wait takes a round trip to the slowest member.
  *
  * Commits are validated as usual, so safety does not depend on reservations or clocks. Reservation commands never reach
@@ -33,7 +33,7 @@ export interface Options {
 
 const defaultLease = 5000
 
-/** The replay budget of a transaction, in milliseconds. The transaction reserves before exceeding it. */
+/** The total time that a transaction may spend on replays, in milliseconds. It reserves before exceeding this. */
 const maxReplay = 20
 
 /** A reservation is renewed three times per lease, for at most 120 leases. */
@@ -43,8 +43,8 @@ const [renewalsPerLease, maxRenewals] = [3, 360] as const
 export const conflictsToReserve = 3
 
 /**
- * A transaction reserves after 3, 6, 12, 24… conflicts. If it is always idle for longer than its lease, it therefore
- * stalls other writers only a few times.
+ * A transaction reserves after 3, 6, 12, 24… conflicts. Because of this doubling, a transaction that always lets its
+ * lease expire stalls other writers only a few times.
  */
 const isStarving = ({ conflicts }: Contention): boolean =>
   conflicts >= conflictsToReserve && Number.isInteger(Math.log2(conflicts / conflictsToReserve))

@@ -1,5 +1,5 @@
 /**
- * Makes a transaction without retries wait for the writes that were in flight when it reserved.
+ * The write barrier: a transaction that cannot be retried waits for the writes that were in flight when it reserved.
  *
  * A member admits writes until it applies a reservation, so those writes can follow the reservation in the log. When
  * the reservation reaches the head of the queue, each member therefore finishes its earlier writes and logs a `drained`
@@ -20,8 +20,8 @@ import type { Reservation, ReservationQueue } from "./reservationQueue.ts"
 type Command = ControlFields["reservation"]
 
 /**
- * Both values are in milliseconds. While a member finishes a slow write, it logs an `alive` report every
- * `aliveInterval`.
+ * Transactions wait at most `maxSilence` for a member's next report. While a member finishes a slow write, it logs an
+ * `alive` report every `aliveInterval`. Both values are in milliseconds.
  */
 const [maxSilence, aliveInterval] = [1000, 250] as const
 
@@ -58,18 +58,21 @@ export class WriteBarrier {
     return Effect.onExitPrimitive(counted, () => position === undefined ? undefined : this.#finish(position))
   }
 
-  /** Applies a report. The database must already have received the commands before it. */
+  /** Applies a report. The database must already have received the commands that precede the report. */
   apply({ action, name }: Command): void {
     const [member = "", ...lines] = name.split("\n")
     this.#silence.delete(member)
     if (action === "drained") this.#queue.markDrained(lines.join("\n"), member)
   }
 
-  /** Logs the reports of this member. It waits for a write for at most `lease` milliseconds. */
+  /** Logs the reports of this member. A `drained` report waits at most `lease` milliseconds for earlier writes. */
   run(id: string, lease: number, send: (action: Command["action"], name: string) => Effect.Effect<void>) {
     const queue = this.#queue
     const alive = Effect.suspend(() => send("alive", reportName(id)))
-    /** The position to report on: that of the head, or of the last barrier once it has ended. Otherwise -1. */
+    /**
+     * The position to report on. Once the last reservation that uses the barrier has ended, this is that reservation's
+     * position. Until then it is the head's position, or -1 if the head skips the barrier.
+     */
     const reached = (): number => {
       const { head, lastBarrier } = queue
       if (head === undefined || head.position > lastBarrier) return lastBarrier

@@ -54,7 +54,8 @@ export const fromBackup = (
 
 /**
  * Whether every compacted write is known to precede `time`: the log is complete, or continues a snapshot that was taken
- * by then. An earlier write in the log is no proof, because a slow transaction can commit after a later write.
+ * by then. A retained write that was sent before `time` is no proof, because a slow transaction can commit after a
+ * write that was sent later.
  */
 const startsBefore = ({ log, snapshots }: RetainedLog, bases: ReadonlyArray<Snapshot>, time: number): boolean =>
   log.boundary.index === 0 || [...bases, ...snapshots].some(({ takenAt }) => takenAt !== undefined && takenAt <= time)
@@ -130,8 +131,9 @@ const warningsAbout = ({ index, isSuspect }: Snapshot): ReadonlyArray<string> =>
     : []
 
 /**
- * Finds the newest intact snapshot before `index`, and writes its database to `file`. If there is no such snapshot, the
- * replay starts with no file. If the log is complete, snapshots whose state may be wrong (`isSuspect`) are ignored.
+ * Finds the newest intact snapshot before `index`, and writes its database to `file`. If the log is complete, snapshots
+ * whose state may be wrong (`isSuspect`) are ignored. Without a usable snapshot, the replay starts with no file, which
+ * requires a complete log.
  */
 export const restoreBase = Effect.fnUntraced(function*(
   workspace: Workspace,

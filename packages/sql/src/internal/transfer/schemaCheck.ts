@@ -50,7 +50,7 @@ const isContentless = (definition: Definition): boolean =>
 
 /**
  * Reads every term of the FTS3 and FTS4 indexes, and describes the indexes that cannot be read. SQLite's integrity
- * check reports a corrupt index and a merely stale one with the same message.
+ * check is not enough, because it reports a corrupt index and a merely stale one with the same message.
  */
 export const findUnreadableIndexes = (database: DatabaseSync): ReadonlyArray<string> =>
   definitionsIn(database).filter((each) => /^fts[34]$/.test(moduleOf(each))).flatMap(({ name }) => {
@@ -150,8 +150,8 @@ const creationErrorsOf = (definitions: ReadonlyArray<Definition>): ReadonlyMap<D
 }
 
 /**
- * Throws a `Rejection` that lists the unsupported definitions. Returns warnings about views, because a broken view
- * fails only the queries that use it. The connection must enforce foreign keys, as members do.
+ * Throws a `Rejection` that lists the unsupported definitions. Returns only warnings for broken views, because such a
+ * view fails only the queries that use it. The connection must enforce foreign keys, as members do.
  */
 export const checkSchema = (database: DatabaseSync): ReadonlyArray<string> => {
   const definitions = definitionsIn(database)

@@ -55,7 +55,7 @@ const compactInto = (database: DatabaseSync, target: string): void => void datab
 
 /**
  * The indexes whose entries depend on SQL functions: partial ones, and those on expressions or virtual columns. The
- * parameter names further indexes, as a JSON array.
+ * parameter is a JSON array with the names of further indexes to include.
  */
 const computedIndexes = `
   SELECT list.name, (SELECT sql FROM sqlite_schema WHERE type = 'index' AND name = list.name) AS sql
@@ -165,7 +165,7 @@ const foreignKeyWarnings = (database: DatabaseSync): ReadonlyArray<string> =>
 const divergedWarning = "the file may have wrong or outdated rows, because its node had diverged or fallen behind. "
   + "Compare the rows with an export of the cluster before you use them"
 
-/** The target of an import or export never has the functions of format version 1. */
+/** Warns about dependencies on the functions of format version 1, which the target of an import or export lacks. */
 const formatWarnings = (database: DatabaseSync): ReadonlyArray<string> =>
   isReplica(database) && storedVersion(database) === 1 ? findVersion1Dependencies(database) : []
 

@@ -120,7 +120,7 @@ class Pool {
       })
     )
 
-  /** Runs `ReadConnections.judge` in a reader of its own, because it may scan a large table, and time out. */
+  /** Runs `ReadConnections.judge` in a dedicated reader, because the call may scan a large table and time out. */
   readonly judge = (sql: string, known: Verdict["measured"]): Effect.Effect<Verdict> =>
     Effect.callback<Verdict>((resume) => {
       if (this.#isClosed) return resume(Effect.succeed(failed))

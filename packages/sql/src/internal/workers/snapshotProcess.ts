@@ -3,7 +3,7 @@
  *
  * Usually the writer freezes the main file (it checkpoints, then blocks further checkpoints), and commands continue
  * while the process starts. If an older reader prevents the checkpoint, or the last snapshot failed, commands wait
- * until the process has opened the state.
+ * until the process has started its read transaction.
  */
 import type * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
@@ -58,7 +58,7 @@ export class SnapshotProcesses {
   readonly #running = new Map<WorkerClient, number>()
   #lastId = 0
   #mayFreeze = true
-  /** The process of the last snapshot, unless its stream has started. The node may never consume the stream. */
+  /** The process of the last snapshot, until its stream starts. The node may never consume the stream. */
   #unread: WorkerClient | undefined
   #opening: Effect.Effect<unknown> = Effect.void
 
@@ -74,7 +74,10 @@ export class SnapshotProcesses {
   /** Waits until the last snapshot has opened the file or failed to. The file may then be replaced. */
   readonly untilOpen: Effect.Effect<void> = Effect.suspend(() => Effect.asVoid(this.#opening))
 
-  /** Captures the current state. No command may be applied until it returns. The stream dies if the file is corrupt. */
+  /**
+   * Captures the current state. No command may be applied until this effect ends. The stream dies if the file is
+   * corrupt.
+   */
   readonly take: Effect.Effect<Image> = Effect.suspend(() => {
     const [abandoned, worker] = [this.#unread, this.#start()]
     this.#unread = worker
@@ -117,7 +120,7 @@ export class SnapshotProcesses {
       () => Effect.map(reader("next"), (bytes) => [[bytes], bytes.length > 0 ? Option.some(undefined) : Option.none()])
     )
     // The integrity check runs last. Running it first would delay the first bytes, and snapshot backpressure would
-    // block commands until they are written.
+    // block commands until those bytes are written.
     const check = Effect.gen({ self: this }, function*() {
       const finding = yield* reader("check")
       if (isFrozen && !(yield* writer("thaw", id))) return yield* die("the writer was replaced during the snapshot")

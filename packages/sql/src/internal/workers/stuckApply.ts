@@ -1,7 +1,7 @@
 /**
  * Detects a log entry that the writer cannot finish, and skips it once the log has an operator's `skip` command for it.
  *
- * The `skip` command comes after the stuck entry, so the node cannot apply it. The node passes it to `lookAhead`
+ * The `skip` command comes after the stuck entry, so the node cannot apply the command, and passes it to `lookAhead`
  * instead. A member that finishes the entry first ignores the command. If members then differ, the divergence check
  * finds the minority.
  *

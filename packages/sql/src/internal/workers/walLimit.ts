@@ -20,7 +20,7 @@ const baseWait = 3000
 /** The initial caps on that wait, in milliseconds. See `#maxWait`. */
 const [viewCap, queryCap] = [30_000, baseWait] as const
 
-/** The interval at which the end of the running reads is checked, in milliseconds. */
+/** How often to check whether the running reads have ended, in milliseconds. */
 const pollInterval = 10
 
 /** The delay after a truncation that has timed out or that another process has prevented, in milliseconds. */
@@ -125,8 +125,9 @@ export class WalLimit {
   }
 
   /**
-   * The maximum wait grows with the WAL. Its cap rises only after a long read has ended, so that overlapping reads of
-   * any duration are eventually drained, but a read that never ends cannot block new reads for long.
+   * How long new reads may wait. The wait grows with the WAL, up to a cap that rises only after a long read has ended.
+   * Overlapping reads of any duration are therefore eventually drained, but a read that never ends cannot block new
+   * reads for long.
    */
   #maxWait({ initialCap, longest }: Reads): number {
     return Math.min(Math.max(initialCap, 2 * longest), baseWait * this.#options.walBytes() / maxWalBytes)

@@ -33,9 +33,9 @@ export interface Role {
   readonly scans?: boolean
   /** The log indexes that an operator has skipped. */
   readonly skipped?: ReadonlyArray<number>
-  /** See `StuckApply.abandoned`. */
+  /** The index of a stuck entry that a snapshot will replace. See `StuckApply.abandoned`. */
   readonly abandoned?: number
-  /** See `StuckApply.suspendsAfter`. By default, no entry is suspended. */
+  /** Only entries after this index may be suspended; by default, none. See `StuckApply.suspendsAfter`. */
   readonly suspendsAfter?: number
   /** The applied index that the previous writer process has reported. */
   readonly applied?: number
@@ -48,7 +48,10 @@ export interface CallRequest {
   readonly args: ReadonlyArray<unknown>
   /** Whether the call changes nothing permanently, so that it can be repeated if its response is lost. */
   readonly isRepeatable: boolean
-  /** Whether the call was in flight during a crash. The worker then announces it, so that the cause can be found. */
+  /**
+   * Whether the call was in flight during a crash. The worker then sends `Started` before running the call, so that a
+   * second crash identifies the cause.
+   */
   readonly isSuspect: boolean
 }
 

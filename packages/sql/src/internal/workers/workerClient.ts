@@ -3,7 +3,7 @@
  *
  * Here, a "statement" is a call that has a timeout. Such a call changes nothing permanently. A statement that times out
  * or is abandoned is cancelled by killing the process. The other unanswered calls are sent to a new process, in their
- * original order. After a crash they are marked `isSuspect`, so that a second crash identifies the statement to fail.
+ * original order. After a crash they are marked `isSuspect`, so that a second crash shows which statement must fail.
  */
 import * as Effect from "effect/Effect"
 import { crashed, StatementStopped, timedOut } from "./statementTimeout.ts"
@@ -19,7 +19,7 @@ interface Pending {
   resume: Resume<never> | undefined
   /** In milliseconds. Undefined if the call is not a statement. */
   readonly timeout: number | undefined
-  /** See `ReplayAllowance`. */
+  /** The milliseconds that a replayed statement may take beyond `timeout`. See `ReplayAllowance`. */
   readonly replayAllowance: number
 }
 
@@ -31,7 +31,10 @@ export interface Hooks {
   readonly onSuspended?: (call: Started, corruption: string) => void
   /** Called when a process has exited, before its calls are sent again. */
   readonly onExit?: (cause: string) => void
-  /** Called when a call other than a statement crashes a second process. The hook must eventually call `restart`. */
+  /**
+   * Called when a call other than a statement also crashes the replacement process. The hook must eventually call
+   * `restart`.
+   */
   readonly onCrash?: (call: Started, cause: string, restart: () => void) => void
   /** How long an abandoned statement may run, in milliseconds. */
   readonly grace?: (call: CallRequest) => number

@@ -36,13 +36,16 @@ const isBundled = !basename(import.meta.url).startsWith("workerProcess.")
 const bundled = "@effect-raft/sql cannot be bundled, because it starts child processes from its own files. " +
   "Keep it external, for example with esbuild's --packages=external"
 
-/** A worker inherits the heap limit and module resolution. Flags such as `--test` or `-e` would run other code. */
+/** A worker inherits only heap and module resolution flags. Flags such as `--test` or `-e` would run other code. */
 const inheritedFlag = /^--(?:max[-_]old[-_]space[-_]size(?:-percentage)?=|conditions=|preserve-symlinks)/
 
-/** The flags to remove from `NODE_OPTIONS`. A worker would compete for the debugger's port or wait for a debugger. */
+/**
+ * The flags to remove from `NODE_OPTIONS`. With them, a worker would compete for the debugger's port or wait for a
+ * debugger.
+ */
 const debuggerFlags = /(?<=^|\s)--(?:inspect|debug-port)\S*(?:\s+[^-\s]\S*)?/g
 
-/** The environment of a worker. SQLite's temporary files go next to the database, which is writable. */
+/** The environment of a worker. SQLite's temporary files go in the database's directory, which is writable. */
 export const environmentOf = (file: string, parent: NodeJS.ProcessEnv): NodeJS.ProcessEnv => ({
   ...parent,
   NODE_OPTIONS: parent["NODE_OPTIONS"]?.replaceAll(debuggerFlags, ""),
@@ -50,7 +53,7 @@ export const environmentOf = (file: string, parent: NodeJS.ProcessEnv): NodeJS.P
   [process.platform === "win32" ? "TMP" : "SQLITE_TMPDIR"]: parent["SQLITE_TMPDIR"] ?? dirname(file)
 })
 
-/** The flag that a large heap must replace, because it overrides `--max-old-space-size` wherever it appears. */
+/** A worker with a large heap must not get this flag, which overrides `--max-old-space-size` regardless of order. */
 const percentageFlag = /--max[-_]old[-_]space[-_]size[-_]percentage[=\s]+[^\s"]+/g
 
 const optionsOf = ({ file, largeHeap }: Role) => {

@@ -62,7 +62,10 @@ export class Writer {
   readonly #timeout: number
   /** The batch of each `apply` call in flight. */
   readonly #batches = new Map<number, Batch>()
-  /** Whether a restore is queued or running. Statements are rejected meanwhile, so that none is cancelled. */
+  /**
+   * Whether a restore is queued or running. Statements are rejected meanwhile, because cancelling one would kill the
+   * process.
+   */
   #isRestoring = false
   /** Whether the process holds a partly received snapshot, which a new process would lack. */
   #hasPartialSnapshot = false
@@ -148,7 +151,7 @@ export class Writer {
     return Effect.andThen(closed, this.worker.end)
   })
 
-  /** Returns why the fiber must not submit a write now, if a log entry has been running for too long. */
+  /** If a log entry has been running for too long, returns why the fiber must not submit a write now. */
   whyBlocked(fiber: Fiber.Fiber<unknown, unknown>): string | undefined {
     const { millis } = this.stuck
     return millis > 0 && isOverdue(millis, timeoutIn(fiber, this.#timeout)) ? this.stuck.reason : undefined
@@ -220,8 +223,8 @@ export class Writer {
   }
 
   /**
-   * Updates the writer's state from a call's result. It runs in call order, so that a trial cannot prove a statement
-   * for a schema that has since changed.
+   * Updates the writer's state from a call's result. It runs in call order, so that a trial cannot add a statement to
+   * `proven` for a schema that has since changed.
    */
   #observe(name: string, result: unknown): void {
     if (name === "beginRestore" || name === "finishRestore") {

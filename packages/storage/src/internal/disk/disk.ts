@@ -3,7 +3,7 @@
  *
  * `Disk` is a `Context.Reference` so that tests can substitute a full, failing or slow disk. All operations are
  * uninterruptible, because a system call cannot be cancelled. An interrupted fiber could close the descriptor, and a
- * pending call could then reach another file that reuses it.
+ * pending call could then reach another file that reuses the descriptor.
  *
  * New files and directories are accessible only to their owner, because they contain application data.
  */

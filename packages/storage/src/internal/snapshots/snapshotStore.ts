@@ -4,7 +4,8 @@
  * A snapshot is taken or received into a temporary file, which is renamed once it is complete and durable. It becomes
  * current when a WAL record references it. The previous snapshot is then deleted, unless `snapshotsKept` retains it.
  * While that record is being written, the store keeps the candidate even if the node takes a newer snapshot. After a
- * crash, `open` deletes all snapshots that never became current, except those that are ahead of the log.
+ * crash, `open` deletes the snapshots that never became current. Those that are ahead of the log (orphans) are set
+ * aside instead.
  */
 import { Log, type LogPosition } from "effect-raft/engine"
 import type { RetainedSnapshot, SnapshotChunk, SnapshotTaken, Storage, StorageError } from "effect-raft/Storage"

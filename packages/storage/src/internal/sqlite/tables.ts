@@ -92,8 +92,8 @@ const headerOf = ({ ends, runs }: Entries.Entries): Uint8Array => {
 }
 
 /**
- * Selects the slabs that contain entries `from` to `to`. Stops once their total size exceeds `maxBytes`. The first slab
- * does not count.
+ * Selects the slabs that contain entries `from` to `to`. Stops once their total size exceeds `maxBytes`. That total
+ * excludes the first slab.
  */
 export const findEntries = (from: number, to: number, maxBytes: number): Statement => ({
   sql: `SELECT rowid AS row, first, bytes, checksum,

@@ -3,8 +3,8 @@
  *
  * On a fast disk, a round trip to the pool adds about 50% to an fsync. Batches are therefore written and fsynced
  * with blocking calls as long as recent calls were fast. Otherwise batches go to the pool, so only the first slow call
- * blocks the loop. A background batch is a batch that commits need not wait for. A blocking write copies it to the page
- * cache, and the pool then fsyncs it. A direct write (`DirectIo`) includes the fsync.
+ * blocks the loop. If no commit has to wait for a batch (a background batch), a blocking write copies the batch to the
+ * page cache, and the pool then fsyncs it. A direct write (`DirectIo`) includes the fsync.
  */
 import { nowOf } from "effect-raft/shared/Monotonic"
 import type { StorageError } from "effect-raft/Storage"
@@ -31,8 +31,8 @@ const stallMillis = 10
 const maxBlockingBytes = 512 * 1024
 
 /**
- * With direct I/O, even a background batch may use a blocking write up to this size. Such a small write costs no more
- * than a round trip to the pool.
+ * With direct I/O, a batch of up to this size may use a blocking write even if it is a background batch. Such a small
+ * write costs no more than a round trip to the pool.
  */
 const maxBlockingBackgroundBytes = 4096
 

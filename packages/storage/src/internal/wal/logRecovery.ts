@@ -22,7 +22,10 @@ export interface RecoveredLog {
   readonly recovered: State.Recovered
   /** The state after the intact records only. */
   readonly stored: State.Recovered
-  /** Replaces a snapshot's record that follows the corruption. It must be appended before any other write. */
+  /**
+   * A write that references the latest snapshot again, because the original record is after the corruption. This write
+   * must be appended before any other.
+   */
   readonly snapshotWrite: StorageWrite | undefined
   /** The last segment that was read, and its intact part. */
   readonly segment: Segment.Segment

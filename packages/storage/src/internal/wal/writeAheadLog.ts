@@ -111,7 +111,7 @@ export const loaded = ({ damaged, identity: { incarnation }, recovered }: WriteA
   ...(damaged && { damaged })
 })
 
-/** Records after a corruption may have a higher term or a newer snapshot than the intact log. Persists both. */
+/** Persists the term and snapshot from the records after a corruption, if they are newer than the intact log's. */
 const prepareForWrites = Effect.fnUntraced(
   function*(wal: WriteAheadLog, { segment, snapshotWrite, stored }: LogRecovery.RecoveredLog) {
     const { damaged, options: { directory }, recovered: { hardState } } = wal
@@ -122,7 +122,7 @@ const prepareForWrites = Effect.fnUntraced(
       const write = snapshotWrite ?? { truncateAfter: undefined, entries: undefined, boundary: undefined }
       yield* appendBatch(wal, [{ ...write, hardState }])
     }
-    // Remove the snapshot from the marker, where it would override a later snapshot with the same index.
+    // Remove the snapshot from the corruption marker, where it would override a later snapshot with the same index.
     const { seed } = segment.header
     const marker = yield* CorruptionMarker.read(directory, seed)
     if (marker?.snapshot !== undefined) yield* CorruptionMarker.write(directory, seed, damaged)

@@ -81,7 +81,7 @@ export const enableRefunds = (state: QueuesState): QueuesState =>
 const maxExpired = 16
 
 /**
- * Refunds an unused attempt: a worker took the element, but its lease expired before the handler started. If the
+ * Refunds an unused attempt: a worker took the element, but the lease expired before the handler started. If the
  * element has failed in the meantime, the refund requeues it. A worker sends `Take`, `Next` and `Leave` only before it
  * starts the handler, so these commands prove that the attempt was unused.
  */
@@ -185,7 +185,8 @@ export const settle = (state: QueuesState, request: Payload<"Settle">, now: numb
   const { expired, ...rest } = element
   const failed: Element = { ...rest, status: "failed", time: now }
   if (expired === undefined || delay <= 0) return put(state, failed)
-  // Retry despite the `failed` result if attempts remain. That happens if one was refunded while this worker ran.
+  // Retry despite the `failed` result if attempts remain. That happens if an earlier attempt was refunded while this
+  // worker ran.
   if (element.attempts < element.maxAttempts) return after(state, element, delay, now)
   return put(state, { ...failed, expired, retryAt: now + delay })
 }

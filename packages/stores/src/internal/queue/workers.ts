@@ -36,7 +36,7 @@ const resultOf = Effect.fnUntraced(function*(
   if (attempts < maxAttempts || Number.isNaN(maxAttempts)) {
     return { result: "retry", delay: millisOf(yield* retryDelay(attempts)), failure }
   }
-  // Send a positive `delay` with the failure, so that the cluster retries the element if it refunds an earlier attempt.
+  // Send a positive `delay` with the failure, so that the element is retried if an earlier attempt is refunded.
   const delay = attempts > 1 ? Math.max(1, millisOf(yield* retryDelay(attempts - 1))) : 0
   return { result: "failed", delay, failure }
 })
@@ -71,7 +71,7 @@ export class Workers {
   /** Waits for an element, which this worker holds until the scope closes. */
   readonly take: Take = Effect.fnUntraced({ self: this }, function*(options) {
     const { maxAttempts, name } = options
-    // No element has an attempt left, so wait forever, as Effect's stores do.
+    // If no attempts are allowed, wait forever, as Effect's stores do.
     if (maxAttempts <= 0) return yield* Effect.never
     const semaphore = this.semaphores.get(name) ?? Semaphore.makeUnsafe(1)
     this.semaphores.set(name, semaphore)
@@ -129,7 +129,8 @@ export class Workers {
         // If refunds are disabled, accept a last attempt however late it arrives. Otherwise the element would fail
         // unprocessed. This is safe because the cluster does not redeliver after the last attempt.
         if (element !== null && !isRefundable && element.attempts >= limit) return { ...element, lease }
-        // The element arrived too late, so ask again. That renews the lease, or refunds the attempt if it has expired.
+        // The element arrived too late, so ask again. That renews the lease, or refunds the attempt if the lease has
+        // expired.
         if (element !== null) continue
         isQueued = isWaiting
         isRepeat = false

@@ -59,7 +59,7 @@ const deleteProcessed = (
     const total = Math.floor(limit)
     let count = 0
     while (count < total) {
-      // Untested: without the bound, the same requests are deleted but other commands wait longer.
+      // Untested: without `deleteBatchSize`, the same requests are deleted but other commands wait longer.
       const batchSize = Math.min(deleteBatchSize, total - count)
       const finished = { type, before, limit: batchSize }
       const deduplicated = mailboxes.DeleteFinished({ ...finished, millis })
@@ -140,7 +140,8 @@ const makeEncoded = Effect.fnUntraced(function*(options: Options, localReads: Lo
 })
 
 /**
- * Creates the storage. An unstorable reply is replaced by a defect, because its caller would otherwise wait forever.
+ * Creates the storage. An unstorable reply is replaced by a defect, because the request's sender would otherwise wait
+ * forever.
  */
 export const make = Effect.fnUntraced(function*(options: Options) {
   const mailboxes = yield* Mailboxes

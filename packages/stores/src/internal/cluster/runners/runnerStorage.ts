@@ -133,8 +133,8 @@ export const make = Effect.gen(function*() {
       const once = yield* name
       yield* call(FeatureGate.tryEnable(mailboxes, "RotateIds"))
       const machine = yield* call(orFallback(mailboxes.Register({ ...runner, once }), mailboxes.Register(runner)))
-      // Evict after registering, so that the machine ID differs from the previous process's. With the same machine ID,
-      // message IDs could repeat if the clock was set back.
+      // Evict the previous process only after registering, so that this process gets a different machine ID. With the
+      // same machine ID, message IDs could repeat if the clock was set back.
       yield* takeOverAddress(address)
       yield* Effect.sleep(registrationDelay)
       return machine

@@ -63,7 +63,7 @@ const NewRequest = {
   tag: Text,
   key: NullOr(Text),
   deliverAt: Finite,
-  /** Rejects the request if this many requests are already stored; null for requests that continue existing work. */
+  /** The request is rejected if this many are already stored. Null (no limit) if it continues existing work. */
   limit: NullOr(Finite)
 }
 
@@ -84,8 +84,8 @@ export const commands = {
     success: List(Schema.Union([Schema.Null, Saved, Full, IdTaken]))
   }),
   /**
-   * Stores an interrupt, or an acknowledgement of the chunk `reply`. With `isOnce`, an existing acknowledgement of the
-   * chunk is kept.
+   * Stores an interrupt, or an acknowledgement of the chunk `reply`. With `isOnce`, the command does nothing if the
+   * chunk is already acknowledged.
    */
   Note: Replicated.command({
     payload: { id: Text, request: Text, text: Text, reply: NullOr(Text), isOnce: optionalKey(Flag) },
@@ -109,7 +109,7 @@ export const commands = {
   RunAgain: Replicated.command({ payload: { request: Text, expected: Text }, success: Void }),
   /** The fallback for `RunAgain` on older versions. If `expected` is null, the command is unconditional. */
   ClearReplies: Replicated.command({ payload: { request: Text, expected: NullOr(Text) }, success: Void }),
-  /** Deletes an entity's requests up to and including position `last`, or all of them without `last`. */
+  /** Deletes an entity's requests up to and including position `last`, or all of them if `last` is absent. */
   ClearAddress: Replicated.command({
     payload: { type: Text, entity: Text, last: optionalKey(Int), millis },
     success: Void

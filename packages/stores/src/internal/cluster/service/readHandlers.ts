@@ -43,8 +43,8 @@ const storedMessageOf = (request: Request, note: string | undefined): StoredMess
 type Addresses = NonNullable<Payload<"Unread">["addresses"]>
 
 /**
- * Creates a predicate that matches requests to these entities. It uses a map, because a busy runner passes 10,000
- * addresses.
+ * Creates a predicate for whether a request is addressed to one of these entities. It uses a map, because a busy runner
+ * passes 10,000 addresses.
  */
 const isAmong = (addresses: Addresses | null): (request: Request) => boolean => {
   if (addresses === null) return () => true

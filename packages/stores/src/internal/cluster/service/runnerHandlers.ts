@@ -14,8 +14,8 @@ import { addressOf } from "./processNames.ts"
 const machines = 1024
 
 /**
- * How long an unresponsive runner keeps its machine ID, in milliseconds. The runner may only be paused, and generate
- * message IDs when it resumes.
+ * How long an unresponsive runner keeps its machine ID, in milliseconds. The runner might merely be paused, and would
+ * then generate message IDs when it resumes.
  */
 const machineIdRetention = 86_400_000
 

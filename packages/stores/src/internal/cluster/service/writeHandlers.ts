@@ -127,7 +127,7 @@ export const reply = (state: MailboxesState, { replies, retention, runner }: Pay
   return [next, undefined] as const
 }
 
-/** An interrupt applies to the request's next run only if it arrived after the exit. */
+/** An interrupt applies to the request's next run only if it arrived after the previous run's exit. */
 const isForNextRun = ({ isAnswered, isInterrupt }: Request["notes"][number]): boolean => isInterrupt && !isAnswered
 
 const restart = (state: MailboxesState, id: string, request: Request): MailboxesState =>
