@@ -122,7 +122,7 @@ export const cancel = (operator: Operator.Connected, node: string, id: string): 
 
 /**
  * Makes every member hash all its rows. One of `nodes` proposes the command. Returns the command's log index,
- * for `hashAt`. Writes wait for one scan of the database, and so does this call, so give it a timeout.
+ * for `hashAt`. Both writes and this call wait for one scan of the database, so give the call a timeout.
  *
  * @category comparison
  * @since 0.1.0

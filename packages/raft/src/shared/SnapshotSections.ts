@@ -45,7 +45,7 @@ const Contents = Schema.fromJsonString(
  */
 export interface Entry {
   readonly id: string
-  /** The index of the part's last command; 0 for the typed services. */
+  /** The index of the state machine's last command; 0 for the typed services. */
   readonly last: number
   /** The term of that command, if it is known. */
   readonly term?: number | undefined

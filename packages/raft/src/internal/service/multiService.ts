@@ -140,7 +140,7 @@ class States {
     return new States(new Map(this.cells).set(id, { value, revision, isInitial: true }))
   }
 
-  /** Reverts `normalizeInitial`, as a snapshot and a restore do. */
+  /** Reverts `normalizeInitial`, just as taking and restoring a snapshot does. */
   resetInitial(part: HostedService): States {
     return this.isInitial(part) ? new States(new Map([...this.cells].filter(([id]) => id !== part.described.id))) : this
   }
@@ -304,7 +304,7 @@ const ignored = ""
 
 /**
  * Detects that the services were reordered. Only the first service logs commands without a prefix, so this returns an
- * error if such a command belongs to another service.
+ * error if a command without a prefix belongs to another service.
  */
 const misorderedCommand = ({ first, others }: HostedServices, text: string): Codecs.Unsupported | undefined => {
   const tagIn = ({ described }: HostedService) =>
@@ -411,8 +411,8 @@ const opening = "[\"effect-raft/services\","
 
 /**
  * The snapshot format is `["effect-raft/services",{"app/A":…,"app/B":…},["app/C"]]`, with retired service IDs last.
- * There is one exception: no service is retired, and all services after the first still have their initial state. The
- * snapshot then has the single-service format, so members that run only the first service can read it.
+ * However, if no service is retired and all services after the first still have their initial state, the snapshot has
+ * the single-service format, so members that run only the first service can read it.
  */
 const snapshotsOf = (parts: HostedServices, replace: Replace): StateCodec => {
   const { first, others, retired } = parts

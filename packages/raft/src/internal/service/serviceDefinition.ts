@@ -339,8 +339,8 @@ export interface ServiceClass<Self, Id extends string, D extends Definition>
   extends Context.ServiceClass<Self, Id, Client<D>>
 {
   /**
-   * Creates nodes that start from the state `initial` and run `handlers`. Both must be the same on every node of a
-   * cluster, including after an upgrade.
+   * Creates nodes that start from the state `initial` and run `handlers`. Both arguments must be the same on every node
+   * of a cluster, including after an upgrade.
    */
   readonly toLayer: (
     initial: D["state"]["Type"],

@@ -97,7 +97,7 @@ export interface Options {
   readonly changesOmitted?: boolean
   /** Like `stabilize`, but only for the initial states that snapshots omit. */
   readonly stabilizeOmitted?: (state: unknown, rule: StableRule) => unknown
-  /** See `stabilize.ts`. */
+  /** Encodes and decodes the state until it stops changing; see `stabilize.ts`. */
   readonly stabilize?: (state: unknown, rule: StableRule, keepsFields: boolean) => unknown
   /** Whether some service's initial state fails to round-trip through a snapshot. */
   readonly hasLossyInitial?: boolean

@@ -38,7 +38,7 @@ export class ClientTransaction {
   needsKeylessRetry = false
   readonly #isKeylessRetry: boolean
   /**
-   * The pragma settings in effect once `#observed` steps have run. Tracked only once foreign keys have been turned off.
+   * The pragma settings after the first `#observed` steps. Tracking starts when foreign keys are turned off.
    */
   #pragmas: KeyPragmas | undefined
   #observed = 0
@@ -72,7 +72,7 @@ export class ClientTransaction {
     const kinds = new Set(requests.map(({ sql }) => kindOf(sql)))
     if (first === undefined || !kinds.has("change") && !kinds.has("schema")) return this.executeAll(requests)
     const all = Effect.forEach(requests, (request) => this.#execute(request))
-    // The statements leave a savepoint open or refer to an outer savepoint. They cannot be wrapped in a savepoint of
+    // If the statements leave a savepoint open or refer to an outer savepoint, they cannot be wrapped in a savepoint of
     // their own, so a failure aborts the whole transaction.
     if (!nestingOf(requests).isBalanced) return this.#inOrder(Effect.onError(all, this.#abort))
     const control = (verb: string): Request => ({
@@ -176,7 +176,8 @@ export class ClientTransaction {
       const restore = pragmas.restoreBefore(request)
       if (restore !== undefined) return Effect.andThen(this.#send(restore), this.#execute(request))
       if (!this.#isKeylessRetry || !pragmas.enforces(request.sql)) return this.#send(request)
-      // Look for foreign keys that affect the statement. The query joins the transaction, so the commit validates it.
+      // Look for foreign keys that affect the statement. The query becomes part of the transaction, so the commit
+      // validates its result.
       const sql = KeylessRetry.keysAffecting(request.sql)
       return Effect.flatMap(
         this.#send({ ...request, sql, params: [], form: "values", seed: `${request.seed}.keys` }),

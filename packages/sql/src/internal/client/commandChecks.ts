@@ -3,8 +3,8 @@
  * unchanged, so they need no new format version.
  *
  * Some checks depend on the data. For those, the member adds an assertion to the command: a statement that must succeed
- * and return no rows. Otherwise every member aborts the command with a conflict. `explain` converts that conflict to
- * the check's error. An assertion is atomic with its command, so a concurrent write cannot invalidate it.
+ * and return no rows. If the assertion fails, every member aborts the command with a conflict. `explain` converts that
+ * conflict to the check's error. An assertion is atomic with its command, so a concurrent write cannot invalidate it.
  */
 import { ownTable, reservedDenial } from "../determinism/authorizer.ts"
 import { denied } from "../determinism/errorClassification.ts"
@@ -96,7 +96,10 @@ const hasWord = (sql: string, keyword: string): boolean => {
   return false
 }
 
-/** The table of an `INSERT` without a conflict clause or an update, if its name is simple and unqualified. */
+/**
+ * The table of a plain `INSERT`, which has no conflict clause and no `DO UPDATE`. The table's name must be simple and
+ * unqualified.
+ */
 export const plainInsertTarget = (sql: string): string | undefined => {
   const [first, second, table, next] = scan(sql)
   if (first?.word !== "insert" || second?.word !== "into" || table === undefined || next === undefined) return undefined
@@ -163,7 +166,7 @@ export const assertionOf = (sql: string): Step => ({
   resultDigest: digest({ rows: [] })
 })
 
-/** Follows the foreign key pragmas through a command, and places its assertions. */
+/** Tracks the foreign key pragmas through a command, and inserts the assertions that the command needs. */
 class Enforcement {
   readonly pragmas = new KeyPragmas()
   /** Whether a write has run with foreign keys on since the last check for pending violations. */

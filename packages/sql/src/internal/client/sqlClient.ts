@@ -72,9 +72,9 @@ export const withPurpose = <A, E, R>(
 const isLinearizable = ({ consistency = "linearizable" }: ReadOptions): boolean => consistency === "linearizable"
 
 /**
- * A transaction must not return results or errors based on stale data. Its results are validated when it ends, so it
- * can start with an optimistic read. That saves a quorum round trip. An interactive transaction cannot start
- * optimistically, because its results are not validated if it rolls back.
+ * A transaction must not return results or errors based on stale data. It can still start with an optimistic read,
+ * because its results are validated when it ends. The optimistic read saves a quorum round trip. An interactive
+ * transaction cannot start optimistically, because its results are not validated if it rolls back.
  */
 const begin = (backend: Backend): Effect.Effect<void, SqlError.SqlError> =>
   Effect.flatMap(Connections.readOptions, (options) =>

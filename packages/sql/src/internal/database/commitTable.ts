@@ -32,12 +32,12 @@ export interface Retention {
   readonly commits: number
   /** The maximum age of a record, in seconds of cluster time. */
   readonly seconds: number
-  /** The size of one reply, and of all replies, in bytes. */
+  /** The maximum size of one stored reply, and of all stored replies, in bytes. */
   readonly replyBytes: number
   readonly totalBytes: number
   /**
-   * The maximum number of clients with their own horizon. Clients of older versions date their commits by their own
-   * clocks, and separate horizons keep one skewed clock from affecting other clients.
+   * The maximum number of clients with their own horizon. Clients that run older versions timestamp their commits with
+   * their own clocks, and separate horizons keep one skewed clock from affecting other clients.
    */
   readonly clients: number
 }

@@ -191,7 +191,7 @@ export class Database {
     return contentsOf(this.#executor.connection)
   }
 
-  /** Whether a checked command has been applied since the last comparison of all rows. */
+  /** Whether a command with `isChecked` has been applied since the last comparison of all rows. */
   isUnverified(): boolean {
     return this.#executor.appliedIndex.isUnverified
   }
@@ -295,7 +295,7 @@ export class Database {
 
   /**
    * Runs a trial only if the command has unchecked statements that could expose the per-connection state of FTS5.
-   * Format version 3 checks that at apply.
+   * Since format version 3, the check runs when the command is applied.
    */
   checkVirtualTables(command: Pick<Command, "ignoresForeignKeys" | "steps">): Denied | undefined {
     const needsTrial = this.#executor.version < 3 &&
@@ -394,8 +394,8 @@ export class Database {
   }
 
   /**
-   * Whether to truncate a WAL file that exceeds `maxBytes`. A truncation makes the open transaction run again, so that
-   * transaction's uncommitted pages do not count, and a failed attempt is repeated only after another commit.
+   * Whether to truncate a WAL file that exceeds `maxBytes`. A truncation makes the open transaction run again. So while
+   * a transaction is open, only committed pages count, and a failed truncation is repeated only after another commit.
    */
   needsWalTruncation(maxBytes: number): boolean {
     if (this.#opened?.database.isTransaction !== true) return true

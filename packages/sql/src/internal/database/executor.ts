@@ -58,7 +58,7 @@ export interface Entry extends EncodedCommand {
 
 export interface Applied {
   readonly replies: ReadonlyArray<KeptReply>
-  /** The tables that may have changed and the views on them, each as it was defined and in lower case. */
+  /** The tables that may have changed and the views on them. Lists both the original and the lower-case names. */
   readonly tables: ReadonlyArray<string>
 }
 
@@ -86,7 +86,7 @@ const slowWrite = 1
 export class Executor {
   /** Called before each entry is applied. */
   onEntry: ((index: number) => void) | undefined
-  /** Called before each optimistic statement. `isReplay` is whether its client already has its result. */
+  /** Called before each optimistic statement. `isReplay` means that the client already has the statement's result. */
   onStatement: ((isReplay: boolean) => void) | undefined
   readonly upgradeAttempts = new UpgradeAttempts()
   readonly #connection: SqliteConnection
@@ -212,7 +212,7 @@ export class Executor {
     this.#connection.touched = new Set()
     this.appliedIndex.persist()
     this.outcomes.beginCommand()
-    // Validate the results also if `base` exceeds the applied index, because they came from a node that is ahead.
+    // If `base` exceeds the applied index, the results came from a node that is ahead, so they need validation too.
     const isUnchanged = transaction.base >= this.#changed && transaction.base <= this.appliedIndex.index
     for (const step of transaction.steps) {
       if (isUnchanged && this.#connection.isSkippable(step.sql) && !explainsWrite(step.sql)) continue
@@ -286,7 +286,7 @@ export class Executor {
   }
 
   #checkAndRun(transaction: OpenTransaction, request: Request): Executed | Denied {
-    // Skip the FTS5 check since format version 3, where `SqliteConnection.run` performs it.
+    // From format version 3 on, skip the FTS5 check here, because `SqliteConnection.run` performs it.
     const searchState = this.version < 3 ? this.#connection.searchState : undefined
     const denial = searchState?.denialOf(request)
     if (denial !== undefined) return { rejection: denied(denial) }
@@ -344,7 +344,7 @@ export class Executor {
     }
   }
 
-  /** Whether a statement since the last call may have changed a query plan or stored a large row. */
+  /** Whether any statement may have changed a query plan or stored a large row since the last call. */
   takeCostChange(): boolean {
     const mayHaveChanged = this.#mayHaveChangedCosts
     this.#mayHaveChangedCosts = false

@@ -59,7 +59,7 @@ export const targetOf = (path: string, maxLinks = 40): string => {
 }
 
 const syncDirectory = (directory: string): void => {
-  // Windows cannot open directories, and journals renames itself.
+  // Windows cannot open directories, and its file system already records renames in a journal.
   if (process.platform === "win32") return
   const descriptor = openSync(directory, "r")
   try {

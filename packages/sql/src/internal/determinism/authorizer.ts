@@ -85,8 +85,8 @@ export const reservedDenial = `names that start with ${ownTable} are reserved fo
 export const readOnlyDenial = "cannot write in a read-only query"
 
 /**
- * Whether this may be full-text search reading `data_version` to detect other writers. Applications never see the
- * result.
+ * Whether the action may come from full-text search, which reads `data_version` to detect other writers. Applications
+ * never see the result.
  */
 export const isModuleProbe = (action: number, first: string | null): boolean =>
   action === constants.SQLITE_PRAGMA && first === "data_version"

@@ -79,7 +79,8 @@ const usesAsValue = (program: Bytecode, sample: Bytecode): boolean => {
   for (const [at, { addr, opcode, p1, p2, p3, p4, p5 }] of program.entries()) {
     if (opcode === "VOpen") tableOfCursor.set(p1, p4)
     if (opcode === "Function" && auxiliary.test(String(p4))) pending.delete(p2)
-    // Allow the column as an argument of `match`. SQLite calls it only if the index is unusable, and it always fails.
+    // Allow the column as an argument of `match`. SQLite calls `match` only if the index is unusable, and that call
+    // always fails.
     if (opcode === "Function" && p4 === "match(2)") pending.delete(Number(p2) + 1)
     if (opcode !== "VColumn") continue
     if (pending.has(p3)) return true
@@ -152,8 +153,8 @@ export class SearchState {
     const tokens = tokensOf(sql)
     const text = textOf(sql, tokens)
     if (tokens[0]?.word === "create" && tokens[1]?.word === "trigger") return this.#inspectTrigger(text)
-    // Do not explain pragmas, which SQLite may run while compiling, or schema changes that run no query. `DROP TABLE`
-    // is explained, because it can fire triggers through a foreign key.
+    // Skip `EXPLAIN` for pragmas, which SQLite may run while compiling, and for schema changes that run no query.
+    // `DROP TABLE` still needs `EXPLAIN`, because a drop can fire triggers through a foreign key.
     if (tokens[0]?.word === "pragma" || kindOf(text) === "schema" && !isTableFromQuery(tokens) && !isDropTable(text)) {
       return callsLocale(sql) ? { denial: localeDenial } : {}
     }

@@ -38,7 +38,7 @@ const isWord = (value: SQLOutputValue, ...words: ReadonlyArray<string>): boolean
   return typeof text === "string" && words.includes(text.slice(0, 16).toLowerCase().split("\0")[0] ?? "")
 }
 
-/** Replaces `now` with the statement's time. Unlike version 2, it also does so in the format of `strftime`. */
+/** Replaces `now` with the statement's time. Unlike version 2, it also does so in the format argument of `strftime`. */
 const withTimeInVersion1 = (
   name: string,
   args: ReadonlyArray<SQLOutputValue>,
@@ -48,7 +48,7 @@ const withTimeInVersion1 = (
   if (args.length === first) return [...args, now()]
   return args.flatMap((arg, offset): ReadonlyArray<SQLInputValue> => {
     if (isWord(arg, "now")) return [now()]
-    // As a time value, `subsec` means now with milliseconds. `timediff` takes two time values and no modifiers.
+    // As a time value, `subsec` means `now` with milliseconds. `timediff` takes two time values and no modifiers.
     if (!isWord(arg, "subsec", "subsecond")) return [arg]
     if (name === "timediff") return [now()]
     return offset === first ? [now(), arg] : [arg]
@@ -80,7 +80,7 @@ const callDate = (name: string, args: ReadonlyArray<SQLOutputValue>, statement: 
   const given = args.length === times[0] && name !== "timediff" ? [...args, "now"] : args
   const explicit = given.flatMap((arg, offset): ReadonlyArray<SQLInputValue> => {
     if (!times.includes(offset) || !isWord(arg, "now", "subsec", "subsecond")) return [arg]
-    // As a time value, `subsec` means now with milliseconds. `timediff` takes no modifiers.
+    // As a time value, `subsec` means `now` with milliseconds. `timediff` takes no modifiers.
     return isWord(arg, "now") || name === "timediff" ? [now()] : [now(), arg]
   })
   return builtIn.call(name, explicit, true)
@@ -176,8 +176,8 @@ export const retainingFunctions: ReadonlySet<string> = new Set(
 )
 
 /**
- * Installs the replacements on a connection, or replaces those of another version. `current` returns the time and seed
- * of the running statement.
+ * Installs the replacements on a connection, overriding those of any other format version. `current` returns the time
+ * and seed of the running statement.
  */
 export const install = (database: DatabaseSync, version: FormatVersion, current: () => TimeAndSeed): void => {
   const isVersion2 = version >= 2

@@ -24,8 +24,8 @@ const hashToUnit = (...values: ReadonlyArray<string | number>): number =>
   hash("sha256", values.join(" "), "buffer").readUInt32LE() / 2 ** 32
 
 /**
- * Selects the ordinary tables. Internal and virtual tables may differ between SQLite versions. Without
- * `temp.`, an application table that has the name of a pragma function would hide the function.
+ * Selects the ordinary tables. Internal and virtual tables are left out, because they may differ between SQLite
+ * versions. Without `temp.`, an application table that has the name of a pragma function would hide the function.
  */
 export const tablesOf = `SELECT name, wr FROM temp.pragma_table_list
   WHERE schema = 'main' AND type = 'table' AND name NOT LIKE 'sqlite\\_%' ESCAPE '\\' AND name NOT GLOB 'effect_raft*'

@@ -18,7 +18,8 @@ import { cursorColumns, type KeyColumn, keyOf, queriesAfter, rowIdName } from ".
 const add = rowHasher
 
 /**
- * The maximum columns per call of `add`. Each takes two arguments, and some SQLite versions allow only 127 arguments.
+ * The maximum columns per call of `add`. Each column takes two arguments, and some SQLite versions allow only 127
+ * arguments.
  */
 const maxColumns = 60
 
@@ -33,7 +34,7 @@ const contentTables = `SELECT name, wr FROM temp.pragma_table_list
 const treeTables = `SELECT substr(name, 1, length(name) - 6) AS name, wr, name AS shadow FROM temp.pragma_table_list
   WHERE schema = 'main' AND type = 'shadow' AND name GLOB '*_rowid'`
 
-/** The temporary table that stores the arguments for later calls of `add`. Each number of arguments has one. */
+/** The temporary table that stores the arguments for later calls of `add`. There is one table per argument count. */
 const bufferOf = (width: number): string => `${add}_rows_${width}`
 
 const bufferColumns = (width: number): string => Array.from({ length: width }, (_, at) => `c${at}`).join()
@@ -72,7 +73,10 @@ export const contentsOf = (connection: SqliteConnection): Contents => {
   }
 }
 
-/** Ignores the error of a malformed R*Tree. An import can put one on every member, which must not stop them all. */
+/**
+ * Ignores the error of a malformed R*Tree. An import can put such a table on every member, and throwing would then stop
+ * them all.
+ */
 const unlessMalformed = <A>({ shadow }: Table, read: () => A): A | undefined => {
   try {
     return read()
@@ -106,8 +110,8 @@ export class RowHash {
 
   /**
    * Hashes the rows after a cursor, until it has hashed `maxBytes` and reached a key of at most `maxKeyBytes`. Returns
-   * the hashes of the rows and of all table names, and then the next cursor. An empty cursor stands for both the start
-   * and the end of the table.
+   * `[[hash of the rows, hash of all table names], next cursor]`. An empty cursor stands for both the start and the end
+   * of the table.
    */
   ofRange(range: ControlFields["verifyRange"]): readonly [readonly [string, string], ReadonlyArray<Value>] {
     this.#emptyCache()
@@ -116,7 +120,7 @@ export class RowHash {
     this.#sum = 0n
     this.#bytes = 0
     const cursor = table && unlessMalformed(table, () => this.#addRange(table, range))
-    // The names expose a table that the proposer lacks, and therefore never scans.
+    // Hash the table names too, because a table that the proposer lacks is never scanned.
     const names = hash("sha256", JSON.stringify(tables.map(({ name }) => String(name)).toSorted()))
     return [[this.#sum.toString(16), names], cursor ?? []]
   }

@@ -52,7 +52,7 @@ export class SelfRepair {
     const node = yield* Deferred.await(this.#node)
     if ((yield* this.#call("format")).version === 1) return true
     const restores = this.#restores
-    // The cursors of a database that was replaced meanwhile may have skipped rows.
+    // If a restore has replaced the database meanwhile, the cursors may have skipped rows.
     return (yield* RangeVerify.verify(node)) && restores === this.#restores
   })
 
@@ -62,8 +62,8 @@ export class SelfRepair {
   )
 
   /**
-   * Makes the current restore set the database aside, if it may be the last one that is independent of the leader's.
-   * During startup the members are unknown, so the database is kept too.
+   * Makes the current restore set the database aside, if it may be the last copy that is independent of the leader's
+   * database. During startup the members are unknown, so the database is set aside then too.
    */
   readonly #keepIfLast: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     if ((yield* this.#call("position")).index === 0) return

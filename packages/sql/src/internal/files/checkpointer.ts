@@ -7,7 +7,7 @@
  * 3. Verify that the main file has the latest frame of each copied page. This step also runs whenever the WAL index
  *    reports a checkpoint that the writer did not run, because SQLite's count of copied frames has no checksum.
  *
- * Any damage is recorded too, so that the next start rebuilds the database if this process does not.
+ * Any damage is recorded too, so that the next start rebuilds the database if this process has not rebuilt it.
  */
 import type { DatabaseSync } from "node:sqlite"
 import { isDeepStrictEqual } from "node:util"
@@ -21,7 +21,10 @@ import { hasPages, WalPages } from "./walPages.ts"
 /** A checkpoint is due at SQLite's default number of frames. */
 const dueFrames = 1000
 
-/** The WAL length for the next attempt. The interval grows with the WAL, because each attempt records all its pages. */
+/**
+ * The WAL length for the next attempt. The interval grows with the WAL, because each attempt records all the WAL's
+ * pages.
+ */
 const retryAt = (frames: number): number => frames + Math.max(250, frames / 8)
 
 export class Checkpointer {

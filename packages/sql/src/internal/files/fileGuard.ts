@@ -135,7 +135,8 @@ export class FileGuard {
   }
 
   /**
-   * The applied index in the main file alone. It is undefined without a disk ID, or if the internal table has moved.
+   * The applied index in the main file alone. It is undefined if the file has no disk ID, or if the internal table has
+   * moved.
    */
   readMainIndex(): number | undefined {
     const isEmpty = fstatSync(this.descriptor).size <= this.wal.pageSize

@@ -27,7 +27,7 @@ export type Found =
   | OwnDatabase
   /** There is no file, or it holds no data. */
   | { readonly kind: "nothing" }
-  /** With `isUnreadable`, the file may also be a database of this package that has lost its first pages. */
+  /** With `isUnreadable`, the file may instead be an `OwnDatabase` that has lost its first pages. */
   | { readonly kind: "foreign"; readonly what: string; readonly isUnreadable?: true }
 
 export const isAdopted = (found: Found | undefined): boolean => found?.kind === "replica" && found.isAdopted

@@ -46,8 +46,8 @@ const indexFinding =
   /^(?:row \d+ (?:missing|values differ) from|wrong # of entries in|rowid not at end-of-record for row \d+ of) index (.*)$/s
 
 /**
- * The finding for misordered keys in a `WITHOUT ROWID` table. Unlike misordered row IDs, SQLite reports them as a
- * finding about a row, not about a page.
+ * The finding for misordered keys in a `WITHOUT ROWID` table. SQLite reports misordered keys as a finding about a row,
+ * and misordered row IDs as a finding about a page.
  */
 const keyOrderFinding = /^row not in PRIMARY KEY order for /
 
@@ -134,8 +134,9 @@ export const findCorruption = (database: DatabaseSync, check: Check = "integrity
 }
 
 /**
- * Throws an error that `isCorruption` recognizes if a page is invalid. `VACUUM INTO` can silently drop the rows of such
- * a page, and produce a valid file. `VACUUM INTO` copies a mismatched index as is, so indexes can be checked later.
+ * If a page is invalid, throws an error that `isCorruption` recognizes. `VACUUM INTO` can silently drop the rows of
+ * such a page, and produce a valid file. `VACUUM INTO` copies a mismatched index as is, so indexes can be checked
+ * later.
  */
 export const assertPagesIntact = (database: DatabaseSync): void => {
   const finding = findCorruption(database, "quick_check")

@@ -19,7 +19,7 @@ import type { Frames } from "./wal.ts"
 
 export interface Examined {
   readonly found: Found
-  /** The first corruption in a database of this package. */
+  /** The first corruption found, if the file is a database that this package has written. */
   readonly finding: string | undefined
 }
 

@@ -1,5 +1,5 @@
 /**
- * Reads a WAL and its index without SQLite, which verifies the checksums of frames only during crash recovery. See
+ * Reads a WAL and its index directly, because SQLite verifies the checksums of frames only during crash recovery. See
  * https://sqlite.org/fileformat2.html#walformat and https://sqlite.org/walformat.html.
  */
 import { Buffer } from "node:buffer"
@@ -88,7 +88,7 @@ export function* validFrames(descriptor: number, skipped: number): Generator<Fra
   }
 }
 
-/** Returns false if the database has no WAL. */
+/** Runs `test` on the database's WAL. Returns false if there is no WAL. */
 export const testWal = (file: string, test: (descriptor: number) => boolean): boolean => {
   let descriptor: number | undefined
   try {
@@ -103,8 +103,8 @@ export const testWal = (file: string, test: (descriptor: number) => boolean): bo
 }
 
 /**
- * Whether the WAL of this database has data after a valid header. SQLite normally ignores any other WAL, but with
- * `readonly_shm` it retries for 10 seconds and then fails.
+ * Whether the WAL of this database has data after a valid header. SQLite normally ignores a WAL without such data, but
+ * with `readonly_shm` it retries for 10 seconds and then fails.
  */
 export const hasFrames = (file: string): boolean => testWal(file, (descriptor) => readHeader(descriptor) !== undefined)
 

@@ -2,8 +2,8 @@
  * Runs frequent, cheap queries on the node's event loop, which saves the round trip to a reader process.
  *
  * After a query has succeeded in a reader several times, `admission.ts` decides whether it may run inline. A write can
- * change a query plan or add a large row. The writer reports such writes, which invalidates all decisions. While the
- * writer has a batch in flight, queries therefore wait for its response or go to a reader.
+ * change a query plan or add a large row. The writer reports such writes, and each report invalidates all decisions.
+ * While the writer has a batch in flight, queries therefore wait for its response or go to a reader.
  */
 import * as Monotonic from "effect-raft/shared/Monotonic"
 import * as Clock from "effect/Clock"
@@ -34,7 +34,7 @@ const maxDrains = 2
 const runsAfterGivingUp = 32
 
 /**
- * An admission check scans tables. For each page that it reads, the next check waits this many milliseconds. Scans
+ * An admission check scans tables. Each page that it reads delays the next check by this many milliseconds. Scans
  * therefore take about 5 % of the time at most.
  */
 const pausePerPage = 0.1

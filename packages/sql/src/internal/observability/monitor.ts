@@ -15,8 +15,8 @@ import { StatementStats } from "./statementStats.ts"
 
 export interface Options {
   /**
-   * The latency from which a statement is written to the slow-statement log, without its values. `Infinity` turns the
-   * log off. Default: 1 second.
+   * A statement that takes at least this long is written to the slow-statement log, without its values. `Infinity`
+   * turns the log off. Default: 1 second.
    */
   readonly slowStatementThreshold?: Duration.Input | undefined
 }

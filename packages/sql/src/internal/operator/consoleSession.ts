@@ -20,7 +20,7 @@ import type { Rejection, Request, ResultSet, Row, Value } from "../protocol/stat
 
 /** Consecutive rows of a result. Integers are `bigint`, so a `number` is a real. */
 export interface Rows {
-  /** The column names. Empty if a write, or a query in a transaction, returns no rows. */
+  /** The column names. Empty if the result has no rows and comes from a write or from a query in a transaction. */
   readonly columns: ReadonlyArray<string>
   readonly rows: ReadonlyArray<ReadonlyArray<Value>>
   readonly isFirst: boolean
@@ -134,7 +134,7 @@ export class Session {
     return this.#open !== undefined && this.#open.transaction.state.end !== "open"
   }
 
-  /** Whether the last call was interrupted while it committed, so that its write may have happened. */
+  /** Whether the last call was interrupted while committing, in which case its write may have happened. */
   get isInDoubt(): boolean {
     return this.#isCommitting
   }

@@ -27,7 +27,7 @@ export const Source = Context.Reference<string>("@effect-raft/sql/Source", { def
  * The kind of a running statement.
  *
  * - `query`: a read outside a transaction, or in a view
- * - `stream`: a query whose rows are read in chunks. It runs until its last chunk, also while its client is idle
+ * - `stream`: a query whose rows are read in chunks. It runs until its last chunk, even while its client is idle
  * - `transaction`: a statement in an optimistic transaction
  * - `write`: a statement or a batch outside a transaction
  * - `commit`: the commit of a transaction

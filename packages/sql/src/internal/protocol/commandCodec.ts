@@ -119,7 +119,10 @@ export const encodeUpgrade = (version: 2 | 3 | 4): Uint8Array<ArrayBuffer> =>
 const isUpgradeAbove2 = (bytes: Uint8Array): boolean =>
   (bytes[1] === 3 || bytes[1] === 4) && bytes[3] === controls.upgrade.code
 
-/** Encodes a skip command that keeps the database's version. A version 2 skip upgrades a version 1 database. */
+/**
+ * Encodes a skip command that leaves the database's version unchanged. Encoded in version 2, the command would upgrade
+ * a version 1 database.
+ */
 export const encodeSkipV4 = (command: ControlCommand<"skip">): Uint8Array<ArrayBuffer> => encodeV2(command).with(1, 4)
 
 const isControlAbove2 = (bytes: Uint8Array): boolean =>

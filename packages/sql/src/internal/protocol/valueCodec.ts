@@ -61,7 +61,7 @@ export class Writer {
     this.#at += value.length
   }
 
-  /** Returns the written bytes and resets the writer. Later writes overwrite them. */
+  /** Returns the written bytes and resets the writer. Later writes overwrite the returned bytes. */
   take(): Uint8Array<ArrayBuffer> {
     const bytes = this.#bytes.subarray(0, this.#at)
     this.#at = 0

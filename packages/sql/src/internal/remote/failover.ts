@@ -158,7 +158,7 @@ const isDenied = (result: object): boolean =>
  */
 const ofOtherServers: ReadonlyArray<number | undefined> = [400, 404, 405, 415, 421]
 
-/** The requests that end after `requestTimeout` plus any `StatementTimeout`, even while the member is working. */
+/** The requests that time out after `requestTimeout` plus any `StatementTimeout`, even while the member is working. */
 const queries: ReadonlySet<RequestHead["_tag"]> = new Set(["Read", "ReadKept", "NextPiece"])
 
 const wasNotSent = ({ isCertain, status }: SendFailure): boolean => isCertain && !ofOtherServers.includes(status)
@@ -192,7 +192,7 @@ export const make = (options: HttpClientOptions<Duration.Input>): Failover => {
     let end = (yield* Monotonic.now) + requestTimeout
     let [denials, isInDoubt, canExtend] = [0, false, !isCommand]
     const queryEnd = queries.has(head._tag) ? end + ((yield* currentOverride) ?? 0) : Infinity
-    // Leave time to fail over from a silent member, but only once: the request itself may be slow.
+    // Leave time to fail over from a silent member, but only once: the silence may just mean that the request is slow.
     let canFailOver = !isCommand && only === undefined && urls.length > 1
     for (let failures = 0;; failures++) {
       const at = current

@@ -47,8 +47,8 @@ const RequestHead = Union([
   TaggedStruct("Check", { ...TransactionFields, options: Options }),
   TaggedStruct("Commit", TransactionFields),
   /**
-   * A commit that the client may repeat. It has its own tag so that older members reject it, because they would apply
-   * each repeat.
+   * A commit that the client may repeat. Older members would apply each repeat, so it has its own tag, which they
+   * reject.
    */
   TaggedStruct("CommitOnce", { ...TransactionFields, sequence: Schema.Natural }),
   TaggedStruct("Unreserve", { name: ReservationName }),
@@ -95,8 +95,8 @@ export type ResponseHead = typeof ResponseHead.Type
 const [magic, version] = [0xdc, 1] as const
 
 /**
- * The request header with which a client asks for keepalives, at an interval in milliseconds. They are zero bytes
- * before the response, which show that a slow member is still working.
+ * The request header with which a client asks for keepalives, at an interval in milliseconds. A keepalive is a `0x00`
+ * byte before the response. It shows that a slow member is still working.
  */
 export const keepaliveHeader = "effect-raft-keepalive"
 

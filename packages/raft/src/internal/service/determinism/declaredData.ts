@@ -29,7 +29,7 @@ type Types = ReadonlyArray<AST>
 
 const anyType: Types = [Schema.Any.ast]
 
-/** The key under which the data of an instance names its class. */
+/** The key that holds an instance's class in the extracted data. */
 const classKey = Symbol()
 
 /** Returns a copy in which `Schema.Class` instances are plain objects, and maps and sets are a `Map` or `Set`. */

@@ -162,7 +162,10 @@ const ofArray = (shape: Of<"Array">): Accept => {
 
 const mayBeOmitted = (element: SchemaAST.AST): boolean => SchemaAST.isOptional(SchemaAST.toEncoded(element))
 
-/** A transformation may omit an element from the JSON, so `keepsFields` encodes and decodes the tuple as a whole. */
+/**
+ * A transformation may omit an element from the JSON, so with `keepsFields` the tuple is encoded and decoded as a
+ * whole.
+ */
 const ofShortenedTuple = (acceptWhole: Accept, acceptParts: Accept): Accept => (before, after, findings) =>
   (findings.keepsFields === true ? acceptWhole : acceptParts)(before, after, findings)
 

@@ -40,7 +40,7 @@ import { type Findings, Rejection } from "./stateRule.ts"
  */
 export type Test = (value: unknown, onInvalid: (reason: string) => void) => string | undefined
 
-/** See `legacy/stripUnknownFields.ts`. */
+/** The reason that `Test` reports for an undeclared field; see `legacy/stripUnknownFields.ts`. */
 export const hasUnknownField = "it has a field that the schema does not declare"
 
 /** `hasOnlyKnownFields` is a fast test that a value has no undeclared fields. */
@@ -130,7 +130,7 @@ const mayRunUserCode = (ast: SchemaAST.AST): boolean =>
 const exceedsDepth = (value: unknown, { checksTypes, keepsFields }: Findings): boolean =>
   isTooDeep(value, checksTypes === false, keepsFields)
 
-/** For other schemas, Effect's parser extracts the same data as `declaredData`, and is faster. */
+/** Whether a schema needs `declaredData`. If not, Effect's parser extracts the same data faster. */
 const needsDeclaredData = (schema: Schema.Codec<unknown, unknown>): boolean =>
   some(schema.ast, (each) => each._tag === "Declaration" && partsOf(each).length > 0 && !isCustomType(each))
   || hasCheckedKeyParts(schema.ast) || hasOverlap(schema)

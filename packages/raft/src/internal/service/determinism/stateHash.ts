@@ -22,7 +22,7 @@ import { wrappedIn } from "../codec/schema/wrappedValues.ts"
 import * as UncheckedCodec from "../codec/uncheckedCodec.ts"
 import { isExhaustion } from "../resourceErrors.ts"
 
-/** Part of `KeptState.form`. */
+/** The version of the hash function. It is part of `KeptState.form`. */
 export const version = "content2"
 
 /** The number of words hashed between two yields. */
@@ -206,8 +206,8 @@ const ofCollection = (shape: Of<"Collection">): Visit => {
 
 /**
  * Selects what to hash for an opaque value: its JSON if possible. The hash must not depend on the iteration order of a
- * `HashMap` or `HashSet`. If a custom type wraps such a collection, the encoder therefore only unwraps it. If encoding
- * could expose the order, the live value is hashed.
+ * `HashMap` or `HashSet`. If a custom type wraps such a collection, the encoder therefore only unwraps the collection,
+ * without converting it to JSON. If encoding could expose the order, the live value is hashed.
  */
 const inputOf = (ast: SchemaAST.AST): "json" | "unwrapped" | "live" => {
   // Hash plain data without encoding it, because a transformation may vary its output, for example in whitespace.

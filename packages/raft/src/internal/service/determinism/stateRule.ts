@@ -6,7 +6,7 @@
  * enables `capability`. Earlier entries use the older checks in the `legacy` folder.
  */
 
-/** See `StateMachine.abilities`. */
+/** The capability that enables normalization; see `StateMachine.abilities`. */
 export const capability = "effect-raft/normalized-states"
 
 /**
@@ -69,8 +69,8 @@ export const valueCapability = "effect-raft/exact-values"
 /**
  * Once this capability is enabled:
  *
- * - An initial state that snapshots omit is derived again whenever the state rule changes, as it is after a restore.
- *   This includes the entry that disables normalization. The derived state keeps inherited fields, such as getters.
+ * - If snapshots omit an initial state, it is derived again after a restore and whenever the state rule changes.
+ *   Disabling normalization counts as such a change. The derived state keeps inherited fields, such as getters.
  * - Enabling another capability keeps every field that `fieldCapability` keeps; see `stabilize.ts`.
  *
  * A node requests the capability only if a state schema or an initial state is affected.
@@ -92,7 +92,7 @@ export interface Findings {
   invalid: string | undefined
   /** Describes a declared field that a union dropped. */
   lostField?: string | undefined
-  /** Set by the rule `tagged`. */
+  /** Whether to reject a union member that cannot be identified from its JSON. Set by the rule `tagged`. */
   readonly checksTags?: boolean
   /** Whether `typeCapability` is enabled. Undefined for an initial state, which gets only the corrected depth test. */
   readonly checksTypes?: boolean | undefined

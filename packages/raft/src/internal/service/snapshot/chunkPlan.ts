@@ -49,7 +49,7 @@ export interface Fields {
   readonly names: ReadonlyArray<string>
   /** The codec for the struct without its large fields. */
   readonly small: PartCodec
-  /** See `Conversion`. */
+  /** Whether `small` also receives the large fields when encoding; see `original` in `Conversion`. */
   readonly isSmallUnfiltered: boolean
   readonly large: ReadonlyMap<string, Plan>
   /** The large fields that are not optional. */

@@ -21,7 +21,7 @@ type AST = SchemaAST.AST
 type Direction = keyof Codec
 interface Mode {
   readonly direction: Direction
-  /** See `Conversion`. */
+  /** Whether the codec is the `frozen` variant; see `Conversion`. */
   readonly isFrozen: boolean
 }
 /** Throws on a mismatch. The caller then reports the schema's own error. */
@@ -30,8 +30,8 @@ type Convert = (input: unknown) => unknown
 const schemaOf = (ast: AST) => Schema.make<Schema.Codec<unknown, unknown>>(ast)
 
 /**
- * The variants of the snapshot codec. Applying the log entry that enables normalization encodes and decodes the state.
- * A replay must get the same result, so the older variants must stay.
+ * The variants of the snapshot codec. A node encodes and decodes the state when it applies the log entry that enables
+ * normalization. A replay must get the same result, so the older variants must stay.
  *
  * - `checked` keeps every field of a union, or throws. One undeclared field makes every union in the value select its
  *   first matching member. So before it throws, this variant retries part by part.
@@ -40,14 +40,15 @@ const schemaOf = (ast: AST) => Schema.make<Schema.Codec<unknown, unknown>>(ast)
  * - `exact` is the variant that came with `valueCapability`. It may drop a field of a union.
  * - `frozen` came with `unionCapability`. When it converts part by part, it also drops an error class's optional
  *   `message` and `cause`, and may decode a bigint tag as a string.
- * - `original` predates that capability. It never converts part by part, and passes a struct's large fields to the
+ * - `original` predates `unionCapability`. It never converts part by part, and passes a struct's large fields to the
  *   codec for its small fields.
  */
 export type Conversion = "checked" | "portable" | "tolerant" | "exact" | "frozen" | "original"
 
 /**
- * The variant for a state under the legacy rule. State hashes and the first round trip must both use it, and a restore
- * must not change its result; see `legacySnapshotConversion`.
+ * The variant for a state under the legacy rule. State hashes must use it, and so must the round trip at the entry that
+ * enables normalization. The variant's result must be the same before and after a restore; see
+ * `legacySnapshotConversion`.
  */
 export const legacyConversion: Conversion = "exact"
 

@@ -28,8 +28,8 @@ const chunkLength = 8 * 1024
 const batchLength = 8 * 1024
 
 /**
- * Creates an encoder for a chunk plan, which wraps its output in `before` and `after`. The value must not change until
- * the last chunk has been consumed.
+ * Creates an encoder for a chunk plan. The encoder wraps its output in `before` and `after`. The value must not change
+ * until the last chunk has been consumed.
  */
 export const make = (plan: Plan, before = "", after = "") =>
   function*(value: unknown): Generator<Uint8Array, void> {

@@ -46,7 +46,7 @@ export interface Fields {
 interface Command extends Fields {
   /** The capability that an internal command requires; see `InternalCommands.ts`. */
   readonly requires?: string | undefined
-  /** See `payloadEncoder.ts`. */
+  /** Removes the fields from a payload that is declared empty; see `payloadEncoder.ts`. */
   readonly prune?: ReturnType<typeof prunerOf>
   readonly hasNestedFields?: ReturnType<typeof nestedFieldsTest>
   readonly fields?: ReadonlyArray<RequiredFields.Field>
@@ -69,8 +69,8 @@ interface Gap {
 const marker = ["effect-raft/fields", "json"] as const
 
 /**
- * Marks that the node accepts fields in a nested empty struct. Some older library versions stop applying entries at
- * such a field once state normalization is enabled.
+ * Marks that the node accepts fields in a nested empty struct. Once state normalization is enabled, some older library
+ * versions stall on an entry that has such a field.
  */
 const nestedMarker = ["effect-raft/empty-structs", "open"] as const
 
@@ -192,7 +192,7 @@ const serviceOf = (name: string): string => name.slice(0, Math.max(0, name.lastI
 
 /**
  * Describes a member that lists another service first. Commands of the first service have no prefix. If the member
- * prefixes them, it supports none of the commands.
+ * prefixes them, it counts as supporting none of this node's commands.
  */
 const misorderOf = ({ advertised, id }: Member, { commands, first }: Options): string | undefined =>
   Object.keys(advertised).some((name) => !commands.has(name) && serviceOf(name) === first)

@@ -2,8 +2,8 @@
  * Lists the fields of a payload schema at any depth and whether each is required. Also tests whether a payload omits a
  * required field.
  *
- * Suppose a new version removes a field or makes it optional. The old version cannot decode a payload without that
- * field.
+ * If a new version removes a required field or makes it optional, the old version cannot decode a payload that omits
+ * the field.
  */
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"

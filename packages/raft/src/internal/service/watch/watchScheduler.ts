@@ -4,8 +4,8 @@
  * One waiting watcher acts as the worker for all watchers. After a change it re-runs the queries and wakes only the
  * watchers whose result changed. When the worker leaves, another watcher takes over.
  *
- * Queries are re-run in rounds. A round starts after a change, runs each query that has not run since, and ends when
- * `remaining` is empty. Long rounds are split into time slices, so watchers can join and leave mid-round.
+ * Queries are re-run in rounds. A round starts after a change, runs each query that has not run since that change, and
+ * ends when `remaining` is empty. Long rounds are split into time slices, so watchers can join and leave mid-round.
  */
 import * as Clock from "effect/Clock"
 import type * as Duration from "effect/Duration"
@@ -37,7 +37,7 @@ export interface VersionedResult extends QueryResult {
   readonly version: number
 }
 
-/** The approximate capacity of the result cache, in bytes. Each result also counts `overhead`. */
+/** The approximate capacity of the result cache, in bytes. Each result counts as its size plus `overhead`. */
 const maxRecentBytes = 16 * 1024 * 1024
 const overhead = 100
 

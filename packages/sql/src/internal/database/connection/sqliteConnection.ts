@@ -165,7 +165,8 @@ export class SqliteConnection {
 
   /**
    * Whether later statements get the same results if this one is omitted. Not every read can be omitted: an `fts5vocab`
-   * query flushes a full-text index. Old log entries depend on this rule, so `explainsWrite` is checked before logging.
+   * query flushes a full-text index. This rule cannot change, because old log entries depend on it. An `EXPLAIN` of a
+   * write is therefore handled separately, before logging; see `explainsWrite`.
    */
   isSkippable(sql: string): boolean {
     return this.kindOf(sql) === "read" && (this.#version === 1 || !this.schema.hasVocabularyTable)

@@ -69,7 +69,10 @@ const hasSymbolKeys = ({ indexSignatures, propertySignatures }: SchemaAST.Object
 export const isEmptyStruct = (ast: SchemaAST.AST): boolean =>
   ast._tag === "Objects" && ast.propertySignatures.length + ast.indexSignatures.length === 0
 
-/** Whether a schema allows arbitrarily deep values. Ignores empty structs, because log replay depends on the result. */
+/**
+ * Whether a schema allows arbitrarily deep values. Empty structs allow them too, but are ignored so that old log
+ * entries replay unchanged.
+ */
 export const isUnbounded = (ast: SchemaAST.AST): boolean =>
   some(
     ast,
@@ -78,7 +81,7 @@ export const isUnbounded = (ast: SchemaAST.AST): boolean =>
   )
 
 /**
- * Whether a schema can always decode its own output. Payloads of other schemas are test-decoded before they are
+ * Whether a schema can always decode its own output. If not, its payloads are test-decoded before they are
  * appended, because an undecodable payload would stay in the log permanently.
  *
  * `Any` and an empty struct are not trusted, because `JSON.stringify` drops undefined and functions. Neither are
@@ -156,7 +159,9 @@ const onlyRenamesFields = (ast: SchemaAST.AST): boolean => {
     })
 }
 
-/** Finds a discriminant field for these objects, with the literal of each object. The field may be optional. */
+/**
+ * Finds a discriminant field for these objects. Returns its name and each object's literal. The field may be optional.
+ */
 export const tagOf = (objects: ReadonlyArray<SchemaAST.Objects | undefined>, canBeMissing = true) => {
   for (const { name } of objects[0]?.propertySignatures ?? []) {
     const tags = objects.map((each) => {
@@ -185,7 +190,7 @@ export const hasOverlap = (schema: Schema.Codec<unknown, unknown>): boolean =>
     return objects.length > 1 && tagOf(objects) === undefined
   })
 
-/** Whether a cache in a class instance, which is an undeclared field, may change the member that a union selects. */
+/** Whether a cache (an undeclared field) in a class instance may change the member that a union selects. */
 export const isCacheSensitive = (ast: SchemaAST.AST): boolean =>
   some(ast, (each) => classFieldsOf(each) !== undefined) && hasOverlap(Schema.make<Schema.Codec<unknown, unknown>>(ast))
 

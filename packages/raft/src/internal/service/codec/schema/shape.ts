@@ -163,8 +163,8 @@ const areDistinctInJson = (tags: ReadonlyArray<AST>): boolean => {
 }
 
 /**
- * Whether a union may select another member once checks are disabled. This matters inside a value with an encoded tag:
- * if one check fails there, `partCodec.ts` disables all checks for that value.
+ * Whether a union may select a different member once checks are disabled. This matters inside a value with an encoded
+ * tag: if one check fails there, `partCodec.ts` disables all checks for that value.
  */
 const maySelectByChecks = (ast: AST): boolean => {
   const types = ast._tag === "Union" ? ast.types.filter(({ _tag }) => _tag !== "Null" && _tag !== "Undefined") : []
