@@ -6,13 +6,15 @@ import { TestClock } from "effect/testing"
 import * as TestNodes from "../../raft/test/TestNodes.ts"
 import * as RunningCluster from "./RunningCluster.ts"
 
-/** A cluster in which n3 cannot apply any command. */
+/** A cluster in which n3 and the new node n4 cannot apply any command. */
 const make = Effect.gen(function*() {
   const unsupported = new CommandUnsupported({ detail: "no command Double" })
   const cluster = yield* RunningCluster.make({
     priorities: { n1: 9 },
     machine: (id, machine) =>
-      id === "n3" ? { ...machine, apply: (commands) => Effect.succeed(commands.map(() => unsupported)) } : machine
+      id === "n3" || id === "n4"
+        ? { ...machine, apply: (commands) => Effect.succeed(commands.map(() => unsupported)) }
+        : machine
   })
   const { raft } = yield* cluster.awaitLeader
   const propose = Effect.andThen(TestNodes.result(raft.propose("Double")), TestClock.adjust(1000))
@@ -53,3 +55,16 @@ it.effect("wait reports why a member is blocked", () =>
     }
     assert.strictEqual((yield* effectRaft("wait", "n2")).code, 0)
   })))
+
+it.effect.each(["replace n3 n4 n4:1", "add n4 n4:1", "promote n4"])(
+  "`%s` fails if the new voter cannot apply the log",
+  (line) =>
+    RunningCluster.seeded(Effect.gen(function*() {
+      const { effectRaft, propose, start } = yield* make
+      yield* Effect.andThen(propose, start("n4"))
+      if (line.startsWith("promote")) yield* effectRaft("add", "n4", "n4:1", "--learner")
+      const { code, err, out } = yield* effectRaft(...line.split(" "))
+      assert.match(err, /n4 is now a voter, but cannot serve requests: .*no command Double/)
+      assert.deepStrictEqual([code, out], [1, ""])
+    }))
+)

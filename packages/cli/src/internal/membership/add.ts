@@ -12,6 +12,7 @@ import * as Output from "../terminal/output.ts"
 import * as ApplyChange from "./applyChange.ts"
 import * as CatchUp from "./catchUp.ts"
 import * as IdReuseCheck from "./idReuseCheck.ts"
+import * as NewVoterCheck from "./newVoterCheck.ts"
 
 const flags = {
   id: Argument.String("id").pipe(Argument.withDescription(HelpText.newNodeId)),
@@ -62,6 +63,7 @@ export const command = Command.make(
         ApplyChange.make(cluster, () => change, { ignoresHealth: ignoreHealth })
       ).pipe(
         (work) => CatchUp.during(work, { cluster, id, timeout, pendingMessage }),
+        Effect.tap((index) => learner ? Effect.void : NewVoterCheck.check(cluster, id, index)),
         Effect.flatMap((index) =>
           Output.print(json, `Member ${id} added as a ${learner ? "learner" : "voter"}.`, { index })
         ),

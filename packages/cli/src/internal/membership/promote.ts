@@ -7,6 +7,7 @@ import * as HelpText from "../flags/helpText.ts"
 import * as Output from "../terminal/output.ts"
 import * as ApplyChange from "./applyChange.ts"
 import * as CatchUp from "./catchUp.ts"
+import * as NewVoterCheck from "./newVoterCheck.ts"
 
 export const command = Command.make(
   "promote",
@@ -30,6 +31,7 @@ export const command = Command.make(
               pendingMessage:
                 `${id} is a learner and will be promoted once it has caught up. To remove it, run \`effect-raft remove ${id}\`.`
             }),
+          Effect.tap((index) => NewVoterCheck.check(cluster, id, index)),
           Effect.flatMap((index) => Output.print(json, `Member ${id} promoted to voter.`, { index }))
         )
     )

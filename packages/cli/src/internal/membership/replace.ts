@@ -8,6 +8,7 @@ import * as Output from "../terminal/output.ts"
 import * as ApplyChange from "./applyChange.ts"
 import * as CatchUp from "./catchUp.ts"
 import * as IdReuseCheck from "./idReuseCheck.ts"
+import * as NewVoterCheck from "./newVoterCheck.ts"
 import * as TargetMembership from "./targetMembership.ts"
 
 export const command = Command.make(
@@ -41,6 +42,7 @@ export const command = Command.make(
             pendingMessage:
               `${old} remains a member until ${id} has caught up. To cancel, run \`effect-raft remove ${id}\`.`
           }),
+        Effect.tap((index) => NewVoterCheck.check(cluster, id, index)),
         Effect.flatMap((index) =>
           Output.print(json, `Member ${old} replaced by ${id}. If ${old} is still running, stop it now.`, { index })
         )
