@@ -9,28 +9,38 @@ const virtualTime = Layer.merge(RunningClock.layer, Logger.layer([]))
 
 const definition = { state: Schema.Int, commands: { Add: Replicated.command({}) }, queries: {} }
 class Existing extends Replicated.Service<Existing>()("test/Existing", definition) {}
-class Added extends Replicated.Service<Added>()("test/Added", definition) {}
+class Added extends Replicated.Service<Added>()("test/Added", { state: Schema.String, commands: {}, queries: {} }) {}
+class Twin extends Replicated.Service<Twin>()("test/Twin", definition) {}
 
 const adding = (step: number) => ({ Add: (sum: number) => [sum + step, undefined] as const })
 
-const upgraded = (step: number, initial = 0) => (options: Raft.Options) =>
-  Replicated.node([Existing.toLayer(0, adding(step)), Added.toLayer(initial, adding(1))], options)
+const upgraded = (step: number, initial = "") => (options: Raft.Options) =>
+  Replicated.node([Existing.toLayer(0, adding(step)), Added.toLayer(initial, {})], options)
+
+const [existing, twin] = [Existing.toLayer(0, adding(1)), Twin.toLayer(500, adding(1))]
+const twinLast = (options: Raft.Options) => Replicated.node([existing, twin], options)
+const twinFirst = (options: Raft.Options) => Replicated.node([twin, existing], options)
 
 it.effect.each([
   { name: "a correct upgrade raises no alarm", versions: [upgraded(1), upgraded(1), upgraded(1)], diverged: [] },
   { name: "a fault in the existing service is found on the first node", versions: [upgraded(100)], diverged: ["n1"] },
   {
     name: "the initial state of the added service is compared once all nodes run it",
-    versions: [upgraded(1, 7), upgraded(1), upgraded(1)],
+    versions: [upgraded(1, "other"), upgraded(1), upgraded(1)],
     diverged: ["n1"]
+  },
+  {
+    name: "a member that swaps two similar services is found",
+    versions: [twinLast, twinLast, twinFirst],
+    diverged: ["n3"]
   }
 ])("$name", ({ diverged, versions }) =>
   Effect.gen(function*() {
     const cluster = yield* TypedCluster.make()
-    const nodes = yield* Effect.forEach(TypedCluster.ids, (id) => cluster.start(id, Existing.toLayer(0, adding(1))))
+    const nodes = yield* Effect.forEach(TypedCluster.ids, (id) => cluster.start(id, existing))
     yield* Effect.forEach(nodes, (node) => Context.get(node, Existing).Add({}))
     for (const [at, version] of versions.entries()) {
-      yield* Effect.andThen(cluster.start(`n${at + 1}`, version), Effect.sleep("15 seconds"))
+      yield* Effect.andThen(cluster.start<Existing>(`n${at + 1}`, version), Effect.sleep("15 seconds"))
     }
     for (const raft of cluster.rafts()) {
       assert.deepStrictEqual(((yield* raft.status).alarms ?? []).map(({ about }) => about), diverged)

@@ -388,15 +388,22 @@ const checkNotRetired = (all: ReadonlyArray<HostedService>, retiredIds: unknown)
   }
 }
 
+/** Whether a member that swaps two services could load the commands or snapshot of one into the other. */
+const areConfusable = ({ described: one }: HostedService, { described: other }: HostedService): boolean =>
+  one.codecs.stateFingerprint === other.codecs.stateFingerprint ||
+  Object.keys(one.commands).some((tag) => Object.hasOwn(other.commands, tag))
+
 /**
  * Captures the states for the divergence check, in an order that does not depend on the list of services. Omits a
  * service that the cluster has not enabled yet, so that members with and without that service are still compared.
+ * A service that is confusable with the first service is always included, so that the check detects a swap.
  */
 const keepOf = (parts: HostedServices): StateCodec["keep"] => (state, rule, agreed) => {
   const states = statesOf(state)
-  const isPending = (part: HostedService) =>
-    agreed?.includes(serviceCapability(part.described.id, parts)) === false && states.isInitial(part)
-  const kept = [parts.first, ...parts.others.filter((part) => !isPending(part))]
+  const isOmitted = (part: HostedService) =>
+    agreed?.includes(serviceCapability(part.described.id, parts)) === false && states.isInitial(part) &&
+    !areConfusable(parts.first, part)
+  const kept = [parts.first, ...parts.others.filter((part) => !isOmitted(part))]
     .toSorted((one, other) => one.described.id < other.described.id ? -1 : 1)
     .map((part) => part.snapshots.keep(states.of(part), rule))
   return {

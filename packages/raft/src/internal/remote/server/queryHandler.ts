@@ -1,8 +1,8 @@
 /**
  * Handles a remote client's queries on a member.
  *
- * All queries of a request share one read index. The member does not hold back finished results for a slow query. For
- * example, if the third query is slow, the response has the first two results, and the client resends the rest.
+ * All queries of a request share one read index. If a query finishes more than `maxDelay` after the first, the member
+ * responds with the results so far, and the client resends the remaining queries.
  */
 import * as Cause from "effect/Cause"
 import * as Clock from "effect/Clock"
@@ -29,7 +29,7 @@ export interface Options {
   readonly services: ReadonlyMap<string, ServedService>
 }
 
-/** How long the first outcome may wait for the rest of the batch, in milliseconds. */
+/** In milliseconds. Checked whenever a query finishes. */
 const maxDelay = 20
 
 export const rejectionOf = (cause: Cause.Cause<unknown>): Pick<Response, "not" | "pause" | "outcomes"> => {
