@@ -40,7 +40,7 @@ const versionsOf = (cluster: Connect.Cluster, { responses, leader }: PollNodes.P
   )
 }
 
-/** Queries the members for mismatches that make them reject commands. Only one side of a mismatch may detect it. */
+/** Queries the members for mismatches that make them reject commands. A mismatch may be visible to only one side. */
 const misconfigurationsOf = ({ operator }: Connect.Cluster, { members, responses }: PollNodes.PollNodes) =>
   Effect.forEach(
     members.filter(({ id, isWitness }) => responses.has(id) && isWitness !== true),
@@ -117,8 +117,8 @@ export const command = Command.make(
   Command.withShortDescription("Show the leader and each member's replication progress"),
   Command.withDescription(
     "Queries every member. `applied` is its last applied index; `lag` is the number of entries it is missing. If there "
-      + "is no leader, prints why. Exit codes: 0 a leader exists, 1 no leader, no node reachable, a member is stuck "
-      + "at an entry, no majority applies entries or members list different services first, 2 invalid usage."
+      + "is no leader, prints why. Exit codes: 0 a leader exists; 1 no leader, no node reachable, a member is stuck "
+      + "at an entry, no majority applies entries, or members list different services first; 2 invalid usage."
   ),
   Command.withExamples([
     { command: "effect-raft status", description: "Connect using a node's environment variables" },

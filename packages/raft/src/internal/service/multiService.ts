@@ -145,7 +145,9 @@ class States {
     return this.isInitial(part) ? new States(new Map([...this.cells].filter(([id]) => id !== part.described.id))) : this
   }
 
-  /** See `stabilize.ts`. Snapshots still omit an initial state, because every member derives the same value from it. */
+  /**
+   * See `stabilize.ts`. Snapshots omit a stabilized initial state too, because every member computes the same value.
+   */
   stabilize(part: HostedService, revision: number, rule: StableRule, keepsFields: boolean): States {
     const value = stabilize(
       part.described.codecs,
@@ -388,7 +390,7 @@ const checkNotRetired = (all: ReadonlyArray<HostedService>, retiredIds: unknown)
   }
 }
 
-/** Whether a member that swaps two services could load the commands or snapshot of one into the other. */
+/** Whether listing two services in the wrong order could load the commands or snapshot of one into the other. */
 const areConfusable = ({ described: one }: HostedService, { described: other }: HostedService): boolean =>
   one.codecs.stateFingerprint === other.codecs.stateFingerprint ||
   Object.keys(one.commands).some((tag) => Object.hasOwn(other.commands, tag))

@@ -58,7 +58,7 @@ const forgesCursorId = (program: Bytecode, hidden: ReadonlyMap<unknown, unknown>
   return program.some(({ opcode, p1, p2, p3, p4 }) => {
     if (opcode === "VOpen") tableOfCursor.set(p1, p4)
     if (opcode === "Rowid") safeRegisters.delete(p2)
-    // Treat the register of `Affinity` as unsafe. For `WHERE rowid = 1`, it may hold the constant instead of a column.
+    // The register of an `Affinity` opcode is unsafe: for `WHERE rowid = 1`, it may hold the constant 1, not a column.
     if (opcode === "Affinity") safeRegisters.delete(p1)
     if (opcode === "VColumn") {
       const table = tableOfCursor.get(p1)
@@ -129,7 +129,7 @@ export class SearchState {
     return this.#isInUse ??= this.#database.prepare(mentions).get() !== undefined
   }
 
-  /** Returns the reason to reject a statement, or undefined to allow it. `around` wraps the work on a cache miss. */
+  /** Returns the reason to reject a statement, or undefined to allow it. `around` wraps `#inspect` on a cache miss. */
   denialOf({ params, sql }: Request, around = (inspect: () => Verdict): Verdict => inspect()): string | undefined {
     this.explained = undefined
     if (!this.isInUse && !callsLocale(sql)) return undefined
@@ -183,7 +183,7 @@ export class SearchState {
     return callsAuxiliary && program.some(({ p4 }) => isDebugQuery(p4)) ? { denial: debugDenial } : { callsAuxiliary }
   }
 
-  /** Rejects a trigger that would make the writes to its table fail. */
+  /** Rejects a trigger if this check would reject a write that fires it. */
   #inspectTrigger(sql: string): Verdict {
     return withTrigger(this.#database, sql, (sandbox, writes) => {
       const state = new SearchState(sandbox)

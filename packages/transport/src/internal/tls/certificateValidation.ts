@@ -42,7 +42,8 @@ export interface Chain {
 }
 
 /**
- * Returns why other nodes would reject the chain at time `now`, or undefined if it is valid. A client has no `node`.
+ * Returns why other nodes would reject the chain at time `now`, or undefined if it is valid. For a client's
+ * certificate, `node` is undefined.
  */
 export const validate = (
   { authorities, certificates: [own, ...intermediates], isMutual }: Chain,
