@@ -56,7 +56,7 @@ it.effect("wait reports why a member is blocked", () =>
     assert.strictEqual((yield* effectRaft("wait", "n2")).code, 0)
   })))
 
-it.effect.each(["replace n3 n4 n4:1", "add n4 n4:1", "promote n4"])(
+it.effect.each(["replace n1 n4 n4:1", "replace n3 n4 n4:1", "add n4 n4:1", "promote n4"])(
   "`%s` fails if the new voter cannot apply the log",
   (line) =>
     RunningCluster.seeded(Effect.gen(function*() {

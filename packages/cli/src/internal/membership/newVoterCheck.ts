@@ -12,8 +12,8 @@ const timeout = "5 seconds"
 
 /** Waits until the node has applied `index` or is blocked. Returns why it is blocked, or null. */
 const awaitApplied = Effect.fnUntraced(function*(cluster: Cluster, id: string, index: LogPosition.Index) {
-  // The leader's status gives the CLI the new member's address.
-  yield* FindLeader.find(cluster)
+  // The search gives the CLI the new member's address. It may find no leader if the leader was just replaced.
+  yield* Effect.ignore(FindLeader.find(cluster))
   const node = cluster.operator.node(id)
   while (true) {
     const { applied } = yield* node.status
