@@ -33,6 +33,6 @@ export const check = Effect.fnUntraced(function*(cluster: Cluster, id: string, i
   if (reason === null) return
   return yield* new Failure({
     code: 1,
-    sentence: `The membership has changed. ${id} is now a voter, but cannot serve requests: ${reason}`
+    sentence: `${id} is now a voter, but cannot serve requests: ${reason}`
   })
 })
