@@ -85,8 +85,8 @@ const withRetries = <DB>(
  * `SqlError`.
  *
  * Like `withTransaction`, its `transaction().execute(callback)` runs the callback again after a conflict. Other
- * transactions are not retried, as described at `dialect`. That applies to `startTransaction()`, and to any instance
- * that `withPlugin` returns.
+ * transactions are not retried (see `dialect`): those from `startTransaction()`, and those of any instance that
+ * `withPlugin` returns.
  *
  * @category constructors
  * @since 0.1.0

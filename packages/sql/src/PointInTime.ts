@@ -23,7 +23,7 @@ export type { Write } from "./internal/transfer/loggedWrites.ts"
 export type { Point } from "./internal/transfer/recoveryBase.ts"
 
 /**
- * Streams the writes in a log from `RetainedLog.open` of `@effect-raft/storage`, oldest first.
+ * Streams the writes in a log, oldest first. Open the log with `RetainedLog.open` of `@effect-raft/storage`.
  *
  * @category constructors
  * @since 0.1.0

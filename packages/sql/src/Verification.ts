@@ -26,7 +26,9 @@ import * as Workspace from "./internal/transfer/workspace.ts"
 export interface Report {
   /** The size of the file and its WAL, in bytes. */
   readonly bytes: number
-  /** The last log entry that the database has applied. Undefined if it is unreadable or not a member's database. */
+  /**
+   * The last log entry that the database has applied. Undefined if the file is unreadable or not a member's database.
+   */
   readonly index: number | undefined
   /** The term of that entry. */
   readonly term?: number

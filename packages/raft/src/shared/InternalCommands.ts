@@ -2,10 +2,10 @@
  * Internal commands: commands of a built-in service that are omitted from the service's public type.
  *
  * Adding a command to the public type would break applications that implement the service's client, for example as a
- * test double. An internal command has no payload, and a client may lack it. The library sends internal commands
- * automatically, so they must never block a member or prevent a rollback. Each internal command therefore requires a
- * capability, and every version with that capability supports the command. Nodes reject the command until the cluster
- * has enabled the capability.
+ * test double. An internal command has no payload, and a client may lack the command. The library sends internal
+ * commands automatically, so they must never block a member or prevent a rollback. Each internal command therefore
+ * requires a capability, and every version with that capability supports the command. Nodes reject the command until
+ * the cluster has enabled the capability.
  *
  * @since 0.1.0
  */
@@ -17,7 +17,7 @@ type Command = () => Effect.Effect<void, NotLeader | Busy | Unknown | Fatal>
 const hidden = new WeakMap<object, string | undefined>()
 
 /**
- * Erases the type of commands or handlers, so that spreading them into a service's definition leaves its type
+ * Erases the type of commands or handlers, so that spreading them into a service's definition leaves the service's type
  * unchanged. `capability` is the capability that the commands require. Default: state normalization.
  *
  * @category constructors

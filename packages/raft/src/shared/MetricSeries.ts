@@ -24,7 +24,10 @@ export interface Series {
   readonly description: string
   readonly attributes?: Metric.Metric.AttributeSet
   readonly get: () => Metric.GaugeState<bigint> | Metric.CounterState<number> | Metric.HistogramState
-  /** Delays registration until this histogram has a value, because an empty histogram has no minimum or maximum. */
+  /**
+   * If set, the series is not registered until this histogram has a value, because an empty histogram has no minimum or
+   * maximum.
+   */
   readonly histogram?: Histogram
 }
 

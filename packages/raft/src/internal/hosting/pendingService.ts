@@ -7,7 +7,7 @@ import type { OtherMember } from "../../StateMachine.ts"
 /** The retry delay suggested to callers, in milliseconds. */
 const retryAfter = 1000
 
-/** Returns why the service must wait for this member; undefined if its peer metadata shows no cause. */
+/** Returns why the service must wait for this member; undefined if the member's peer metadata shows no cause. */
 type Diagnose = (member: OtherMember) => string | undefined
 
 /** A blocked node does not apply the entry that enables the service, so waiting does not help. */
@@ -21,8 +21,8 @@ const failIfBlocked = (raft: Raft["Service"]) =>
   )
 
 /**
- * Fails with `Busy` after `millis`, or immediately on a blocked node. The reason for a timeout is `summary`, followed
- * by the members that cause the delay.
+ * Fails with `Busy` after `millis`, or immediately on a blocked node. After a timeout, the error's `reason` is
+ * `summary`, followed by the members that cause the delay.
  */
 export const failAfter = Effect.fnUntraced(
   function*(raft: Raft["Service"], millis: number, summary: string, diagnose?: Diagnose) {

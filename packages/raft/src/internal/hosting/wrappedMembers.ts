@@ -19,7 +19,7 @@ const withoutDigits = (id: string): string => id.replaceAll(/\d+/g, "")
 const isSimilar = (id: string, other: string): boolean =>
   withoutDigits(id) === withoutDigits(other) || id.slice(0, -1) === other.slice(0, -1)
 
-/** Fails if another variable continues the list. A trailing separator alone is valid, and causes a warning. */
+/** Fails if another variable continues the list. A trailing separator alone is valid, but causes a warning. */
 export const check = Effect.fnUntraced(function*(members: ReadonlyArray<Named>) {
   const provider = yield* ConfigProvider.ConfigProvider
   const load = (path: ReadonlyArray<string>) =>

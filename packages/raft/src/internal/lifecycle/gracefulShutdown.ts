@@ -1,8 +1,8 @@
 /**
  * Graceful shutdown: before a node stops, it transfers leadership and drains its in-flight requests.
  *
- * Otherwise the other nodes would detect the leader's absence only after an election timeout, and callers would not
- * learn the outcome of their commands.
+ * Without these steps, the other nodes would detect the leader's absence only after an election timeout, and callers
+ * would not learn the outcome of their commands.
  */
 import * as Effect from "effect/Effect"
 import * as Engine from "../../engine/Engine.ts"

@@ -22,8 +22,8 @@ export const isInLog = (log: Log.Log, position: LogPosition): boolean =>
 /**
  * Whether a part's disk must be reset before a snapshot from `epoch` is restored. Each disaster recovery starts a new
  * epoch and may drop commands, so a disk from an earlier epoch may contain dropped commands. `position` is the part's
- * last command on the disk, and `entry` is its last command in the snapshot, if known. The disk is safe if it matches
- * `entry`. It is also safe if it is behind `entry`, because the restore then overwrites it.
+ * last command on the disk, and `entry` is its last command in the snapshot, if known. No reset is needed if `position`
+ * matches `entry`. If `position` is behind `entry`, the restore overwrites the disk anyway.
  */
 export const mayKeepDropped = (position: LogPosition, epoch: number, entry: Entry | undefined): boolean =>
   position.index > 0 && epochOf(position.term) < epoch &&

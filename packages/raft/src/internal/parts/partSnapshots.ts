@@ -2,7 +2,8 @@
  * Combines the snapshots of a node's state machines into one, with a section for each, and splits it again on restore.
  *
  * Suppose that a rolling upgrade adds a second state machine. Until all members run it, snapshots keep the first state
- * machine's format, without sections. Older members can then install them, and a node can be rolled back.
+ * machine's format, without sections. Older members can therefore install these snapshots, and a node can be rolled
+ * back.
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -76,7 +77,7 @@ export class OpenSnapshot {
     return { ...entry, bytes: Stream.unwrap(Effect.catch(taken, ({ reason = "" }) => unavailable(reason))) }
   }
 
-  /** Attaches the cleanup to `bytes`. The node runs it after the write has succeeded or failed. */
+  /** Attaches the cleanup to `bytes`. The node runs the cleanup after the snapshot write has succeeded or failed. */
   releasedWith(bytes: Stream.Stream<Uint8Array>): Stream.Stream<Uint8Array> {
     return snapshotRelease.attach(bytes, Scope.close(this.#scope, Exit.void))
   }

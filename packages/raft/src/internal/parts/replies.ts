@@ -8,7 +8,7 @@ import { PendingReply } from "../primitives/pendingReply.ts"
 /** Replaces the reply to a committed command if the part skipped the command, or stopped before applying it. */
 export const lostReply = Symbol("effect-raft/lostReply")
 
-/** Counts this node's callers that wait for the apply queue of a part, so that a graceful shutdown can drain them. */
+/** Counts the local callers that are waiting for a part's apply queue, so that a graceful shutdown can drain them. */
 export class Waiters {
   readonly part: string
   count = 0

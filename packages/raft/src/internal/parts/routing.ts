@@ -68,7 +68,7 @@ export const checkFor =
     }
   }
 
-/** Combines the parts' `StuckEntries`. The oldest stuck entry has priority, and then the oldest slow one. */
+/** Combines the parts' `StuckEntries`. `current` returns the oldest stuck entry, or else the oldest slow one. */
 export const stuckOf = (all: ReadonlyArray<HostedPart>): StuckEntries | undefined => {
   const parts = all.flatMap((part) => part.machine.stuck === undefined ? [] : [{ part, stuck: part.machine.stuck }])
   const [first] = parts

@@ -27,7 +27,8 @@ export const make = Effect.fnUntraced(function*(options: Options, part: HostedPa
     isReady: () => gate.isOpen() && queue?.isFull !== true,
     admit: (command) => {
       checkCommand(command)
-      // Reject a command that the part does not recognize. It gets no prefix, so it could reach another service.
+      // Reject a command that the part does not recognize. This part's commands get no prefix, so the command could
+      // reach another service.
       if (part.recognizes?.(command) === false) throw new TypeError(`this is not a command of ${part.id}`)
       return part.encode(command)
     },

@@ -2,8 +2,9 @@
  * A serial task runner. An idle runner starts a task synchronously. For example, a write starts in the same loop
  * iteration that requested it.
  *
- * The `run` fiber only supervises: it fails when a task fails, and interrupting it interrupts the task in flight.
- * Each task runs in its own fiber. Most tasks complete without suspending, so this is cheaper than waking `run`.
+ * The `run` fiber only supervises: it fails when a task fails, and interrupting `run` interrupts the task in flight.
+ * Each task runs in its own fiber. Most tasks complete without suspending, so forking a fiber is cheaper than waking
+ * `run`.
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -12,7 +13,10 @@ import type { SchedulerDispatcher } from "effect/Scheduler"
 import * as Eager from "./eager.ts"
 
 export interface Options<E> {
-  /** Returns the next task, or undefined if there is none. Returns a successful `Exit` if it ran the task itself. */
+  /**
+   * Returns the next task, or undefined if there is none. `next` may also run the task itself and return a successful
+   * `Exit`.
+   */
   readonly next: () => Effect.Effect<void, E> | undefined
   /** If set, interrupting `run` waits for the task in flight instead of interrupting it. */
   readonly uninterruptible?: boolean

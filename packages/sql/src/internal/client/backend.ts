@@ -18,9 +18,12 @@ export interface Contention {
   conflicts: number
   /** Whether the transaction requests a reservation before its first statement. */
   startsReserved?: boolean | undefined
-  /** The number of a remote client's statements without a result. Each may have reserved without reporting a lease. */
+  /**
+   * The number of statements for which a remote client has received no result. Each may have taken a reservation whose
+   * lease the client never received.
+   */
   unanswered?: number
-  /** The lease of its latest reservation, in milliseconds. Undefined if it never had one. */
+  /** The lease of the transaction's latest reservation, in milliseconds. Undefined if it never had one. */
   lease?: number | undefined
 }
 
@@ -48,7 +51,7 @@ export class Transaction implements TransactionState {
   contention: Contention | undefined
   /**
    * The name that a remote client gives to all attempts of the transaction. Only a member sets this field, and does so
-   * even if the client may not reserve.
+   * even if the client is not allowed to take reservations.
    */
   name: string | undefined
   /** The ID of its commit. See `protocol/commitId.ts`. */
@@ -76,13 +79,16 @@ export interface Backend {
   readonly read: (request: Request, options: ReadOptions) => Effect.Effect<Outcome, Failure>
   /** Executes a statement in a transaction. */
   readonly execute: (transaction: Transaction, request: Request) => Effect.Effect<Outcome, Conflict | Failure>
-  /** Validates a transaction that has only read: fails with `Conflict` if its results have changed. */
+  /** Validates a transaction that has made no writes: fails with `Conflict` if its results have changed. */
   readonly check: (transaction: Transaction, options: ReadOptions) => Effect.Effect<void, Conflict | Failure>
   /** Releases the node's state for a finished transaction. */
   readonly forget: (transaction: Transaction) => Effect.Effect<void>
   /** Releases a transaction's reservation, if it has one, without waiting. */
   readonly release?: (contention: Contention) => Effect.Effect<void>
-  /** On a member, releases the reservation of a remote transaction that has ended, even if it is logged later. */
+  /**
+   * On a member, releases the reservation of a remote transaction that has ended, even if the reservation reaches the
+   * log after this call.
+   */
   readonly unreserve?: (name: string) => Effect.Effect<void>
   /** Appends a command to the log and returns its outcome. */
   readonly commit: (command: Command) => Effect.Effect<Reply, Failure>

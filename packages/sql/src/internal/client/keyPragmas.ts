@@ -36,7 +36,7 @@ interface Setting {
 
 export const isOffFor = ({ isOff, wasOff }: Setting, sql: string): boolean => isOff || wasOff && isDropTable(sql)
 
-/** The foreign key pragmas after the observed statements. */
+/** The state of the foreign key pragmas after the observed statements. */
 export class KeyPragmas {
   readonly #savepoints = new Savepoints<Setting>()
   /** The setting that the application expects. A rollback to a savepoint restores it. */

@@ -104,7 +104,7 @@ export const withoutTransactions = (
     }
   }
   // Add a no-op after a lone write. Alone, the write would run in autocommit mode, where the conflict clause `FAIL`
-  // keeps rows.
+  // keeps the rows written before the failure.
   if (result.length === 1 && result.every(({ sql }) => kindOf(sql) === "change")) add(noOp)
   return result
 }

@@ -31,7 +31,9 @@ export class Counters {
   committed = 0
   /** How many messages the transport has rejected. */
   unsent = 0
-  /** When the newest snapshot was stored. The node's start time if there is no snapshot or its age is unknown. */
+  /**
+   * When the newest snapshot was stored. If there is no snapshot or its age is unknown, this is the node's start time.
+   */
   snapshotAt: number
   private batches: Array<AppendedEntries> = []
 

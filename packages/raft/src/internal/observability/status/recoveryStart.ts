@@ -2,7 +2,10 @@
 import type { State } from "../../../engine/data/State.ts"
 import type { RetainedSnapshot, Storage } from "../../../Storage.ts"
 
-/** Index 0 is the empty state before the first entry. Returns `{}` if the storage does not list its snapshots. */
+/**
+ * Finds that state. Index 0 is the empty state before the first entry. Returns `{}` if the storage does not list its
+ * snapshots.
+ */
 export const of = (
   { snapshots }: Pick<Storage["Service"], "snapshots">,
   { log: { boundary }, snapshot }: State

@@ -65,8 +65,8 @@ const partHandlers = ({ maxMessageBytes = Number.POSITIVE_INFINITY, parts }: Nod
   ])
 
 /**
- * Serves operators until the scope closes. Without `allowsChanges` it rejects mutating requests. It then also rejects
- * snapshot downloads, because a snapshot exposes the whole state, including data that no query returns.
+ * Serves operators until the scope closes. Without `allowsChanges` it rejects mutating requests and snapshot downloads.
+ * Downloads are restricted because a snapshot exposes the whole state, including data that no query returns.
  */
 export const serve = Effect.fnUntraced(function*(notes: Notes, node: NodeFunctions, allowsChanges: boolean) {
   yield* RequestServer.serve(notes, [

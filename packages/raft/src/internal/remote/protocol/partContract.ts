@@ -16,7 +16,7 @@ type Failure = NotLeader | Busy | Unknown | Fatal
 export interface Served {
   /**
    * Enables `propose`. Throw to reject a command before it enters the log; the caller gets a defect. Reject every
-   * command that a member could not apply.
+   * command that a member would be unable to apply.
    */
   readonly checkCommand?: ((command: Uint8Array) => void) | undefined
   /** Enables `read`. Throw to reject a query; the caller gets a defect. */
@@ -61,7 +61,7 @@ export interface Response {
  * must be JSON.
  *
  * For `read` and `request`, `requestTimeout` limits only the time to find a member. Once a member is working on the
- * call, it may take longer. A request that exceeds the transport's message size dies with a `RangeError`.
+ * call, the call may take longer. A request that exceeds the transport's message size dies with a `RangeError`.
  *
  * @category models
  * @since 0.1.0

@@ -46,7 +46,8 @@ const allowPage = (response: unknown): void => {
 
 /**
  * Runs `work`, which can call `isClosing` to detect a server shutdown. During a shutdown, the response closes the
- * connection. Otherwise the client would send another request on it, and the server would wait for that request too.
+ * connection. If the connection stayed open, the client would send another request on it, and the server would wait for
+ * that request too.
  */
 export const during = <A>(work: (isClosing: () => boolean) => Effect.Effect<A>): Effect.Effect<A> =>
   Effect.contextWith((context: Context.Context<never>) => {

@@ -13,7 +13,10 @@ import { isPlainValue } from "./plainData.ts"
 import { some, structOf } from "./schema/schemaAst.ts"
 import { isObject } from "./schema/shape.ts"
 
-/** A check costs a round trip through the codec. After this many calls, only one in this many is checked. */
+/**
+ * A check costs a round trip through the codec. So after the first `sampling` calls, only one call in every `sampling`
+ * is checked.
+ */
 const sampling = 100
 
 const comparableOf = (value: unknown): unknown => {

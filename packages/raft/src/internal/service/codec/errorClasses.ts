@@ -22,7 +22,8 @@ export const hasOptionalErrorField = (ast: SchemaAST.AST): boolean => {
     // The AST does not expose the class, so test an instance without fields.
     return classCodecOf(ast)?.decode({}) instanceof Error
   } catch {
-    // The constructor needs its fields. Decide by their names, of which only `name` is common outside errors.
+    // The constructor needs its fields. Decide by the field names: of `errorFields`, only `name` is common in other
+    // classes.
     return optional.some(({ name }) => name !== "name")
   }
 }

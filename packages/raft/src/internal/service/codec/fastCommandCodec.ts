@@ -2,8 +2,8 @@
  * Generated encoders and decoders for commands whose payloads have only numbers and booleans.
  *
  * For such payloads, `JSON.stringify` and `JSON.parse` cost more than all other work a node does for the command. The
- * output is identical JSON. The reader works directly on the log's bytes, accepts only what the writer produces, and
- * leaves everything else to `JSON.parse`.
+ * writer produces the same JSON as `JSON.stringify`. The reader works directly on the log's bytes, accepts only what
+ * the writer produces, and leaves everything else to `JSON.parse`.
  */
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
@@ -27,8 +27,8 @@ interface Field {
 }
 
 /**
- * `head` is the JSON that precedes the payload. Returns undefined if a field is neither a number nor a boolean, if the
- * payload differs from its JSON encoding, or if code generation is forbidden.
+ * Generates a command's codec. `head` is the JSON that precedes the payload. Returns undefined if a field is neither a
+ * number nor a boolean, if the payload differs from its JSON encoding, or if code generation is forbidden.
  */
 export const make = (head: string, schema: Schema.Codec<unknown, unknown>): FastCommandCodec | undefined => {
   const fields = isTrusted(schema.ast) ? fieldsOf(Schema.toEncoded(Schema.toCodecJson(schema)).ast) : undefined

@@ -93,7 +93,10 @@ const ofUnion = ({ types }: SchemaAST.Union): Test => {
   }
 }
 
-/** Returns `false` only for objects that cannot match the type: a field is missing or a literal differs. */
+/**
+ * Creates a test that returns `false` only for objects that cannot match the type: a field is missing or a literal
+ * differs.
+ */
 const mayMatch = (ast: SchemaAST.AST): (json: object) => boolean => {
   if (ast._tag === "Arrays") return Array.isArray
   if (ast._tag !== "Objects") return ["Any", "Declaration", "Suspend", "Union"].includes(ast._tag) ? always : never

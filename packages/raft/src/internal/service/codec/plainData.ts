@@ -11,7 +11,7 @@ const hiddenState = /(?<![.\w])constructor\s*\(|\.#[\p{L}_$]|_classPrivate|_clas
 
 const plainClasses = new WeakMap<object, boolean>()
 
-/** Whether the application's classes in a schema class's inheritance chain have no constructor or private member. */
+/** Whether a schema class and its superclasses have no application-defined constructor or private member. */
 const isPlainClass = (type: unknown): boolean => {
   if (typeof type !== "function" || !Schema.isSchema(type)) return true
   // Skip the source of the classes that Effect generates, which have their own `ast` property.

@@ -20,7 +20,7 @@ export interface Codec {
 
 /**
  * Retries with checks disabled if parsing fails. If that fails too, throws the first error, which is more informative.
- * `byParts` is tried before checks are disabled for the whole input.
+ * `byParts`, which converts the input one part at a time, is tried before checks are disabled for the whole input.
  */
 export const retryUnchecked = (parse: CompiledParsers.Parse, byParts?: Convert): Convert => (input) => {
   try {
@@ -42,8 +42,8 @@ export const retryUnchecked = (parse: CompiledParsers.Parse, byParts?: Convert):
 
 /**
  * Makes a parser prefer the union member that declares all of a value's fields. If there is none, it takes the first
- * matching member, as schemas normally do. By default, `isNeeded` does not detect every overlap, such as one between
- * nested unions. Do not fix that default: old log entries must replay with the same result.
+ * matching member, as schemas normally do. The default of `isNeeded` misses some overlaps between members, such as
+ * those between nested unions. Do not fix that default: old log entries must replay with the same result.
  */
 export const closestIn = (
   schema: Schema.Codec<unknown, unknown>,

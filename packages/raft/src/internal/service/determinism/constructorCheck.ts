@@ -63,7 +63,10 @@ const findReplaced = (struct: SchemaAST.Objects, fields: object, instance: objec
   return undefined
 }
 
-/** Creates a function that records the text of the fields. Its result checks the instance that is built from them. */
+/**
+ * Creates a function that records the fields' snapshot text before construction. That function returns a check, which
+ * compares the new instance with the recorded text.
+ */
 const tracker = (ast: SchemaAST.AST, struct: SchemaAST.Objects) => {
   const [{ read, write }, findUnstable] = [FixedPoint.textCodec(struct), FixedPoint.make(ast)]
   const findChange = (before: string, fields: object, instance: object) => {

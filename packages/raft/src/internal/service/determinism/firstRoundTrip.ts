@@ -1,8 +1,8 @@
 /**
  * The round trip of the whole state at the log entry that enables normalization.
  *
- * Its codec may drop a field of a union, and must keep doing so. The snapshots of older versions drop the same field,
- * so members that restored such a snapshot would otherwise differ permanently from the other members.
+ * Its codec may drop a field of a union, and must keep doing so. The snapshots of older versions drop the same field.
+ * If the codec kept the field, members that restored such a snapshot would differ permanently from the other members.
  */
 import * as Effect from "effect/Effect"
 import type { Codecs } from "../codec/codecs.ts"
@@ -15,8 +15,8 @@ import { fieldCapability, unionCapability, valueCapability } from "./stateRule.t
 /** Selects the codec of the oldest version that can apply an entry with these capabilities. */
 export const conversionFor = ({ hasAmbiguousUnion }: Codecs, agreed: ReadonlyArray<string>): Conversion => {
   if (agreed.includes(valueCapability)) return legacyConversion
-  // Prefer the capabilities to the schemas, which may have gained a union since the entry was logged. Every version
-  // that has `fieldCapability` also has the `frozen` codec.
+  // Decide by the capabilities first, because the schemas may have gained a union since the entry was logged. Every
+  // version that has `fieldCapability` also has the `frozen` codec.
   if (agreed.includes(fieldCapability) || agreed.includes(unionCapability)) return "frozen"
   return hasAmbiguousUnion ? "original" : "frozen"
 }
@@ -89,8 +89,8 @@ const keepsHash = Effect.fnUntraced(
 
 /**
  * Selects the codec for a snapshot under the legacy rule, and warns if a field is at risk. The snapshot keeps every
- * field, unless older versions would then reject it, or the restored member would differ from a running member in its
- * hash and its first round trip.
+ * field if two conditions hold. Older versions must be able to restore it. A member that restores it must also match a
+ * running member, both in its hash and in its first round trip.
  */
 export const legacySnapshotConversion = Effect.fnUntraced(
   function*(codecs: Codecs, snapshots: StateCodec, state: unknown): Effect.fn.Return<Conversion> {

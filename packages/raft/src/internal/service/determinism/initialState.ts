@@ -20,7 +20,10 @@ interface Service {
   readonly snapshots: StateCodec
 }
 
-/** Normalizes an initial state that snapshots omit. Returns a rejected state unchanged; the node warns at startup. */
+/**
+ * Normalizes an initial state that snapshots omit. If normalization rejects the state, returns it unchanged; the node
+ * warns at startup.
+ */
 export const normalizeInitial = (
   { described: { codecs }, initial, snapshots }: Service,
   { checksValues, usesDeclared }: Pick<Findings, "checksValues" | "usesDeclared">
@@ -36,7 +39,7 @@ export const normalizeInitial = (
   return initial
 }
 
-/** Whether normalization changes an initial state in another way than a snapshot under the legacy rule does. */
+/** Whether normalizing an initial state gives a different result than restoring it from a legacy-rule snapshot. */
 export const changesInitial = (service: Service): boolean => {
   const { described: { codecs, state }, initial, snapshots } = service
   const hashOf = (value: unknown) => [...snapshots.keep(value, "legacy").bytes()].join("")
@@ -66,8 +69,8 @@ export const findToleratedLoss = (service: Service): string | undefined => {
 }
 
 /**
- * Describes why only the legacy rule rejects an initial state. That rule skips unchanged objects, so a command that
- * returns to the initial state would fail only on the members that have restored a snapshot.
+ * Describes why the legacy rule rejects an initial state that normalization accepts. The legacy rule skips unchanged
+ * objects, so a command that returns to the initial state would fail only on the members that have restored a snapshot.
  */
 const findLegacyRejection = ({ described: { codecs: { rules }, id }, initial }: Service): string | undefined => {
   const reason = rejectionOf(rules.legacy, initial)
@@ -98,7 +101,7 @@ const findRejected = ({ described: { codecs, id }, initial }: Service): string |
 
 /**
  * Reports a getter or inherited field in the initial state. Older snapshots omit such a field, and another member may
- * have restored one of them. Keeping the field could therefore make the members diverge.
+ * have restored an older snapshot. Keeping the field could therefore make the members diverge.
  */
 const findInherited = ({ described: { id, state }, initial }: Service): string | undefined => {
   try {

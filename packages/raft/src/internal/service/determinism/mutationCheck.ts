@@ -24,7 +24,7 @@ export class MutationCheck {
 
   /**
    * Call this before passing the state to the handler `name`. Returns a function that reports whether the state has
-   * been mutated since, or undefined if this call is not checked.
+   * been mutated since. Returns undefined instead if this call is not checked.
    */
   watch(name: string, state: unknown): (() => boolean) | undefined {
     const count = this.watched.get(name) ?? 0

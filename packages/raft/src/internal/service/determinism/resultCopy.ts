@@ -2,8 +2,8 @@
  * Copies a result for a caller on the same node, so that mutating the result cannot change the node's state.
  *
  * Only plain data (`plainData.ts`) and successful `Exit` values are copied. Any other object is shared, because a copy
- * could behave differently. `HashMap`, `HashSet` and `SortedMap` are shared too, because a query would otherwise take
- * time linear in their size.
+ * could behave differently. `HashMap`, `HashSet` and `SortedMap` are shared too, because copying them would make a
+ * query take time linear in their size.
  */
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
@@ -12,7 +12,10 @@ import { isPlainValue, isUrl } from "../codec/plainData.ts"
 import { isObject } from "../codec/schema/shape.ts"
 import { setField } from "../codec/strictJson.ts"
 
-/** A deeper result may be cyclic, so it is copied again with every object tracked. Few results are that deep. */
+/**
+ * The depth limit of the first pass. A deeper result may be cyclic, so a second pass copies it and tracks every visited
+ * object. Few results are that deep.
+ */
 const untrackedDepth = 6
 
 /** Objects deeper than this are not copied, so that the stack cannot overflow. */

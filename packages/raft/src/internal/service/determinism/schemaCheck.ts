@@ -22,7 +22,7 @@ export const check = (service: string, state: SchemaAST.AST): void => {
   )
 }
 
-/** Throws if a schema has no end, because `Schema.suspend` builds a new schema at every level. */
+/** Throws if a schema is infinite, which happens when `Schema.suspend` builds a new schema at every level. */
 const checkFinite = (service: string, state: SchemaAST.AST): void => {
   try {
     some(state, () => false)

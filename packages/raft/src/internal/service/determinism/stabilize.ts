@@ -25,9 +25,9 @@ export const restored = ({ encode, read }: StateCodec, state: unknown, conversio
 }
 
 /**
- * Returns the state unchanged if it cannot be encoded, or if it still changes after `maxRoundTrips`. With
- * `keepsFields`, a state that passes the tests of `fieldCapability` counts as stable. The older tests may drop its
- * fields.
+ * Round-trips a state until it passes `rule`. Returns the original state if it cannot be encoded, or if it still
+ * changes after `maxRoundTrips`. With `keepsFields`, a state that passes the tests of `fieldCapability` counts as
+ * stable. The older tests may drop fields of that state.
  */
 export const stabilize = (
   { hasUnstableValues, hasVoidMember, rules }: Pick<Codecs, "hasUnstableValues" | "hasVoidMember" | "rules">,

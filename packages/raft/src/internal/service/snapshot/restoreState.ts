@@ -37,7 +37,7 @@ export const notHosted = (what: string): SnapshotUnsupported =>
 
 /**
  * The snapshot of typed services is JSON. A snapshot from a node that ran only SQL or another part has no section ID,
- * so the first bytes must tell them apart.
+ * so the first bytes must distinguish the two kinds of snapshot.
  */
 const mayBeJson = (head: Uint8Array): boolean => /^\s*([-\d"[{tfn]|$)/.test(String.fromCharCode(...head))
 

@@ -1,6 +1,6 @@
 /**
- * Bounds the work of listing a payload's fields. The number of paths through types that refer to each other grows
- * factorially, so such a schema is listed only to a limited depth.
+ * Bounds the work of listing a payload's fields. Mutually recursive schemas have factorially many paths, so their
+ * fields are listed only to a limited depth.
  */
 
 /** Called before each step into a field or element. Returns the limit below that step, or undefined to stop there. */

@@ -15,7 +15,10 @@ import { type Field, type Presence, type Requirement, requirementOf, type Steps 
 /** A node's commands, with their payload fields. */
 type Commands = ReadonlyMap<string, { readonly fields?: ReadonlyArray<Field> }>
 
-/** Maps each command's hash to the hashes of its structs and fields. A set is empty if its hashes did not fit. */
+/**
+ * Maps each command's hash to the hashes of its structs and fields. A set is empty if its hashes did not fit in the
+ * peer metadata.
+ */
 export type Digests = ReadonlyMap<string, ReadonlySet<string>>
 
 const alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"

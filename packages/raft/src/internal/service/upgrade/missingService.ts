@@ -10,7 +10,10 @@ const lacks = ({ id }: OtherMember): string => `${id} does not advertise the ser
 export const diagnoseFirst = (member: OtherMember): string | undefined =>
   commandsAttribute in member.attributes || digestsAttribute in member.attributes ? undefined : lacks(member)
 
-/** Reports a member that lacks `service` or lists it first. `first` is this node's first service. */
+/**
+ * Reports a member that lacks `service`, or that lists `service` as its first service. `first` is this node's first
+ * service.
+ */
 export const diagnoseLater = (service: Described, first: Described) => (member: OtherMember): string | undefined => {
   const names = advertisedNames(member)
   if (names === undefined) return diagnoseFirst(member)

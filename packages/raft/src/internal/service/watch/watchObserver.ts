@@ -2,8 +2,8 @@
  * Lets a stream's consumer restart the watches that feed the stream, even if stream operators lie in between.
  *
  * A watch emits only results that differ from its previous one. `Outbox`, for example, removes each result from the
- * state after processing it. If the next result is equal, the watch emits nothing, and `Outbox` would miss it. The
- * consumer cannot restart its whole stream instead, because other sources would repeat or lose elements.
+ * state after processing it. If the next result is equal, the watch emits nothing, and `Outbox` would miss that result.
+ * The consumer cannot restart its whole stream instead, because other sources would repeat or lose elements.
  */
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
@@ -52,7 +52,7 @@ export class WatchObserver {
     }
   }
 
-  /** Schedules a restart of each marked watch, unless it already has one. */
+  /** Schedules a restart of each marked watch, unless a restart is already scheduled. */
   scheduleRestarts(at: number): void {
     for (const watch of this.watches) if (watch.isConsumed) watch.restartAt ??= at
   }

@@ -13,7 +13,7 @@ export interface BrowserTabs {
   readonly delay: Effect.Effect<number | undefined>
   /** Waits until `delay` may have changed. */
   readonly changed: Effect.Effect<void>
-  /** Releases this tab's slot when it has nothing to wait for, so that another tab can hold a long poll. */
+  /** Releases this tab's slot when the tab has nothing to wait for, so that another tab can hold a long poll. */
   readonly leave: Effect.Effect<void>
 }
 

@@ -8,7 +8,9 @@ import { idOf, isUserDeclared, partsOf, structOf } from "./schemaAst.ts"
 
 type Codec = Schema.Codec<unknown, unknown>
 
-/** `jsonOf` follows every path through a schema. Mutually recursive schemas have factorially many paths. */
+/**
+ * Limits `jsonOf`, which follows every path through a schema. Mutually recursive schemas have factorially many paths.
+ */
 const maxVisits = 100_000
 
 /**

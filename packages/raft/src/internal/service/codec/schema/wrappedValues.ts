@@ -34,8 +34,8 @@ export const wrappedIn = (value: object): Iterable<unknown> | undefined => {
 }
 
 /**
- * Maps the content of a `Redacted`, `Exit` or `Cause`, except defects. Returns other objects unchanged. `index` is the
- * position of the part's type among the schema's type parameters.
+ * Maps the content of a `Redacted`, `Exit` or `Cause`, except defects. Returns other objects unchanged. `map` receives
+ * each contained value, and the index of that value's type among the schema's type parameters.
  */
 export const mapWrapped = (value: object, map: (part: unknown, index: number) => unknown): unknown => {
   if (Object.getPrototypeOf(value) === Object.prototype) return value
