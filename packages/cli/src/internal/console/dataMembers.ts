@@ -10,7 +10,10 @@ import { nothingChanged } from "../terminal/failure.ts"
 
 export const loadSqlOperator = load(() => import("@effect-raft/sql/SqlOperator"))
 
-/** The status with the current membership. A removed node may respond first, with an outdated membership. */
+/**
+ * Returns the status of a node that has the current membership. The first response is not enough, because it may come
+ * from a removed node with an outdated membership.
+ */
 const latestStatus = Effect.fnUntraced(function*(cluster: Cluster) {
   const found = yield* Effect.result(FindLeader.find(cluster))
   if (found._tag === "Success") return found.success.status

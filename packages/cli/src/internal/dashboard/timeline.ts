@@ -40,7 +40,7 @@ const clipTo = ({ from, to }: Range) => (span: Span): ReadonlyArray<Span> => {
 
 /**
  * Builds a member's timeline from its events. A reachable member is always shown as running since its last state
- * change. Otherwise a lost event or clock skew could make it appear to be down.
+ * change. Otherwise a missing event or clock skew could make it appear to be down.
  */
 export const spansOf = (
   id: string,

@@ -52,8 +52,8 @@ export const until = Effect.fnUntraced(function*(
   onPending: (reason: string) => void
 ) {
   /**
-   * The entry that members must apply: the leader's last entry when its term was first seen. The commit index is not
-   * used, because it may lag on a new leader.
+   * The entry that members must apply: the leader's last entry when a poll first saw that leader's term. The commit
+   * index is not used, because it may lag on a new leader.
    */
   let target: LogPosition.LogPosition = { term: 0, index: 0 }
   while (true) {

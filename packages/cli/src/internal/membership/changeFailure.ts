@@ -21,7 +21,7 @@ export const of = Effect.fnUntraced(function*(cluster: Cluster, error: NodeError
   const failure = NodeError.toFailure(error, isPending)
   const withCause = (cause: string | undefined) =>
     cause === undefined ? failure : new Failure({ code: failure.code, sentence: `${failure.sentence}.\n${cause}` })
-  // If a node names a leader, the voters may be unreachable only from this machine.
+  // If a node names a leader, do not report quorum loss: the voters may be unreachable only from this machine.
   if (error._tag === "NoLeader" && error.leader === undefined) {
     return withCause(quorumLossOf(yield* PollNodes.make(cluster, error)))
   }

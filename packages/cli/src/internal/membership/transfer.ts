@@ -42,7 +42,7 @@ export const command = Command.make(
       Effect.fnUntraced(function*(cluster) {
         const leader = yield* Progress.during(transfer(cluster, id), Effect.succeed(`transferring leadership to ${id}`))
         if (leader !== id) return yield* new Failure({ code: 1, sentence: `${leader} became leader instead of ${id}` })
-        // An older leader accepts a blocked target. A target can also become blocked while it catches up.
+        // A leader on an older version accepts a blocked target. A target can also become blocked while it catches up.
         const blocked = yield* BlockedMembers.query(cluster, id)
         if (blocked !== null) {
           const sentence = `${id} was elected, but cannot serve requests and may not remain the leader: ${blocked}`

@@ -12,7 +12,7 @@ export interface Ahead {
   readonly term?: number | undefined
 }
 
-/** Whether a disaster recovery has followed the database's last entry. The operator has then accepted any loss. */
+/** Whether a disaster recovery took place after the database's last entry. The operator has then accepted any loss. */
 const predatesRecovery = ({ entries, snapshot }: Inspection.Report, { term }: Examined): boolean =>
   term !== undefined && LogPosition.epochOf(term) < LogPosition.epochOf(entries?.lastTerm ?? snapshot?.term ?? 0)
 

@@ -11,7 +11,7 @@ const warning = (node: string, reason: string): string =>
 export const ofDirectory = ({ divergence, owner }: Report): ReadonlyArray<string> =>
   divergence === undefined ? [] : [warning(owner?.node ?? "this node", divergence)]
 
-/** A warning for each survivor that a `state` alarm on any reachable node names. */
+/** Returns a warning for each survivor that is named in a `state` alarm on any reachable node. */
 export const ofSurvivors = ({ responses }: PollNodes, survivors: ReadonlyArray<string>): ReadonlyArray<string> => {
   const raised = [...responses.values()].flatMap(({ alarms = [] }) => alarms.filter(({ kind }) => kind === "state"))
   return survivors.flatMap((id) => {

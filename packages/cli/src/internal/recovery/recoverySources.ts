@@ -1,4 +1,4 @@
-/** Lists the data of one node from which a cluster can be recovered. */
+/** Lists one node's recovery sources: the data from which a cluster can be recovered. */
 import type { Report } from "@effect-raft/storage/Inspection"
 import { Membership } from "effect-raft/engine"
 import type { Examined } from "../sql/examine.ts"
@@ -76,7 +76,7 @@ const ofReplay = (report: Report): ReadonlyArray<Source> => {
 
 /**
  * Sorts by term and then by last entry, as Raft compares logs. Terms never decrease along a log, so a source with an
- * unknown term gets the highest term of the sources that end no later.
+ * unknown term gets the highest term of the sources that end at or before its last entry.
  */
 const ranked = (sources: ReadonlyArray<Source>): ReadonlyArray<Source> => {
   const termOf = ({ last, term }: Source) =>

@@ -14,7 +14,9 @@ export interface Examined {
   readonly detail: string
   /** Whether the file stores a disk ID, which identifies it as a member's database. */
   readonly isReplica: boolean
-  /** The last log entry that the database has applied. Undefined if it is unreadable or belongs to another log. */
+  /**
+   * The last log entry that the database has applied. Undefined if the file is unreadable or belongs to another log.
+   */
   readonly index?: number | undefined
   /** The term of that entry. */
   readonly term?: number | undefined

@@ -13,7 +13,7 @@ const clear = "\r\u001b[K"
 /** An unchanged message is printed only every sixth time. */
 const maxRepeated = 6
 
-/** Runs `work` and periodically prints `message`, unless it is undefined. */
+/** Runs `work` and periodically prints the result of `message`. An undefined result prints nothing. */
 export const during = <A, E, R, R2>(
   work: Effect.Effect<A, E, R>,
   message: Effect.Effect<string | undefined, never, R2>

@@ -2,7 +2,8 @@
  * The status that a follower reports to its leader: its applied index, and any obstacle to becoming leader.
  *
  * The status is packed into one number. A successful `AppendReply` carries `match` plus that number in its `last`
- * field. Older versions write only `match` there and ignore the field, so their status is 0.
+ * field. Older versions write only `match` there, so their status is 0. They also ignore the field when they receive
+ * such a reply.
  */
 import type { Index } from "./LogPosition.ts"
 

@@ -61,8 +61,8 @@ export interface Settings {
    */
   readonly entriesKept: number
   /**
-   * The bytes of entries kept before a snapshot, rounded up, even if `entriesKept` allows more. If absent, there is no
-   * limit. Default in `RaftConfig`: 64 MiB.
+   * The maximum bytes of entries kept before a snapshot, rounded up. This limit applies even if `entriesKept` allows
+   * more. If absent, there is no limit. Default in `RaftConfig`: 64 MiB.
    */
   readonly maxKeptBytes?: number
   /** The size of a snapshot chunk in bytes. Default: 256 KiB. */

@@ -44,7 +44,10 @@ const tracked = <A>(value: A, serialize: (value: A) => string, before = serializ
   }
 })
 
-/** Makes no copy if the ref is a mock, or if the value does not round-trip. Some initial values do not round-trip. */
+/**
+ * Returns a working copy of `value`. Uses the original instead if the ref is a mock, or if the value does not
+ * round-trip. Some initial values do not round-trip.
+ */
 export const workingCopyOf = <A>(ref: object, value: A): WorkingCopy<A> => {
   if (!isObject(value)) return { value, isMutated: () => false }
   const codec = codecOf(ref)

@@ -38,8 +38,8 @@ export interface ApplyTarget {
   /** Delivers the replies of the last applied batch to its callers, and notifies watchers. */
   readonly notify: () => void
   /**
-   * Replaces `notify` while the state may be wrong, and empties the reply cache. Callers get `Unknown`, and watchers
-   * wait for the next `notify`.
+   * Called instead of `notify` while the state may be wrong. Empties the reply cache. Callers get `Unknown`, and
+   * watchers wait for the next `notify`.
    */
   readonly discardReplies: () => void
   /** Suspends or resumes the change streams. */
@@ -49,12 +49,12 @@ export interface ApplyTarget {
   readonly restore: <E>(snapshot: Stream.Stream<Uint8Array, E>) => Effect.Effect<void, E>
   /**
    * Notifies callers and watchers that a snapshot has replaced the state. Returns why this version cannot apply the
-   * entries that follow it; undefined if it can.
+   * entries that follow the snapshot; undefined if it can.
    */
   readonly restored: (position: LogPosition) => string | undefined
-  /** See `StateMachine`. */
+  /** Names a command or query for log output; see `StateMachine`. */
   readonly nameOf: ((work: unknown) => string | undefined) | undefined
-  /** See `StateMachine`. */
+  /** The milliseconds that the last `apply` spent in application handlers; see `StateMachine`. */
   readonly timeInFunctions: (() => number | undefined) | undefined
   /** Captures the state for the divergence check. Called between two batches of commands; see `StateMachine`. */
   readonly keep: (() => KeptState | undefined) | undefined

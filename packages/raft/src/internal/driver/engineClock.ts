@@ -4,7 +4,7 @@
  * A platform's monotonic clock may stop during a suspension, so a leader could wake up and treat an expired lease as
  * valid. This clock therefore also reads the wall clock: if the wall clock runs ahead of the monotonic clock, the
  * difference counts as elapsed time. If the wall clock was merely set forward, the cost is one unnecessary leadership
- * confirmation. Setting it back has no effect.
+ * confirmation. Setting the wall clock back has no effect.
  *
  * A follower promises its leader to reject candidates for an election timeout, and a wall clock jump must not end that
  * promise early. `slept` is the time added from the wall clock, and `Engine.sleep` extends the promise by that amount.

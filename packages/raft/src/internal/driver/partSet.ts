@@ -104,7 +104,10 @@ export interface PartSet {
     request: Schema.Json,
     by: string
   ) => Stream.Stream<Uint8Array, { readonly message: string }>
-  /** Undefined if the node runs one part alone. The applier then waits for it as for any state machine. */
+  /**
+   * Undefined if the node runs one part alone. The applier then waits for that part directly, as it does for a plain
+   * state machine.
+   */
   readonly queues: Queues | undefined
 }
 

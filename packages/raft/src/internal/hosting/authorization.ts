@@ -40,7 +40,9 @@ const namesOf = (services: Services): ReadonlyArray<string> =>
     return [id, nameOfChanges(id, service), ...tags.map((tag) => `${id}.${tag}`)]
   })
 
-/** Lists allowlist names that match nothing, because a typo there is the likely cause of a rejection. */
+/**
+ * Reports the names in the allowlist that match nothing, because a misspelt name is the likely cause of a rejection.
+ */
 const hintOf = (services: Services, names: ReadonlyArray<string>): string => {
   const known = namesOf(services)
   const unknown = names.filter((name) => !known.includes(name))

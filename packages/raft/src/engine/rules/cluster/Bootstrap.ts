@@ -3,7 +3,7 @@
  *
  * The first leader writes the first entry. If a cluster already exists, nodes with empty logs could elect their own
  * leader and create a second cluster. An initial member therefore sends a pre-vote to all other members,
- * and abandons the election if any of them rejects it. A node rejects the pre-vote if it has seen an existing cluster
+ * and abandons the election if any of them rejects the pre-vote. A node does so if it has seen an existing cluster
  * or has different initial members.
  *
  * New nodes that cannot reach any existing member can still bootstrap a second cluster; only a coordinator could

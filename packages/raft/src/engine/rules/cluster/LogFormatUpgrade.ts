@@ -2,8 +2,8 @@
  * The log format upgrade: a membership entry after which the log may contain new entry kinds.
  *
  * The entry repeats the current membership with the format and the cluster ID added. Versions that predate log formats
- * cannot read past this entry, so the leader appends it only once all members support format 1. In a new cluster it is
- * the first entry.
+ * cannot read past this entry, so the leader appends it only once all members support format 1. In a new cluster, the
+ * upgrade is the first entry.
  */
 import * as Log from "../../data/Log.ts"
 import type { NodeId } from "../../data/LogPosition.ts"

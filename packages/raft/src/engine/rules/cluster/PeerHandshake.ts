@@ -10,8 +10,9 @@ import { confirmedOrigin, identityOf, learnPast, unknownOrigin, update } from ".
 type Handshake = Pick<Peer, "id" | "incarnation" | "past">
 
 /**
- * Returns the reason for rejecting a peer, with advice for the operator, or `undefined` to accept it. A member with a
- * replaced disk may still connect to this node, so that the leader can instruct it to stop.
+ * Returns the reason for rejecting a peer, with advice for the operator, or `undefined` to accept the peer. `isDialled`
+ * means that this node opened the connection. A member with a replaced disk may still connect to this node, so that the
+ * leader can instruct it to stop.
  */
 export const validatePeer = (
   { id: own, log }: State,

@@ -2,7 +2,7 @@
  * Heartbeats and check-quorum (§3.4, §6.2, §6.4).
  *
  * Heartbeat rounds are numbered. Messages carry the number in `sequence`, and responses echo it. Once a quorum
- * acknowledges a round or a later one, the node is known to have been the leader when that round started.
+ * acknowledges round n or a later round, the node is known to have been the leader when round n started.
  */
 import { type Next, next } from "../../data/Next.ts"
 import * as Quorum from "../../data/Quorum.ts"

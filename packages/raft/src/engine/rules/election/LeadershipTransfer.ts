@@ -81,7 +81,7 @@ const prepare = (state: State<Leader>, transfer: Transfer): Next | undefined => 
     return next({ ...state, transfer: { ...transfer, waitsUntil: now + electionTimeout } })
   }
   const last = Log.lastPosition(log)
-  // Suspend the lease: a delayed `TimeoutNow` can still elect the target, until a newer entry commits.
+  // Suspend the lease until a newer entry commits. Before that, a delayed `TimeoutNow` can still elect the target.
   const lease = { ...role.lease, index: log.last + 1 }
   const sent = { ...transfer, leadsUntil: Math.min(deadline, now + electionTimeout), isAsked: true }
   const transferring = { ...state, transfer: sent, role: { ...role, lease } }

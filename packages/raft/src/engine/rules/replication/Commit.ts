@@ -5,9 +5,9 @@ import * as Quorum from "../../data/Quorum.ts"
 import { isLeader, type Leader, type State } from "../../data/State.ts"
 
 /**
- * Advances the leader's commit index. An entry from its own term commits, with all earlier entries, once it is durable
- * on a quorum. Entries from older terms are never committed by counting replicas, because a later leader could still
- * replace them (§3.6.2, figure 3.7). Like any member, the leader counts toward the quorum only once its copy is
+ * Advances the leader's commit index. An entry from the leader's own term commits, with all earlier entries, once it is
+ * durable on a quorum. Entries from older terms are never committed by counting replicas, because a later leader could
+ * still replace them (§3.6.2, figure 3.7). Like any member, the leader counts toward the quorum only once its copy is
  * durable.
  *
  * @stability experimental

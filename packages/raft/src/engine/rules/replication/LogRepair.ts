@@ -1,10 +1,10 @@
 /**
  * Log repair for a node whose disk has lost acknowledged entries (§3.6.1).
  *
- * A leader may have committed those entries by counting this node. If the node voted now, it could elect a leader that
- * lacks them, possibly itself. The node therefore stays out of elections until its log is as up to date as before. Its
- * new acknowledgements are valid and still count. If a majority of the logs is corrupted, no leader can be elected and
- * an operator must intervene (`LastResort`).
+ * A leader may have committed those entries by counting this node. If the node voted now, it could elect itself or
+ * another leader that lacks them. The node therefore stays out of elections until its log is as up to date as before.
+ * Its new acknowledgements are valid and still count. If a majority of the logs is corrupted, no leader can be elected
+ * and an operator must intervene (`LastResort`).
  *
  * The leader repairs the log through normal replication. The node restarts in a new term. It cannot have voted in that
  * term, and that term's leader will not rely on the node's old match index.
@@ -23,8 +23,8 @@ import type { MemberLoss, State } from "../../data/State.ts"
 export const isRepairing = ({ lost }: State): boolean => lost !== undefined
 
 /**
- * The latest of the applied entries that the log has not reached. Waiting for it cannot block an election among an
- * intact quorum, because every quorum has the entry. A sole voter has no peer to wait for.
+ * Returns the latest entry that a state machine has applied but the log lacks. Waiting for that entry cannot block an
+ * election among an intact quorum, because every quorum has the entry. A sole voter has no peer to wait for.
  */
 export const missingAtStart = (
   id: LogPosition.NodeId,

@@ -12,7 +12,10 @@ export const isTyped = (command: Uint8Array | string): boolean =>
 /** JSON whitespace, and the bytes of a UTF-8 byte order mark. */
 const padding = [0x09, 0x0a, 0x0d, 0x20, 0xef, 0xbb, 0xbf]
 
-/** Like `isTyped`, but skips leading whitespace. On a node without parts, `Raft.propose` accepts such commands. */
+/**
+ * Like `isTyped`, but skips leading whitespace. On a node without parts, `Raft.propose` accepts commands with leading
+ * whitespace.
+ */
 export const isTypedInLog = (command: Uint8Array): boolean =>
   command.find((byte) => !padding.includes(byte)) === bracket
 

@@ -14,7 +14,9 @@ const retainedPerSession = 256
 const maxReplies = 16_384
 /** How many replies are evicted together. Removing them singly would shift the arrays for every new reply. */
 const evictionBatch = 64
-/** The limit is high because a client may need several round trips to fetch the replies to one request. */
+/**
+ * The total size limit. It is high because a client may need several round trips to fetch the replies to one request.
+ */
 const maxBytes = 64 * 1024 * 1024
 
 /** A session's replies in sequence order, as parallel arrays, which is faster than an object per reply. */

@@ -8,9 +8,9 @@ export const fromHex = (hex: string): Uint8Array =>
   Uint8Array.from({ length: hex.length / 2 }, (_, i) => Number.parseInt(hex.slice(2 * i, 2 * i + 2), 16))
 
 /**
- * A key generator for clients and operators. They have no ID to seed it with, so it forks an empty fiber and uses the
- * fiber's ID, which is unique in the process. It never returns a key with a first byte of 0, because such keys are
- * reserved for nodes.
+ * A key generator for clients and operators. They have no ID to use as a seed, so this effect forks an empty fiber and
+ * uses the fiber's ID, which is unique in the process. The generator never returns a key with a first byte of 0,
+ * because such keys are reserved for nodes.
  */
 export const clientKeyGenerator = Effect.gen(function*() {
   const { id } = yield* Effect.forkChild(Effect.void)

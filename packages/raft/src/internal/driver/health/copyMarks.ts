@@ -10,7 +10,7 @@ import type { OperatorStore } from "./operatorStore.ts"
 
 export interface Options {
   readonly record?: Pick<OperatorStore, "read" | "write">
-  /** See `PartSet.restoresOf`. */
+  /** How many restores of a part have started since startup; see `PartSet.restoresOf`. */
   readonly restoresOf?: ((machine: string) => number | undefined) | undefined
 }
 
@@ -55,7 +55,7 @@ export class CopyMarks {
     return [...this.marks.values()].includes(unverified)
   }
 
-  /** Whether a mark's index is above `after` and at most `upTo`. */
+  /** Whether any mark's index is above `after` and at most `upTo`. */
   hasMarkIn(after: Index, upTo: Index): boolean {
     return this.marks.size > 0 && [...this.marks.values()].some((index) => after < index && index <= upTo)
   }

@@ -9,10 +9,10 @@ import type { KeptState } from "../../../StateMachine.ts"
 import type { ComparedMachines } from "../partSet.ts"
 import { type Divergence, type Observer, StateHashes } from "./stateHashes.ts"
 
-/** The ID of a node's only state machine. */
+/** The state machine's ID on a node that runs only one. */
 export const sole = ""
 
-/** The only state machine of a node. */
+/** Creates the `ComparedMachines` for a node that runs only one state machine. */
 export const soleMachine = (keep: () => KeptState | undefined, repairs: boolean): ComparedMachines => ({
   ids: [sole],
   inUse: () => [sole],
@@ -79,17 +79,17 @@ export class MachineHashes {
     return indexes.length === 0 ? 0 : Math.min(...indexes)
   }
 
-  /** See `StateHashes.isDecided`. It must hold for each of these state machines. */
+  /** Whether `StateHashes.isDecided` holds for each of these state machines. */
   isDecided(machines: ReadonlyArray<string>, ...comparison: Parameters<StateHashes["isDecided"]>): boolean {
     return machines.every((machine) => this.byMachine.get(machine)?.isDecided(...comparison) === true)
   }
 
-  /** See `StateHashes.isConfirmed`. It must hold for each of these state machines. */
+  /** Whether `StateHashes.isConfirmed` holds for each of these state machines. */
   isConfirmed(machines: ReadonlyArray<string>, ...comparison: Parameters<StateHashes["isConfirmed"]>): boolean {
     return machines.every((machine) => this.byMachine.get(machine)?.isConfirmed(...comparison) === true)
   }
 
-  /** See `StateHashes.areEqual`. It must hold for each of these state machines. */
+  /** Whether `StateHashes.areEqual` holds for each of these state machines. */
   areEqual(machines: ReadonlyArray<string>, index: Index, ids: ReadonlyArray<NodeId>): boolean {
     return machines.every((machine) => this.byMachine.get(machine)?.areEqual(index, ids) === true)
   }

@@ -11,7 +11,10 @@ import type { Alarms } from "./alarms.ts"
 export interface Options {
   readonly clock: EngineClock
   readonly alarms: Pick<Alarms, "commandThrew">
-  /** In milliseconds. Work that blocks heartbeats for this long can cost this node its leadership. */
+  /**
+   * The threshold for slow work, in milliseconds. Work that blocks heartbeats for this long can cost this node its
+   * leadership.
+   */
   readonly slowMillis: number
   /** The time of the last loop iteration. A state machine that runs in its own thread does not block the loop. */
   readonly lastIterationAt: () => number
@@ -21,7 +24,7 @@ export interface Options {
    */
   readonly isAlone: () => boolean
   readonly nameOf: ((work: unknown) => string | undefined) | undefined
-  /** See `StateMachine`. */
+  /** The milliseconds that the last `apply` spent in application handlers; see `StateMachine`. */
   readonly timeInFunctions?: (() => number | undefined) | undefined
 }
 

@@ -2,9 +2,9 @@
  * Monitors an entry that the state machine cannot finish: raises an alarm, and lets an operator skip the entry. If a
  * `Part` hangs and does not implement `StuckEntries`, the alarm is raised, but the entry cannot be skipped.
  *
- * The skip command is appended after the stuck entry, so the applier cannot reach it. The monitor therefore passes
- * later committed commands to the state machine, which looks for a skip command. This starts when an entry is slow,
- * before it counts as stuck.
+ * The skip command is appended after the stuck entry, so the applier cannot reach the command. The monitor therefore
+ * passes later committed commands to the state machine, which looks for a skip command. This look-ahead starts as soon
+ * as an entry is slow, before the entry counts as stuck.
  */
 import * as Effect from "effect/Effect"
 import type { Index } from "../../../engine/data/LogPosition.ts"

@@ -16,8 +16,8 @@ export type ServiceKind = typeof all[number]
 export const serviceKinds = Attachment.make<ReadonlyArray<ServiceKind>>("serviceKinds")
 
 /**
- * Whether this node and a peer share no kind. False if either advertises none, as older versions and plain state
- * machines do.
+ * Whether the service kinds of this node and a peer are disjoint. Returns false if either node advertises no kinds, as
+ * older versions and plain state machines do.
  */
 export const areDisjoint = (own: ReadonlyArray<ServiceKind>, words: ReadonlyArray<string>): boolean => {
   const advertised = all.filter((kind) => words.includes(kind))

@@ -1,7 +1,7 @@
 /**
- * Replaces the current snapshot if a read for a member or a backup fails.
+ * Replaces the current snapshot if the node fails to read it for a member or for a backup.
  *
- * The node keeps running, because its live state is intact and it could not restart from that snapshot.
+ * The node keeps running, because its live state is intact and a restart from that snapshot would fail.
  */
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"

@@ -1,6 +1,6 @@
 /**
- * Withholds the leader's snapshot while its state may have diverged. Otherwise the receiver would adopt the diverged
- * state, and the two would outvote the correct member.
+ * Withholds the leader's snapshot while the leader's state may have diverged. Otherwise the receiver would adopt the
+ * diverged state, and the two would outvote the correct member.
  */
 import * as FollowerStatus from "../../../engine/data/FollowerStatus.ts"
 import * as Log from "../../../engine/data/Log.ts"
