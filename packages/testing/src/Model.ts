@@ -35,8 +35,8 @@ export interface Model<State, Action, Result> {
   readonly isBlind?: (action: Action) => boolean
   /**
    * Hint: labels the actions whose outcome is unknown. The checker treats actions with the same key and label as
-   * interchangeable from `moment`, a position in the history. Two actions may share a label only if no pending or later
-   * operation can distinguish them. For example, two writes qualify if neither value is read or compared again.
+   * interchangeable from position `moment` in the history onward. Two actions may share a label only if no pending or
+   * later operation can distinguish them. For example, two writes qualify if neither value is read or compared again.
    * Default: the action's JSON.
    */
   readonly kindOf?: (

@@ -19,7 +19,8 @@ export type RegisterAction<Value> =
   | { readonly _tag: "CompareAndSet"; readonly from: Value; readonly to: Value }
 
 /**
- * The result of a register action: the value for a read, `true` for a write, and whether a compare-and-set succeeded.
+ * The result of a register action: a read returns the value, a write returns `true`, and a compare-and-set returns
+ * whether it succeeded.
  *
  * @category models
  * @since 0.1.0

@@ -67,8 +67,8 @@ const stateMachineCases = (subject: Subject): ReadonlyArray<DiskCase> =>
         Effect.flatMap(fixture.directory, (directory) => fixture.open(directory)),
         (opened) => ({
           ...opened,
-          // Give the snapshot the outer clock. Copying a file may need `sleep`, which `StateMachineTest`'s clocks
-          // reject.
+          // Give the snapshot the outer clock. Copying a file may need `sleep`, which fails on the clocks of
+          // `StateMachineTest`.
           snapshot: Effect.map(opened.snapshot, Stream.provideService(Clock.Clock, clock))
         })
       )

@@ -32,7 +32,7 @@ const run = Effect.fnUntraced(function*(clock: TestClock.TestClock) {
 })
 
 /**
- * A layer that advances the test's `TestClock` while it is in use.
+ * Advances the test's `TestClock` for as long as this layer is in use.
  *
  * **Gotchas**
  *

@@ -2,7 +2,7 @@
  * The Prometheus scrape route. It serves every metric in Effect's registry, including those of the process's nodes.
  *
  * This module uses `effect/http` and `effect/observability`, which Effect may change in a minor version. Only
- * applications that import it are affected.
+ * applications that import this module are affected.
  *
  * @since 0.1.0
  */

@@ -5,7 +5,10 @@ import * as Duration from "effect/Duration"
 /** About 30,000 years, which represents an infinite duration. */
 const forever = 1e15
 
-/** Converts a duration from Effect, which may be infinite. It is not rounded, because refill rates have fractions. */
+/**
+ * Converts a possibly infinite duration that Effect supplies. The result is not rounded, because refill rates can be
+ * fractional.
+ */
 export const millisOf = (duration: Duration.Duration): number => Math.min(forever, Duration.toMillis(duration))
 
 const atLeast = (name: string, duration: Duration.Input, min: number): number => {

@@ -17,8 +17,8 @@ const logDefect = (client: object, tag: string, defect: unknown): Effect.Effect<
 }
 
 /**
- * Sends an internal command. Returns false if a member lacks support for the command. A defect is logged and also
- * returns false, because the client reports a rejection by an HTTP route's `allows` as an ordinary defect.
+ * Sends an internal command. Returns false if a member lacks support for the command. On a defect, logs it and also
+ * returns false, because the defect may only mean that an HTTP route's `allows` option excludes the command.
  */
 export const tryEnable = (client: object, tag: string) =>
   orFallback(Effect.as(InternalCommands.send(client, tag), true), Effect.succeed(false)).pipe(

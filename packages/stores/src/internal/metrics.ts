@@ -1,4 +1,4 @@
-/** Exports the stores' work counts as metrics on each cluster member. */
+/** Exports the number of requests, workflows, cron job runs and queue elements as metrics on each cluster member. */
 import { Raft } from "effect-raft/Raft"
 import * as Effect from "effect/Effect"
 import * as Metric from "effect/Metric"

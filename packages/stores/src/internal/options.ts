@@ -26,9 +26,9 @@ export interface Options {
    */
   readonly workflowRetention?: Duration.Input | undefined
   /**
-   * The maximum number of Effect Cluster requests in each member's memory. At the limit new requests fail, while
-   * running workflows and cron jobs continue. `Infinity` disables the limit. Unrelated to `maxRequests` in
-   * `RaftConfig`. Default: 200,000, which takes about 300 MB.
+   * The maximum number of Effect Cluster requests in each member's memory. At the limit, new requests fail, but
+   * workflows and cron jobs that are already running continue. `Infinity` disables the limit. Unrelated to
+   * `maxRequests` in `RaftConfig`. Default: 200,000, which takes about 300 MB.
    */
   readonly maxRequests?: number | undefined
 }

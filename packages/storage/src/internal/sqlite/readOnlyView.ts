@@ -73,9 +73,9 @@ const fingerprintOf = (path: string): string =>
   }).join()
 
 /**
- * Opens the database of a stopped node. SQLite normally writes its WAL index to a `-shm` file, which this function
- * avoids. If the WAL has no transactions, SQLite's `immutable` option is enough. Otherwise exclusive locking mode keeps
- * the index in private memory, and the `unix-none` VFS ensures that no lock is actually taken.
+ * Opens the database of a stopped node. Avoids the `-shm` file, to which SQLite normally writes its WAL index. If the
+ * WAL has no transactions, SQLite's `immutable` option is enough. Otherwise exclusive locking mode keeps the index in
+ * private memory, and the `unix-none` VFS ensures that no lock is actually taken.
  */
 const openIdle = (path: string): DatabaseSync => {
   const urlWith = (parameter: string) => new URL(`?${parameter}`, pathToFileURL(path))

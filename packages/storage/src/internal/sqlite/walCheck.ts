@@ -4,7 +4,7 @@
  * The WAL holds the latest transactions until SQLite checkpoints them into the database. SQLite stops at the first
  * frame with a bad checksum and treats it as a torn write, so one corrupt byte silently discards all later frames.
  * However, each transaction is fsynced before the next is written. If an intact frame of a later transaction follows,
- * the bad frame was durable and is therefore corrupt.
+ * the bad frame was durable, so it is corrupt rather than torn.
  *
  *     header   magic 4 │ version 4 │ page size 4 │ sequence 4 │ salt 8 │ checksum 8
  *     frame    page number 4 │ page count (0 unless a commit) 4 │ salt 8 │ cumulative checksum 8 │ page

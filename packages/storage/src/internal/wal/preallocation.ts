@@ -1,5 +1,5 @@
 /**
- * Preallocates WAL space by writing zeros after the records. Overwriting them neither grows the file nor allocates
+ * Preallocates WAL space by writing zeros after the records. Overwriting the zeros neither grows the file nor allocates
  * blocks, so `fdatasync` has no metadata to write.
  *
  * When the preallocated space runs out, more zeros are written with the next batch. The zeros need no cleanup after a

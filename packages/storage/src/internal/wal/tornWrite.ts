@@ -59,7 +59,7 @@ export const isPlausibleStart = Effect.fnUntraced(function*(window: BufferedRead
 
 /**
  * Returns the term and log position after the last batch, if the whole batch reached the disk. The batch spans from
- * `offset` to `end`. Record `sequence` was expected at `offset`, and only zeros follow `end`.
+ * `offset` to `end`, and only zeros follow it. `sequence` is the sequence number of the record expected at `offset`.
  */
 export const reachIfComplete = Effect.fnUntraced(function*(
   window: BufferedReader,

@@ -27,9 +27,9 @@ export const leaseRead = { consistency: "lease" } as const
 export const staleRead = { consistency: "stale" } as const
 
 /**
- * Request timeouts during runner shutdown, in milliseconds: `first` applies until a request times out, then `next`.
- * If all members stop together, the last members have no quorum. They must give up quickly, because Docker kills a
- * process after ten seconds. Their unreleased locks expire.
+ * Request timeouts during runner shutdown, in milliseconds: `first` applies until a request times out, and `next` after
+ * that. If all members stop together, the last members have no quorum. They must give up quickly, because Docker kills
+ * a process after ten seconds. Their unreleased locks expire.
  */
 const shutdownTimeouts = { first: 2000, next: 200 }
 

@@ -34,7 +34,7 @@ const mapErrors = (method: string, key?: string) => <A, E>(effect: Effect.Effect
   )
 
 /**
- * Modifies a value with compare-and-swap. If the value changed after `f` read it, the command returns the current value
+ * Modifies a value with compare-and-swap. If the value changed after `f` read it, `Replace` returns the current value
  * and `f` runs again on that value.
  */
 const modifyWith = <A extends string | Uint8Array>(

@@ -46,7 +46,7 @@ export const commands = {
   // Enables liveness probes. A probe wakes the waiting workers, and each live worker sends `Next` again. Dead workers
   // then expire together instead of one by one.
   ...InternalCommands.hide({ EnableProbes: Replicated.command({}) }),
-  // Enables refunds of unused attempts; see `refund` in `queueHandlers.ts`.
+  // Stops counting attempts whose lease expired before the handler started; see `refund` in `queueHandlers.ts`.
   ...InternalCommands.hide({ EnableRefunds: Replicated.command({}) }, "effect-raft/exact-fields"),
   /** Renews the worker's lease. */
   Renew: Replicated.command({ payload: { ticket: Text, lease: Finite }, success: Void }),

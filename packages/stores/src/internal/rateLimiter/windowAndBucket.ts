@@ -29,7 +29,10 @@ const refilled = (
   return full >= limit ? { tokens: full, refilledAt: now } : { tokens: full, refilledAt: refilledAt + added * refill }
 }
 
-/** Returns the number of tokens left and the time since the last refill. A negative number means too few tokens. */
+/**
+ * Returns the number of tokens left and the time since the last refill. A negative token count means that the bucket
+ * had too few.
+ */
 export const takeFromBucket = (state: LimitsState, request: Payload<"TakeOfBucket">, now: number) => {
   const { allowOverflow, key, limit, refill, tokens } = request
   const before = refilled(find(state, "Bucket", key, now), request, now)

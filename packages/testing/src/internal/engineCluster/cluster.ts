@@ -32,8 +32,8 @@ export interface Cluster {
   /** The last handle assigned to a proposal, read, membership change or leadership transfer. */
   handles: number
   /**
-   * The last handle assigned to a received message. These start at 1,000,000, which leaves #1, #2, … for a script's
-   * proposals.
+   * The last handle assigned to a received message. These handles start at 1,000,000, which leaves #1, #2, … for a
+   * script's proposals.
    */
   arrivals: number
   settings: Settings.Settings

@@ -62,7 +62,7 @@ export const add = (cluster: Cluster, initial: EngineNode.Birth, seed = seedOf(i
   return node
 }
 
-/** Crashes a node. The first `keeping` of its pending writes become durable. */
+/** Crashes a node. `keeping` is the number of pending writes that become durable, oldest first. */
 export const crash = (cluster: Cluster, node: Node, keeping: number): void => {
   node.isUp = false
   node.held = []

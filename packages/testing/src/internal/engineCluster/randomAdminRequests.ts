@@ -1,5 +1,5 @@
 /**
- * Random operator requests for walks: membership changes and leadership transfers.
+ * Random operator requests for random walks: membership changes and leadership transfers.
  *
  * Some requests are invalid: they go to followers, repeat the current membership, or transfer leadership to a node that
  * is down. None of them may lose committed entries or prevent recovery.

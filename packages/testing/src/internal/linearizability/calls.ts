@@ -52,7 +52,7 @@ export const linearize = <State, Action, Result>(
 const isSame = <State, Action, Result>(model: Model<State, Action, Result>, expected: Result, actual: Result) =>
   model.isSameResult === undefined ? Equal.equals(expected, actual) : model.isSameResult(expected, actual)
 
-/** Builds the calls and stages. Skips failed calls and reads of unknown outcome, which have no effect. */
+/** Builds the calls and stages. Skips the calls that have no effect: failed calls, and reads of unknown outcome. */
 export const prepare = <State, Action, Result>(
   model: Model<State, Action, Result>,
   operations: ReadonlyArray<Operation<Action, Result>>
@@ -100,8 +100,8 @@ const callOf = <State, Action, Result>(
 }
 
 /**
- * Returns the invocations and returns in order. At equal times, invocations sort before returns, so the calls count as
- * concurrent.
+ * Lists the invocation and return events in order. At equal times, invocations sort before returns, so the calls count
+ * as concurrent.
  */
 const momentsOf = <Action, Result>(operations: ReadonlyArray<Operation<Action, Result>>) =>
   operations

@@ -3,8 +3,8 @@
  *
  * A reply becomes stale when its receiver stores a later term or changes role. For example, a vote is stale once the
  * candidate has become leader, because the node cannot be a candidate again in that term. Most replies become stale,
- * and each retained reply doubles the number of states. An engine that reacts to a stale reply may have a bug, so in
- * that case the checker still delivers the reply.
+ * and each retained reply doubles the number of states. If the engine reacts to a stale reply, the checker still
+ * delivers that reply, because the reaction may be a bug.
  */
 import type { State } from "effect-raft/engine"
 import type * as EngineCluster from "../../EngineCluster.ts"

@@ -1,4 +1,7 @@
-/** Compares the lists of parts of two versions. It never opens a part, which would use the application's own files. */
+/**
+ * Compares the lists of parts of two versions. It never opens a part, because doing so would use the application's own
+ * files.
+ */
 import type * as Part from "effect-raft/Part"
 import type * as Replicated from "effect-raft/Replicated"
 
@@ -17,8 +20,8 @@ export const shared = (left: Layers, right: Layers): ReadonlyArray<string> =>
   definitionsOf(left).map(({ id }) => id).filter((id) => definitionsOf(right).some((other) => other.id === id))
 
 /**
- * Returns why a node that runs `to` cannot read the log of a cluster that ran `from`. The message calls `to` the
- * `target` version.
+ * Returns why a node that runs `to` cannot read the log of a cluster that ran `from`. `target` is the word that
+ * describes `to` in the message.
  */
 export const obstacle = (from: Layers, to: Layers, target: "new" | "older"): string | undefined => {
   if (hasTyped(from) && !hasTyped(to)) return `all members run typed services, but the ${target} version does not`

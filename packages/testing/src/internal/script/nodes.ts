@@ -42,7 +42,9 @@ const crash: Command = (context, { words: [id, , keeping] }) => {
   context.print(`${victim.id} crashes`)
 }
 
-/** Removes the last entries from a stopped node's disk. The node detects the loss after `damage`, but not `tear`. */
+/**
+ * Removes the last entries from a stopped node's disk. The node detects the loss after `damage`, but not after `tear`.
+ */
 const loseEntries = (context: Stage, [id, , from]: ReadonlyArray<string>, lose: typeof EngineCluster.damage): void => {
   const stopped = nodeNamed(context, id)
   if (stopped.isUp) throw new Error(`${id} is up`)

@@ -1,4 +1,4 @@
-/** Detects that a simulated program will never finish, although other processes keep running. */
+/** Detects that a simulated program will never finish, even while other processes keep running. */
 import type { Owner, SimulatedScheduler } from "./scheduler.ts"
 
 /** How long the program may be idle before it is suspected of stalling, in milliseconds. */

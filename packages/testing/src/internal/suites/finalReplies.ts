@@ -1,4 +1,4 @@
-/** Resolves `PendingReply` placeholders, which would all compare as equal. */
+/** Resolves `PendingReply` placeholders. Unresolved placeholders would all compare as equal. */
 import * as Part from "effect-raft/Part"
 import type { Command } from "effect-raft/StateMachine"
 import * as Effect from "effect/Effect"

@@ -1,4 +1,7 @@
-/** `StateMachineTest` cases for `keep`. They compare only the captured states that the divergence check compares. */
+/**
+ * `StateMachineTest` cases for `keep`. Like the divergence check, they compare two captured states only if both can be
+ * serialized and have the same `form`.
+ */
 import { assert } from "@effect/vitest"
 import type { Command, KeptState, StateMachine } from "effect-raft/StateMachine"
 import * as Effect from "effect/Effect"
@@ -25,14 +28,16 @@ const serialize = Effect.fnUntraced(function*(kept: KeptState | undefined, seed:
 const keepAfter = (machine: Machine, commands: ReadonlyArray<Command>) =>
   Effect.map(finalReplies(machine, commands), () => machine.keep?.())
 
-/** Reaches states in some way, and passes each to `expect` with the number of commands that it must reflect. */
+/** Runs state machines, and passes each captured state to `expect` with the number of commands that it must reflect. */
 type Scenario = (
   make: Effect.Effect<Machine>,
   commands: ReadonlyArray<Command>,
   expect: (count: number, kept: KeptState | undefined) => Effect.Effect<void>
 ) => Effect.Effect<void>
 
-/** Compares a scenario with applying one command at a time. Succeeds with a reason to skip if nothing was compared. */
+/**
+ * Compares a scenario with applying one command at a time. If nothing was compared, returns a reason to skip the test.
+ */
 const compare = (scenario: Scenario) =>
   Effect.fnUntraced(function*(make: Effect.Effect<Machine>, commands: ReadonlyArray<Command>) {
     const machine = yield* make

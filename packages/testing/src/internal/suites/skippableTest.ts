@@ -1,4 +1,7 @@
-/** Declares a test that can skip itself. Vitest's `skip` throws, and `it.live` would log that exception as an error. */
+/**
+ * Declares a test that can skip itself. It avoids `it.live`, because Vitest's `skip` throws and `it.live` would log
+ * that exception as an error.
+ */
 import { it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"

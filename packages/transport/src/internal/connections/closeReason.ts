@@ -65,7 +65,7 @@ export const tlsMismatch = (who: "dialled" | "was dialled"): Refusal => {
 }
 
 /**
- * Whether a connection's first chunk is a TLS record. No valid frame starts with these bytes, because its size would
- * far exceed the handshake limit.
+ * Whether a connection's first chunk is a TLS record. No valid frame starts with these bytes, because they would encode
+ * a frame size far above the handshake limit.
  */
 export const startsWithTls = (chunk: Buffer): boolean => chunk[0] === 0x16 && (chunk[1] ?? 3) === 3

@@ -59,8 +59,8 @@ export class SendWindow {
   }
 
   /**
-   * Whether a ping is due, in which case the caller must send it. It is due when the window is half full, so that
-   * sending need not stall for the pong.
+   * Whether a ping is due, in which case the caller must send it. A ping is due when the window is half full, so that
+   * sending can continue until the pong arrives.
    */
   get isQuestionDue(): boolean {
     return this.#written - this.#acknowledged >= this.#window / 2 && this.ask()

@@ -60,7 +60,10 @@ export const readRuns = (reader: ByteReader, { term }: Header): ReadonlyArray<Lo
   return runs
 }
 
-/** Reads the rest of the message as `count` entries starting at index `first`. Their bytes are a view. */
+/**
+ * Reads the rest of the message as `count` entries starting at index `first`. Their bytes are a view of the message,
+ * not a copy.
+ */
 export const readEntries = (
   reader: ByteReader,
   first: LogPosition.Index,

@@ -32,8 +32,8 @@ interface Pending<A, B, E> {
 
 /**
  * Stores a batch. If the batch is rejected, stores each item separately so that a bad item fails only its own caller.
- * An outage fails all callers without this second attempt. The attempt would double their wait, and its error could
- * hide the batch's unknown outcome.
+ * An outage fails all callers without this second attempt. Trying again would double their wait, and the new error
+ * could hide that the batch's outcome is unknown.
  */
 const storeAll = <A, B, E>(store: Options<A, B, E>["store"], batch: ReadonlyArray<Pending<A, B, E>>) => {
   const storeOne = ({ result, item }: Pending<A, B, E>) =>

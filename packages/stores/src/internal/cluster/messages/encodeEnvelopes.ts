@@ -25,7 +25,9 @@ export const toSave = (
     readonly primaryKey: string | null
     readonly deliverAt: number | null
     readonly maxRequests: number
-    /** The sending process. It distinguishes a retry from another process's identical request with the same ID. */
+    /**
+     * The sending process. Without it, another process's request with the same ID and content would look like a retry.
+     */
     readonly sender: string
   }
 ): Payload<"Save"> => ({

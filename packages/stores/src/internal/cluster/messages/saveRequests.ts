@@ -78,7 +78,10 @@ const storeBatched = Effect.fnUntraced(function*({ mailboxes, self: { requests: 
         : Effect.succeed(saved))
 })
 
-/** Builds the defect that the caller receives if a retried `Save` finds its request processed and deleted. */
+/**
+ * Builds the defect that the caller receives if a retried `Save` finds that its request was already processed and
+ * deleted.
+ */
 const withoutReply = Effect.fnUntraced(function*(id: string) {
   const originalId = Snowflake.Snowflake(id)
   const defect = new Error("the request was stored, and has been deleted since")

@@ -63,9 +63,9 @@ const unprocessedMessages = (options: Options): Encoded["unprocessedMessages"] =
       claimed?.push([envelope.requestId, place])
     }
     localReads.markRead(found)
-    // After a full page, more messages may be waiting. If its entities are at capacity, Effect would read them only at
-    // its next poll, so poll now. Skip this poll if the runner has handed messages back, because the poll would return
-    // the same messages.
+    // After a full page, more messages may be waiting. If the page's entities are at capacity, Effect would read the
+    // remaining messages only at its next poll, so poll now. Skip this poll if the runner has handed messages back,
+    // because the poll would return the same messages.
     const isFull = limit !== null && found.length >= limit && !claims.hasReturnedMessages
     claims.hasReturnedMessages = false
     if (hasMore || isFull) yield* localReads.readAgain

@@ -2,7 +2,7 @@
  * Evicts dead processes that are registered under the local runner's address.
  *
  * A restarted member takes over its previous process's locks immediately. Any other process keeps its locks until they
- * expire: it may be a partitioned runner that shares the address through misconfiguration, and still uses its locks.
+ * expire: it may be a partitioned runner that was misconfigured with the same address and is still using its locks.
  */
 import type { PersistenceError } from "effect/cluster/ClusterError"
 import * as Effect from "effect/Effect"

@@ -21,12 +21,12 @@ export class LocalRunner extends Context.Service<LocalRunner, {
   readonly processId: string
   /** The cluster member that this process runs, if any. */
   readonly memberStart: MemberStart | undefined
-  /** Returns this process's name for a runner address. */
+  /** Returns the unique name of this process when it runs at `address`. */
   readonly nameOf: (address: string) => string
   readonly locks: ShardLeases
   /** How long an unresponsive runner keeps its locks, in milliseconds. */
   readonly lockExpiration: number
-  /** How long a retry of this process's requests may still arrive, in milliseconds. */
+  /** How long after a request from this process a retry may still reach the cluster, in milliseconds. */
   readonly retryWindow: number
   /** Whether this process runs a node. */
   readonly hasNode: boolean

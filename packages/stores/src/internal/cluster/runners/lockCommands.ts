@@ -4,10 +4,11 @@
  * - A shard is not acquired while its release is pending.
  * - A `Release` without a response may still be applied at any time. Later acquisitions of that shard therefore have a
  *   higher generation, and a `Release` does not free a lock of a higher generation than its own.
- * - Older members do not support generations. The runner then waits for `lockExpiration` before it acquires the shard.
+ * - Older members do not support generations. If the cluster has such a member, the runner instead waits for
+ *   `lockExpiration` before it acquires the shard again.
  *
  * Generations are sent only when needed, because they prevent a rollback to an older version. A late `Acquire` or
- * `Refresh` needs no fencing: no runner uses its lock, which expires.
+ * `Refresh` needs no fencing: the lock that it grants is never used, and expires.
  */
 import * as Monotonic from "effect-raft/shared/Monotonic"
 import * as Effect from "effect/Effect"
@@ -21,7 +22,10 @@ import { keyOf } from "./shardLeases.ts"
 /** The releases of one shard, or of all shards. Times are monotonic. */
 interface Releases {
   pending: number
-  /** When the last release failed, if it did. Effect repeats it, even if the shard has been acquired again. */
+  /**
+   * When the last release failed, if it did. Effect retries a failed release, even if the shard has been acquired
+   * again.
+   */
   failedAt?: number | undefined
   /** When an attempt last ended with an unknown outcome. */
   unknownAt?: number
@@ -31,14 +35,15 @@ export const make = (mailboxes: Mailboxes["Service"], self: LocalRunner["Service
   const { requests: { call, bestEffortOnShutdown }, lockExpiration: millis } = self
   const releases = new Map<string, Releases>()
   let generation = 0
-  // The cluster rejects internal commands while the operator postpones normalization to keep a rollback possible.
+  // `RotateIds` tests whether generations may be sent. The cluster rejects this internal command while the operator
+  // keeps a rollback possible by postponing state normalization.
   const allowsNewFields = FeatureGate.make(mailboxes, "RotateIds")
 
   /** Whether any release that covers the shard passes the test. */
   const hasRelease = (address: string, shard: string, test: (releases: Releases) => boolean) =>
     [shard, null].some((each) => test(releases.get(keyOf(address, each)) ?? { pending: 0 }))
 
-  /** Makes one attempt to acquire those of the shards that no release can affect. */
+  /** Makes one attempt to acquire the shards. Skips any shard that an earlier release could still free. */
   const acquire = Effect.fnUntraced(function*(address: string, requested: ReadonlyArray<string>) {
     const isInDoubt = requested.some((shard) => hasRelease(address, shard, ({ unknownAt }) => unknownAt !== undefined))
     const isFenced = isInDoubt && (yield* allowsNewFields)

@@ -19,7 +19,10 @@ export class ShardLeases {
     const isRemoved = (shard: string | null) => (this.removedIn.get(keyOf(runner, shard)) ?? 0) > removals
     /** Omits the locks that were removed since the request started, because another runner may now hold them. */
     const remaining = (shards: ReadonlyArray<string>) => shards.filter((shard) => !isRemoved(shard) && !isRemoved(null))
-    /** Records that the request, sent at time `at`, was granted the locks in `held`. Returns those that remain. */
+    /**
+     * Records that the request, sent at time `at`, was granted the locks in `held`. Returns the granted locks that have
+     * not been removed since.
+     */
     const record = (held: ReadonlyArray<string>, at: ElapsedTime) => {
       const kept = remaining(held)
       for (const shard of requested) this.since.delete(keyOf(runner, shard))

@@ -49,7 +49,7 @@ const Request = Schema.Struct({
    */
   earlier: Schema.optionalKey(Schema.Array(Schema.String)),
   /**
-   * When a finished request of a workflow or cron job expires, in cluster time. 0 if another request of the same
+   * The cluster time at which a finished workflow or cron job request expires. 0 if another request of the same
    * workflow is retained longer, and null if the request is unfinished.
    */
   keepUntil: Schema.NullOr(Schema.Finite)
@@ -89,7 +89,7 @@ export const MailboxesState = Schema.Struct({
   locks: Hashed(Text, Lock),
   /** The last position assigned to a message. Tracked from the first `SaveAll` onward. */
   placed: Schema.optionalKey(Schema.Int),
-  /** Absent until `EnableAtomicReplies`. */
+  /** Whether a `Reply` fails as a whole if any of its reply IDs is taken. Absent until `EnableAtomicReplies`. */
   hasAtomicReplies: Schema.optionalKey(Schema.Boolean),
   /** Deduplication IDs of deleted requests, and of `Register` and `SetHealth` commands. */
   ...Deduplication.field

@@ -2,9 +2,9 @@
  * Selects the requests that run again when an operator retries failed work.
  *
  * A retried workflow replays the stored results of its activities, so the activity that made it fail must run again. If
- * the workflow caught an activity's failure, that activity must not run again: it could succeed in addition to its
- * fallback. Effect does not record which failures were caught, so this module guesses from the order of the requests
- * and from their errors. The operator can name the activities instead.
+ * the workflow caught an activity's failure, that activity must not run again: if the rerun succeeded, the activity and
+ * its fallback would both take effect. Effect does not record which failures were caught, so this module guesses from
+ * the order of the requests and from their errors. The operator can name the activities instead.
  */
 import * as Json from "effect-raft/shared/Json"
 import * as Option from "effect/Option"
@@ -67,7 +67,7 @@ const causeOf = (run: Stored, activities: ReadonlyArray<Stored>): Stored | undef
 
 /**
  * The activities whose failure the workflow did not catch. A failure counts as caught if another activity started after
- * it. Cleanups do not count: they are the finished activities that started after `cause` failed.
+ * it. Cleanups are ignored. A cleanup is a finished activity that started after `cause` failed.
  */
 const uncaught = (run: Stored, activities: ReadonlyArray<Stored>): ReadonlyArray<Stored> => {
   const cause = causeOf(run, activities)
