@@ -65,7 +65,8 @@ const reindex = (database: DatabaseSync, table: string): void => {
 const upgradeTo2 = (database: DatabaseSync): void => {
   for (const sql of version2Schema) database.exec(sql)
   for (const table of tablesToReindex(database)) reindex(database, table)
-  // Drop the temporary objects that version 1 accepted. They exist only on the nodes that have not restarted since.
+  // Drop the temporary objects that version 1 accepted. They exist only on the nodes that have not restarted since
+  // creating them.
   for (const { name, type } of database.prepare("SELECT name, type FROM sqlite_temp_schema").all()) {
     if (!String(name).startsWith("sqlite_")) database.exec(`DROP ${type} IF EXISTS temp.${quote(String(name))}`)
   }

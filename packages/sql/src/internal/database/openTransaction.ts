@@ -34,9 +34,9 @@ export class OpenTransaction implements TransactionState {
   base: number
   /**
    * Whether a statement has read internal tables. Recording a conflicted commit modifies these tables, but does not
-   * count as a data change. Members would then disagree: those that have restarted since would validate the statement's
-   * result, and the rest would skip validation. The transaction's command therefore has base 0, which makes every
-   * member validate every result.
+   * count as a data change. Members would then disagree: those that restarted after that commit would validate the
+   * statement's result, and the rest would skip validation. The transaction's command therefore has base 0, which makes
+   * every member validate every result.
    */
   readsInternals = false
 

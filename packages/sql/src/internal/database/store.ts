@@ -10,7 +10,9 @@ export interface Replacement {
   readonly write: (chunk: Uint8Array) => void
   /** Examines the chunks so far. */
   readonly inspect: () => Found
-  /** Completes the replacement and binds it to the log with this disk ID, so that the next `open` uses it. */
+  /**
+   * Completes the replacement and binds it to the log with this disk ID, so that the next `open` uses the replacement.
+   */
   readonly finish: (log: number | null) => void
   readonly discard: () => void
 }
@@ -40,7 +42,10 @@ export interface Store {
   readonly replacement: () => Replacement
   /** Writes a copy without free pages and with the same row IDs, for the next `open`. Rejects corrupt pages. */
   readonly compact: (database: DatabaseSync) => void
-  /** Opens a read transaction under this ID, so that checkpoints copy no later writes. The next `open` ends it. */
+  /**
+   * Opens a read transaction under this ID, so that checkpoints copy no later writes. The next `open` ends the
+   * transaction.
+   */
   readonly pin: (id: number) => void
   /** Ends a read transaction, and returns whether the pinned file is unchanged. */
   readonly unpin: (id: number) => boolean

@@ -36,7 +36,7 @@ const rewritesOf = (database: DatabaseSync, table: string, definition: string): 
   return [...isStable ? [] : [epochRewrite], ...new Set(rowExpressions(tokens).flatMap(argumentRewrites))]
 }
 
-/** Returns a message for each such table, with the rewrite that removes the difference. */
+/** Returns a message for each table that may compute differently, with the rewrite that removes the difference. */
 const findUnstableTables = (database: DatabaseSync): ReadonlyArray<string> =>
   database.prepare("SELECT name, sql FROM sqlite_schema WHERE type = 'table' AND rootpage > 0 ORDER BY name").all()
     .flatMap(({ name, sql }) => {

@@ -44,8 +44,8 @@ const triggerColumns =
   WHERE t.type = 'trigger'`
 
 /**
- * Runs the `CREATE TRIGGER` statement `sql` in a sandbox database. `inspect` gets that database, and writes that may
- * fire the trigger.
+ * Runs the `CREATE TRIGGER` statement `sql` in a sandbox database. `inspect` receives that database and the statements
+ * that may fire the trigger.
  */
 export const withTrigger = <A>(
   database: DatabaseSync,

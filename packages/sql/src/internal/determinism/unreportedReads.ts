@@ -11,7 +11,10 @@ const mention = new RegExp(`(?:${[...localTables].join("|")})\\w*`, "gi")
 /** After these tokens, commas no longer separate tables. SQLite accepts none of them as an unquoted name. */
 const otherClauses = new Set(["select", "values", "where", "group", "order", "limit", "set", "returning", ";"])
 
-/** Whether a `FROM` clause starts here. Excludes `IS DISTINCT FROM`, and `DELETE FROM`, which SQLite reports. */
+/**
+ * Whether a `FROM` clause starts here. Excludes `IS DISTINCT FROM`. Also excludes `DELETE FROM`, because SQLite reports
+ * that table to the authorizer.
+ */
 const startsFrom = (tokens: ReadonlyArray<Token>, at: number): boolean =>
   tokens[at]?.word === "from" && !/^(?:delete|distinct)$/.test(tokens[at - 1]?.word ?? "")
 
@@ -52,7 +55,7 @@ export const internalSources = (sql: string): ReadonlyArray<string> => {
   const tokens = tokensOf(sql).filter(({ word }) => word !== "\v")
   if (hasTclParameter(tokens)) return mentions.map((name) => name.toLowerCase()).filter(isInternal)
   const joinsByName = tokens.some(({ word }) => word === "using" || word === "natural")
-  // SQLite reports all other reads of a view when a statement uses the view.
+  // Skip a view without a `USING` or `NATURAL` join: SQLite reports its reads when a statement uses the view.
   if (!joinsByName && tokens[0]?.word === "create" && tokens[1]?.word === "view") return []
   return sourcesOf(tokens).filter(isInternal)
 }

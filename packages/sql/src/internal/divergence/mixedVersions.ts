@@ -23,7 +23,10 @@ type Node = Pick<Raft["Service"], "peers" | "propose" | "status">
 export interface Options {
   readonly raft: Node
   readonly format: FormatUpgrade
-  /** See `RepairControl`. */
+  /**
+   * Returns true once a quorum reports the same state as this node, or false if this node has diverged. See
+   * `RepairControl`.
+   */
   readonly awaitAgreement: Effect.Effect<boolean>
   /** How long a write waits for the other members' hashes, in milliseconds. */
   readonly timeout: number
@@ -78,7 +81,10 @@ export const checkRepeats = (member: Member, options: Options): Member => ({
   })
 })
 
-/** Adds the check of writes to a backend. Format version 1 has no outcome hash, so its writes are not checked. */
+/**
+ * Makes a backend confirm its writes with a quorum while the versions differ or the file is suspect. Format version 1
+ * has no outcome hash, so its writes are not checked.
+ */
 export const checkWrites = (backend: Backend, options: Options): Backend => {
   const { format, raft } = options
   const checked = Effect.fnUntraced(function*(command: Command) {

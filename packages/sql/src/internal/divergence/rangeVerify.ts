@@ -28,7 +28,7 @@ export interface Options {
   readonly raft: Members & Pick<Raft["Service"], "propose">
   readonly call: Call<Database>
   readonly maxCommandBytes: number
-  /** See `Reservations.awaitTurn`. */
+  /** Waits for the reservations that are queued now. See `Reservations.awaitTurn`. */
   readonly awaitTurn: Effect.Effect<void>
 }
 
@@ -50,14 +50,14 @@ const [maxRetries, retrySchedule] = [20, Schedule.spaced(500)] as const
 /** Waits for reservations first, because the call rolls back this member's open transaction. */
 const contentsOf = ({ awaitTurn, call }: Options) => Effect.flatMap(awaitTurn, () => call("contents"))
 
-/** See `Repair.planVerify`. */
+/** Decides whether to compare all rows after a snapshot transfer. See `Repair.planVerify`. */
 export const plan = Effect.fnUntraced(function*(options: Options): Effect.fn.Return<VerifyPlan> {
   const others = yield* lacking(options.raft, attribute)
   if (others.length === 0 || (yield* contentsOf(options)).bytes <= maxRoutineBytes) return "run"
   return others.some(({ isOlder }) => isOlder) ? "skip" : "wait"
 })
 
-/** A plan that takes this many milliseconds is logged as postponed. */
+/** If `plan` takes this many milliseconds, the comparison is logged as postponed. */
 const slowPlan = 1000
 
 const postponed = "a comparison of all rows is waiting for a member to connect, or for a transaction to end"

@@ -2,8 +2,8 @@
  * Hides the temporary tables and triggers of `rowHash.ts` from a checked transaction that lists them. They exist only
  * at apply, so the transaction would conflict at every attempt.
  *
- * For a schema change, `rowHash.ts` creates no temporary objects and hashes whole tables. Appending a schema statement
- * without effect selects that method, also on members that run an older version.
+ * For a schema change, `rowHash.ts` creates no temporary objects and hashes whole tables. Appending a no-op schema
+ * statement selects that method, also on members that run an older version.
  */
 import { assertionOf } from "../client/commandChecks.ts"
 import { ownTable } from "../determinism/authorizer.ts"

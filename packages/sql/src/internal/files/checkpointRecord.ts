@@ -68,8 +68,8 @@ export const readApplied = (database: DatabaseSync): number => {
  * Whether a database violates `requirement`. Read the requirement first, then the database's applied index. `main` is a
  * descriptor of the main file.
  *
- * An unfinished checkpoint needs its WAL, unless another process has completed it. The main file then has either the
- * pending pages, or a higher applied index from a later checkpoint.
+ * An unfinished checkpoint needs its WAL, unless another process has completed the checkpoint. The main file then has
+ * either the pending pages, or a higher applied index from a later checkpoint.
  */
 export const isViolated = (requirement: Requirement, file: string, main: number, applied: number): boolean => {
   const { index, pending } = requirement

@@ -80,7 +80,7 @@ const indexesOnColumn = `SELECT i.name FROM temp.pragma_index_list(?) AS i, temp
 
 /**
  * The names of the indexes on `inexactColumns`. Indexes that back a constraint are left out, because an added column
- * cannot have one.
+ * cannot be `UNIQUE` or a primary key.
  */
 export const inexactIndexes = (database: DatabaseSync): ReadonlyArray<string> =>
   inexactColumns(database).flatMap(({ column, table }) =>

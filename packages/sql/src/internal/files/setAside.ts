@@ -10,8 +10,8 @@ import { readRequirement, recordPath } from "./checkpointRecord.ts"
  * Why a database was set aside.
  *
  * - `replaced`: the log and a snapshot can rebuild the data. The newest `maxReplaced` files are kept.
- * - `orphaned`: the file may be the only copy of some writes, so the node never deletes it. Each one results from an
- *   operator's action, such as a restore or a disaster recovery.
+ * - `orphaned`: the file may be the only copy of some writes, so the node never deletes it. Such a file usually results
+ *   from an operator's action, such as a restore or a disaster recovery.
  */
 export type Category = "replaced" | "orphaned"
 

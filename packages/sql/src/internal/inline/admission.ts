@@ -79,7 +79,7 @@ const mayNest = (database: DatabaseSync, sql: string): boolean => {
 }
 
 /**
- * Counts joins in the SQL, because a join takes time to plan even if the bytecode omits it. With a `LIMIT` parameter,
+ * Counts joins in the SQL, because even a join that the bytecode omits takes time to plan. With a `LIMIT` parameter,
  * SQLite repeats the planning on each run.
  */
 const hasManyJoins = (sql: string): boolean => sql.split(/\bjoin\b/i).length > maxCursors

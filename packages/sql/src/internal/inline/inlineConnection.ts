@@ -64,7 +64,7 @@ export class InlineConnection {
       }
       return { rows }
     } catch {
-      // Ends the read transaction, which would otherwise make later queries stale.
+      // End the read transaction. If it stayed open, later queries would be stale.
       iterator?.return?.()
       return undefined
     }

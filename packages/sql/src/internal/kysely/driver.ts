@@ -65,7 +65,8 @@ class Connection implements DatabaseConnection {
     try {
       return resultOf(await Effect.runPromiseWith(this.#services)(withKyselyAdvice(raw), { signal }))
     } catch (error) {
-      // Hide the error of a cancelled query. Kysely has already rejected the caller's promise, and would print it.
+      // Hide the error of a cancelled query. Kysely has already rejected the caller's promise, and would print the
+      // error.
       if (signal.aborted && options?.signal?.aborted === true) return { rows: [] }
       throw error
     }

@@ -28,7 +28,10 @@ export const isAssignment = ({ argument, name }: Pragma): boolean => argument !=
  */
 export const isOn = (argument: string): boolean => /^(?:on|yes|true|\+?0*[1-9]\d*)$/i.test(argument)
 
-/** Whether SQLite reads a pragma's argument as true. Of a number, it tests the lowest byte of a 32-bit integer. */
+/**
+ * Whether SQLite reads a pragma's argument as true. SQLite parses a number as a 32-bit integer and tests its lowest
+ * byte.
+ */
 export const isOnInSqlite = (tokens: ReadonlyArray<Token>): boolean => {
   // Drop an unquoted plus sign and read `==` as `=`, as SQLite's parser does.
   const parsed = tokens.filter(({ word }, at) => word !== "+" && !(word === "=" && tokens[at - 1]?.word === "="))
@@ -52,7 +55,7 @@ const shapeOf = ({ word }: Token, at: number, tokens: ReadonlyArray<Token>): str
 
 /**
  * Like `pragmaOf`, but returns undefined for a syntax error. Use it wherever SQLite may never see the statement.
- * Otherwise a missing semicolon would silently drop the next statement.
+ * With `pragmaOf`, a missing semicolon would silently drop the next statement.
  */
 export const wellFormedPragmaOf = (tokens: ReadonlyArray<Token>): Pragma | undefined => {
   const pragma = pragmaOf(tokens)

@@ -23,7 +23,10 @@ export class Savepoints<A> {
     return this.#open.length
   }
 
-  /** If the statement releases or rolls back to a savepoint, returns its first keyword and the savepoint's value. */
+  /**
+   * If the statement releases or rolls back to a savepoint, returns the statement's first keyword and the state that
+   * the savepoint stored.
+   */
   observe(statement: Statement, current: A): { readonly verb: string; readonly saved: A } | undefined {
     const { control, resultDigest, sql } = statement
     if (control === undefined && kindOf(sql) !== "savepoint" || isDigestOfError(resultDigest)) return undefined

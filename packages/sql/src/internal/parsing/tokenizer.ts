@@ -1,4 +1,4 @@
-/** The tokenizer of format version 1, whose exact results old log entries depend on. Prefer `scanner.ts`. */
+/** The tokenizer of format version 1. Old log entries depend on its exact results. Prefer `scanner.ts`. */
 
 /** Matches a comment, a string, a quoted name, a word or any other character. An escaped quote yields two strings. */
 const tokenPattern = /--[^\n]*|\/\*[^]*?(?:\*\/|$)|'[^']*'?|"[^"]*"?|`[^`]*`?|\[[^\]]*\]?|\w+|\S/gu

@@ -69,7 +69,10 @@ export interface Command {
 
 /** The fields of each kind of control command. A new kind also needs a row in `commandCodec.ts` and `executor.ts`. */
 export interface ControlFields {
-  /** Only upgrades the database. Any command does that if its header has a newer format version. */
+  /**
+   * Upgrades the database and does nothing else. Any command with a newer format version in its header also upgrades
+   * the database.
+   */
   readonly upgrade: unknown
   /** Hashes all rows, for the divergence check. The reply is one row with the column `hash`. */
   readonly verify: unknown

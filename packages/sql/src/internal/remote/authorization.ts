@@ -27,7 +27,7 @@ const withoutKeys = { sql: "PRAGMA foreign_keys = OFF" }
 export const mayReserve = (allowed: Allowed | undefined): boolean =>
   allowed === undefined || typeof allowed === "function" || allowed.some((kind) => kind !== "read")
 
-/** Whether a client may receive the names of changed tables. If the policy is a predicate, it always may. */
+/** Whether a client may receive the names of changed tables. A predicate policy always allows this. */
 export const mayWatch = (allowed: Allowed): boolean => typeof allowed === "function" || allowed.includes("read")
 
 /** The keywords that start a valid statement of the kind `schema`. */

@@ -80,14 +80,14 @@ export class ChangeFeed {
 
 export const make: Effect.Effect<ChangeFeed> = Effect.map(Turns.drawTicket, (id) => new ChangeFeed(id))
 
-/** A key of every reactive query. No table can have this name. */
+/** A key that is added to every reactive query, so invalidating it reruns them all. No table can have this name. */
 const anyTable = "effect_raft any table"
 
 /** Invalidates the changed tables until it is interrupted. Opens `started` after the first poll. */
 const follow = Effect.fnUntraced(function*(members: Failover, reactivity: Reactivity.Reactivity, started: Latch.Latch) {
   let cursor = ""
   while (true) {
-    // Make the first poll a stale read, which needs no leader, because all queries wait for that poll.
+    // All queries wait for the first poll, so make it a stale read, which needs no leader.
     const options = cursor === "" ? { consistency: "stale" as const } : optimisticRead
     const { head } = yield* members.send({ _tag: "CatchUp", options, changesAfter: cursor }, [])
     const isDone = head._tag === "Done" && head.refusal === undefined

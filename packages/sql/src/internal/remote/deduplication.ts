@@ -1,4 +1,7 @@
-/** Commits for remote clients, whose requests the client or a proxy may repeat. See `database/commitTable.ts`. */
+/**
+ * Deduplicates the commits of remote clients, because a client or a proxy may repeat a request. See
+ * `database/commitTable.ts`.
+ */
 import type { Raft } from "effect-raft/Raft"
 import { Busy, Unknown } from "effect-raft/RaftError"
 import * as Effect from "effect/Effect"

@@ -14,8 +14,9 @@ const keepalive = Uint8Array.of(0)
 const headers = { "content-type": "application/octet-stream", "x-accel-buffering": "no" }
 
 /**
- * Responds with `body`, and sends a zero byte every `requested` milliseconds until it is ready. A member without a
- * leader sends none, so that the client fails over. A disconnect closes the request's scope, which interrupts `body`.
+ * Responds with `body`, and sends a zero byte every `requested` milliseconds until `body` is ready. A member without a
+ * leader sends no keepalives, so that the client fails over. A disconnect closes the request's scope, which interrupts
+ * `body`.
  */
 export const withKeepalives = Effect.fnUntraced(
   function*(body: Effect.Effect<Uint8Array>, requested: number, hasLeader: Effect.Effect<boolean>) {

@@ -2,9 +2,9 @@
  * Commits of older clients, which send no sequence number.
  *
  * Such a client retries after `NotLeader` or `Busy` until its timeout, and then reports "nothing was written". That may
- * be false if a proxy has also sent the commit to another member. But these are the only errors that make the client
- * fail over, so a member returns one of them once per commit. If the member receives the same commit again, it retries
- * the commit itself, and reports `Unknown` if `retryTimeout` expires.
+ * be false if a proxy has also sent the commit to another member. But `NotLeader` and `Busy` are the only errors that
+ * make the client fail over, so a member returns one of them once per commit. If the member receives the same commit
+ * again, it retries the commit itself, and reports `Unknown` if `retryTimeout` expires.
  */
 import { Busy, Unknown } from "effect-raft/RaftError"
 import * as Monotonic from "effect-raft/shared/Monotonic"

@@ -22,7 +22,8 @@ import * as Server from "./server.ts"
 export interface Options {
   /**
    * The authorization policy: a list of statement kinds such as `["read"]`, or a predicate that is called for each
-   * statement. An effect is evaluated per request, so it can identify the caller. Default: any SQL is allowed.
+   * statement. If the policy is an effect, it is evaluated per request, so it can identify the caller. Default: any SQL
+   * is allowed.
    */
   readonly allows?: Allowed | Effect.Effect<Allowed, never, HttpServerRequest.HttpServerRequest> | undefined
   /**
@@ -52,7 +53,8 @@ const decoded = (bytes: ArrayBuffer) => {
 
 const handleRequest = Effect.fnUntraced(function*(member: Member, { handle }: Server.Server, { allows }: Options) {
   const request = yield* HttpServerRequest.HttpServerRequest
-  // Browsers send an Origin header. Reject them, so that a web page cannot run SQL on behalf of its visitors.
+  // Reject requests with an Origin header, which browsers send, so that a web page cannot run SQL on behalf of its
+  // visitors.
   if (request.headers["origin"] !== undefined) return yield* reject(403, "browser clients cannot use this route")
   if (request.headers["content-type"] !== "application/octet-stream") {
     return yield* reject(415, "this route is for Sql.layerHttp")

@@ -17,9 +17,12 @@ export interface Replica {
   readonly stuck?: StuckApply
   /** Whether a log entry has been running for longer than the caller is willing to wait. */
   readonly isOverdue?: Effect.Effect<boolean>
-  /** Adds dry runs of writes to a backend: see `workers/writeTrial.ts`. In memory, they only check the use of FTS5. */
+  /**
+   * Adds dry runs of writes to a backend: see `workers/writeTrial.ts`. For an in-memory database, they only check the
+   * use of FTS5.
+   */
   readonly guard?: (backend: Backend) => Backend
-  /** Captures the state for a snapshot. Absent if the database is in memory, as is `health`. */
+  /** Captures the state for a snapshot. Both `image` and `health` are absent if the database is in memory. */
   readonly image?: Effect.Effect<Image>
   /** Waits until the last `image` has opened the file. The file may then be replaced. */
   readonly untilImageOpen?: Effect.Effect<void>

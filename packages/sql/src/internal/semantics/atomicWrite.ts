@@ -20,7 +20,7 @@ const [constraint, wrongType] = [19, 3091] as const
 
 /**
  * Whether SQLite has applied the statement's conflict clause: `ABORT` undoes the statement, and `FAIL` keeps earlier
- * rows. After any other error, SQLite may keep a part of the statement, unless it is in autocommit mode.
+ * rows. After any other error, SQLite may keep some of the statement's changes, except in autocommit mode.
  */
 const isResolved = (error: unknown): boolean =>
   (errcodeOf(error) & 0xff) === constraint && errcodeOf(error) !== wrongType
@@ -116,7 +116,7 @@ export const guarded = <A>(connection: Connection, write: RowWrite<A>): A => {
   }
   const expected = observe(first)
   // If a table still contains the largest row ID, format version 2 rejects a write that calls `last_insert_rowid()` or
-  // `changes()`. Any other write then runs again without resetting these counters.
+  // `changes()`. In that case, a write that calls neither is rerun without resetting these counters.
   const keepsLargest = !isUndone(first) && hasLargestRowId(connection, rowIds)
   const isDenied = keepsLargest && (functions.has("last_insert_rowid") || functions.has("changes"))
   if (isDenied || !keepsLargest) setCounters(connection, before)

@@ -4,8 +4,8 @@
  * SQLite rejects such a row, because its index entry could not be found later. That check works only for SQLite's
  * built-in date functions. Their deterministic replacements cannot see whether an index is calling them, so this module
  * guards them in one of two ways. If a statement calls the functions only through these schema expressions, their clock
- * access is disabled for the whole statement. Otherwise temporary triggers evaluate the expressions again for each
- * written row, with clock access disabled.
+ * access is disabled for the whole statement. For any other statement, temporary triggers evaluate the expressions
+ * again for each written row, with clock access disabled.
  */
 import { quote } from "../database/catalog.ts"
 import { clockSwitch, ownTable } from "../determinism/authorizer.ts"

@@ -24,7 +24,7 @@ export const setCounters = ({ exec, rows }: Internal, { changes, lastRowId }: Co
   if (changes === 0) exec(`DELETE FROM ${ownTable} WHERE 0`)
 }
 
-/** Like `setCounters`, but leaves every row as it was. No full-text index may have unflushed data. */
+/** Like `setCounters`, but leaves every row as it was. All full-text indexes must already be flushed. */
 export const restoreCounters = (internal: Internal, { changes, lastRowId }: Counters): void => {
   const { rows } = internal
   const current = readCounters(internal)
@@ -42,7 +42,7 @@ export const restoreCounters = (internal: Internal, { changes, lastRowId }: Coun
   )
 }
 
-/** Runs internal SQL without its effect on the counters. Needs format version 3 and an open SQLite transaction. */
+/** Runs internal SQL and then restores the counters. Needs format version 3 and an open SQLite transaction. */
 export const keepingCounters = <A>(internal: Internal, work: () => A): A => {
   const counters = readCounters(internal)
   const result = work()

@@ -1,6 +1,6 @@
 /**
- * The row ID rule of format version 3: a write fails if it needs a new row ID in a table that contains the largest one,
- * because SQLite would pick that row ID at random.
+ * The row ID rule of format version 3: a write fails if it needs a new row ID in a table that contains the largest
+ * possible row ID, because SQLite would pick the new ID at random.
  *
  * Temporary triggers check each insert, so the rule also covers a row that exists only during the write. They call
  * JavaScript only to report a violation, because Node retains memory for each call until the write ends.
@@ -45,7 +45,10 @@ export class RowIdGuard {
     this.#connection = connection
   }
 
-  /** The SQL function `rowIdObserver`. An error is not enough, because a virtual table may replace or ignore it. */
+  /**
+   * The SQL function `rowIdObserver`, which counts violations. Raising an error is not enough, because a virtual table
+   * may replace or ignore it.
+   */
   readonly observe = (): null => {
     this.#violations++
     return null

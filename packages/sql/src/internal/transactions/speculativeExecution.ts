@@ -9,8 +9,8 @@
  * `Pending` is a placeholder reply. The state machine usually returns from `apply` before the writer process has run
  * the command (see `ApplyPipeline`), so `propose` resolves to a `Pending`: the command's index, the index of the
  * command before it, and an effect that waits for the real reply. This module uses the two indexes to validate the
- * speculation and substitute its reply. Otherwise the `Pending` is passed on, and `localBackend.ts` waits for the real
- * reply.
+ * speculation and substitute its reply. If the speculation was skipped or is invalid, the `Pending` is passed on, and
+ * `localBackend.ts` waits for the real reply.
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"

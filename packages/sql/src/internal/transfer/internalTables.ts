@@ -15,7 +15,7 @@ export const isReplica = (database: DatabaseSync): boolean => {
   return ["term", "position", "log"].every((name) => columns.includes(name))
 }
 
-/** Whether a member has marked the database as diverged, which negates its disk ID. */
+/** Whether a member has marked the database as diverged, by making its disk ID negative. */
 export const isDiverged = (database: DatabaseSync): boolean =>
   isReplica(database) && database.prepare(`SELECT 1 FROM ${ownTable} WHERE id = 0 AND log < 0`).get() !== undefined
 

@@ -29,7 +29,7 @@ export interface Workspace {
   readonly report: (progress: Progress) => void
   /** Runs a step. If it writes the file `growing`, the size of that file is its progress. */
   readonly step: <A, E, R>(step: string, work: Effect.Effect<A, E, R>, growing?: string) => Effect.Effect<A, E, R>
-  /** Gives a temporary file the target's name, once it is durable. Returns its size. */
+  /** Makes a temporary file durable, and then gives it the target's name. Returns its size. */
   readonly publish: (file: string) => Effect.Effect<number, SqlFileError>
 }
 

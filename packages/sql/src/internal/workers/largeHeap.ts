@@ -2,8 +2,8 @@
  * The heap limit for retrying a batch of log entries that has exhausted the writer's heap.
  *
  * The heap that a write needs can depend on its number of rows (see `retainingFunctions`), and a table can grow between
- * the trial and the apply. The process with the larger heap exits after that batch. Otherwise later trials would admit
- * ever larger writes.
+ * the trial and the apply. The process with the larger heap exits after that batch. If it kept running, later trials
+ * would admit ever larger writes.
  */
 import { totalmem } from "node:os"
 import { getHeapStatistics } from "node:v8"

@@ -2,7 +2,7 @@
  * The watchdog thread of a worker process. `node:sqlite` cannot interrupt a statement, so a statement may never return
  * to the main thread's event loop.
  *
- * The watchdog reports long calls to the node, and kills the process if the node requests that or has exited. The main
+ * The watchdog reports long calls to the node, and kills the process when the node requests a kill or exits. The main
  * thread publishes its current call in shared memory, which costs no system call.
  */
 import { Worker } from "node:worker_threads"

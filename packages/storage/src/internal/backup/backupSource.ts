@@ -19,8 +19,8 @@ const currentIn = Effect.fnUntraced(function*(path: string) {
 const unknownOwner = { cluster: "unknown", node: "unknown" }
 
 /**
- * A snapshot file has no membership. A restore replaces the members, and needs log format 1 in case the snapshot has a
- * session table.
+ * Opens a snapshot file. The file has no membership, so the log's membership is used; a restore replaces the members
+ * anyway. The restore needs log format 1 in case the snapshot has a session table.
  */
 const inFile = Effect.fnUntraced(function*(file: SnapshotFiles.Named) {
   const { alarms, owner = unknownOwner, recovered, seed } = yield* Inspect.inspect(dirname(file.path))

@@ -1,6 +1,6 @@
 /**
- * A reserve of file descriptors. Client connections may exhaust the process's limit; the storage could then not create
- * its next file, and the node would stop.
+ * A reserve of file descriptors. Client connections may exhaust the process's limit; the storage would then be unable
+ * to create its next file, and the node would stop.
  *
  * The limit is per process, so all storages in a process share the reserve.
  */

@@ -11,7 +11,7 @@ const busyCodes = ["EPERM", "EACCES", "EBUSY"]
 
 const retries = { times: 9, schedule: Schedule.exponential("10 millis") }
 
-/** Retries a rename or delete for about five seconds. On other systems, these errors are not retried. */
+/** On Windows, retries a rename or delete for about five seconds. On other systems, these errors are not retried. */
 export const retryWhileBusy = <A>(
   change: Effect.Effect<A, StorageError>,
   isNeeded = isWindows

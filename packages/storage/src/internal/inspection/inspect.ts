@@ -49,7 +49,8 @@ export const databaseAt = Effect.fnUntraced(function*(path: string) {
   if (statSync(path, { throwIfNoEntry: false })?.isFile() === true) return path
   if ((yield* Segment.sequences(path)).length > 0) return undefined
   const names = yield* (yield* Disk).list(path)
-  // Only `FileStorage` has snapshot files. Its log is lost, and a database next to them belongs to the state machine.
+  // Snapshot files indicate a `FileStorage` that has lost its log. A database next to them belongs to the state
+  // machine.
   if (names.some((name) => SnapshotNames.parse(name) !== undefined)) return undefined
   const found = names.filter((name) => name.endsWith(".db") || names.includes(lockOf(name))).sort()
   const [only, ...others] = found

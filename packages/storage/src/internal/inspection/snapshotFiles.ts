@@ -38,7 +38,7 @@ export const list = Effect.fnUntraced(function*(directory: string) {
 
 /**
  * Streams a snapshot, and fails at the end if the checksum differs from the file name. `seed` is the log's checksum
- * seed, if it is readable. It rules out the files of other nodes.
+ * seed, if the log is readable. The seed rules out the files of other nodes.
  */
 export const bytesOf = ({ checksum, path, size }: Named, seed: number | undefined) =>
   Stream.unwrap(Effect.gen(function*() {

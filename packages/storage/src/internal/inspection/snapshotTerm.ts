@@ -1,4 +1,7 @@
-/** Determines the term of a snapshot file's last entry. Only the log record that references the file stores it. */
+/**
+ * Determines the term of a snapshot file's last entry. That term is stored only in the log record that references the
+ * file.
+ */
 import { Log, type State } from "effect-raft/engine"
 import * as LogReplay from "effect-raft/shared/LogReplay"
 import * as SnapshotSections from "effect-raft/shared/SnapshotSections"

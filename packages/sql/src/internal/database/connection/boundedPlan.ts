@@ -3,7 +3,8 @@
  * parameters are. The bytecode includes views, triggers and foreign key actions. The analysis is conservative: an
  * unrecognized plan counts as unbounded.
  *
- * A scan that calls one of the `retainingFunctions` also counts as unbounded, because a large table exhausts the heap.
+ * A scan that calls one of the `retainingFunctions` also counts as unbounded, because those calls can exhaust the heap
+ * on a large table.
  */
 import type { DatabaseSync } from "node:sqlite"
 import { retainingFunctions } from "../../determinism/sqlFunctions.ts"

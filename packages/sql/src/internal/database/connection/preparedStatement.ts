@@ -28,7 +28,7 @@ export class PreparedStatement {
   readonly #names: ReadonlyArray<string>
   readonly kind: StatementKind
   readonly access: StatementAccess
-  /** Computed on demand. */
+  /** Describes how the statement could generate a random row ID. Computed on demand. */
   rowIdRisk: RowIdRisk | undefined
 
   constructor(statement: StatementSync, kind: StatementKind, access: StatementAccess) {
