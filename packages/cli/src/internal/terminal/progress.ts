@@ -6,6 +6,7 @@ import * as Console from "effect/Console"
 import * as Effect from "effect/Effect"
 import * as Stdio from "effect/Stdio"
 import * as Stream from "effect/Stream"
+import { withoutControls } from "./output.ts"
 
 /** The escape sequence that clears the current line. */
 const clear = "\r\u001b[K"
@@ -28,7 +29,7 @@ export const during = <A, E, R, R2>(
     const report = Effect.flatMap(message, (text) => {
       repeated = text === last ? repeated + 1 : 0
       last = text
-      return text === undefined || repeated % maxRepeated > 0 ? Effect.void : show(text)
+      return text === undefined || repeated % maxRepeated > 0 ? Effect.void : show(withoutControls(text))
     })
     const reports = Effect.sleep("1 second").pipe(
       Effect.andThen(Effect.forever(Effect.andThen(report, Effect.sleep(isTerminal ? "500 millis" : "5 seconds"))))
