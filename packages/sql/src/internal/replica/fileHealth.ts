@@ -6,8 +6,8 @@
  * startup.
  *
  * If a statement's error suggests corruption, the integrity check must first confirm the corruption. Otherwise a
- * statement could take members out of service. If a log entry fails here but other members have applied it, that also
- * confirms corruption.
+ * misleading error could take healthy members out of service. If a log entry fails here but other members have applied
+ * it, that also confirms corruption.
  */
 import { CommandUnsupported, type FileControl, type RepairControl, type StateMachine } from "effect-raft/StateMachine"
 import * as Cause from "effect/Cause"
@@ -57,14 +57,14 @@ export class FileHealth {
   readonly #hasReports = Latch.makeUnsafe()
   /** The alarms that are not raised yet. */
   readonly #reports: Array<string> = []
-  /** Set until a restore has replaced the damaged file. */
+  /** The detected damage. Cleared once a restore has replaced the file. */
   #found: Found | undefined
   #damages = 0
   #replacements = 0
   /** The file metadata at the writer's last successful check. */
   #confirmed: Stamp | undefined
   #repair: RepairControl | undefined
-  /** The index of the suspended entry, if other members had already passed it at the last poll. */
+  /** The index of the suspended entry, if the last poll showed that other members had advanced past it. */
   #passed: number | undefined
   /** The disk usage at the last poll, in bytes. */
   diskBytes: number

@@ -127,7 +127,7 @@ export class Thread {
   #request(operation: string, request: WorkerRequest, buffers: ReadonlyArray<ArrayBuffer> = []) {
     return Effect.uninterruptible(Effect.callback<ReadonlyArray<Rows>, StorageError>((resume) => {
       if (this.#exitError !== undefined) return resume(Effect.fail(errorOf(operation, this.#exitError)))
-      // Like an open file, the thread keeps the process alive only while a call is in flight.
+      // The thread keeps the process alive only while a call is in flight.
       this.#worker.ref()
       this.#pending.push((response) =>
         resume(

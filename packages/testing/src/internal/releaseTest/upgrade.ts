@@ -119,7 +119,7 @@ const capabilitiesOf = Effect.fnUntraced(function*({ after, before }: Versions, 
 
 /**
  * Runs the comparison and fails at the first difference. Returns whether the commands changed the state.
- * `target` is the word that failure messages use for the version `after`.
+ * Failure messages describe `versions.after` with the word in `target`.
  */
 export const compare = Effect.fnUntraced(
   function*(versions: Versions, steps: ReadonlyArray<Step>, target: "new" | "older" = "new") {

@@ -28,7 +28,7 @@ interface Field {
 
 /**
  * Generates a command's codec. `head` is the JSON that precedes the payload. Returns undefined if a field is neither a
- * number nor a boolean, if the payload differs from its JSON encoding, or if code generation is forbidden.
+ * number nor a boolean, if the schema fails `isTrusted`, or if code generation is forbidden.
  */
 export const make = (head: string, schema: Schema.Codec<unknown, unknown>): FastCommandCodec | undefined => {
   const fields = isTrusted(schema.ast) ? fieldsOf(Schema.toEncoded(Schema.toCodecJson(schema)).ast) : undefined
