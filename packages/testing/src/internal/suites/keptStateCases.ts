@@ -56,8 +56,10 @@ const compare = (scenario: Scenario) =>
     return compared > 0 ? undefined : "`keep` returned no states that can be compared"
   })
 
+type Case = (make: Effect.Effect<Machine>, commands: ReadonlyArray<Command>) => Effect.Effect<string | undefined>
+
 /** The cases by title. */
-export const keptStateCases = {
+export const keptStateCases: Readonly<Record<string, Case>> = {
   "keeps equal bytes for equal states, with any batches, clock and random numbers": compare(
     Effect.fnUntraced(function*(make, commands, expect) {
       for (const size of new Set([1, 2, 3, commands.length])) {
