@@ -2,7 +2,7 @@
 import { RunningClock } from "@effect-raft/testing"
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Layer, Logger, Schema } from "effect"
-import { type Raft, Replicated } from "effect-raft"
+import { Locks, Raft, Replicated, ReplicatedRef } from "effect-raft"
 import * as TypedCluster from "./TypedCluster.ts"
 
 const virtualTime = Layer.merge(RunningClock.layer, Logger.layer([]))
@@ -11,6 +11,7 @@ const definition = { state: Schema.Int, commands: { Add: Replicated.command({}) 
 class Existing extends Replicated.Service<Existing>()("test/Existing", definition) {}
 class Added extends Replicated.Service<Added>()("test/Added", { state: Schema.String, commands: {}, queries: {} }) {}
 class Twin extends Replicated.Service<Twin>()("test/Twin", definition) {}
+class Flag extends ReplicatedRef.Service<Flag>()("test/Flag", { schema: Schema.Boolean, initial: false }) {}
 
 const adding = (step: number) => ({ Add: (sum: number) => [sum + step, undefined] as const })
 
@@ -73,4 +74,17 @@ it.effect.each<{ where: string; version: (options: Raft.Options) => ReturnType<t
       const service = Context.get(yield* cluster.start("n1", each), Plan)
       assert.strictEqual(yield* Effect.delay(service.Limit(), "3 seconds"), "none")
     }
+  }).pipe(Effect.provide(virtualTime), Effect.scoped))
+
+it.effect("an internal command that two built-in services share does not disable the comparison", () =>
+  Effect.gen(function*() {
+    const cluster = yield* TypedCluster.make()
+    const start = (id: string, ...layers: ReadonlyArray<Replicated.NodeLayer<never>>) =>
+      Effect.tap(
+        cluster.start(id, (options) => Replicated.node([Locks.layer, ...layers], options)),
+        Effect.sleep(15_000)
+      )
+    yield* Effect.forEach(TypedCluster.ids, (id) => start(id, existing))
+    const n1 = yield* start("n1", Existing.toLayer(7, adding(1)), Flag.layer)
+    assert.deepStrictEqual((yield* Context.get(n1, Raft.Raft).status).alarms?.map(({ about }) => about), ["n1"])
   }).pipe(Effect.provide(virtualTime), Effect.scoped))

@@ -7,6 +7,7 @@
  */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
+import { isInternal } from "../../shared/InternalCommands.ts"
 import * as Text from "../../shared/Text.ts"
 import { lineOf } from "../primitives/defects.ts"
 import * as Codecs from "./codec/codecs.ts"
@@ -393,7 +394,7 @@ const checkNotRetired = (all: ReadonlyArray<HostedService>, retiredIds: unknown)
 /** Whether listing two services in the wrong order could load the commands or snapshot of one into the other. */
 const areConfusable = ({ described: one }: HostedService, { described: other }: HostedService): boolean =>
   one.codecs.stateFingerprint === other.codecs.stateFingerprint ||
-  Object.keys(one.commands).some((tag) => Object.hasOwn(other.commands, tag))
+  Object.entries(one.commands).some(([tag, command]) => !isInternal(command) && Object.hasOwn(other.commands, tag))
 
 /**
  * Captures the states for the divergence check, in an order that does not depend on the list of services. Omits a
