@@ -9,7 +9,10 @@ type Entry = readonly [key: Key, value: unknown]
 type AnyNode = Node<Key, unknown>
 type Change = readonly [before: Entry | undefined, after: Entry]
 
-/** Returns the new and changed entries of `after`, each with the previous entry for its key, if any. */
+/**
+ * Returns the new and changed entries of `after`, each with the previous entry for its key, if any. An entry also
+ * counts as changed if its key was replaced by an equal one, such as 0 by -0.
+ */
 export const newEntries = (before: AnyNode, after: AnyNode): ReadonlyArray<Change> => {
   const changes: Array<Change> = []
   const height = Math.min(heightOf(before), heightOf(after))
@@ -110,7 +113,7 @@ const compareEntries = (old: Entries, found: Entries, changes: Array<Change>): v
       changes.push([undefined, [key, value]])
       continue
     }
-    const before = old.values[index++]
-    if (!Object.is(before, value)) changes.push([[key, before], [key, value]])
+    const before = old.values[index]
+    if (!isSame(index++, each)) changes.push([[key, before], [key, value]])
   }
 }

@@ -30,6 +30,7 @@ export const changesOf = (kind: Kind, before: unknown, after: unknown): Iterable
     case "SortedMap":
       return after instanceof SortedMap
         ? newEntries((before instanceof SortedMap ? before : empty()).root, after.root)
+          .filter(([old, [, value]]) => old === undefined || !Object.is(old[1], value))
         : undefined
     case "ReadonlyMap":
       return after instanceof Map ? inMap(before instanceof Map ? before : new Map(), after) : undefined

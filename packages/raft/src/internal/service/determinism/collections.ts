@@ -10,6 +10,7 @@ import * as Option from "effect/Option"
 import * as DerivedCache from "../../../shared/DerivedCache.ts"
 import * as Sorted from "../../../SortedMap.ts"
 import { finder } from "../../sortedMap/arrayDiff.ts"
+import { compare } from "../../sortedMap/keyOrder.ts"
 import { newEntries } from "../../sortedMap/mapDiff.ts"
 import { SortedMap } from "../../sortedMap/sortedMap.ts"
 import { isObject, type Of } from "../codec/schema/shape.ts"
@@ -85,16 +86,26 @@ const ofHashSet = (accept: Accept) => {
 
 type AnySortedMap = SortedMap<Sorted.Key, unknown>
 
-/** A key that is an array is validated but not copied: replacing it would double the cost of an insertion. */
+const isKey = (value: unknown): value is Sorted.Key => Array.isArray(value) ? value.every(isKey) : !isObject(value)
+
+/** Whether no handler can tell two keys apart by their content. Keys that sort as equal may differ, as 0 and -0 do. */
+const isSameKey = (key: unknown, normalized: unknown): boolean =>
+  Array.isArray(key) && Array.isArray(normalized)
+    ? Object.getPrototypeOf(key) === Array.prototype && Object.keys(key).length === normalized.length &&
+      key.every((part, index) => isSameKey(part, normalized[index]))
+    : Object.is(key, normalized)
+
+/** Replaces a key only if normalization changes its content, because that doubles the cost of an insertion. */
 const ofSortedMap =
   (acceptKey: Accept, accept: Accept) => (before: unknown, after: AnySortedMap, findings: Findings) => {
     let kept = new SortedMap(after.root)
     for (
       const [old, [key, value]] of newEntries((before instanceof SortedMap ? before : Sorted.empty()).root, after.root)
     ) {
-      const isZeroRestored = Object.is(acceptKey(undefined, key, findings), 0) && Object.is(key, -0)
+      const keptKey = acceptKey(undefined, key, findings)
       const keptValue = accept(old?.[1], value, findings)
-      if (isZeroRestored) kept = Sorted.set(Sorted.remove(kept, key), 0, keptValue)
+      const isRekeyed = !isSameKey(key, keptKey) && isKey(keptKey) && compare(key, keptKey) === 0
+      if (isRekeyed) kept = Sorted.set(Sorted.remove(kept, key), keptKey, keptValue)
       else if (!Object.is(keptValue, value)) kept = Sorted.set(kept, key, keptValue)
     }
     return kept
