@@ -6,6 +6,8 @@ import { Raft, Replicated, SortedMap } from "effect-raft"
 import { inspect } from "node:util"
 import * as TypedCluster from "./TypedCluster.ts"
 
+const virtualTime = Layer.merge(RunningClock.layer, Logger.layer([]))
+
 const Pair = Schema.Tuple([Schema.Int, Schema.String])
 
 it.effect.each<readonly [string, Schema.Codec<SortedMap.Key, SortedMap.Key>, ReadonlyArray<SortedMap.Key>]>([
@@ -31,4 +33,17 @@ it.effect.each<readonly [string, Schema.Codec<SortedMap.Key, SortedMap.Key>, Rea
     const live = yield* Context.get(node, Keys).Show()
     yield* Context.get(node, Raft.Raft).snapshot
     assert.strictEqual(yield* Context.get(yield* cluster.start("n1", layer), Keys).Show(), live)
-  }).pipe(Effect.provide(Layer.merge(RunningClock.layer, Logger.layer([]))), Effect.scoped))
+  }).pipe(Effect.provide(virtualTime), Effect.scoped))
+
+it.effect("setting an existing entry again does not fail because of its invalid key", () =>
+  Effect.gen(function*() {
+    class Keys extends Replicated.Service<Keys>()("test/Keys", {
+      state: SortedMap.schema(Pair, Schema.Boolean),
+      commands: { Rebuild: Replicated.command({ success: Schema.String }) },
+      queries: {}
+    }) {}
+    const invalid = () => SortedMap.make<typeof Pair.Type, boolean>([[1.5, "a"], true])
+    const cluster = yield* TypedCluster.make({}, ["n1"])
+    const node = yield* cluster.start("n1", Keys.toLayer(invalid(), { Rebuild: () => [invalid(), "done"] }))
+    assert.strictEqual(yield* Effect.delay(Context.get(node, Keys).Rebuild({}), "2 seconds"), "done")
+  }).pipe(Effect.provideService(Replicated.RefusesInvalidStates, true), Effect.provide(virtualTime), Effect.scoped))
