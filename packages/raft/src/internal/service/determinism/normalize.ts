@@ -1,9 +1,9 @@
 /**
  * Normalizes a new state: replaces every part that a command changed with what a snapshot would restore.
  *
- * New parts are always copied. A normalized state therefore has its fields in schema order, has no undeclared fields,
- * contains no object twice, and shares no object with a handler or caller. Unchanged parts are already normalized, so
- * the cost depends on the size of the change.
+ * New parts are copied, except for the array keys of a `SortedMap`. Apart from those keys, a normalized state has its
+ * fields in schema order, has no undeclared fields, contains no object twice, and shares no object with a handler or
+ * caller. Unchanged parts are already normalized, so the cost depends on the size of the change.
  */
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
