@@ -356,6 +356,7 @@ const codecsOf = (parts: HostedServices, replace: Replace): Codecs.Codecs => {
       legacy: acceptBy("legacy")
     },
     needsExactTypes: all.some(({ described }) => described.codecs.needsExactTypes),
+    needsExactKeys: all.some(({ described }) => described.codecs.needsExactKeys),
     needsExactValues: all.some(({ described }) => described.codecs.needsExactValues),
     hasUnstableValues: all.some(({ described }) => described.codecs.hasUnstableValues),
     isAmbiguous: all.some(({ described }) => described.codecs.isAmbiguous),

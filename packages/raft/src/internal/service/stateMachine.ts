@@ -31,6 +31,7 @@ import {
   fieldCapability,
   type Findings,
   findingsFor,
+  keyCapability,
   Rejection,
   ruleFor,
   type Rules,
@@ -479,6 +480,7 @@ export const make = (options: Options, normalizes = true): StateMachine.StateMac
         [unionCapability]: codecs.hasAmbiguousUnion,
         [tagCapability]: codecs.hasEncodedTag,
         [typeCapability]: codecs.needsExactTypes,
+        [keyCapability]: codecs.needsExactKeys,
         [valueCapability]: codecs.needsExactValues,
         [declaredCapability]: options.changesOmitted === true || (stabilizes && codecs.isAmbiguous)
       }).map(([name, isNeeded]) => normalizes && isNeeded ? name : `-${name}`)

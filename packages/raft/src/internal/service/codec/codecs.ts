@@ -28,7 +28,7 @@ import * as LosslessCodec from "./losslessCodec.ts"
 import * as PayloadEncoder from "./payloadEncoder.ts"
 import { fingerprint } from "./schema/fingerprint.ts"
 import { isEmptyStruct, isTrusted, isUnbounded, some, someLinked, structOf } from "./schema/schemaAst.ts"
-import { someUnion } from "./schema/shape.ts"
+import { hasLossyKey, someUnion } from "./schema/shape.ts"
 import * as StrictDecoder from "./strictDecoder.ts"
 
 type Codec = Schema.Codec<unknown, unknown>
@@ -78,6 +78,8 @@ export interface Codecs {
   readonly needsExactTypes: boolean
   /** Whether the state schema needs `valueCapability`. */
   readonly needsExactValues: boolean
+  /** Whether the state needs `keyCapability`. */
+  readonly needsExactKeys: boolean
   /** Whether a restore may change a state that was normalized without `valueCapability`. */
   readonly hasUnstableValues: boolean
   /** Hashes a normalized state in steps. */
@@ -293,6 +295,7 @@ export const make = ({ commands, nameOf = (tag) => tag, state }: Definition): Co
     },
     hasEncodedTag: someUnion(state.ast, "hasEncodedTag"),
     hasUnstableValues,
+    needsExactKeys: hasLossyKey(state.ast),
     needsExactValues: hasUnstableValues || some(state.ast, isEmptyStruct),
     hasAmbiguousUnion: hasAmbiguousUnion(state.ast),
     isAmbiguous: isAmbiguous(state.ast),

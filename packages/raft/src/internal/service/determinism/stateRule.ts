@@ -77,6 +77,12 @@ export const valueCapability = "effect-raft/exact-values"
  */
 export const declaredCapability = "effect-raft/declared-data"
 
+/**
+ * Once this capability is enabled, a new key of a `SortedMap` loses what its snapshot loses, such as the sign of -0 or
+ * an array's extra properties. A node requests the capability only if its state schema is affected; see `hasLossyKey`.
+ */
+export const keyCapability = "effect-raft/exact-keys"
+
 /** A state that a snapshot cannot restore. The message starts with the path of the offending value. */
 export class Rejection extends Error {
   readonly #isRejection = true
@@ -100,6 +106,8 @@ export interface Findings {
   readonly keepsFields?: boolean | undefined
   /** Whether `valueCapability` is enabled. */
   readonly checksValues?: boolean | undefined
+  /** Whether `keyCapability` is enabled. */
+  readonly replacesKeys?: boolean | undefined
   /** Whether `declaredCapability` is enabled. */
   readonly usesDeclared?: boolean | undefined
 }
@@ -135,6 +143,7 @@ export const findingsFor = (agreed: ReadonlyArray<string>): Findings => ({
   checksTypes: agreed.includes(typeCapability),
   checksValues: agreed.includes(capability) && agreed.includes(valueCapability),
   keepsFields: agreed.includes(fieldCapability),
+  replacesKeys: agreed.includes(capability) && agreed.includes(keyCapability),
   usesDeclared: agreed.includes(capability) && agreed.includes(declaredCapability)
 })
 

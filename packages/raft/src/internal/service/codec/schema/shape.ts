@@ -178,3 +178,11 @@ export const someUnion = (ast: AST, flag: "hasEncodedTag" | "hasBigIntTag"): boo
     const shape = each._tag === "Union" ? shapeOf(each) : opaque
     return shape._tag === "Union" && shape[flag]
   })
+
+/** Whether a schema has a `SortedMap` whose keys contain a transformation or an array of variable length. */
+export const hasLossyKey = (ast: AST): boolean =>
+  some(ast, (each) => {
+    const shape = idOf(each) === schemaId ? shapeOf(each) : opaque
+    return shape._tag === "Collection" &&
+      some(shape.key, (part) => part.encoding !== undefined || (part._tag === "Arrays" && part.rest.length > 0))
+  })
