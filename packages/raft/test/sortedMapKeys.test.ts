@@ -10,13 +10,18 @@ import * as TypedCluster from "./TypedCluster.ts"
 
 const virtualTime = Layer.merge(RunningClock.layer, Logger.layer([]))
 
+type KeySchema = Schema.Codec<SortedMap.Key, SortedMap.Key>
+
+const Optional = Schema.Tuple([Schema.String, Schema.optionalKey(Schema.String)])
 const Pair = Schema.Tuple([Schema.Int, Schema.String])
 
-it.effect.each<readonly [string, Schema.Codec<SortedMap.Key, SortedMap.Key>, ReadonlyArray<SortedMap.Key>]>([
+it.effect.each<readonly [string, KeySchema, ReadonlyArray<SortedMap.Key>]>([
   ["a tuple that keeps -0", Pair, [[-0, "a"]]],
   ["a tuple that loses -0", Schema.fromJsonString(Pair), [[-0, "a"]]],
   ["a tuple that replaces an equal key", Schema.fromJsonString(Pair), [[0, "a"], [-0, "a"]]],
   ["-0 that replaces 0", Schema.fromJsonString(Schema.Int), [0, -0]],
+  // Only untyped code can use an optional element in a key.
+  ["an optional element and extra properties", Optional as KeySchema, ["ab".match(/(a)b/)!]],
   ["an array with extra properties", Schema.Array(Schema.String), ["ab".match(/(a)b/)!]]
 ])("%s", ([, schema, keys]) =>
   Effect.gen(function*() {
@@ -37,18 +42,21 @@ it.effect.each<readonly [string, Schema.Codec<SortedMap.Key, SortedMap.Key>, Rea
     assert.strictEqual(yield* Context.get(yield* cluster.start("n1", layer), Keys).Show(), live)
   }).pipe(Effect.provide(virtualTime), Effect.scoped))
 
-it.effect("setting an existing entry again does not fail because of its invalid key", () =>
-  Effect.gen(function*() {
-    class Keys extends Replicated.Service<Keys>()("test/Keys", {
-      state: SortedMap.schema(Pair, Schema.Boolean),
-      commands: { Rebuild: Replicated.command({ success: Schema.String }) },
-      queries: {}
-    }) {}
-    const invalid = () => SortedMap.make<typeof Pair.Type, boolean>([[1.5, "a"], true])
-    const cluster = yield* TypedCluster.make({}, ["n1"])
-    const node = yield* cluster.start("n1", Keys.toLayer(invalid(), { Rebuild: () => [invalid(), "done"] }))
-    assert.strictEqual(yield* Effect.delay(Context.get(node, Keys).Rebuild({}), "2 seconds"), "done")
-  }).pipe(Effect.provideService(Replicated.RefusesInvalidStates, true), Effect.provide(virtualTime), Effect.scoped))
+it.effect.each<KeySchema>([Schema.Tuple([Schema.Int]), Schema.Array(Schema.Int)])(
+  "setting an entry again does not fail because of its invalid key (%#)",
+  (schema) =>
+    Effect.gen(function*() {
+      class Keys extends Replicated.Service<Keys>()("test/Keys", {
+        state: SortedMap.schema(schema, Schema.Boolean),
+        commands: { Rebuild: Replicated.command({ success: Schema.String }) },
+        queries: {}
+      }) {}
+      const invalid = () => SortedMap.make<SortedMap.Key, boolean>([[1.5], true])
+      const cluster = yield* TypedCluster.make({}, ["n1"])
+      const node = yield* cluster.start("n1", Keys.toLayer(invalid(), { Rebuild: () => [invalid(), "done"] }))
+      assert.strictEqual(yield* Effect.delay(Context.get(node, Keys).Rebuild({}), "2 seconds"), "done")
+    }).pipe(Effect.provideService(Replicated.RefusesInvalidStates, true), Effect.provide(virtualTime), Effect.scoped)
+)
 
 it.each([true, false])(
   "a key keeps -0, as in older versions, until exact-keys is enabled (enabled: %s)",

@@ -14,6 +14,7 @@ import { compare } from "../../sortedMap/keyOrder.ts"
 import { newEntries } from "../../sortedMap/mapDiff.ts"
 import { SortedMap } from "../../sortedMap/sortedMap.ts"
 import { isObject, type Of } from "../codec/schema/shape.ts"
+import { tryOr } from "../resourceErrors.ts"
 import { keyMapOf, newLeaves } from "./collectionDiff.ts"
 import { type Accept, type Findings, Rejection } from "./stateRule.ts"
 
@@ -105,9 +106,14 @@ const ofSortedMap =
       // Without `keyCapability`, entries must replay as in older versions. Those skip an entry whose value is
       // unchanged, and never replace an array key.
       const replacesKeys = findings.replacesKeys === true
-      if (!replacesKeys && old !== undefined && Object.is(old[1], value)) continue
-      const keptKey = acceptKey(undefined, key, findings)
-      const keptValue = accept(old?.[1], value, findings)
+      const isOld = old !== undefined && Object.is(old[1], value)
+      if (isOld && !replacesKeys) continue
+      // An old entry must not fail the command. It is visited only if its key is another object, and a restore can
+      // make that true on one member only.
+      const keptKey = isOld
+        ? tryOr(() => acceptKey(undefined, key, { ...findings }), key)
+        : acceptKey(undefined, key, findings)
+      const keptValue = isOld ? value : accept(old?.[1], value, findings)
       const isRekeyed = (replacesKeys || Object.is(key, -0)) && !isSameKey(key, keptKey) && isKey(keptKey) &&
         compare(key, keptKey) === 0
       if (isRekeyed) kept = Sorted.set(Sorted.remove(kept, key), keptKey, keptValue)

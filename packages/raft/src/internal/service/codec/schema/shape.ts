@@ -184,5 +184,9 @@ export const hasLossyKey = (ast: AST): boolean =>
   some(ast, (each) => {
     const shape = idOf(each) === schemaId ? shapeOf(each) : opaque
     return shape._tag === "Collection" &&
-      some(shape.key, (part) => part.encoding !== undefined || (part._tag === "Arrays" && part.rest.length > 0))
+      some(
+        shape.key,
+        (part) =>
+          part.encoding !== undefined || SchemaAST.isOptional(part) || (part._tag === "Arrays" && part.rest.length > 0)
+      )
   })
