@@ -22,6 +22,8 @@ it.effect.each<readonly [string, KeySchema, ReadonlyArray<SortedMap.Key>]>([
   ["-0 that replaces 0", Schema.fromJsonString(Schema.Int), [0, -0]],
   // Only untyped code can use an optional element in a key.
   ["an optional element and extra properties", Optional as KeySchema, ["ab".match(/(a)b/)!]],
+  ["an untyped key with extra properties", Schema.Any, ["ab".match(/(a)b/)!]],
+  ["an array with a symbol", Schema.Array(Schema.Int), [Object.assign([1], { [Symbol("extra")]: 1 })]],
   ["an array with extra properties", Schema.Array(Schema.String), ["ab".match(/(a)b/)!]]
 ])("%s", ([, schema, keys]) =>
   Effect.gen(function*() {

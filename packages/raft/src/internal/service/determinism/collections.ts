@@ -92,7 +92,8 @@ const isKey = (value: unknown): value is Sorted.Key => Array.isArray(value) ? va
 /** Whether no handler can tell two keys apart by their content. Keys that sort as equal may differ, as 0 and -0 do. */
 const isSameKey = (key: unknown, normalized: unknown): boolean =>
   Array.isArray(key) && Array.isArray(normalized)
-    ? Object.getPrototypeOf(key) === Array.prototype && Object.keys(key).length === normalized.length &&
+    ? Object.getPrototypeOf(key) === Array.prototype &&
+      Reflect.ownKeys(key).length === Reflect.ownKeys(normalized).length &&
       key.every((part, index) => isSameKey(part, normalized[index]))
     : Object.is(key, normalized)
 

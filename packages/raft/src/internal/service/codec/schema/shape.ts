@@ -179,14 +179,14 @@ export const someUnion = (ast: AST, flag: "hasEncodedTag" | "hasBigIntTag"): boo
     return shape._tag === "Union" && shape[flag]
   })
 
-/** Whether a schema has a `SortedMap` whose keys contain a transformation or an array of variable length. */
+/** Whether a part of a key has a transformation, or may be an array of variable length. */
+const isLossyPart = (ast: AST): boolean =>
+  ast.encoding !== undefined || SchemaAST.isOptional(ast) || (ast._tag === "Arrays" && ast.rest.length > 0) ||
+  ast._tag === "Any" || ast._tag === "Unknown" || ast._tag === "Declaration"
+
+/** Whether a schema has a `SortedMap` whose keys may lose content in a snapshot. */
 export const hasLossyKey = (ast: AST): boolean =>
   some(ast, (each) => {
     const shape = idOf(each) === schemaId ? shapeOf(each) : opaque
-    return shape._tag === "Collection" &&
-      some(
-        shape.key,
-        (part) =>
-          part.encoding !== undefined || SchemaAST.isOptional(part) || (part._tag === "Arrays" && part.rest.length > 0)
-      )
+    return shape._tag === "Collection" && some(shape.key, isLossyPart)
   })
