@@ -79,3 +79,44 @@ it.effect("a singleton on a blocked node warns with backoff, and starts within a
       yield* Effect.sleep(1200)
       assert.isTrue(hasStarted)
     })), { config: { electionTimeout: 2000, heartbeatInterval: 500 } }))
+
+/** Runs `withLock` with a lease of a minute. A release fails for as long as `rejection` returns an error. */
+const withRejectedRelease = (rejection: () => Busy | undefined) =>
+  Locks.Locks.use((locks) =>
+    Effect.provideService(Locks.withLock(Effect.void, "a", { lease: "1 minute" }), Locks.Locks, {
+      ...locks,
+      Release: (request) =>
+        Effect.suspend(() => {
+          const error = rejection()
+          return error === undefined ? locks.Release(request) : Effect.fail(error)
+        })
+    })
+  )
+
+it.effect("a lock is released after an overload that outlasts the call", () =>
+  TestCluster.scenario(Locks.layer, (cluster) =>
+    cluster.leader.run(Effect.gen(function*() {
+      let error: Busy | undefined = new Busy({ kind: "Overloaded", retryAfter: 100 })
+      yield* Effect.timeout(withRejectedRelease(() => error), "2 seconds")
+      yield* Effect.sleep("2 seconds")
+      error = undefined
+      yield* Effect.sleep(500)
+      assert.isTrue(Option.isSome(yield* Locks.withLockIfAvailable(Effect.void, "a")))
+    }))))
+
+it.effect.each([["Overloaded", 11_000], ["Blocked", 0]] as const)(
+  "a release that keeps failing with %s stops within %i ms of the call",
+  ([kind, limit]) =>
+    TestCluster.scenario(Locks.layer, (cluster) =>
+      cluster.leader.run(Effect.gen(function*() {
+        let attempts = 0
+        yield* withRejectedRelease(() => {
+          attempts++
+          return new Busy({ kind, retryAfter: 100 })
+        })
+        yield* Effect.sleep(limit)
+        const before = attempts
+        yield* Effect.sleep("2 seconds")
+        assert.strictEqual(attempts, before)
+      })))
+)
