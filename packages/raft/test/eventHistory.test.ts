@@ -73,6 +73,34 @@ describe("the event history", () => {
       )
     })))
 
+  it.effect.each(["Remove", "Replace"])(
+    "keeps the %s change with which a leader removed itself",
+    (change) =>
+      seeded(Effect.gen(function*() {
+        const nodes = yield* TestNodes.make()
+        const { id, raft } = yield* nodes.awaitLeader
+        yield* TestClock.adjust(1000)
+        const voters = ["n1", "n2", "n3"].filter((each) => each !== id)
+        const members = voters.map((each) => TestNodes.member(each))
+        yield* result(
+          change === "Remove" ? raft.remove(id) : raft.changeMembership({ _tag: "Replace", members, voters })
+        )
+        yield* result(nodes.stop(id))
+        assert.lengthOf(yield* reported(nodes, "changed"), 1)
+      }))
+  )
+
+  it.effect("records the start of a new member that finds the leader before it receives the membership", () =>
+    seeded(Effect.gen(function*() {
+      const nodes = yield* TestNodes.make()
+      const { id, raft } = yield* nodes.awaitLeader
+      yield* TestClock.adjust(1000)
+      yield* nodes.start("n4")
+      yield* result(raft.addLearner(TestNodes.member("n4")))
+      yield* TestClock.adjust(2000)
+      assert.isTrue((yield* eventsOf(nodes, id)).some(({ kind, node }) => kind === "started" && node === "n4"))
+    })))
+
   it.effect("records the loss of a member whose last start was not received", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()

@@ -11,7 +11,7 @@ import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as Log from "../../../engine/data/Log.ts"
 import type { NodeId } from "../../../engine/data/LogPosition.ts"
-import { reachable } from "../../../engine/data/membership/Membership.ts"
+import { isMember, reachable } from "../../../engine/data/membership/Membership.ts"
 import { isAnswering } from "../../../engine/data/Progress.ts"
 import { isLeader, type Leader, type State } from "../../../engine/data/State.ts"
 import type { Fatal } from "../../../RaftError.ts"
@@ -95,7 +95,7 @@ export interface Options {
 export class EventHistory {
   private readonly options: Options
   private events: ReadonlyArray<HistoryEvent>
-  /** Events that have not been broadcast yet, because no leader was known. */
+  /** Events to broadcast once this node is a member and a leader is known. */
   private unsent: ReadonlyArray<HistoryEvent> = []
   /** When each unresponsive member was first noticed, on this leader's clock. */
   private readonly silentSince = new Map<NodeId, number>()
@@ -190,8 +190,9 @@ export class EventHistory {
     this.flush(state)
   }
 
-  private flush({ leader }: State): void {
-    if (this.unsent.length === 0 || leader === undefined) return
+  private flush({ id, leader, log }: State): void {
+    // A new node finds the leader before its log has the membership, which lists the recipients.
+    if (this.unsent.length === 0 || leader === undefined || !isMember(Log.membership(log), id)) return
     this.send(this.unsent)
     this.unsent = []
   }
@@ -210,7 +211,10 @@ export class EventHistory {
     }
     this.store([event])
     this.unsent = [...this.unsent, event].filter((each) => this.events.includes(each))
-    this.flush(this.options.current.state)
+    const { state } = this.options.current
+    // A removed node may never have a leader again, so it sends the event immediately.
+    if (isMember(Log.membership(state.log), state.id)) this.flush(state)
+    else this.send([event])
   }
 
   private store(events: ReadonlyArray<HistoryEvent>): void {
