@@ -1,6 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Schema } from "effect"
 import * as MemoryStorage from "effect-raft/MemoryStorage"
+import type { Transport } from "effect-raft/Transport"
 import { TestClock } from "effect/testing"
 import * as Connect from "../src/internal/connection/connect.ts"
 import * as RunningCluster from "./RunningCluster.ts"
@@ -20,6 +21,16 @@ const start = Effect.fnUntraced(function*(options?: RunningCluster.Options) {
     return members.map(({ id, votes, willVote }) => `${id} ${votes ? "votes" : willVote ? "learns" : "listens"}`).join()
   })
   return { ...cluster, votes, leader: (yield* cluster.awaitLeader).id }
+})
+
+/** Drops the side-channel messages that n4 sends to other members, which include its lifecycle events. */
+const withoutEventsOfN4 = (transport: Transport["Service"]): Transport["Service"] => ({
+  join: (self, ...rest) =>
+    Effect.map(transport.join(self, ...rest), (connection) => {
+      const { notes } = connection
+      if (self.node !== "n4" || notes === undefined) return connection
+      return { ...connection, notes: { ...notes, send: (to, note) => !/^n\d$/.test(to) && notes.send(to, note) } }
+    })
 })
 
 const seeded = RunningCluster.seeded
@@ -270,6 +281,49 @@ describe("effect-raft", () => {
         assert.deepStrictEqual([code, err], [2, rejection])
       }
       assert.strictEqual(yield* votes, "n1 votes,n2 votes,n3 votes")
+    })))
+
+  it.effect.each(["add", "promote"])(
+    "rejects the ID of a former voter when the history has only its %s",
+    (command) =>
+      seeded(Effect.gen(function*() {
+        const { disks, effectRaft, start: run, stop } = yield* start({
+          transport: (_id, _disk, transport) => withoutEventsOfN4(transport)
+        })
+        const succeed = (...args: ReadonlyArray<string>) =>
+          Effect.map(effectRaft(...args), ({ code, err }) => assert.strictEqual(code, 0, err))
+        // The ID of a learner that never ran stays available.
+        yield* succeed("add", "n4", "n4:1", "--learner")
+        yield* succeed("remove", "n4")
+        yield* run("n4")
+        yield* succeed("add", "n4", "n4:1", ...(command === "add" ? [] : ["--learner"]))
+        if (command === "promote") yield* succeed("promote", "n4")
+        yield* succeed("remove", "n4")
+        yield* stop("n4")
+        disks.delete("n4")
+        yield* run("n4")
+
+        for (const args of [["add", "n4"], ["replace", "n3", "n4"]]) {
+          assert.include((yield* effectRaft(...args, "n4:1")).err, "Nothing was changed: n4 is a former member")
+        }
+      }))
+  )
+
+  it.effect("reports that a member already has the requested role", () =>
+    seeded(Effect.gen(function*() {
+      const { effectRaft, start: run } = yield* start()
+      yield* run("n4")
+      const steps = [
+        ["add n4 n4:1 --learner", "added as a learner"],
+        ["add n4 n4:1 --learner", "is already a learner"],
+        ["promote n4", "promoted to voter"],
+        ["promote n4", "is already a voter"],
+        ["add n4 n4:1", "is already a voter"]
+      ] as const
+      for (const [command, outcome] of steps) {
+        const { code, out } = yield* effectRaft(...command.split(" "))
+        assert.deepStrictEqual([code, out], [0, `Member n4 ${outcome}.`])
+      }
     })))
 
   it.effect("continues a change under the next leader when the leader fails", () =>

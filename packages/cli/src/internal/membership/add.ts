@@ -54,18 +54,24 @@ export const command = Command.make(
       ...(Option.isSome(priority) && { priority: priority.value }),
       ...(Option.isSome(metadata) && { metadata: metadata.value })
     }
-    const change = { _tag: learner ? "AddLearner" : "AddVoter", member } as const
+    const role = learner ? "learner" : "voter"
+    let hadRole: boolean | undefined
+    const choose: ApplyChange.Choose = ({ members, voters }) => {
+      // A retry may find the result of the first attempt.
+      hadRole ??= learner ? members.some((each) => each.id === id) : voters.includes(id)
+      return { _tag: learner ? "AddLearner" : "AddVoter", member }
+    }
     const pendingMessage =
       `${id} was added and will be promoted once it has caught up. To cancel, run \`effect-raft remove ${id}\`.`
     return Connect.using(connection, (cluster) =>
       Effect.andThen(
         IdReuseCheck.check(cluster, id, address),
-        ApplyChange.make(cluster, () => change, { ignoresHealth: ignoreHealth })
+        ApplyChange.make(cluster, choose, { ignoresHealth: ignoreHealth })
       ).pipe(
         (work) => CatchUp.during(work, { cluster, id, timeout, pendingMessage }),
         Effect.tap((index) => learner ? Effect.void : NewVoterCheck.check(cluster, id, index)),
         Effect.flatMap((index) =>
-          Output.print(json, `Member ${id} added as a ${learner ? "learner" : "voter"}.`, { index })
+          Output.print(json, `Member ${id} ${hadRole === true ? "is already" : "added as"} a ${role}.`, { index })
         ),
         Effect.andThen(learner ? UnreachableHints.warn(cluster, id, address) : Effect.void)
       ))

@@ -9,6 +9,7 @@
  * The check searches the members' event histories. The histories are bounded, so the check is best effort.
  */
 import type { LogPosition } from "effect-raft/engine"
+import type { HistoryEvent } from "effect-raft/Raft"
 import type { Unreachable } from "effect-raft/RaftError"
 import type { TransportError } from "effect-raft/Transport"
 import * as Effect from "effect/Effect"
@@ -23,6 +24,15 @@ import { nothingChanged } from "../terminal/failure.ts"
  * node that never ran.
  */
 const participationKinds: ReadonlyArray<string> = ["started", "stopped", "failed", "crashed", "returned"]
+
+/**
+ * Whether the event proves that the node has participated. A node's own events may be lost, so its promotion also
+ * counts: a node becomes a voter only after it has caught up. Stored events name that node only in their message.
+ */
+const provesParticipation = ({ kind, message, node }: HistoryEvent, id: LogPosition.NodeId): boolean =>
+  (node === id && participationKinds.includes(kind))
+  || message === `${id} was promoted to voter`
+  || (message.startsWith(`${id} was added at `) && !message.endsWith(" as a learner"))
 
 /** Timeout for fetching a member's history, in milliseconds. */
 const historyTimeout = 2000
@@ -41,9 +51,7 @@ const hasParticipated = (
       ),
     { concurrency: "unbounded" }
   ).pipe(
-    Effect.map((histories) =>
-      histories.flat().some(({ kind, node }) => node === id && participationKinds.includes(kind))
-    )
+    Effect.map((histories) => histories.flat().some((event) => provesParticipation(event, id)))
   )
 
 const explain = (error: Unreachable | TransportError): string =>

@@ -18,11 +18,17 @@ export const command = Command.make(
     ...ApplyChange.flags,
     ...Connect.flags
   },
-  ({ id, ignoreHealth, json, timeout, ...connection }) =>
-    Connect.using(
+  ({ id, ignoreHealth, json, timeout, ...connection }) => {
+    let wasVoter: boolean | undefined
+    const choose: ApplyChange.Choose = ({ voters }) => {
+      // A retry may find the result of the first attempt.
+      wasVoter ??= voters.includes(id)
+      return { _tag: "Promote", id }
+    }
+    return Connect.using(
       connection,
       (cluster) =>
-        ApplyChange.make(cluster, () => ({ _tag: "Promote", id }), { ignoresHealth: ignoreHealth }).pipe(
+        ApplyChange.make(cluster, choose, { ignoresHealth: ignoreHealth }).pipe(
           (work) =>
             CatchUp.during(work, {
               cluster,
@@ -32,9 +38,12 @@ export const command = Command.make(
                 `${id} is a learner and will be promoted once it has caught up. To remove it, run \`effect-raft remove ${id}\`.`
             }),
           Effect.tap((index) => NewVoterCheck.check(cluster, id, index)),
-          Effect.flatMap((index) => Output.print(json, `Member ${id} promoted to voter.`, { index }))
+          Effect.flatMap((index) =>
+            Output.print(json, `Member ${id} ${wasVoter === true ? "is already a" : "promoted to"} voter.`, { index })
+          )
         )
     )
+  }
 ).pipe(
   Command.withShortDescription("Promote a learner to voter"),
   Command.withDescription(

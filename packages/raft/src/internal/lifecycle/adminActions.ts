@@ -27,6 +27,7 @@ export interface BackupMade {
   readonly size: number
 }
 
+/** The CLI's `idReuseCheck` matches the messages of additions and promotions, so their wording must not change. */
 const describeChange = (change: Change): string => {
   switch (change._tag) {
     case "AddVoter":
