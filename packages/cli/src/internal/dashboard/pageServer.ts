@@ -8,6 +8,7 @@ import * as HttpRouter from "effect/http/HttpRouter"
 import * as HttpServerRequest from "effect/http/HttpServerRequest"
 import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import * as Layer from "effect/Layer"
+import * as Predicate from "effect/Predicate"
 import * as Schedule from "effect/Schedule"
 import { createHash } from "node:crypto"
 import { createServer } from "node:http"
@@ -63,6 +64,11 @@ export const watch = (cluster: Connect.Cluster) => {
   })
 }
 
+const describeListenError = (port: number, cause: unknown): string =>
+  Predicate.hasProperty(cause, "code") && cause.code === "EADDRINUSE"
+    ? `127.0.0.1:${port} is in use. Choose another --port`
+    : `Cannot listen on 127.0.0.1:${port}: ${cause instanceof Error ? cause.message : String(cause)}`
+
 const serve = Effect.fnUntraced(function*(cluster: Connect.Cluster, port: number) {
   const refresh = watch(cluster)
   let page = yield* refresh
@@ -73,7 +79,7 @@ const serve = Effect.fnUntraced(function*(cluster: Connect.Cluster, port: number
   const server = HttpRouter.serve(route(() => page), { disableLogger: true, disableListenLog: true }).pipe(
     Layer.provide(NodeHttpServer.layer(createServer, { host: "127.0.0.1", port, gracefulShutdownTimeout: 0 })),
     Layer.build,
-    Effect.mapError(() => new Failure({ code: 2, sentence: `127.0.0.1:${port} is in use. Choose another --port` }))
+    Effect.mapError(({ cause }) => new Failure({ code: 2, sentence: describeListenError(port, cause) }))
   )
   yield* server
   yield* Output.say(`Serving the dashboard at http://127.0.0.1:${port} (Ctrl-C to stop)`)
@@ -85,6 +91,7 @@ export const command = Command.make(
   {
     port: Flag.Int("port").pipe(
       Flag.withDescription("Local port to listen on (default: 7180)"),
+      Flag.filter((port) => port >= 0 && port <= 65_535, () => "a port from 0 to 65535"),
       Flag.withDefault(7180)
     ),
     ...Connect.flags
@@ -94,7 +101,7 @@ export const command = Command.make(
   Command.withShortDescription("Serve a cluster dashboard on localhost"),
   Command.withDescription(
     "Serves a read-only dashboard with the cluster's health, members, alarms and a three-hour timeline. Listens on "
-      + "127.0.0.1 only. Exit code 2: invalid usage, or the port is in use."
+      + "127.0.0.1 only. Exit code 2: invalid usage, or the port is unavailable."
   ),
   Command.withExamples([{
     command: "effect-raft page --settings kv.env",
