@@ -50,6 +50,20 @@ describe("an operator that downloads a snapshot", () => {
       assert.isAbove(yield* result(Fiber.join(taking)), snapshot.index)
     })))
 
+  it.effect("receives all of it although a concurrent download finishes first", () =>
+    TestNodes.seeded(Effect.gen(function*() {
+      const { node, raft } = yield* start
+      const [slow, fast] = yield* result(Effect.all([node.readSnapshot, node.readSnapshot]))
+      yield* result(raft.propose("later"))
+      const taking = yield* Effect.forkChild(raft.snapshot, { startImmediately: true })
+      yield* result(Stream.runDrain(fast.bytes))
+      yield* TestClock.adjust("2 seconds")
+
+      assert.lengthOf(text(yield* result(Stream.runCollect(slow.bytes))), slow.snapshot.size)
+      yield* TestClock.adjust("2 seconds")
+      assert.isDefined(taking.pollUnsafe())
+    })))
+
   it.effect("times out if it stops reading, and then gets an error that the snapshot was replaced", () =>
     TestNodes.seeded(Effect.gen(function*() {
       const { node, raft } = yield* start

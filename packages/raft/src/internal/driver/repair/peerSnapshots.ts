@@ -221,7 +221,7 @@ export class PeerSnapshots {
     if (verify !== undefined) return prepare(this.recordVerify(verify, to, applied))
     if (offset === 0 && snapshotIndex() < Math.max(atLeast, this.verified.index)) return prepare(takeSnapshot)
     if (offset === 0 && awaitsComparison(to)) return Effect.succeed("pending")
-    return Effect.match(exporter.read({ offset, length: Number.MAX_SAFE_INTEGER }), {
+    return Effect.match(exporter.read({ exportId: to, offset, length: Number.MAX_SAFE_INTEGER }), {
       onFailure: () => "rejected",
       onSuccess: ({ bytes, snapshot: { checksum, index, size, term } }) => ({
         index,

@@ -6,6 +6,7 @@
  */
 import * as Effect from "effect/Effect"
 import type { Snapshot } from "../../../engine/data/Log.ts"
+import type { NodeId } from "../../../engine/data/LogPosition.ts"
 import type { State } from "../../../engine/data/State.ts"
 import { Unreachable } from "../../../RaftError.ts"
 import type { Storage } from "../../../Storage.ts"
@@ -13,6 +14,8 @@ import type { Storage } from "../../../Storage.ts"
 export interface ChunkRequest {
   readonly offset: number
   readonly length: number
+  /** Identifies the export. Older operators omit it, so their concurrent exports count as one. */
+  readonly exportId?: number | NodeId
 }
 
 /** A chunk of a snapshot. `bytes` is empty at the end of the snapshot. */
@@ -40,10 +43,14 @@ const idleTimeout = 30_000
 /** How often a deferred snapshot checks whether the export has finished, in milliseconds. */
 const pollInterval = 250
 
+/** The maximum number of tracked exports. A further export evicts the export that has been idle the longest. */
+const maxExports = 64
+
 export class SnapshotExport {
   readonly #options: Options
   readonly #chunkLimit: number
-  #lastRequestAt = Number.NEGATIVE_INFINITY
+  /** The time of each unfinished export's last request, oldest first. */
+  readonly #lastRequestAt = new Map<ChunkRequest["exportId"], number>()
 
   constructor(options: Options) {
     this.#options = options
@@ -51,17 +58,21 @@ export class SnapshotExport {
     this.#chunkLimit = Math.min(maxChunkBytes, Math.floor(options.maxBytes / 2))
   }
 
-  read({ length, offset }: ChunkRequest): Effect.Effect<ExportedChunk, Unreachable> {
+  read({ exportId, length, offset }: ChunkRequest): Effect.Effect<ExportedChunk, Unreachable> {
     return Effect.gen({ self: this }, function*() {
       const { clock, current: { state: { snapshot } }, onChunk, storage } = this.#options
       const size = Math.max(0, Math.min(length, this.#chunkLimit, snapshot.size - offset))
       const isLast = offset + size >= snapshot.size
-      this.#lastRequestAt = isLast ? Number.NEGATIVE_INFINITY : clock.now()
+      this.#lastRequestAt.delete(exportId)
+      if (!isLast) this.#lastRequestAt.set(exportId, clock.now())
+      if (this.#lastRequestAt.size > maxExports) this.#lastRequestAt.delete(this.#lastRequestAt.keys().next().value)
       onChunk()
       const bytes = size === 0 ? new Uint8Array(0) : yield* storage.readSnapshot(snapshot, offset, size)
       return { snapshot, bytes }
     }).pipe(Effect.catchTag("StorageError", ({ message, reason }) => {
-      this.#lastRequestAt = Number.NEGATIVE_INFINITY
+      // A corrupt snapshot fails every export, and must be replaced soon.
+      if (reason._tag === "Corrupt") this.#lastRequestAt.clear()
+      else this.#lastRequestAt.delete(exportId)
       const advice = reason._tag === "Corrupt" ? ". Use another node, or send one write and try again" : ""
       const detail = `its snapshot cannot be read: ${message}${advice}`
       return Effect.fail(new Unreachable({ node: this.#options.current.state.id, reason: "Refused", detail }))
@@ -70,7 +81,7 @@ export class SnapshotExport {
 
   /** Waits while an export is in progress. Undefined if there is none. */
   whileExporting(): Effect.Effect<void> | undefined {
-    const isExporting = this.#options.clock.now() - this.#lastRequestAt < idleTimeout
+    const isExporting = this.#options.clock.now() - Math.max(...this.#lastRequestAt.values()) < idleTimeout
     if (!isExporting) return undefined
     return Effect.andThen(Effect.sleep(pollInterval), Effect.suspend(() => this.whileExporting() ?? Effect.void))
   }

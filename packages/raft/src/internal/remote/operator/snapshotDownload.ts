@@ -3,6 +3,7 @@ import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { isSameSnapshot, type Snapshot } from "../../../engine/data/Log.ts"
 import { Unreachable } from "../../../RaftError.ts"
+import * as UniqueIds from "../../primitives/uniqueIds.ts"
 import * as Operations from "../protocol/operatorApi.ts"
 import type { Remote } from "./operatorClient.ts"
 
@@ -19,7 +20,9 @@ const pipelineDepth = 4
 
 /** Starts downloading the current snapshot of `remote`. `node` is its name in errors. */
 export const download = (remote: Pick<Remote, "ask">, node: string): Effect.Effect<Copy, Unreachable> =>
-  Effect.map(remote.ask(Operations.readSnapshot, { offset: 0, length: chunkBytes }), (first) => {
+  Effect.gen(function*() {
+    const exportId = yield* UniqueIds.generateNumber(`a download from ${node}`)
+    const first = yield* remote.ask(Operations.readSnapshot, { exportId, offset: 0, length: chunkBytes })
     const { bytes: { length }, snapshot } = first
     const fail = (detail: string) => Effect.fail(new Unreachable({ node, reason: "Refused", detail }))
     const partial = fail("it sent only part of its snapshot")
@@ -27,7 +30,7 @@ export const download = (remote: Pick<Remote, "ask">, node: string): Effect.Effe
     const next = (index: number) => {
       const offset = index * length
       const size = Math.min(length, snapshot.size - offset)
-      return Effect.flatMap(remote.ask(Operations.readSnapshot, { offset, length: size }), (chunk) => {
+      return Effect.flatMap(remote.ask(Operations.readSnapshot, { exportId, offset, length: size }), (chunk) => {
         if (!isSameSnapshot(chunk.snapshot, snapshot)) {
           return fail(`a newer snapshot replaced the one at entry ${snapshot.index} during the download`)
         }

@@ -236,7 +236,7 @@ export const skipEntry = operation(
 export const readSnapshot = operation<ChunkRequest, ExportedChunk, Unreachable>(
   "readSnapshot",
   false,
-  Schema.Struct({ offset: Schema.Natural, length: Schema.Natural }),
+  Schema.Struct({ offset: Schema.Natural, length: Schema.Natural, exportId: Schema.optionalKey(Schema.Natural) }),
   Schema.Struct({
     snapshot: Schema.Struct({
       ...Position.fields,
