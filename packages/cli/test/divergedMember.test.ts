@@ -66,3 +66,45 @@ it.effect("a quarantined member, which still applies entries, is reported as blo
     }
     assert.include(String(yield* TestNodes.result(get("n2").raft.propose(add))), "this node is blocked")
   })))
+
+it.effect("explain marks the uncleared alarm of a repaired member, and prints it once", () =>
+  RunningCluster.seeded(Effect.gen(function*() {
+    let isRepaired = false
+    const { awaitLeader, effectRaft, get, start, stop } = yield* RunningCluster.make({
+      priorities: { n1: 9 },
+      machine: (id) => machine(isRepaired ? "n1" : id)
+    })
+    const write = TestNodes.elapse((yield* awaitLeader).raft.propose(add), 5000)
+    yield* write
+    isRepaired = true
+    yield* Effect.all([stop("n2"), start("n2"), write])
+    const { blocked, reasons } = yield* get("n2").raft.explain()
+    assert.isNull(blocked)
+    for (const text of [reasons.join("\n"), (yield* effectRaft("explain")).out]) {
+      assert.match(text, /n2 has diverged .*uncleared alarm/)
+      assert.lengthOf(text.match(/has diverged/g) ?? [], 1)
+    }
+  })))
+
+/** n1 and n2 are tied, because n3 is down. The leader has compacted the entries that n3 needs. */
+const tied = Effect.gen(function*() {
+  const cluster = yield* RunningCluster.make({
+    priorities: { n1: 9 },
+    machine,
+    config: { entriesKept: 1 }
+  })
+  const { raft } = yield* cluster.awaitLeader
+  const write = TestNodes.elapse(raft.propose(add), 2000)
+  yield* Effect.andThen(cluster.stop("n3"), Effect.replicateEffect(write, 3))
+  yield* TestNodes.elapse(raft.snapshot, 5000)
+  return cluster
+})
+
+it.effect("status reports that a disputed leader withholds its snapshot", () =>
+  RunningCluster.seeded(Effect.gen(function*() {
+    const { effectRaft, start } = yield* tied
+    yield* Effect.andThen(start("n3"), TestClock.adjust(5000))
+    const { out } = yield* effectRaft("status")
+    assert.match(out, /n3 .* needs a snapshot, which the leader withholds/, out)
+    assert.notInclude(out, "received")
+  })))

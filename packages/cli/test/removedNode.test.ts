@@ -2,9 +2,11 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Layer, Logger } from "effect"
 import { Locks, MemoryNetwork, MemoryStorage, Operator } from "effect-raft"
+import { TestClock } from "effect/testing"
 import * as DataMembers from "../src/internal/console/dataMembers.ts"
 import * as OmittedSurvivors from "../src/internal/recovery/omittedSurvivors.ts"
 import * as FakeNode from "./FakeNode.ts"
+import * as RunningCluster from "./RunningCluster.ts"
 
 it.live.each([true, false])(
   "SQL commands skip a removed node that responds first (leader: %s)",
@@ -52,3 +54,16 @@ it.effect.each([
       result
     )
   }))
+
+it.effect.each(["n1", "n3"])(
+  "explain reports the removal of %s, also after a restart",
+  (id) =>
+    RunningCluster.seeded(Effect.gen(function*() {
+      const { effectRaft, start, stop } = yield* RunningCluster.make({ priorities: { n1: 9 } })
+      assert.strictEqual((yield* effectRaft("remove", id)).code, 0)
+      for (const step of [Effect.void, Effect.andThen(stop(id), start(id))]) {
+        yield* Effect.andThen(step, TestClock.adjust(5000))
+        assert.include((yield* effectRaft("explain", id)).out, `${id} was removed from the cluster`)
+      }
+    }))
+)

@@ -39,3 +39,19 @@ it.effect.each(["n1", "n3"])(
       assert.strictEqual((yield* status).code, 0)
     }))
 )
+
+it.effect("status names both sides if only the member with the wrong order detects the mismatch", () =>
+  RunningCluster.seeded(Effect.gen(function*() {
+    const { lead, network, start } = yield* TypedCluster.make({ shutdownTimeout: 0 })
+    for (const id of ["n1", "n2"]) yield* start(id, (options) => Replicated.node([votes, likes], options))
+    yield* start("n3", likes)
+    yield* settle(lead("n1"))
+    const { out } = yield* settle(effectRaft("status", "--nodes", "n1=n1:1")).pipe(
+      Effect.provideService(Connect.Network, Layer.succeed(Transport, { join: network.join }))
+    )
+    assert.match(
+      out,
+      /On n3: .* n1 lists app\/Likes after .* this node lists it first\. Either order may be wrong/,
+      out
+    )
+  })))

@@ -18,6 +18,7 @@ import * as PeerHandshake from "./rules/cluster/PeerHandshake.ts"
 import * as Heartbeat from "./rules/election/Heartbeat.ts"
 import * as Roles from "./rules/election/Roles.ts"
 import * as Successor from "./rules/election/Successor.ts"
+import * as Reconfiguration from "./rules/membership/Reconfiguration.ts"
 import * as LogRepair from "./rules/replication/LogRepair.ts"
 
 /** The leader's view of another member. */
@@ -37,6 +38,11 @@ export interface MemberView {
   readonly refused: { readonly index: Index; readonly ago: number } | undefined
   /** Snapshot transfer progress in bytes, or `undefined` while the leader sends entries. */
   readonly snapshot: { readonly stored: number; readonly size: number } | undefined
+  /**
+   * Whether the leader withholds `snapshot`, because the leader's state may have diverged. Absent without a transfer,
+   * and if the explanation comes from an older version or from the engine alone.
+   */
+  readonly isSnapshotWithheld?: boolean
 }
 
 /** The key indexes of a node's log. */
@@ -127,6 +133,15 @@ const removal = ({ id, successors }: State): ReadonlyArray<string> =>
     ? []
     : [`${id} was removed from the cluster. It requests the log from the members ${Describe.members(successors)}`]
 
+/** Why this node's membership excludes it. A new node also has such a membership while it catches up. */
+const asNonMember = (state: State): string => {
+  const { id, log } = state
+  const members = `As of entry ${Log.membershipIndex(log)}, the members are ${Describe.members(Log.membership(log))}`
+  return Reconfiguration.isRemoved(state) && Reconfiguration.wasRemoved(log, id)
+    ? `${id} was removed from the cluster. ${members}`
+    : `${id} is not a voter or a learner: it was removed, or has not yet received the entry that adds it. ${members}`
+}
+
 /** Why this node has no leader. */
 const withoutLeader = (state: State): ReadonlyArray<string> => {
   const { electionDeadline, id, log, now, role } = state
@@ -140,6 +155,7 @@ const withoutLeader = (state: State): ReadonlyArray<string> => {
       `${id} is no longer a member. Replace it with a node that has a new id and an empty disk`
     ]
   }
+  if (!Membership.isMember(membership, id) && !Roles.mayStartElection(state)) return [asNonMember(state)]
   if (state.lost !== undefined) return [underRepair(state, state.lost), wait]
   if (Membership.isWitness(membership, id)) return [`${id} is a witness, so it does not start elections`, wait]
   if (!Membership.mayLead(membership, id)) return [`${id} has priority 0, so it does not start elections`, wait]

@@ -31,6 +31,10 @@ describe("the explanation of a missing leader", () => {
     assert.match(Explain.explain(node()).reasons[0] ?? "", /has no known leader in term 0/)
   })
 
+  it("gives both possible causes if no membership in the log includes the node", () => {
+    assert.match(Explain.explain(node({ voters: ["n2", "n3"] })).reasons[0] ?? "", /was removed, or has not yet/)
+  })
+
   it("reports that a node is missing a committed entry", () => {
     const lacking = { ...node(), lacks: { term: 1, index: 4 } }
     assert.match(

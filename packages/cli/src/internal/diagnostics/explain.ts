@@ -1,5 +1,6 @@
 /** `effect-raft explain`: reports why there is no leader, or why an entry is not committed. */
 import type * as Engine from "effect-raft/engine"
+import * as AlarmText from "effect-raft/shared/AlarmText"
 import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
 import * as Flag from "effect/cli/Flag"
@@ -46,7 +47,9 @@ const problemsOf = (
   mentioned: ReadonlySet<string>
 ): ReadonlyArray<string> =>
   [...poll.responses.values()].flatMap(({ alarms, damage, id }) => {
-    const messages = alarms?.map(({ message }) => message) ?? (damage === undefined ? [] : [damage])
+    // Older versions mention an alarm by its plain message.
+    const messages = alarms?.filter(({ message }) => !mentioned.has(message)).map(AlarmText.describe) ??
+      (damage === undefined ? [] : [damage])
     const unmentioned = [...messages, blocked.get(id)].filter((message) =>
       message !== undefined && !mentioned.has(message)
     )

@@ -47,10 +47,10 @@ const misconfigurationsOf = ({ operator }: Connect.Cluster, { members, responses
     ({ id }) =>
       Effect.match(operator.node(id).explain(), {
         onFailure: () => [],
-        onSuccess: ({ misconfiguration }) => misconfiguration ?? []
+        onSuccess: ({ misconfiguration }) => misconfiguration === undefined ? [] : [[id, misconfiguration] as const]
       }),
     { concurrency: "unbounded" }
-  ).pipe(Effect.map((all) => [...new Set(all.flat())]))
+  ).pipe(Effect.map((all) => new Map(all.flat())))
 
 export const reportOf = Effect.fnUntraced(function*(cluster: Connect.Cluster) {
   const poll = yield* PollNodes.make(cluster)

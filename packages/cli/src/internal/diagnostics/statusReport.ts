@@ -93,13 +93,28 @@ const pendingChangeOf = (id: string, { promoting, replacement }: Membership.Memb
     : "will be removed once the new members have caught up"
 }
 
+/** Describes the snapshot transfer to a member, if there is one. */
+const transferOf = ({ id, isSnapshotWithheld, snapshot }: Explain.MemberView, poll: PollNodes.PollNodes) => {
+  if (snapshot === undefined) return undefined
+  if (isSnapshotWithheld === true) {
+    return "needs a snapshot, which the leader withholds because the leader's state may have diverged"
+  }
+  const progress = `received ${FormatUnits.bytes(snapshot.stored)} of a ${FormatUnits.bytes(snapshot.size)} snapshot`
+  // A tied member discards all chunks, and an older leader does not report that it withholds them.
+  const suspect = [poll.responses.get(id), isSnapshotWithheld === undefined ? poll.leader : undefined]
+    .find((node) => node?.alarms?.some(({ members }) => members?.includes(node.id)))
+  return suspect === undefined
+    ? progress
+    : `${progress}, but a divergence may block the transfer: run \`effect-raft explain ${suspect.id}\``
+}
+
 const notesOf = (
   id: string,
   poll: PollNodes.PollNodes,
   leaderView: LeaderView | undefined,
   events: ReadonlyArray<HistoryEvent>
 ): ReadonlyArray<string> => {
-  const { snapshot } = leaderView?.explanation.members.find((member) => member.id === id) ?? {}
+  const view = leaderView?.explanation.members.find((member) => member.id === id)
   const error = poll.responses.has(id) ? undefined : poll.unreachable.get(id)
   const { alarms, damage, stopped } = poll.responses.get(id) ?? {}
   return [
@@ -108,7 +123,7 @@ const notesOf = (
     stopped?.message,
     // Show `damage` only for older nodes. Newer versions report corruption as an alarm.
     alarms === undefined ? damage : undefined,
-    snapshot && `received ${FormatUnits.bytes(snapshot.stored)} of a ${FormatUnits.bytes(snapshot.size)} snapshot`,
+    view && transferOf(view, poll),
     leaderView && pendingChangeOf(id, leaderView.membership)
   ].filter((note) => note !== undefined)
 }
@@ -177,9 +192,9 @@ export const withBlocked = (
   return { ...report, members, ...outage !== undefined && { outage } }
 }
 
-/** Extends `outage` with the configuration mismatches that make members reject commands. */
-export const withMisconfigurations = (report: StatusReport, reasons: ReadonlyArray<string>): StatusReport => {
-  const lines = reasons.map((reason) => `Commands are rejected because ${reason}.`)
+/** Extends `outage` with the configuration mismatches that make members reject commands, by reporting member. */
+export const withMisconfigurations = (report: StatusReport, reasons: ReadonlyMap<string, string>): StatusReport => {
+  const lines = [...reasons].map(([id, reason]) => `On ${id}: Commands are rejected because ${reason}.`)
   return lines.length === 0 ? report : { ...report, outage: lines.concat(report.outage ?? []).join("\n") }
 }
 

@@ -18,6 +18,7 @@ import { Journal } from "../../Journal.ts"
 import * as MembershipCodec from "../../MembershipCodec.ts"
 import { defaults, type Options as Config, RaftConfig } from "../../RaftConfig.ts"
 import { type Fatal, MembershipError, Unreachable } from "../../RaftError.ts"
+import * as AlarmText from "../../shared/AlarmText.ts"
 import { crc32 } from "../../shared/Checksum.ts"
 import { StateMachine, type StuckEntries } from "../../StateMachine.ts"
 import { Storage } from "../../Storage.ts"
@@ -38,6 +39,7 @@ import { serviceKinds } from "../driver/peers/serviceKinds.ts"
 import type { Resume } from "../driver/requests/pendingRequests.ts"
 import { type ReadOptions } from "../driver/requests/reads.ts"
 import type { ChunkRequest, SnapshotExport } from "../driver/snapshots/snapshotExport.ts"
+import { isUntrustedFor } from "../driver/snapshots/withheldSnapshots.ts"
 import * as Timer from "../driver/timer.ts"
 import { Counters } from "../observability/metrics/counters.ts"
 import * as Diagnostics from "../observability/status/diagnostics.ts"
@@ -155,12 +157,17 @@ const explanationOf =
       const { losses, strangers: unknownPeers } = current.state
       const explained = new Set([...losses, ...unknownPeers].map(({ id }) => id))
       const raised = alarms.all.flatMap(({ about, kind, message }) =>
-        kind === "disk" && explained.has(about) ? [] : [message]
+        kind === "disk" && explained.has(about) ? [] : [AlarmText.describe({ kind, message })]
       )
       const reasons = [...explanation.reasons, ...raised, ...handshake.warnings, ...applier.warnings]
       const { misconfiguration } = clients.admission.check ?? {}
       return {
         ...explanation,
+        members: explanation.members.map((view) =>
+          view.snapshot === undefined
+            ? view
+            : { ...view, isSnapshotWithheld: isUntrustedFor(applier.snapshotTrust, current.state, view.id) }
+        ),
         reasons: [...new Set(reasons.concat(misconfiguration ?? []))],
         blocked: applier.blockedReason ?? null,
         ...misconfiguration !== undefined && { misconfiguration }

@@ -77,7 +77,7 @@ export const onChangeMembership = (state: State<Leader>, input: ChangeMembership
 }
 
 /** Whether the log shows a node as a former member. Removing it again is then a retry, not an error. */
-const wasRemoved = ({ boundary, memberships }: Log.Log, id: NodeId): boolean =>
+export const wasRemoved = ({ boundary, memberships }: Log.Log, id: NodeId): boolean =>
   [boundary, ...memberships].some(({ membership }) => Membership.isMember(membership, id))
 
 /**

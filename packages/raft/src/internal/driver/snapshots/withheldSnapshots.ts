@@ -25,6 +25,13 @@ const peersOf = (state: State, to: NodeId): ReadonlyArray<NodeId> => {
     .map(({ id }) => id)
 }
 
+/** Whether the whole snapshot is withheld from a member, because the leader's state is disputed or has diverged. */
+export const isUntrustedFor = (trust: Applier["snapshotTrust"], state: State, to: NodeId): boolean => {
+  const membership = Log.membership(state.log)
+  if (trust === "Trusted" || isWitness(membership, to)) return false
+  return trust === "Diverged" || isVoter(membership, to)
+}
+
 /**
  * Whether a chunk is withheld from a member. A learner receives the snapshot even if the leader's state is disputed
  * (`Applier.snapshotTrust`), so that an operator can choose a state and copy it to replacement members. Normally the
@@ -39,7 +46,7 @@ export const isWithheld = (
 ): boolean => {
   const [membership, trust] = [Log.membership(state.log), applier.snapshotTrust]
   if (isWitness(membership, to)) return false
-  if (trust !== "Trusted") return trust === "Diverged" || isVoter(membership, to)
+  if (trust !== "Trusted") return isUntrustedFor(trust, state, to)
   const [peers, isLast] = [peersOf(state, to), offset + length >= snapshot.size]
   if (applier.awaitsComparison(snapshot.index, peers)) return isLast
   if (isLast && peers.length > 0 && isVoter(membership, to)) applier.onSnapshotReleased(snapshot)

@@ -82,6 +82,7 @@ const MemberView = Schema.Struct({
   mode: Schema.Literals(["probe", "replicate", "snapshot"]),
   heardAgo: Schema.Finite,
   isAdvancing: Schema.optionalKey(Schema.Boolean),
+  isSnapshotWithheld: Schema.optionalKey(Schema.Boolean),
   refused: Schema.UndefinedOr(Schema.Struct({ index: Schema.Natural, ago: Schema.Finite })),
   snapshot: Schema.UndefinedOr(Schema.Struct({ stored: Schema.Natural, size: Schema.Natural }))
 })

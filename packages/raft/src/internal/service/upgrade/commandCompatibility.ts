@@ -196,7 +196,7 @@ const serviceOf = (name: string): string => name.slice(0, Math.max(0, name.lastI
  */
 const misorderOf = ({ advertised, id }: Member, { commands, first }: Options): string | undefined =>
   Object.keys(advertised).some((name) => !commands.has(name) && serviceOf(name) === first)
-    ? `${id} lists ${first} after another service. ` +
+    ? `${id} lists ${first} after another service, but this node lists it first. Either order may be wrong. ` +
       "The original first typed service must remain the first in Replicated.node"
     : undefined
 
