@@ -171,6 +171,7 @@ it("progress reports how far a new member has caught up, or that it is unrespons
   assert.strictEqual(print({ mode: "replicate", heardAgo: 9000 }), "n4 has 3 of 7 entries")
   assert.match(print({ heardAgo: 2001 }) ?? "", /is not responding to the leader/)
   assert.strictEqual(print({ snapshot: { stored: 10, size: 2000 } }), "n4 has received 10 bytes of a 2.0 kB snapshot")
+  assert.include(print({ snapshot: { stored: 0, size: 2000 }, isSnapshotWithheld: true }), "the leader withholds")
   assert.isUndefined(print({ id: "n6" }))
 })
 

@@ -8,6 +8,7 @@ import * as CatchUp from "../membership/catchUp.ts"
 import * as RecoveryReach from "../sql/recoveryReach.ts"
 import * as SqlStatistics from "../sql/statistics.ts"
 import * as FormatUnits from "../terminal/formatUnits.ts"
+import * as SnapshotText from "../terminal/snapshotText.ts"
 import * as Table from "../terminal/table.ts"
 import * as AlarmTable from "./alarmTable.ts"
 import * as BlockedMembers from "./blockedMembers.ts"
@@ -96,10 +97,8 @@ const pendingChangeOf = (id: string, { promoting, replacement }: Membership.Memb
 /** Describes the snapshot transfer to a member, if there is one. */
 const transferOf = ({ id, isSnapshotWithheld, snapshot }: Explain.MemberView, poll: PollNodes.PollNodes) => {
   if (snapshot === undefined) return undefined
-  if (isSnapshotWithheld === true) {
-    return "needs a snapshot, which the leader withholds because the leader's state may have diverged"
-  }
-  const progress = `received ${FormatUnits.bytes(snapshot.stored)} of a ${FormatUnits.bytes(snapshot.size)} snapshot`
+  if (isSnapshotWithheld === true) return SnapshotText.withheld
+  const progress = SnapshotText.progress(snapshot)
   // A tied member discards all chunks, and an older leader does not report that it withholds them.
   const suspect = [poll.responses.get(id), isSnapshotWithheld === undefined ? poll.leader : undefined]
     .find((node) => node?.alarms?.some(({ members }) => members?.includes(node.id)))

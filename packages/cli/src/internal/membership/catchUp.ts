@@ -7,8 +7,8 @@ import * as FindLeader from "../connection/findLeader.ts"
 import * as UnreachableHints from "../connection/unreachableHints.ts"
 import * as Timeout from "../flags/timeout.ts"
 import { Failure } from "../terminal/failure.ts"
-import * as FormatUnits from "../terminal/formatUnits.ts"
 import * as Progress from "../terminal/progress.ts"
+import * as SnapshotText from "../terminal/snapshotText.ts"
 
 /** The time without a response after which a member is reported as unresponsive, in milliseconds. */
 const unresponsiveAfter = 2000
@@ -29,10 +29,8 @@ export const print = (
   if (isUnresponsive(view)) {
     return `${id} is not responding to the leader. Check that it is running at this address.`
   }
-  if (view.snapshot !== undefined) {
-    const { size, stored } = view.snapshot
-    return `${id} has received ${FormatUnits.bytes(stored)} of a ${FormatUnits.bytes(size)} snapshot`
-  }
+  if (view.isSnapshotWithheld === true) return `${id} ${SnapshotText.withheld}`
+  if (view.snapshot !== undefined) return `${id} has ${SnapshotText.progress(view.snapshot)}`
   return `${id} has ${view.match} of ${log.last} entries`
 }
 
