@@ -36,8 +36,8 @@ export interface Options {
 }
 
 /**
- * The mode of the next transaction. Other drivers ignore it. An `interactive` transaction is driven from outside its
- * effect, so it cannot be retried. For `keylessRetry`, see `keylessRetry.ts`.
+ * The mode of the next transaction. Other `SqlClient` implementations ignore it. An `interactive` transaction is driven
+ * from outside its effect, so it cannot be retried. For `keylessRetry`, see `keylessRetry.ts`.
  */
 export type Purpose =
   | "ordinary"
@@ -72,8 +72,8 @@ export const withPurpose = <A, E, R>(
 const isLinearizable = ({ consistency = "linearizable" }: ReadOptions): boolean => consistency === "linearizable"
 
 /**
- * A transaction must not return results or errors based on stale data. It can still start with an optimistic read,
- * because its results are validated when it ends. The optimistic read saves a quorum round trip. An interactive
+ * A transaction must not return results or errors based on stale data. It can still start from local state that may be
+ * stale, because its results are validated when it ends. The optimistic read saves a quorum round trip. An interactive
  * transaction cannot start optimistically, because its results are not validated if it rolls back.
  */
 const begin = (backend: Backend): Effect.Effect<void, SqlError.SqlError> =>

@@ -15,7 +15,7 @@ export interface KeyColumn {
   readonly isDescending: boolean
 }
 
-/** A table with more key columns is read as one range, which keeps the queries within SQLite's limits. */
+/** The most key columns that pagination supports within SQLite's limits. A table with more is read as one range. */
 const maxKeyColumns = 64
 
 /** A name for the row ID that no column hides. */
@@ -24,7 +24,10 @@ export const rowIdName = (connection: SqliteConnection, table: string): string |
   return ["_rowid_", "rowid", "oid"].find((each) => columns.every(({ name }) => foldCase(String(name)) !== each))
 }
 
-/** The key of a table with the alias `t`, in scan order. Empty if the table cannot be split into ranges. */
+/**
+ * The table's key columns, each with its scan direction. Queries must alias the table as `t`. Empty if the table cannot
+ * be split into ranges.
+ */
 export const keyOf = (connection: SqliteConnection, table: string, hasRowId: boolean): ReadonlyArray<KeyColumn> => {
   if (hasRowId) {
     const sql = rowIdName(connection, table)
@@ -38,8 +41,9 @@ export const keyOf = (connection: SqliteConnection, table: string, hasRowId: boo
 }
 
 /**
- * Selects a row's cursor as `k0`, `k1` and so on. A string or blob becomes `t` or `b` followed by hex digits, because
- * JavaScript alters some strings. The value is NULL if the key's strings and blobs exceed `maxBytes`.
+ * Selects a row's cursor as `k0`, `k1` and so on. Strings and blobs are hex-encoded with the prefix "t" or "b", because
+ * invalid UTF-8 does not round-trip through JavaScript. The value is NULL if the key's strings and blobs exceed
+ * `maxBytes`.
  */
 export const cursorColumns = (key: ReadonlyArray<KeyColumn>, maxBytes: number): ReadonlyArray<string> => {
   const isBytes = (sql: string) => `typeof(${sql}) IN ('text', 'blob')`

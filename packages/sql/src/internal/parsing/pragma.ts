@@ -42,7 +42,8 @@ export const isOnInSqlite = (tokens: ReadonlyArray<Token>): boolean => {
 
 /**
  * SQLite's grammar for a pragma, with one character per token: `n` is a number, and `w` is a word or a string. The
- * scanner splits a number at its point and at its exponent's sign. `e` is the part before that sign.
+ * scanner splits a number at its point and at its exponent's sign. The token before that sign is written `e`, so
+ * `1.5e-3` becomes `n.e-n`.
  */
 const value = String.raw`(?:w|[+-]?(?:n\.|n?\.?(?:n|e[+-]n)))`
 const grammar = new RegExp(String.raw`^ww(?:\.w)?(?:==?${value}|\(${value}\))?;*$`)
@@ -54,8 +55,8 @@ const shapeOf = ({ word }: Token, at: number, tokens: ReadonlyArray<Token>): str
 }
 
 /**
- * Like `pragmaOf`, but returns undefined for a syntax error. Use it wherever SQLite may never see the statement.
- * With `pragmaOf`, a missing semicolon would silently drop the next statement.
+ * Like `pragmaOf`, but returns undefined for a syntax error. Use it for pragmas that might not reach SQLite, because
+ * nothing else checks their syntax. With `pragmaOf`, a missing semicolon would silently drop the next statement.
  */
 export const wellFormedPragmaOf = (tokens: ReadonlyArray<Token>): Pragma | undefined => {
   const pragma = pragmaOf(tokens)

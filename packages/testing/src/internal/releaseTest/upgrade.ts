@@ -119,7 +119,7 @@ const capabilitiesOf = Effect.fnUntraced(function*({ after, before }: Versions, 
 
 /**
  * Runs the comparison and fails at the first difference. Returns whether the commands changed the state.
- * Failure messages describe `versions.after` with the word in `target`.
+ * `target` labels `versions.after` in failure messages.
  */
 export const compare = Effect.fnUntraced(
   function*(versions: Versions, steps: ReadonlyArray<Step>, target: "new" | "older" = "new") {

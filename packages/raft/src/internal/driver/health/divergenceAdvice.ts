@@ -26,15 +26,15 @@ export const damagedError = new Busy({
 })
 
 export const disputedWarning =
-  "no majority has confirmed this node's state since it differed from another member's, so " +
+  "this node's state differed from another member's, and no majority has confirmed it yet, so " +
   "its snapshot is withheld from voters and backups. To override this, stop the other member and clear the alarm"
 
 export const uncheckedWarning = "this node diverged before its restart, and cannot check its state until an entry " +
-  "commits, so its snapshot is withheld. Start any stopped members. Clearing the alarm now releases a snapshot that " +
-  "may be wrong"
+  "commits, so its snapshot is withheld. Start any stopped members. If you clear the alarm first, this node may " +
+  "send a wrong snapshot"
 
 export const tiedWarning =
-  "this node may hold the only correct state, so it installs no snapshot, and lags if it needs one. " +
+  "this node may hold the only correct state, so it installs no snapshot, and can catch up only from the log. " +
   "Resolve the tie, or clear this node's state alarm to let another member's snapshot overwrite its state"
 
 export const quarantinedError = new Busy({

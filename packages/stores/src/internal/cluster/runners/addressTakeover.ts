@@ -33,11 +33,11 @@ export const make = (mailboxes: Mailboxes["Service"], self: LocalRunner["Service
         yield* warnIfAlive(address, name, until)
         continue
       }
-      // The other process may renew its locks before a retried `Evict` arrives. `until` makes such a retry a no-op.
       const fallback = Effect.andThen(
         isDead ? mailboxes.Release({ address: name, shard: null }) : Effect.void,
         mailboxes.Unregister({ address: name })
       )
+      // The other process may renew its locks before a retried `Evict` arrives. `until` makes such a retry a no-op.
       yield* call(orFallback(mailboxes.Evict({ address: name, until }), fallback))
     }
   })

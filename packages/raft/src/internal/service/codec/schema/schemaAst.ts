@@ -70,8 +70,8 @@ export const isEmptyStruct = (ast: SchemaAST.AST): boolean =>
   ast._tag === "Objects" && ast.propertySignatures.length + ast.indexSignatures.length === 0
 
 /**
- * Whether a schema allows arbitrarily deep values. Empty structs allow them too, but are ignored so that old log
- * entries replay unchanged.
+ * Whether a schema allows arbitrarily deep values. An empty struct counts as bounded although it accepts any depth.
+ * Otherwise the depth limit could reject old log entries on replay.
  */
 export const isUnbounded = (ast: SchemaAST.AST): boolean =>
   some(
@@ -190,7 +190,7 @@ export const hasOverlap = (schema: Schema.Codec<unknown, unknown>): boolean =>
     return objects.length > 1 && tagOf(objects) === undefined
   })
 
-/** Whether a cache (an undeclared field) in a class instance may change the member that a union selects. */
+/** Whether an undeclared field, such as a cache, can make a class instance match a different union member. */
 export const isCacheSensitive = (ast: SchemaAST.AST): boolean =>
   some(ast, (each) => classFieldsOf(each) !== undefined) && hasOverlap(Schema.make<Schema.Codec<unknown, unknown>>(ast))
 
