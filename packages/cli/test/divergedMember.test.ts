@@ -80,7 +80,9 @@ it.effect("explain marks the uncleared alarm of a repaired member, and prints it
     yield* Effect.all([stop("n2"), start("n2"), write])
     const { blocked, reasons } = yield* get("n2").raft.explain()
     assert.isNull(blocked)
-    for (const text of [reasons.join("\n"), (yield* effectRaft("explain")).out]) {
+    // Released CLIs recognize a repeated alarm by its exact message.
+    assert.notInclude(reasons.join(), "uncleared")
+    for (const { out: text } of [yield* effectRaft("explain", "n2"), yield* effectRaft("explain")]) {
       assert.match(text, /n2 has diverged .*uncleared alarm/)
       assert.lengthOf(text.match(/has diverged/g) ?? [], 1)
     }

@@ -1,4 +1,4 @@
-import { assert, describe, it } from "@effect/vitest"
+import { assert, describe, expect, it } from "@effect/vitest"
 import { Effect, Fiber, Schema } from "effect"
 import * as MemoryStorage from "effect-raft/MemoryStorage"
 import type { Transport } from "effect-raft/Transport"
@@ -223,6 +223,8 @@ describe("effect-raft", () => {
         added.err,
         "n4 was added and will be promoted once it has caught up. To cancel, run `effect-raft remove n4`."
       )
+      expect.soft((yield* effectRaft("add", "n4", "n4:1", "--learner")).out).toContain("will be promoted")
+      expect.soft((yield* effectRaft("history")).out).toContain("whether n4 was added at n4:1 as a voter")
       assert.strictEqual(yield* votes, "n1 votes,n2 votes,n3 votes,n4 learns")
       const again = yield* Effect.forkChild(effectRaft("add", "n4", "n4:1"), { startImmediately: true })
       yield* TestClock.adjust(9000)

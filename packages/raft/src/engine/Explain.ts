@@ -320,7 +320,7 @@ export const explain = (state: State, index?: Index): Explanation => {
   const commitStatus = (index ?? log.last) <= commit
     ? `entry ${index ?? log.last} is committed`
     : index === undefined
-    ? `${inFlight(state)}. If they do not commit, query the leader, ${state.leader}`
+    ? `as far as ${state.id} knows, ${inFlight(state)}. If they do not commit, query the leader, ${state.leader}`
     : `entry ${index} is not known to be committed on ${state.id}. Query the leader, ${state.leader}`
   const repair = state.lost === undefined ? [] : [underRepair(state, state.lost)]
   return {

@@ -258,3 +258,9 @@ describe("a stalled disk", () => {
     assert.strictEqual(Membership.isSoleVoter(stalled.log.boundary.membership, "n1"), true)
   })
 })
+
+it("a follower reports its commit index as its own view, which may lag the leader's", () => {
+  const follower = node({ term: 1 })
+  const { reasons } = Explain.explain({ ...follower, leader: "n2", log: { ...follower.log, last: 10 } })
+  assert.include(reasons[1], "as far as n1 knows, entry 0 is committed")
+})

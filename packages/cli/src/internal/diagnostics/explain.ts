@@ -1,6 +1,5 @@
 /** `effect-raft explain`: reports why there is no leader, or why an entry is not committed. */
 import type * as Engine from "effect-raft/engine"
-import * as AlarmText from "effect-raft/shared/AlarmText"
 import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
 import * as Flag from "effect/cli/Flag"
@@ -40,6 +39,14 @@ export const print = (id: string, { log, members, reasons }: Engine.Explain.Expl
 const defaultTargets = (poll: PollNodes.PollNodes): ReadonlyArray<string> =>
   poll.leader === undefined ? [...poll.responses.keys()] : [poll.leader.id]
 
+/** Marks the message of a `state` alarm, which otherwise reads like a current condition. */
+const markAlarm = ({ responses }: PollNodes.PollNodes) => (text: string): string =>
+  [...responses.values()].some(({ alarms }) =>
+      alarms?.some(({ kind, message }) => kind === "state" && message === text)
+    )
+    ? `${text} (uncleared alarm, which can remain after a repair)`
+    : text
+
 /** Lists each node's alarms and, if the node is blocked, the reason. Skips the messages in `mentioned`. */
 const problemsOf = (
   poll: PollNodes.PollNodes,
@@ -47,15 +54,11 @@ const problemsOf = (
   mentioned: ReadonlySet<string>
 ): ReadonlyArray<string> =>
   [...poll.responses.values()].flatMap(({ alarms, damage, id }) => {
-    // Older versions mention an alarm by its plain message.
-    const messages = alarms?.filter(({ message }) => !mentioned.has(message)).map(AlarmText.describe) ??
-      (damage === undefined ? [] : [damage])
-    const unmentioned = [...messages, blocked.get(id)].filter((message) =>
-      message !== undefined && !mentioned.has(message)
-    )
+    const messages = alarms?.map(({ message }) => message) ?? (damage === undefined ? [] : [damage])
+    const unmentioned = [...messages, blocked.get(id) ?? []].flat().filter((message) => !mentioned.has(message))
     return unmentioned.length === 0
       ? []
-      : [[`${id} reports:`, ...unmentioned.map((message) => `  ${message}`)].join("\n")]
+      : [[`${id} reports:`, ...unmentioned.map(markAlarm(poll)).map((message) => `  ${message}`)].join("\n")]
   })
 
 export const command = Command.make(
@@ -95,7 +98,10 @@ export const command = Command.make(
           ...Option.isSome(id) ? [] : problemsOf(poll, blocked, mentioned),
           ...outage === undefined ? [] : [outage]
         ]
-        const text = [...explanations.map(([name, explanation]) => print(name, explanation)), ...others].join("\n\n")
+        const reports = explanations.map(([name, explanation]) =>
+          print(name, { ...explanation, reasons: explanation.reasons.map(markAlarm(poll)) })
+        )
+        const text = [...reports, ...others].join("\n\n")
         yield* Output.print(json, text, Object.fromEntries(explanations))
       })
     )

@@ -56,7 +56,9 @@ export const command = Command.make(
     }
     const role = learner ? "learner" : "voter"
     let hadRole: boolean | undefined
-    const choose: ApplyChange.Choose = ({ members, voters }) => {
+    let promotion = ""
+    const choose: ApplyChange.Choose = ({ members, promoting, voters }) => {
+      promotion = learner && promoting.includes(id) ? " It will be promoted once it has caught up." : ""
       // A retry may find the result of the first attempt.
       hadRole ??= learner ? members.some((each) => each.id === id) : voters.includes(id)
       return { _tag: learner ? "AddLearner" : "AddVoter", member }
@@ -71,7 +73,9 @@ export const command = Command.make(
         (work) => CatchUp.during(work, { cluster, id, timeout, pendingMessage }),
         Effect.tap((index) => learner ? Effect.void : NewVoterCheck.check(cluster, id, index)),
         Effect.flatMap((index) =>
-          Output.print(json, `Member ${id} ${hadRole === true ? "is already" : "added as"} a ${role}.`, { index })
+          Output.print(json, `Member ${id} ${hadRole === true ? "is already" : "added as"} a ${role}.${promotion}`, {
+            index
+          })
         ),
         Effect.andThen(learner ? UnreachableHints.warn(cluster, id, address) : Effect.void)
       ))

@@ -45,6 +45,10 @@ const describeChange = (change: Change): string => {
   }
 }
 
+/** Describes a change with an unknown outcome. A new voter may already have joined as a learner. */
+const describeUnknown = (change: Change): string =>
+  `it is not known whether ${describeChange(change)}${change._tag === "AddVoter" ? " as a voter" : ""}`
+
 /** How often to check a stuck entry, and how often to append its skip command, in milliseconds. */
 const [pollInterval, appendInterval] = [50, 1000] as const
 
@@ -98,7 +102,7 @@ export const make = (
    * skipped.
    */
   const recordUnknown = (change: Change, by: string) => {
-    const message = `it is not known whether ${describeChange(change)}`
+    const message = describeUnknown(change)
     const last = events.all.findLast(({ kind }) => kind === "changed")
     return last !== undefined && message.startsWith(last.message) ? Effect.void : record(message, by)
   }

@@ -18,7 +18,6 @@ import { Journal } from "../../Journal.ts"
 import * as MembershipCodec from "../../MembershipCodec.ts"
 import { defaults, type Options as Config, RaftConfig } from "../../RaftConfig.ts"
 import { type Fatal, MembershipError, Unreachable } from "../../RaftError.ts"
-import * as AlarmText from "../../shared/AlarmText.ts"
 import { crc32 } from "../../shared/Checksum.ts"
 import { StateMachine, type StuckEntries } from "../../StateMachine.ts"
 import { Storage } from "../../Storage.ts"
@@ -157,7 +156,7 @@ const explanationOf =
       const { losses, strangers: unknownPeers } = current.state
       const explained = new Set([...losses, ...unknownPeers].map(({ id }) => id))
       const raised = alarms.all.flatMap(({ about, kind, message }) =>
-        kind === "disk" && explained.has(about) ? [] : [AlarmText.describe({ kind, message })]
+        kind === "disk" && explained.has(about) ? [] : [message]
       )
       const reasons = [...explanation.reasons, ...raised, ...handshake.warnings, ...applier.warnings]
       const { misconfiguration } = clients.admission.check ?? {}
