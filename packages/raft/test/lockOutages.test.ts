@@ -3,7 +3,7 @@ import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, it } from "@effect/vitest"
 import { Effect, Logger, Option, Schema } from "effect"
 import { Locks, type Raft, Replicated } from "effect-raft"
-import { Busy } from "effect-raft/RaftError"
+import { Busy, NotLeader } from "effect-raft/RaftError"
 import { Transport } from "effect-raft/Transport"
 
 class App extends Replicated.Service<App>()("app/App", { state: Schema.Int, commands: {}, queries: {} }) {
@@ -81,7 +81,7 @@ it.effect("a singleton on a blocked node warns with backoff, and starts within a
     })), { config: { electionTimeout: 2000, heartbeatInterval: 500 } }))
 
 /** Runs `withLock` with a lease of a minute. A release fails for as long as `rejection` returns an error. */
-const withRejectedRelease = (rejection: () => Busy | undefined) =>
+const withRejectedRelease = (rejection: () => Busy | NotLeader | undefined) =>
   Locks.Locks.use((locks) =>
     Effect.provideService(Locks.withLock(Effect.void, "a", { lease: "1 minute" }), Locks.Locks, {
       ...locks,
@@ -93,12 +93,14 @@ const withRejectedRelease = (rejection: () => Busy | undefined) =>
     })
   )
 
-it.effect("a lock is released after an overload that outlasts the call", () =>
+it.effect("a lock is released after an overload that outlasts the call, and an election", () =>
   TestCluster.scenario(Locks.layer, (cluster) =>
     cluster.leader.run(Effect.gen(function*() {
-      let error: Busy | undefined = new Busy({ kind: "Overloaded", retryAfter: 100 })
+      let error: Busy | NotLeader | undefined = new Busy({ kind: "Overloaded", retryAfter: 100 })
       yield* Effect.timeout(withRejectedRelease(() => error), "2 seconds")
       yield* Effect.sleep("2 seconds")
+      error = new NotLeader({ leader: undefined })
+      yield* Effect.sleep(500)
       error = undefined
       yield* Effect.sleep(500)
       assert.isTrue(Option.isSome(yield* Locks.withLockIfAvailable(Effect.void, "a")))

@@ -1,7 +1,7 @@
 /** Best-effort release of a resource that a caller holds in the cluster. */
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
-import { Busy } from "../../RaftError.ts"
+import { Busy, Fatal } from "../../RaftError.ts"
 
 const schedule = Schedule.spaced(100)
 
@@ -15,7 +15,11 @@ export const releaseBestEffort = <A, E, R>(release: Effect.Effect<A, E, R>): Eff
   Effect.suspend(() => {
     let isOverloaded = false
     const retryInBackground = () =>
-      release.pipe(Effect.retry({ while: isOverload, schedule }), Effect.timeout("10 seconds"), Effect.forkDetach)
+      release.pipe(
+        Effect.retry({ until: (error) => error instanceof Fatal, schedule }),
+        Effect.timeout("10 seconds"),
+        Effect.forkDetach
+      )
     return release.pipe(
       Effect.tapError((error) => Effect.sync(() => isOverloaded = isOverload(error))),
       Effect.retry(schedule),
