@@ -64,6 +64,21 @@ describe("an operator that downloads a snapshot", () => {
       assert.isDefined(taking.pollUnsafe())
     })))
 
+  it.effect("does not delay a snapshot that was already waiting when the download started", () =>
+    TestNodes.seeded(Effect.gen(function*() {
+      const { node, raft } = yield* start
+      const first = yield* result(node.readSnapshot)
+      yield* result(raft.propose("later"))
+      const taking = yield* Effect.forkChild(raft.snapshot, { startImmediately: true })
+      yield* TestClock.adjust("1 second")
+      const late = yield* result(node.readSnapshot)
+      yield* result(Stream.runDrain(first.bytes))
+      yield* TestClock.adjust("2 seconds")
+
+      assert.isDefined(taking.pollUnsafe())
+      assert.include((yield* result(Effect.flip(Stream.runDrain(late.bytes)))).message, "a newer snapshot replaced")
+    })))
+
   it.effect("times out if it stops reading, and then gets an error that the snapshot was replaced", () =>
     TestNodes.seeded(Effect.gen(function*() {
       const { node, raft } = yield* start

@@ -14,7 +14,10 @@ import type { Storage } from "../../../Storage.ts"
 export interface ChunkRequest {
   readonly offset: number
   readonly length: number
-  /** Identifies the export. Older operators omit it, so their concurrent exports count as one. */
+  /**
+   * A number from an operator, or the ID of a member that needs a repair. Older operators omit it, so their concurrent
+   * exports count as one.
+   */
   readonly exportId?: number | NodeId
 }
 
@@ -51,6 +54,7 @@ export class SnapshotExport {
   readonly #chunkLimit: number
   /** The time of each unfinished export's last request, oldest first. */
   readonly #lastRequestAt = new Map<ChunkRequest["exportId"], number>()
+  #isSnapshotWaiting = false
 
   constructor(options: Options) {
     this.#options = options
@@ -60,12 +64,10 @@ export class SnapshotExport {
 
   read({ exportId, length, offset }: ChunkRequest): Effect.Effect<ExportedChunk, Unreachable> {
     return Effect.gen({ self: this }, function*() {
-      const { clock, current: { state: { snapshot } }, onChunk, storage } = this.#options
+      const { current: { state: { snapshot } }, onChunk, storage } = this.#options
       const size = Math.max(0, Math.min(length, this.#chunkLimit, snapshot.size - offset))
       const isLast = offset + size >= snapshot.size
-      this.#lastRequestAt.delete(exportId)
-      if (!isLast) this.#lastRequestAt.set(exportId, clock.now())
-      if (this.#lastRequestAt.size > maxExports) this.#lastRequestAt.delete(this.#lastRequestAt.keys().next().value)
+      this.#track(exportId, offset === 0, isLast)
       onChunk()
       const bytes = size === 0 ? new Uint8Array(0) : yield* storage.readSnapshot(snapshot, offset, size)
       return { snapshot, bytes }
@@ -79,10 +81,24 @@ export class SnapshotExport {
     }))
   }
 
+  #track(exportId: ChunkRequest["exportId"], isFirst: boolean, isLast: boolean): void {
+    const wasTracked = this.#lastRequestAt.delete(exportId)
+    // Ignore an operator's export that started while a snapshot was waiting. Otherwise overlapping exports could defer
+    // the snapshot forever.
+    const isLate = typeof exportId === "number" && (isFirst ? this.#isSnapshotWaiting : !wasTracked)
+    if (isLast || isLate) return
+    this.#lastRequestAt.set(exportId, this.#options.clock.now())
+    if (this.#lastRequestAt.size > maxExports) this.#lastRequestAt.delete(this.#lastRequestAt.keys().next().value)
+  }
+
   /** Waits while an export is in progress. Undefined if there is none. */
   whileExporting(): Effect.Effect<void> | undefined {
     const isExporting = this.#options.clock.now() - Math.max(...this.#lastRequestAt.values()) < idleTimeout
+    this.#isSnapshotWaiting = isExporting
     if (!isExporting) return undefined
-    return Effect.andThen(Effect.sleep(pollInterval), Effect.suspend(() => this.whileExporting() ?? Effect.void))
+    return Effect.sleep(pollInterval).pipe(
+      Effect.onInterrupt(() => Effect.sync(() => this.#isSnapshotWaiting = false)),
+      Effect.andThen(() => this.whileExporting() ?? Effect.void)
+    )
   }
 }
