@@ -12,13 +12,22 @@ import { isCollection } from "../codec/schema/isCollection.ts"
 import { isObject } from "../codec/schema/shape.ts"
 import { wrappedIn } from "../codec/schema/wrappedValues.ts"
 
-/** Returns the parts of a value in order. For a `HashMap`, it follows the key order of `first`. */
+/** Returns the object in `keys` that equals each object in `order`. Equal primitives need no further comparison. */
+const matchingKeys = (keys: Iterable<unknown>, order: Iterable<unknown>): ReadonlyArray<unknown> => {
+  const stored = HashMap.fromIterable([...keys].filter(isObject).map((key) => [key, key] as const))
+  return [...order].filter(isObject).map((key) => Option.getOrUndefined(HashMap.get(stored, key)))
+}
+
+/** Returns the parts of a value in order. For a `HashMap` or `HashSet`, it follows the key order of `first`. */
 const partsOf = (value: object, first: object): ReadonlyArray<unknown> => {
   if (Object.getPrototypeOf(value) === Object.prototype) return Object.entries(value).flat()
   if (HashMap.isHashMap(value) && HashMap.isHashMap(first)) {
     return Array.from(first, ([key]) => Option.getOrUndefined(HashMap.get(value, key)))
+      .concat(matchingKeys(HashMap.keys(value), HashMap.keys(first)))
   }
-  if (isCollection(value)) return HashSet.isHashSet(value) ? [] : [...value]
+  if (HashSet.isHashSet(value) && HashSet.isHashSet(first)) return matchingKeys(value, first)
+  if (isCollection(value)) return [...value]
+  if (Reflect.get(value, Symbol.toStringTag) === "URLSearchParams") return [value.toString()]
   if (Option.isOption(value) || Result.isResult(value)) return Object.values(value)
   const type = value.constructor
   if (!Schema.isSchema(type) || !("fields" in type)) return [...wrappedIn(value) ?? []]
