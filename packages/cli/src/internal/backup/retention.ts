@@ -86,7 +86,7 @@ export const prune = Effect.fnUntraced(
       .map(({ name }) => name)
       .toSorted()
       .slice(keepsOldest ? 1 : 0)
-    // Another backup may be in progress. Its temporary file has a recent timestamp, so this filter skips it.
+    // A temporary file may belong to a running backup, so delete it only if that backup would already have expired.
     const temporaries = names.filter((temporary) =>
       isTemporary(temporary) && sameCluster.filter(({ name }) => name > temporary).length >= keep
     )
