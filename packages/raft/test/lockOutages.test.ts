@@ -122,3 +122,13 @@ it.effect.each([["Overloaded", 11_000], ["Blocked", 0]] as const)(
         assert.strictEqual(attempts, before)
       })))
 )
+
+it.effect("a lock is released if an election follows an overload during the call", () =>
+  TestCluster.scenario(Locks.layer, (cluster) =>
+    cluster.leader.run(Effect.gen(function*() {
+      const election = Array.from({ length: 20 }, () => new NotLeader({ leader: undefined }))
+      const errors = [new Busy({ kind: "Overloaded", retryAfter: 100 }), ...election]
+      yield* withRejectedRelease(() => errors.shift())
+      yield* Effect.sleep("2 seconds")
+      assert.isTrue(Option.isSome(yield* Locks.withLockIfAvailable(Effect.void, "a")))
+    }))))

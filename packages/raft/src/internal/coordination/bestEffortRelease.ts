@@ -21,7 +21,7 @@ export const releaseBestEffort = <A, E, R>(release: Effect.Effect<A, E, R>): Eff
         Effect.forkDetach
       )
     return release.pipe(
-      Effect.tapError((error) => Effect.sync(() => isOverloaded = isOverload(error))),
+      Effect.tapError((error) => Effect.sync(() => isOverloaded ||= isOverload(error))),
       Effect.retry(schedule),
       Effect.interruptible,
       Effect.timeout("1 second"),
