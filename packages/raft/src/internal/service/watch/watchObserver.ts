@@ -12,6 +12,7 @@ import * as Equal from "effect/Equal"
 import * as Latch from "effect/Latch"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
+import { isSameResult } from "./sameResult.ts"
 
 interface Watch {
   /** Queries the current result. */
@@ -79,14 +80,15 @@ export class WatchObserver {
   isOutdated(element: unknown): Effect.Effect<boolean> {
     return Effect.suspend(() => {
       const source = [...this.watches].find(({ last }) => Equal.equals(last, element))
+      const emitted = source?.last
       return source === undefined ? Effect.succeed(false) : source.current.pipe(
-        Effect.map(Option.exists((result) => !Equal.equals(result, element))),
+        Effect.map(Option.exists((result) => !isSameResult(emitted, result))),
         Effect.orElseSucceed(() => false)
       )
     })
   }
 
-  /** Registers a watch while it runs. The watch remains pull-based, so it emits no result that is already outdated. */
+  /** Registers a watch while it runs. The watch remains pull-based, so it buffers no results. */
   observe<E>(results: Stream.Stream<unknown, E>): Stream.Stream<unknown, E> {
     return Stream.suspend(() => {
       const [current, restart] = [Stream.runHead(results), Latch.makeUnsafe()]
@@ -112,7 +114,7 @@ export class WatchObserver {
   }
 
   private record(watch: Watch, result: unknown, fiber: number): void {
-    this.repeats = result !== null && Equal.equals(result, watch.last) ? this.repeats + 1 : 0
+    this.repeats = result !== null && isSameResult(watch.last, result) ? this.repeats + 1 : 0
     watch.last = result
     watch.isSequential = fiber === this.consumer
     watch.isConsumed = false
