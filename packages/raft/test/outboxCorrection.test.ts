@@ -1,7 +1,7 @@
 /** Tests that an outbox notices the correction of a failing item whose equality compares only an ID. */
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, it } from "@effect/vitest"
-import { Effect, Equal, Hash, Logger, Schema } from "effect"
+import { Effect, Equal, Hash, Logger, Schema, Stream } from "effect"
 import { Locks, Outbox, type Raft, Replicated } from "effect-raft"
 
 class Mail extends Schema.Class<Mail>("Mail")({ id: Schema.Int, to: Schema.String }) {
@@ -27,9 +27,18 @@ class Mails extends Replicated.Service<Mails>()("test/Mails", {
 
 const layer = (options: Raft.Options) => Replicated.node([Mails.layer, Locks.layer], options)
 
-it.effect.each([false, true])(
-  "the corrected item is delivered (deadLetter: %s)",
-  (hasDeadLetter) =>
+const watch = Replicated.watch(Mails, "Next")
+
+it.effect.each(
+  [
+    ["a watch", false, watch],
+    ["a watch", true, watch],
+    ["a merged watch", false, Stream.merge(watch, Stream.never)],
+    ["a buffered watch", true, Stream.buffer(watch, { capacity: 4 })]
+  ] as const
+)(
+  "the corrected item of %s is delivered (deadLetter: %s)",
+  ([, hasDeadLetter, next]) =>
     TestCluster.scenario(layer, (cluster) =>
       cluster.leader.run(Effect.gen(function*() {
         const mails = yield* Mails
@@ -39,7 +48,7 @@ it.effect.each([false, true])(
           Outbox.run(
             "mails",
             {
-              next: Replicated.watch(Mails, "Next"),
+              next,
               work: ({ to }) => to === "wrong" ? Effect.fail("bounced") : Effect.sync(() => sent.push(to)),
               done: () => mails.Done({})
             },

@@ -19,6 +19,7 @@ it.each<readonly [string, (all: ReadonlyArray<User>) => unknown]>([
   ["a member of a HashSet", (all) => HashSet.fromIterable(all)],
   ["a key of a HashMap", (all) => HashMap.fromIterable(all.map((user) => [user, 0] as const))],
   ["a value of a HashMap", (all) => HashMap.fromIterable(all.map((user) => [user.id, [user]] as const))],
+  ["a record without a prototype", (all) => Object.setPrototypeOf({ user: all.find(({ id }) => id === 2) }, null)],
   ["URLSearchParams", (all) => new URLSearchParams({ names: all.map(({ name }) => name).toSorted().join() })]
 ])("a change in %s is detected, and the insertion order is ignored", (_, make) => {
   assert.isFalse(isSameResult({ all: make(users("bob")) }, { all: make(users("eve")) }))

@@ -20,7 +20,7 @@ const matchingKeys = (keys: Iterable<unknown>, order: Iterable<unknown>): Readon
 
 /** Returns the parts of a value in order. For a `HashMap` or `HashSet`, it follows the key order of `first`. */
 const partsOf = (value: object, first: object): ReadonlyArray<unknown> => {
-  if (Object.getPrototypeOf(value) === Object.prototype) return Object.entries(value).flat()
+  if ((Object.getPrototypeOf(value) ?? Object.prototype) === Object.prototype) return Object.entries(value).flat()
   if (HashMap.isHashMap(value) && HashMap.isHashMap(first)) {
     return Array.from(first, ([key]) => Option.getOrUndefined(HashMap.get(value, key)))
       .concat(matchingKeys(HashMap.keys(value), HashMap.keys(first)))
