@@ -34,6 +34,7 @@ it.effect.each(
     ["a watch", false, watch],
     ["a watch", true, watch],
     ["a merged watch", false, Stream.merge(watch, Stream.never)],
+    ["a switched watch", false, Stream.switchMap(Stream.take(Stream.tick(1500), 2), () => watch)],
     ["a buffered watch", true, Stream.buffer(watch, { capacity: 4 })]
   ] as const
 )(

@@ -30,6 +30,9 @@ interface Watch {
   restartAt: number | undefined
 }
 
+/** The query timeout for a watch that has ended, as after `Stream.switchMap`. Its client may have closed. */
+const endedWatchTimeout = "5 seconds"
+
 export class WatchObserver {
   private readonly watches = new Set<Watch>()
   /** The watch that emitted each object. A concurrent operator pulls ahead, so `last` may be a later result. */
@@ -83,11 +86,10 @@ export class WatchObserver {
   isOutdated(element: unknown): Effect.Effect<boolean> {
     return Effect.suspend(() => {
       const emitter = isObject(element) ? this.emitters.get(element) : undefined
-      const source = emitter !== undefined && this.watches.has(emitter)
-        ? emitter
-        : [...this.watches].find(({ last }) => Equal.equals(last, element))
+      const source = emitter ?? [...this.watches].find(({ last }) => Equal.equals(last, element))
       const emitted = source === emitter ? element : source?.last
       return source === undefined ? Effect.succeed(false) : source.current.pipe(
+        Effect.timeout(this.watches.has(source) ? Infinity : endedWatchTimeout),
         Effect.map(Option.exists((result) => !isSameResult(emitted, result))),
         Effect.orElseSucceed(() => false)
       )
