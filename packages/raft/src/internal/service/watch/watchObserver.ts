@@ -12,8 +12,6 @@ import * as Equal from "effect/Equal"
 import * as Latch from "effect/Latch"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
-import { isObject } from "../codec/schema/shape.ts"
-import { isSameResult } from "./sameResult.ts"
 
 interface Watch {
   /** Queries the current result. */
@@ -30,13 +28,8 @@ interface Watch {
   restartAt: number | undefined
 }
 
-/** The query timeout for a watch that has ended, as after `Stream.switchMap`. Its client may have closed. */
-const endedWatchTimeout = "5 seconds"
-
 export class WatchObserver {
   private readonly watches = new Set<Watch>()
-  /** The watch that emitted each object. A concurrent operator pulls ahead, so `last` may be a later result. */
-  private readonly emitters = new WeakMap<object, Watch>()
   private readonly consumer: number
   /** The number of consecutive results that were equal to the previous result of their watch. */
   repeats = 0
@@ -80,17 +73,14 @@ export class WatchObserver {
   )
 
   /**
-   * Finds the watch that emitted `element`, re-runs its query, and returns whether the result has changed. Returns
+   * Finds the watch that last emitted `element`, re-runs its query, and returns whether the result has changed. Returns
    * false if there is no such watch or the query fails.
    */
   isOutdated(element: unknown): Effect.Effect<boolean> {
     return Effect.suspend(() => {
-      const emitter = isObject(element) ? this.emitters.get(element) : undefined
-      const source = emitter ?? [...this.watches].find(({ last }) => Equal.equals(last, element))
-      const emitted = source === emitter ? element : source?.last
+      const source = [...this.watches].find(({ last }) => Equal.equals(last, element))
       return source === undefined ? Effect.succeed(false) : source.current.pipe(
-        Effect.timeout(this.watches.has(source) ? Infinity : endedWatchTimeout),
-        Effect.map(Option.exists((result) => !isSameResult(emitted, result))),
+        Effect.map(Option.exists((result) => !Equal.equals(result, element))),
         Effect.orElseSucceed(() => false)
       )
     })
@@ -122,9 +112,8 @@ export class WatchObserver {
   }
 
   private record(watch: Watch, result: unknown, fiber: number): void {
-    this.repeats = result !== null && isSameResult(watch.last, result) ? this.repeats + 1 : 0
+    this.repeats = result !== null && Equal.equals(result, watch.last) ? this.repeats + 1 : 0
     watch.last = result
-    if (isObject(result)) this.emitters.set(result, watch)
     watch.isSequential = fiber === this.consumer
     watch.isConsumed = false
     watch.restartAt = undefined

@@ -1,10 +1,10 @@
-/** Tests that an outbox notices the correction of a failing item whose equality compares only an ID. */
+/** Tests that `skipsOutdated` respects the equality of an item, because `next` may not emit an equal item again. */
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, it } from "@effect/vitest"
 import { Effect, Equal, Hash, Logger, Schema, Stream } from "effect"
 import { Locks, Outbox, type Raft, Replicated } from "effect-raft"
 
-class Mail extends Schema.Class<Mail>("Mail")({ id: Schema.Int, to: Schema.String }) {
+class Mail extends Schema.Class<Mail>("Mail")({ id: Schema.Int, note: Schema.String }) {
   [Equal.symbol](other: unknown) {
     return other instanceof Mail && other.id === this.id
   }
@@ -15,11 +15,11 @@ class Mail extends Schema.Class<Mail>("Mail")({ id: Schema.Int, to: Schema.Strin
 
 class Mails extends Replicated.Service<Mails>()("test/Mails", {
   state: Schema.NullOr(Mail),
-  commands: { Put: Replicated.command({ payload: { to: Schema.String } }), Done: Replicated.command({}) },
+  commands: { Put: Replicated.command({ payload: { note: Schema.String } }), Done: Replicated.command({}) },
   queries: { Next: Replicated.query({ success: Schema.NullOr(Mail) }) }
 }) {
   static readonly layer = Mails.toLayer(null, {
-    Put: (_, { to }) => [new Mail({ id: 1, to }), undefined],
+    Put: (_, { note }) => [new Mail({ id: 1, note }), undefined],
     Done: () => [null, undefined],
     Next: (mail) => mail
   })
@@ -28,36 +28,35 @@ class Mails extends Replicated.Service<Mails>()("test/Mails", {
 const layer = (options: Raft.Options) => Replicated.node([Mails.layer, Locks.layer], options)
 
 const watch = Replicated.watch(Mails, "Next")
+const hasSameId = (one: Mail | null, other: Mail | null) => one?.id === other?.id
 
 it.effect.each(
   [
-    ["a watch", false, watch],
-    ["a watch", true, watch],
-    ["a merged watch", false, Stream.merge(watch, Stream.never)],
-    ["a switched watch", false, Stream.switchMap(Stream.take(Stream.tick(1500), 2), () => watch)],
-    ["a buffered watch", true, Stream.buffer(watch, { capacity: 4 })]
+    ["Stream.changes", Stream.changes(watch)],
+    ["a merged stream that is deduplicated by ID", Stream.changesWith(Stream.merge(watch, Stream.never), hasSameId)],
+    ["a watch that ends", Stream.switchMap(Stream.changes(watch), () => Stream.take(watch, 1))]
   ] as const
 )(
-  "the corrected item of %s is delivered (deadLetter: %s)",
-  ([, hasDeadLetter, next]) =>
+  "an item that records its failure is retried behind %s",
+  ([, next]) =>
     TestCluster.scenario(layer, (cluster) =>
       cluster.leader.run(Effect.gen(function*() {
         const mails = yield* Mails
-        const sent: Array<string> = []
-        yield* mails.Put({ to: "wrong" })
+        let attempts = 0
+        yield* mails.Put({ note: "" })
         yield* Effect.forkChild(
           Outbox.run(
             "mails",
             {
               next,
-              work: ({ to }) => to === "wrong" ? Effect.fail("bounced") : Effect.sync(() => sent.push(to)),
+              work: () =>
+                attempts++ > 0 ? Effect.void : Effect.andThen(mails.Put({ note: "503" }), Effect.die("bounced")),
               done: () => mails.Done({})
             },
-            { skipsOutdated: true, ...(hasDeadLetter && { deadLetter: () => Effect.void }) }
+            { skipsOutdated: true }
           )
         )
-        yield* Effect.delay(mails.Put({ to: "ann" }), 2500)
         yield* Effect.sleep("10 seconds")
-        assert.deepStrictEqual([sent, yield* mails.Next()], [["ann"], null])
+        assert.deepStrictEqual([attempts, yield* mails.Next()], [2, null])
       }))).pipe(Effect.provide(Logger.layer([])))
 )
