@@ -73,8 +73,8 @@ const isLinearizable = ({ consistency = "linearizable" }: ReadOptions): boolean 
 
 /**
  * A transaction must not return results or errors based on stale data. It can still start from local state that may be
- * stale, because its results are validated when it ends. The optimistic read saves a quorum round trip. An interactive
- * transaction cannot start optimistically, because its results are not validated if it rolls back.
+ * stale, because its results are validated when it ends. Such an optimistic read saves a quorum round trip. An
+ * interactive transaction cannot start optimistically, because its results are not validated if it rolls back.
  */
 const begin = (backend: Backend): Effect.Effect<void, SqlError.SqlError> =>
   Effect.flatMap(Connections.readOptions, (options) =>

@@ -17,7 +17,7 @@ import { isOpen, matches, type Memo } from "../codec/ambiguousUnions.ts"
 import * as CompiledParsers from "../codec/compiledParsers.ts"
 import { isCollection } from "../codec/schema/isCollection.ts"
 import { classFieldsOf, classStructOf, isCustomType, membersOf, partsOf } from "../codec/schema/schemaAst.ts"
-import { hasField, isObject } from "../codec/schema/shape.ts"
+import { hasField, isObject, isPlain } from "../codec/schema/shape.ts"
 import { mapWrapped, wrappedIn } from "../codec/schema/wrappedValues.ts"
 import { setField } from "../codec/strictJson.ts"
 import { retainingKeys } from "../codec/uncheckedCodec.ts"
@@ -65,8 +65,6 @@ const ofCustom = (ast: AST, value: object): unknown => {
 }
 
 const isVoid = (ast: AST): boolean => ast._tag === "Void" || (ast._tag === "Suspend" && isVoid(ast.thunk()))
-
-const isPlain = (value: object): boolean => (Object.getPrototypeOf(value) ?? Object.prototype) === Object.prototype
 
 /** Returns the union members that an object matches. `mayMatch` usually avoids parsing the object. */
 const matchingOf = (types: Types, value: object, memo: Memo): Types => {

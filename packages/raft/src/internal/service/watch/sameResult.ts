@@ -9,7 +9,7 @@ import * as Option from "effect/Option"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import { isCollection } from "../codec/schema/isCollection.ts"
-import { isObject } from "../codec/schema/shape.ts"
+import { isObject, isPlain } from "../codec/schema/shape.ts"
 import { wrappedIn } from "../codec/schema/wrappedValues.ts"
 
 /** Returns the object in `keys` that equals each object in `order`. Equal primitives need no further comparison. */
@@ -20,7 +20,7 @@ const matchingKeys = (keys: Iterable<unknown>, order: Iterable<unknown>): Readon
 
 /** Returns the parts of a value in order. For a `HashMap` or `HashSet`, it follows the key order of `first`. */
 const partsOf = (value: object, first: object): ReadonlyArray<unknown> => {
-  if ((Object.getPrototypeOf(value) ?? Object.prototype) === Object.prototype) return Object.entries(value).flat()
+  if (isPlain(value)) return Object.entries(value).flat()
   if (HashMap.isHashMap(value) && HashMap.isHashMap(first)) {
     return Array.from(first, ([key]) => Option.getOrUndefined(HashMap.get(value, key)))
       .concat(matchingKeys(HashMap.keys(value), HashMap.keys(first)))

@@ -71,6 +71,10 @@ export const canGrow = (ast: AST): boolean =>
 
 export const isObject = (value: unknown): value is object => typeof value === "object" && value !== null
 
+/** Whether an object is a plain record. It may have no prototype, like the result of `Object.groupBy`. */
+export const isPlain = (value: object): boolean =>
+  (Object.getPrototypeOf(value) ?? Object.prototype) === Object.prototype
+
 /** Whether Effect's codecs see a field. They read inherited fields too, except those of `Object.prototype`. */
 export const hasField = (struct: object, name: string): boolean =>
   Object.hasOwn(struct, name) || (name in struct && !(name in Object.prototype))
