@@ -30,6 +30,8 @@ interface Watch {
 
 export class WatchObserver {
   private readonly watches = new Set<Watch>()
+  /** The watches whose last element was outdated, and whose next result has not reached the consumer. */
+  private readonly awaited = new Set<Watch>()
   private readonly consumer: number
   /** The number of consecutive results that were equal to the previous result of their watch. */
   repeats = 0
@@ -47,9 +49,17 @@ export class WatchObserver {
   mark(element: unknown): void {
     for (const watch of this.watches) {
       const { isSequential, last } = watch
-      watch.isConsumed ||= isSequential && last !== null || Equal.equals(last, element) ||
+      const isSource = isSequential && last !== null || Equal.equals(last, element) ||
         Array.isArray(last) && Equal.equals(last.at(-1), element)
+      if (!isSource) continue
+      watch.isConsumed = true
+      this.awaited.delete(watch)
     }
+  }
+
+  /** Whether the consumer still lacks the result that replaces an outdated element. An operator may have dropped it. */
+  get awaitsResult(): boolean {
+    return this.awaited.size > 0
   }
 
   /** Schedules a restart of each marked watch, unless a restart is already scheduled. */
@@ -81,7 +91,8 @@ export class WatchObserver {
       const source = [...this.watches].find(({ last }) => Equal.equals(last, element))
       return source === undefined ? Effect.succeed(false) : source.current.pipe(
         Effect.map(Option.exists((result) => !Equal.equals(result, element))),
-        Effect.orElseSucceed(() => false)
+        Effect.orElseSucceed(() => false),
+        Effect.tap((isOutdated) => Effect.sync(() => isOutdated && source.last !== null && this.awaited.add(source)))
       )
     })
   }
@@ -113,6 +124,7 @@ export class WatchObserver {
 
   private record(watch: Watch, result: unknown, fiber: number): void {
     this.repeats = result !== null && Equal.equals(result, watch.last) ? this.repeats + 1 : 0
+    if (result === null) this.awaited.delete(watch)
     watch.last = result
     watch.isSequential = fiber === this.consumer
     watch.isConsumed = false

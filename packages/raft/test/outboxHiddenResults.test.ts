@@ -1,0 +1,113 @@
+/** Tests `skipsOutdated` behind stream operators that hide the result that follows a skipped item. */
+import * as TestCluster from "@effect-raft/testing/TestCluster"
+import { assert, it } from "@effect/vitest"
+import { Effect, Logger, Schedule, Schema, Stream } from "effect"
+import { Locks, Outbox, type Raft, Replicated } from "effect-raft"
+
+const Mail = Schema.Struct({ id: Schema.Int, failures: Schema.Int })
+type Mail = typeof Mail.Type
+
+const byId = Replicated.command({ payload: { id: Schema.Int } })
+
+class Mails extends Replicated.Service<Mails>()("test/Mails", {
+  state: Schema.Array(Mail),
+  commands: { Add: byId, Failed: byId, Remove: byId },
+  queries: { Next: Replicated.query({ success: Schema.NullOr(Mail) }) }
+}) {
+  static readonly layer = Mails.toLayer([], {
+    Add: (mails, { id }) => [[...mails, { id, failures: 0 }], undefined],
+    Failed: (mails, { id }) => [
+      mails.map((mail) => mail.id === id ? { id, failures: mail.failures + 1 } : mail),
+      undefined
+    ],
+    Remove: (mails, { id }) => [mails.filter((mail) => mail.id !== id), undefined],
+    Next: (mails) => mails[0] ?? null
+  })
+}
+
+const layer = (options: Raft.Options) => Replicated.node([Mails.layer, Locks.layer], options)
+
+type Next = Outbox.Parts<Mail, unknown, Mails>["next"]
+
+/** Runs an outbox of the mails 1 and 2 for a minute. Returns the ID of each attempt, and the IDs that remain. */
+const run = Effect.fnUntraced(function*(
+  next: Next,
+  work: (mail: Mail) => Effect.Effect<unknown, unknown, Mails>,
+  options?: Outbox.Options<Mail, unknown>
+) {
+  const attempts: Array<number> = []
+  let head: number | undefined
+  yield* TestCluster.scenario(layer, (cluster) =>
+    cluster.leader.run(Effect.gen(function*() {
+      const mails = yield* Mails
+      yield* Effect.forEach([1, 2], (id) => mails.Add({ id }))
+      const outbox = Outbox.run(
+        "mails",
+        {
+          next,
+          work: (mail) => Effect.andThen(Effect.sync(() => attempts.push(mail.id)), work(mail)),
+          done: ({ id }) => mails.Remove({ id })
+        },
+        { ...options, skipsOutdated: true }
+      )
+      yield* Effect.timeoutOption(outbox, "1 minute")
+      head = (yield* mails.Next())?.id
+    })), { config: { electionTimeout: 2000, heartbeatInterval: 500 } })
+  return { attempts, head }
+}, Effect.provide(Logger.layer([])))
+
+const watch = Replicated.watch(Mails, "Next")
+const deduplicated = (next: Next) => Stream.changesWith(next, (one, other) => one?.id === other?.id)
+const otherSource = Stream.fromEffect(Effect.delay(Effect.succeed({ id: 9, failures: 0 }), "2 seconds"))
+
+const failAfter = (command: "Failed" | "Remove", id: number) =>
+  Effect.andThen(Mails.use((mails) => mails[command]({ id })), Effect.fail("bounced"))
+
+const failingOnce = () => {
+  let calls = 0
+  return ({ id }: Mail) => calls++ === 0 ? failAfter("Failed", id) : Effect.void
+}
+const isCancelled = ({ id }: Mail) => id === 1 ? failAfter("Remove", id) : Effect.void
+
+const hidingStreams = [
+  ["deduplication by ID", deduplicated(watch)],
+  ["deduplication of a merged stream", deduplicated(Stream.merge(watch, Stream.never))],
+  ["deduplication beside another source", Stream.merge(deduplicated(watch), otherSource)],
+  ["a watch that is rerun for each ID", Stream.flatMap(deduplicated(watch), () => Stream.take(watch, 1))]
+] as const
+
+it.effect.each(hidingStreams)(
+  "an item that records its failure is delivered behind %s",
+  ([, next]) =>
+    Effect.map(run(next, failingOnce()), ({ attempts, head }) => {
+      assert.deepStrictEqual([attempts.filter((id) => id !== 9), head], [[1, 1, 2], undefined])
+    })
+)
+
+it.effect("an item that records each failure becomes a dead letter behind deduplication by ID", () =>
+  Effect.gen(function*() {
+    const letters: Array<number> = []
+    const { head } = yield* run(deduplicated(watch), ({ id }) => id === 1 ? failAfter("Failed", id) : Effect.void, {
+      retry: Schedule.recurs(3),
+      deadLetter: ({ id }) => Effect.sync(() => letters.push(id))
+    })
+    assert.deepStrictEqual([letters, head], [[1], undefined])
+  }))
+
+it.effect("a cancelled item is not retried if a filter rejects its successor", () =>
+  Effect.map(
+    run(Stream.filter(watch, (mail) => mail?.id === 1), isCancelled),
+    (result) => assert.deepStrictEqual(result, { attempts: [1], head: 2 })
+  ))
+
+it.effect.each(
+  [
+    ["delivers the successor", watch, isCancelled],
+    ["filters out only null", Stream.filter(watch, (mail) => mail !== null), ({ id }: Mail) => failAfter("Remove", id)]
+  ] as const
+)("a skip does not restart a stream that %s", ([, next, work]) =>
+  Effect.gen(function*() {
+    let starts = 0
+    const { attempts } = yield* run(Stream.onStart(next, Effect.sync(() => starts++)), work)
+    assert.deepStrictEqual([attempts, starts], [[1, 2], 1])
+  }))
