@@ -1,9 +1,13 @@
 /** The streams of a remote client: query watches and service changes. */
 import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import type { Busy, NotLeader, Unknown } from "../../../RaftError.ts"
+import * as Millis from "../../../shared/Millis.ts"
 import type { Place } from "../../commands/changes/changeBuffer.ts"
+import type { CommandOutcome } from "../../commands/outcome.ts"
 import { type Change, stream } from "../../service/watch/changeStream.ts"
+import { isSameResult } from "../../service/watch/sameResult.ts"
 import type { Watched } from "../../service/watch/watchStream.ts"
 import {
   type Change as EncodedChange,
@@ -39,6 +43,9 @@ interface Last {
 
 const none: Last = { value: undefined, hash: "" }
 
+/** The minimum interval between the staleness checks of a watch with `maxAge`, in milliseconds. */
+const minCheckInterval = 1000
+
 /**
  * The results of a watched query. Fetching the first result can fail like the query itself. After that the client
  * polls, failing over if necessary, until the result changes.
@@ -47,38 +54,56 @@ export const results = (options: Options, watched: Watched): Stream.Stream<unkno
   const { failover, operationOf, poll, requestOf, requestTimeout } = options
   const operation = operationOf(watched.tag)
   const read = operation === undefined ? (outcome: Outcome) => outcome : ReplyDecoder.decoder(operation)
-  /** The reason for the last version mismatch with a member. It is reported if the first result times out. */
+  /** The reason for the last version mismatch with a member. It is reported if a request times out. */
   let unsupportedReason: string | undefined
-  const next = Effect.fnUntraced(function*(last: Last) {
-    const request = requestOf(watched)
+  /** Waits for a result whose hash is not `unlike`. */
+  const fetch = Effect.fnUntraced(function*(unlike: string, overrides?: Pick<RunQueries, "consistency">) {
+    const request = { ...requestOf(watched), ...overrides, unlike, wait }
     const attempts = new RetryPolicy()
     while (true) {
-      const update = yield* poll({ ...request, unlike: last.hash, wait })
-      const { hash = "", outcomes: [outcome] = [] } = update
+      const { hash = "", outcomes: [outcome] = [] } = yield* poll(request)
       if (outcome === undefined || "open" in outcome) continue
       const found = ReplyDecoder.readWith(read, normalize(outcome))
+      unsupportedReason = "absent" in found ? found.absent : undefined
       if ("absent" in found) {
-        unsupportedReason = found.absent
         attempts.failed({})
         yield* attempts.backOff(failover.size(), Number.POSITIVE_INFINITY)
         continue
       }
       // Queries have no declared errors, so anything they throw is a defect.
-      const value = yield* Effect.orDie(ReplyDecoder.resultOf(found))
-      const now: Last = { value, hash }
-      return [value, now] as const
+      const result: Last = { value: yield* Effect.orDie(ReplyDecoder.resultOf(found)), hash }
+      return result
     }
   })
-  const onTimeout = Effect.suspend((): Effect.Effect<never, RequestError> => {
-    if (unsupportedReason !== undefined) return Effect.fail(ReplyDecoder.busyFor(unsupportedReason))
-    const reason = failover.unreachable()
-    return PendingCalls.noReplyError(
-      reason === undefined || reason.reason === "Silent" ? "MayHaveHappened" : "DidNotHappen",
-      reason
-    )
+  const withTimeout = (request: Effect.Effect<Last, NotLeader>, outcome: () => CommandOutcome) =>
+    Effect.timeoutOrElse(request, {
+      duration: requestTimeout,
+      orElse: (): Effect.Effect<never, RequestError> =>
+        unsupportedReason === undefined
+          ? PendingCalls.noReplyError(outcome(), failover.unreachable())
+          : Effect.fail(ReplyDecoder.busyFor(unsupportedReason))
+    })
+  const first = withTimeout(
+    fetch(none.hash),
+    () => (failover.unreachable()?.reason ?? "Silent") === "Silent" ? "MayHaveHappened" : "DidNotHappen"
+  )
+  /** A long poll is silent both on an idle cluster and in an outage. A stale read succeeds only in the first case. */
+  const check = withTimeout(fetch(none.hash, { consistency: "stale" }), () => "DidNotHappen")
+  const nextWithin = Effect.fnUntraced(function*(last: Last, maxAge: number) {
+    for (let { hash } = last;;) {
+      const changed = yield* Effect.timeoutOption(fetch(hash), Math.max(maxAge, minCheckInterval))
+      if (Option.isSome(changed)) return changed.value
+      const current = yield* check
+      if (current.hash !== hash && !isSameResult(current.value, last.value)) return current
+      hash = current.hash
+    }
   })
-  const first = Effect.timeoutOrElse(next(none), { duration: requestTimeout, orElse: () => onTimeout })
-  return Stream.unfold(none, (last) => last === none ? first : next(last))
+  const next = (last: Last) => {
+    if (last === none) return first
+    const maxAge = Millis.ofMaxAge(watched.options?.maxAge)
+    return Number.isFinite(maxAge) ? nextWithin(last, maxAge) : fetch(last.hash)
+  }
+  return Stream.unfold(none, (last) => Effect.map(next(last), (result) => [result.value, result] as const))
 }
 
 /** The changes of a service after a position. The stream fails over to another member if the current one is lost. */

@@ -1,0 +1,79 @@
+/** Tests the staleness bound of a watch on a remote client. */
+import * as TestCluster from "@effect-raft/testing/TestCluster"
+import { assert, it } from "@effect/vitest"
+import { type Duration, Effect, Fiber, Logger, Schema, Stream } from "effect"
+import { Replicated } from "effect-raft"
+import { Transport } from "effect-raft/Transport"
+
+class Counter extends Replicated.Service<Counter>()("test/Counter", {
+  state: Schema.Int,
+  commands: { Add: Replicated.command({}) },
+  queries: { Total: Replicated.query({ success: Schema.Struct({ total: Schema.Int }) }) }
+}) {
+  static readonly layer = Counter.toLayer(0, { Add: (total) => [total + 1, undefined], Total: (total) => ({ total }) })
+}
+
+const ids = ["n1", "n2", "n3"]
+const members = ids.map((id) => ({ id, address: id }))
+
+type Cluster = TestCluster.ScenarioCluster<Counter>
+
+const withClient = <E>(test: (cluster: Cluster) => Effect.Effect<void, E, Counter>) =>
+  TestCluster.scenario(Counter.layer, (cluster) =>
+    test(cluster).pipe(
+      Effect.provide(Replicated.client([Counter], { members })),
+      Effect.provideService(Transport, { join: cluster.network.join })
+    )).pipe(Effect.provide(Logger.layer([])))
+
+/** Starts a watch, and waits for its first result. */
+const startWatch = Effect.fnUntraced(function*(options?: Replicated.QueryOptions<Duration.Input>) {
+  const totals: Array<number> = []
+  const fiber = yield* Effect.forkChild(
+    Stream.runForEach(
+      Replicated.watch(Counter, "Total", {}, options),
+      ({ total }) => Effect.succeed(totals.push(total))
+    )
+  )
+  while (totals.length === 0) yield* Effect.sleep(100)
+  return { fiber, totals }
+})
+
+it.effect.each(
+  [
+    ["all members crash", (cluster: Cluster) => Effect.forEach(ids, (id) => cluster.node(id).kill)],
+    ["all members are paused", (cluster: Cluster) => Effect.forEach(ids, (id) => cluster.node(id).pause)],
+    ["the cluster loses its quorum", (cluster: Cluster) => Effect.forEach(["n2", "n3"], (id) => cluster.node(id).kill)]
+  ] as const
+)("only a watch with maxAge fails if %s", ([, outage]) =>
+  withClient(Effect.fnUntraced(function*(cluster) {
+    const [bounded, unbounded] = [yield* startWatch({ maxAge: "2 seconds" }), yield* startWatch()]
+    yield* outage(cluster)
+    const error = yield* Effect.timeout(Effect.flip(Fiber.join(bounded.fiber)), "12 seconds")
+    assert.strictEqual(error._tag, "NotLeader")
+    assert.isUndefined(unbounded.fiber.pollUnsafe())
+  })))
+
+it.effect("a watch with maxAge survives an idle cluster and a failover, and repeats no result", () =>
+  withClient(Effect.fnUntraced(function*(cluster) {
+    const { fiber, totals } = yield* startWatch({ maxAge: 500 })
+    yield* Effect.sleep("25 seconds")
+    yield* cluster.leader.kill
+    yield* Effect.sleep("10 seconds")
+    yield* Counter.use(({ Add }) => Add())
+    yield* Effect.sleep("3 seconds")
+    assert.deepStrictEqual([totals, fiber.pollUnsafe()], [[0, 1], undefined])
+  })))
+
+it.effect.each(ids)(
+  "a watch with maxAge leaves %s if it is partitioned from the other members",
+  (id) =>
+    withClient(Effect.fnUntraced(function*(cluster) {
+      const { fiber, totals } = yield* startWatch({ maxAge: "1 second" })
+      const others = ids.filter((other) => other !== id)
+      for (const other of others) yield* Effect.all([cluster.network.cut(id, other), cluster.network.cut(other, id)])
+      yield* Effect.sleep("3 seconds")
+      yield* cluster.node(others[0]!).run(Counter.use(({ Add }) => Add()))
+      yield* Effect.sleep("2 seconds")
+      assert.deepStrictEqual([totals, fiber.pollUnsafe()], [[0, 1], undefined])
+    }))
+)
