@@ -65,10 +65,10 @@ describe("backup retention", () => {
   it.effect("deletes the temporary files of killed runs, but not of a run that may be in progress", () =>
     Effect.gen(function*() {
       const { add, directory, nameOf } = yield* makeSeries(2)
-      const temporaries = [2, 4].map((day) => `${nameOf(day)}.draft`)
+      const temporaries = [2, 4].flatMap((day) => [`${nameOf(day)}.0123456789abcdef.draft`, `${nameOf(day)}.draft`])
       yield* add(1, 900)
       for (const name of temporaries) writeFileSync(join(directory, name), "half of a backup")
       for (const [day, index] of [[3, 10], [5, 20]] as const) yield* add(day, index)
-      assert.deepStrictEqual(readdirSync(directory).filter((name) => name.endsWith(".draft")), temporaries.slice(1))
+      assert.deepStrictEqual(readdirSync(directory).filter((name) => name.endsWith(".draft")), temporaries.slice(2))
     }))
 })

@@ -20,6 +20,7 @@ import type { NotAStorage } from "./Inspection.ts"
 import * as BackupFormat from "./internal/backup/backupFormat.ts"
 import * as BackupSource from "./internal/backup/backupSource.ts"
 import * as Divergence from "./internal/backup/divergence.ts"
+import * as TemporaryFile from "./internal/backup/temporaryFile.ts"
 import { Disk } from "./internal/disk/disk.ts"
 import { failed, writeAll } from "./internal/disk/file.ts"
 import * as NewFile from "./NewFile.ts"
@@ -30,7 +31,7 @@ import * as NewFile from "./NewFile.ts"
  * - `NoSnapshot`: the node has not taken a snapshot yet. `Raft.snapshot` takes one.
  * - `TooOld`: the node's snapshot ends before the index `atLeast`.
  * - `NoState`: the node is a witness, which has no state.
- * - `Exists`: the target file already exists.
+ * - `Exists`: the target file already exists, or a later backup is writing it.
  * - `Damaged`: the file is corrupt or is not a backup, or the node's state may have diverged; see `allowsDiverged`.
  *
  * @category errors
@@ -249,10 +250,8 @@ const syncBytes = 16 * 1024 * 1024
 /** Writes a temporary file, reads it back to verify it, and renames it. */
 const write = Effect.fnUntraced(function*<E>(path: string, bytes: Stream.Stream<Uint8Array, E>) {
   const disk = yield* Disk
-  const tempPath = `${path}.draft`
-  const discard = Effect.ignore(disk.remove(tempPath))
+  const tempPath = yield* TemporaryFile.prepare(path)
   const copy = Effect.scoped(Effect.gen(function*() {
-    if (yield* disk.exists(tempPath)) yield* discard
     const file = yield* disk.open(tempPath, "empty")
     let end = 0
     let synced = 0
@@ -265,10 +264,29 @@ const write = Effect.fnUntraced(function*<E>(path: string, bytes: Stream.Stream<
         synced = end
       }))
   }))
-  const verify = Effect.scoped(open(tempPath))
+  const verify = Effect.catchTag(
+    Effect.scoped(open(tempPath)),
+    "StorageError",
+    Effect.fnUntraced(function*(error) {
+      if (yield* disk.exists(tempPath)) return yield* error
+      return yield* backupError("Exists", path, "its temporary file was deleted, probably by another backup")
+    })
+  )
   const publish = copy.pipe(Effect.andThen(verify), Effect.andThen(NewFile.publish(tempPath, path)))
-  yield* Effect.onError(Effect.flatMap(publish, (isNew) => isNew ? Effect.void : exists(path)), () => discard)
+  yield* Effect.onError(
+    Effect.flatMap(publish, (isNew) => isNew ? Effect.void : exists(path)),
+    () => Effect.ignore(disk.remove(tempPath))
+  )
 })
+
+/**
+ * Returns the name of the backup that a temporary file belongs to, or undefined if `name` is not such a file. A backup
+ * whose process is killed leaves its temporary file behind.
+ *
+ * @category getters
+ * @since 0.1.0
+ */
+export const targetOfTemporary: (name: string) => string | undefined = TemporaryFile.targetOf
 
 /**
  * An open backup whose checksum has been verified.

@@ -5,7 +5,7 @@ import * as Restoration from "@effect-raft/storage/Restoration"
 import * as SqliteStorage from "@effect-raft/storage/SqliteStorage"
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, describe, it } from "@effect/vitest"
-import { Context, Effect, Layer, Random, Schema, Stream } from "effect"
+import { Context, Effect, Fiber, Latch, Layer, Random, Schema, Stream } from "effect"
 import { Membership } from "effect-raft/engine"
 import * as MemoryNetwork from "effect-raft/MemoryNetwork"
 import * as MemoryStorage from "effect-raft/MemoryStorage"
@@ -14,7 +14,7 @@ import * as Replicated from "effect-raft/Replicated"
 import { Storage } from "effect-raft/Storage"
 import { TestClock } from "effect/testing"
 import { existsSync, linkSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
-import { join } from "node:path"
+import { basename, dirname, join } from "node:path"
 import { perform, steps } from "./LongWorkload.ts"
 import { optionsOn } from "./recoveryChecks.ts"
 import { powerLoss, SimulatedDisk } from "./SimulatedDisk.ts"
@@ -86,6 +86,30 @@ it.effect("a backup replaces neither a file that appears meanwhile, nor one that
     assert.deepInclude(yield* Effect.flip(Backup.save({ ...reading, bytes }, file)), { reason: "Exists" })
     assert.deepStrictEqual([older, file].map((each) => readFileSync(each, "utf8")), ["older", "other"])
     assert.isFalse(existsSync(`${file}.draft`))
+  }))
+
+it.effect("of two concurrent backups to one file, the later one succeeds and the earlier one reports it", () =>
+  Effect.gen(function*() {
+    const { root } = yield* backedUp
+    const file = join(root, "new")
+    /** Starts a backup, and holds it before its last chunk. */
+    const start = Effect.gen(function*() {
+      const reading = yield* Backup.read({ directory: join(root, "n1") })
+      const [started, resumed] = [yield* Latch.make(), yield* Latch.make()]
+      const hold = Stream.drain(Stream.fromEffect(Effect.andThen(started.open, resumed.await)))
+      const bytes = Stream.concat(Stream.concat(Stream.take(reading.bytes, 1), hold), Stream.drop(reading.bytes, 1))
+      const fiber = yield* Effect.forkChild(Backup.save({ ...reading, bytes }, file))
+      yield* started.await
+      return Effect.andThen(resumed.open, Fiber.join(fiber))
+    })
+    const [finishEarlier, finishLater] = [yield* start, yield* start]
+
+    const error = yield* Effect.flip(finishEarlier)
+    yield* finishLater
+
+    assert.include(error.message, "another backup")
+    yield* Backup.open(file)
+    assert.deepStrictEqual(readdirSync(root).filter((name) => name.startsWith("new")), ["new"])
   }))
 
 describe("a backup whose bytes were corrupted in transit", () => {
@@ -198,7 +222,7 @@ describe("a backup of a running node", () => {
 
       assert.strictEqual((yield* Effect.flip(Backup.make({ directory, file })))._tag, "StorageError")
 
-      assert.isFalse(existsSync(file) || existsSync(`${file}.draft`))
+      assert.isEmpty(readdirSync(dirname(file)).filter((name) => name.startsWith(basename(file))))
     }))
 
   it.effect("appears under its final name only when complete, after a power loss at any point", () =>

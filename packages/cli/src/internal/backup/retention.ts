@@ -18,13 +18,10 @@ const placeholder = "{time}"
 /** Matches the backups of a series, and the temporary files left by killed runs. */
 const matchersOf = (pattern: string) => {
   const [before = "", after = ""] = basename(pattern).split(placeholder)
-  const matches = (name: string, end: string) =>
-    name.startsWith(before) && name.endsWith(end)
-    && /^\d{4}-\d\d-\d\dT\d{6}Z$/.test(name.slice(before.length, name.length - end.length))
-  return {
-    isBackup: (name: string) => matches(name, after),
-    isTemporary: (name: string) => matches(name, `${after}.draft`)
-  }
+  const isBackup = (name: string) =>
+    name.startsWith(before) && name.endsWith(after)
+    && /^\d{4}-\d\d-\d\dT\d{6}Z$/.test(name.slice(before.length, name.length - after.length))
+  return { isBackup, isTemporary: (name: string) => isBackup(Backup.targetOfTemporary(name) ?? "") }
 }
 
 /** Substitutes the current time, as in `kv-2026-12-23T181500Z.backup`. A name without `{time}` is unchanged. */

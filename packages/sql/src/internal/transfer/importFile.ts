@@ -30,7 +30,7 @@ const snapshotOf = (file: string) =>
     )
   )
 
-const writeBackup = Effect.fnUntraced(function*(database: string, file: string) {
+const writeBackup = Effect.fnUntraced(function*(database: string, file: string, onChunk: (length: number) => void) {
   const bytes = snapshotOf(database)
   const measured = yield* Stream.runFold(
     bytes,
@@ -38,7 +38,8 @@ const writeBackup = Effect.fnUntraced(function*(database: string, file: string) 
     ({ checksum, size }, chunk) => ({ size: size + chunk.length, checksum: crc32(chunk, checksum) })
   )
   const snapshot = { ...position, ...measured, membership: { ...Membership.make([]), format: 1 } }
-  yield* Backup.save(yield* Backup.receive({ cluster: origin, node: origin, snapshot, bytes }), file)
+  const counted = Stream.tap(bytes, ({ length }) => Effect.sync(() => onChunk(length)))
+  yield* Backup.save(yield* Backup.receive({ cluster: origin, node: origin, snapshot, bytes: counted }), file)
 }, Effect.mapError(failed))
 
 export const importFile = Effect.fnUntraced(function*({ path, publish, step }: Workspace, source: string) {
@@ -47,6 +48,7 @@ export const importFile = Effect.fnUntraced(function*({ path, publish, step }: W
   yield* step("copying the database", run("copySource", resolve(source), database), database)
   const warnings = yield* step("checking the database", run("checkCopy", database))
   yield* step("rebuilding indexes", run("makeReplica", database, position))
-  yield* step("writing the backup", writeBackup(database, backup), `${backup}.draft`)
+  let written = 0
+  yield* step("writing the backup", writeBackup(database, backup, (length) => written += length), () => written)
   return { size: yield* publish(backup), warnings }
 })

@@ -27,13 +27,17 @@ export interface Workspace {
   /** The path of a temporary file. */
   readonly path: (name: string) => string
   readonly report: (progress: Progress) => void
-  /** Runs a step. If it writes the file `growing`, the size of that file is its progress. */
-  readonly step: <A, E, R>(step: string, work: Effect.Effect<A, E, R>, growing?: string) => Effect.Effect<A, E, R>
+  /** Runs a step. `progress` is the path of the file that the step writes, or returns the number of bytes written. */
+  readonly step: <A, E, R>(
+    step: string,
+    work: Effect.Effect<A, E, R>,
+    progress?: string | (() => number)
+  ) => Effect.Effect<A, E, R>
   /** Makes a temporary file durable, and then gives it the target's name. Returns its size. */
   readonly publish: (file: string) => Effect.Effect<number, SqlFileError>
 }
 
-/** The interval at which a growing file is measured. */
+/** The interval at which progress is measured. */
 const pollInterval = "250 millis"
 
 /** Owner-only permissions, because the files contain application data. */
@@ -89,9 +93,11 @@ export const make = Effect.fnUntraced(function*(
   return {
     path: (name) => join(directory, name),
     report,
-    step: (step, work, growing) => {
-      if (growing === undefined) return Effect.andThen(Effect.sync(() => report({ step })), work)
-      const measure = Effect.sync(() => report({ step, bytes: sizeOfFile(growing) }))
+    step: (step, work, progress) => {
+      if (progress === undefined) return Effect.andThen(Effect.sync(() => report({ step })), work)
+      const measure = Effect.sync(() =>
+        report({ step, bytes: typeof progress === "string" ? sizeOfFile(progress) : progress() })
+      )
       return Effect.raceFirst(Effect.forever(Effect.andThen(measure, Effect.sleep(pollInterval))), work)
     },
     publish: (file) => Effect.uninterruptible(publish(file, target))
