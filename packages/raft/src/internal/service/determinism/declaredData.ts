@@ -1,9 +1,9 @@
 /**
- * Extracts the data that a schema declares from a value, so that the value can be compared with its round trip.
+ * Extracts a value's schema-declared data, so that the value can be compared with its round trip.
  *
  * `Equal.equals` cannot compare class instances for this purpose. It reads getters and caches, which may differ between
- * nodes, and a custom equality may ignore a field. Log replay depends on these results once `fieldCapability` is
- * enabled, so they must never change.
+ * nodes, and a custom equality may ignore a field. This module's output must never change: with `fieldCapability`
+ * enabled, log replay depends on it.
  *
  * A value whose schema describes no fields is left to `Equal.equals`. Its properties may be private or cyclic.
  */
