@@ -3,7 +3,7 @@
  *
  * A leader may have committed those entries by counting this node. If the node voted now, it could elect itself or
  * another leader that lacks them. The node therefore stays out of elections until its log is as up to date as before.
- * Its new acknowledgements are valid and still count. If a majority of the logs is corrupted, no leader can be elected
+ * Its new acknowledgements are valid and still count. If the intact voters are not a quorum, no leader can be elected
  * and an operator must intervene (`LastResort`).
  *
  * The leader repairs the log through normal replication. The node restarts in a new term. It cannot have voted in that
