@@ -56,7 +56,11 @@ export const onTimer = (state: State): Next => {
   const isEligible = Roles.mayStartElection(waiting) && Membership.mayLead(Log.membershipOf(log, id), id) && !isStalled
     && !Bootstrap.belongsElsewhere(state)
   if (!isEligible || Successor.defersElection(state)) return next(waiting)
-  if (Bootstrap.isBootstrapping(state) && state.role._tag === "PreCandidate") return endBootstrapPreVote(waiting)
+  if (Bootstrap.isBootstrapping(state) && state.role._tag === "PreCandidate") {
+    // The unresponsive members have had their time. After a rejection, wait for a leader before the next attempt.
+    if (isUnopposed(state)) return startElection(waiting, false)
+    if (state.role.refused.length > 0) return next({ ...waiting, role: Roles.follower })
+  }
   return startPreVote(FastFailover.awaitNextSlot(waiting))
 }
 
@@ -77,11 +81,7 @@ const startPreVote = (state: State): Next => {
   const requests = [...members, ...successors].map((id) =>
     send(preCandidate, id, { _tag: "RequestPreVote", from: state.id, term: state.term, last, round: nonce })
   )
-  const { now, settings: { heartbeatInterval } } = state
-  const withDeadline = Bootstrap.isBootstrapping(state)
-    ? { ...preCandidate, electionDeadline: now + 2 * heartbeatInterval }
-    : preCandidate
-  return flow(() => next(withDeadline, ...requests), startElectionIfElectable)(withDeadline)
+  return flow(() => next(preCandidate, ...requests), startElectionIfElectable)(preCandidate)
 }
 
 /**
@@ -95,13 +95,7 @@ const becomePreCandidate = (state: State): State<PreCandidate> => {
   return { ...state, seed, role: { _tag: "PreCandidate", round: nonce, granted: [state.id], refused: [] } }
 }
 
-/**
- * Ends a bootstrap pre-vote after waiting for unresponsive members. If any member rejected the pre-vote, the node waits
- * for a leader and retries.
- */
-const endBootstrapPreVote = (state: State): Next =>
-  isUnopposed(state) ? startElection(state, false) : next({ ...state, role: Roles.follower })
-
+/** Whether a quorum granted the pre-vote, and no member rejected it. */
 const isUnopposed = ({ log, role }: State): boolean =>
   role._tag === "PreCandidate" && role.refused.length === 0 && Quorum.isMajority(Log.membership(log), role.granted)
 
@@ -141,14 +135,17 @@ const recordDenial = <R extends PreCandidate | Candidate>(state: State<R>, from:
 }
 
 /**
- * Starts an election once a quorum grants the pre-vote. A bootstrapping node first waits for all responses, because any
- * node that has seen an existing cluster rejects the pre-vote.
+ * Starts an election once a quorum grants the pre-vote. A bootstrapping node first waits two heartbeat intervals for
+ * the remaining responses, because any node that has seen an existing cluster rejects the pre-vote. The pre-vote and
+ * the election each get a full election timeout, because a round trip may take longer than that wait.
  */
-const startElectionIfElectable = (state: State): Next =>
-  state.role._tag === "PreCandidate" && Quorum.isMajority(Log.membership(state.log), state.role.granted)
-    && (!Bootstrap.isBootstrapping(state) || isUnanimous(state))
-    ? startElection(state, false)
-    : next(state)
+const startElectionIfElectable = (state: State): Next => {
+  const { log, now, role, settings } = state
+  if (role._tag !== "PreCandidate" || !Quorum.isMajority(Log.membership(log), role.granted)) return next(state)
+  if (!Bootstrap.isBootstrapping(state)) return startElection(state, false)
+  if (isUnanimous(state)) return startElection(Roles.awaitLeader(state), false)
+  return next(isUnopposed(state) ? { ...state, electionDeadline: now + 2 * settings.heartbeatInterval } : state)
+}
 
 /** Starts an election: increments the term, votes for itself, and requests votes from all other members (§3.4). */
 const startElection = (state: State, isTransfer: boolean): Next => {
