@@ -3,7 +3,8 @@
  * stream would soon leave none for commands.
  *
  * The member responds when any stream has an update. When another stream starts waiting, the client cancels the open
- * request and sends a new one for all streams.
+ * request and sends a new one for all streams. Consecutive restarts back off, because no response would ever arrive if
+ * streams joined faster than a round trip.
  *
  * The client falls back to short polling if the streams do not fit into one request, or if its browser tab has no
  * long-poll slot (`browserTabs.ts`). It then polls the streams batch by batch, and sleeps after the last batch.
@@ -13,6 +14,7 @@ import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"
 import * as Latch from "effect/Latch"
 import { NotLeader } from "../../../../RaftError.ts"
+import * as Backoff from "../../../../shared/Backoff.ts"
 import { nowOf } from "../../../../shared/Monotonic.ts"
 import { generateClientId } from "../../../commands/sessions/sessionKey.ts"
 import { weightOf } from "../../../primitives/sizeEstimate.ts"
@@ -39,6 +41,9 @@ const shortPollInterval = 1000
  * more changes may be pending, and members retain them only for a limited time.
  */
 const shortDelay = 250
+
+/** How long a restarted request stays open before another stream may restart it again, in milliseconds. */
+const restartBackoff = { first: 1, longest: 2000 }
 
 const never = Number.POSITIVE_INFINITY
 
@@ -70,6 +75,8 @@ class LongPoll {
    * expire. This deadline is therefore kept across restarts until a response arrives.
    */
   private responseDeadline = never
+  /** The number of long polls sent since the last response. */
+  private unanswered = 0
 
   constructor(
     failover: Failover,
@@ -111,7 +118,7 @@ class LongPoll {
     this.needsFirstResult.closeUnsafe()
     const all = [...this.listeners]
     if (all.length === 0) {
-      this.responseDeadline = never
+      this.reset()
       return Effect.andThen(this.tab.leave, this.joined.await)
     }
     const fitsInOneRequest = this.batches.first(all).length === all.length
@@ -131,8 +138,18 @@ class LongPoll {
       now + (all.some(({ request }) => awaitsFirstResult(request)) ? firstWait : wait)
     )
     const left = Math.max(shortWait, Math.ceil(this.responseDeadline - now))
-    return Effect.raceAllFirst([this.pollFor(all, left), this.joined.await, this.tab.changed])
+    const restarts = this.unanswered++
+    const restart = restarts === 0
+      ? this.joined.await
+      : Effect.andThen(Effect.sleep(Backoff.after(restartBackoff, restarts)), this.joined.await)
+    return Effect.raceAllFirst([this.pollFor(all, left), restart, this.tab.changed])
   })
+
+  /** Clears the state that spans the restarts of a request. */
+  private reset(): void {
+    this.responseDeadline = never
+    this.unanswered = 0
+  }
 
   /** Sends as many short polls as the streams need, one after another. */
   private readonly shortPoll: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
@@ -161,7 +178,7 @@ class LongPoll {
   private pollFor(all: ReadonlyArray<Listener>, wait: number): Effect.Effect<void> {
     const request = { any: all.map(({ request }) => this.withLatestSeen(request)), poll: this.name, wait }
     return Effect.map(this.failover.request(request, attemptTimeout, { attempts: this.attempts }), (result) => {
-      this.responseDeadline = never
+      this.reset()
       if (isFailure(result)) return this.failed(all, result)
       // Older members need one poll per stream.
       if (result.response.not === "understood") { for (const listener of all) this.pollAlone(listener) }
