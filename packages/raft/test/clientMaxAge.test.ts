@@ -2,7 +2,7 @@
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, it } from "@effect/vitest"
 import { type Duration, Effect, Fiber, Logger, Schema, Stream } from "effect"
-import { Replicated } from "effect-raft"
+import { Raft, Replicated } from "effect-raft"
 import { Transport } from "effect-raft/Transport"
 
 class Counter extends Replicated.Service<Counter>()("test/Counter", {
@@ -75,5 +75,36 @@ it.effect.each(ids)(
       yield* cluster.node(others[0]!).run(Counter.use(({ Add }) => Add()))
       yield* Effect.sleep("2 seconds")
       assert.deepStrictEqual([totals, fiber.pollUnsafe()], [[0, 1], undefined])
+    }))
+)
+
+it.effect("many watches with maxAge survive a paused leader, and then report the next result", () =>
+  withClient(Effect.fnUntraced(function*(cluster) {
+    const watches = yield* Effect.forEach(
+      Array.from({ length: 25 }),
+      () => Effect.delay(startWatch({ maxAge: "10 seconds" }), 300)
+    )
+    const { id } = yield* cluster.leader.run(Raft.Raft.use(({ status }) => status))
+    yield* cluster.node(id).pause
+    yield* Effect.sleep("6 seconds")
+    yield* cluster.node(ids.find((other) => other !== id)!).run(Counter.use(({ Add }) => Add()))
+    yield* Effect.sleep("10 seconds")
+    for (const { fiber, totals } of watches) assert.deepStrictEqual([totals, fiber.pollUnsafe()], [[0, 1], undefined])
+  })))
+
+it.effect.each([undefined, 2000])(
+  "watches that start faster than a round trip starve no other watch (%s)",
+  (maxAge) =>
+    withClient(Effect.fnUntraced(function*(cluster) {
+      yield* cluster.network.change({ delay: [50, 50] })
+      const { totals } = yield* startWatch()
+      const started = { count: 0 }
+      const another = Effect.map(startWatch(maxAge === undefined ? {} : { maxAge }), () => started.count++)
+      yield* Effect.forkChild(Effect.forever(Effect.delay(Effect.forkChild(another), 70)))
+      yield* Effect.sleep("3 seconds")
+      yield* Counter.use(({ Add }) => Add())
+      yield* Effect.sleep("1 second")
+      assert.deepStrictEqual(totals, [0, 1])
+      assert.isAbove(started.count, 40)
     }))
 )

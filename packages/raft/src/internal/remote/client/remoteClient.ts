@@ -89,6 +89,11 @@ export const make = Effect.fnUntraced(function*(endpoints: Failover.Endpoints, r
     }
     const streams: Streams.Options = {
       poll,
+      query: (watched) =>
+        Effect.callback((resume) => {
+          const [{ see, ...rest }, operation] = [requestOf(watched), queries.get(watched.tag)]
+          return query(see, rest, resume, operation && ReplyDecoder.decoder(operation))
+        }),
       failover,
       requestTimeout,
       requestOf,

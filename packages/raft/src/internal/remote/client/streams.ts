@@ -1,11 +1,9 @@
 /** The streams of a remote client: query watches and service changes. */
 import * as Effect from "effect/Effect"
-import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
-import type { Busy, NotLeader, Unknown } from "../../../RaftError.ts"
+import { Busy, type NotLeader, type Unknown } from "../../../RaftError.ts"
 import * as Millis from "../../../shared/Millis.ts"
 import type { Place } from "../../commands/changes/changeBuffer.ts"
-import type { CommandOutcome } from "../../commands/outcome.ts"
 import { type Change, stream } from "../../service/watch/changeStream.ts"
 import { isSameResult } from "../../service/watch/sameResult.ts"
 import type { Watched } from "../../service/watch/watchStream.ts"
@@ -27,6 +25,8 @@ type RequestError = NotLeader | Busy | Unknown
 
 export interface Options {
   readonly poll: (request: Request) => Effect.Effect<Update, NotLeader>
+  /** Sends a query in its own request, outside the long poll. */
+  readonly query: (watched: Watched) => Effect.Effect<unknown, unknown>
   readonly failover: Failover
   /** The timeout for the first result, in milliseconds. */
   readonly requestTimeout: number
@@ -51,14 +51,14 @@ const minCheckInterval = 1000
  * polls, failing over if necessary, until the result changes.
  */
 export const results = (options: Options, watched: Watched): Stream.Stream<unknown, RequestError> => {
-  const { failover, operationOf, poll, requestOf, requestTimeout } = options
+  const { failover, operationOf, poll, query, requestOf, requestTimeout } = options
   const operation = operationOf(watched.tag)
   const read = operation === undefined ? (outcome: Outcome) => outcome : ReplyDecoder.decoder(operation)
-  /** The reason for the last version mismatch with a member. It is reported if a request times out. */
+  /** The reason for the last version mismatch with a member. It is reported if the first result times out. */
   let unsupportedReason: string | undefined
   /** Waits for a result whose hash is not `unlike`. */
-  const fetch = Effect.fnUntraced(function*(unlike: string, overrides?: Pick<RunQueries, "consistency">) {
-    const request = { ...requestOf(watched), ...overrides, unlike, wait }
+  const fetch = Effect.fnUntraced(function*(unlike: string) {
+    const request = { ...requestOf(watched), unlike, wait }
     const attempts = new RetryPolicy()
     while (true) {
       const { hash = "", outcomes: [outcome] = [] } = yield* poll(request)
@@ -75,27 +75,33 @@ export const results = (options: Options, watched: Watched): Stream.Stream<unkno
       return result
     }
   })
-  const withTimeout = (request: Effect.Effect<Last, NotLeader>, outcome: () => CommandOutcome) =>
-    Effect.timeoutOrElse(request, {
-      duration: requestTimeout,
-      orElse: (): Effect.Effect<never, RequestError> =>
-        unsupportedReason === undefined
-          ? PendingCalls.noReplyError(outcome(), failover.unreachable())
-          : Effect.fail(ReplyDecoder.busyFor(unsupportedReason))
-    })
-  const first = withTimeout(
-    fetch(none.hash),
-    () => (failover.unreachable()?.reason ?? "Silent") === "Silent" ? "MayHaveHappened" : "DidNotHappen"
-  )
-  /** A long poll is silent both on an idle cluster and in an outage. A stale read succeeds only in the first case. */
-  const check = withTimeout(fetch(none.hash, { consistency: "stale" }), () => "DidNotHappen")
+  const onTimeout = Effect.suspend((): Effect.Effect<never, RequestError> => {
+    if (unsupportedReason !== undefined) return Effect.fail(ReplyDecoder.busyFor(unsupportedReason))
+    const reason = failover.unreachable()
+    return PendingCalls.noReplyError(
+      reason === undefined || reason.reason === "Silent" ? "MayHaveHappened" : "DidNotHappen",
+      reason
+    )
+  })
+  const first = Effect.timeoutOrElse(fetch(none.hash), { duration: requestTimeout, orElse: () => onTimeout })
+  /**
+   * Completes when a periodic stale read shows that `last` is outdated. A long poll is silent both on an idle cluster
+   * and in an outage, but this read fails in an outage.
+   */
+  const untilOutdated = (last: Last, maxAge: number) =>
+    query({ ...watched, options: { consistency: "stale", maxAge } }).pipe(
+      Effect.catch((error): Effect.Effect<never, RequestError> =>
+        error instanceof Busy ? Effect.fail(error) : PendingCalls.noReplyError("DidNotHappen", failover.unreachable())
+      ),
+      Effect.delay(Math.max(maxAge, minCheckInterval)),
+      Effect.repeat({ while: (value) => isSameResult(value, last.value) }),
+      Effect.as(undefined)
+    )
   const nextWithin = Effect.fnUntraced(function*(last: Last, maxAge: number) {
-    for (let { hash } = last;;) {
-      const changed = yield* Effect.timeoutOption(fetch(hash), Math.max(maxAge, minCheckInterval))
-      if (Option.isSome(changed)) return changed.value
-      const current = yield* check
-      if (current.hash !== hash && !isSameResult(current.value, last.value)) return current
-      hash = current.hash
+    for (;;) {
+      // If the long poll missed a result, its member may be unresponsive. Rejoining moves it to the current member.
+      const result = yield* Effect.raceFirst(fetch(last.hash), untilOutdated(last, maxAge))
+      if (result !== undefined) return result
     }
   })
   const next = (last: Last) => {
