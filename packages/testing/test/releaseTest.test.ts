@@ -398,3 +398,22 @@ describe("beside other services", () => {
       })
   )
 })
+
+it.effect("detects a changed `due`, although every command overwrites its effect", () => {
+  class Lease extends Replicated.Service<Lease>()("app/Lease", {
+    state: Schema.NullOr(Schema.Finite),
+    commands: { Renew: Replicated.command({}) },
+    queries: {}
+  }) {}
+  const lease = (grace: number) =>
+    Lease.toLayer(
+      null,
+      { Renew: (_, __, ___, now) => [now + 5000, undefined] },
+      { due: (until) => until === null ? Infinity : until + grace, onDue: () => null }
+    )
+  return Effect.gen(function*() {
+    assert.strictEqual(yield* messageOf(lease(0), lease(0)), "passes")
+    assert.match(yield* messageOf(lease(1000), lease(0)), /nodes would diverge/)
+    assert.match(yield* messageOf(lease(0), lease(1000)), /nodes would diverge/)
+  })
+})

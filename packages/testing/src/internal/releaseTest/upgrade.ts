@@ -144,20 +144,25 @@ export const compare = Effect.fnUntraced(
     for (const [before, step] of steps.entries()) {
       const position = before + 1
       const agreed = (step.isShared ? capabilities.known : capabilities.next) ?? []
-      const due = reference.due(agreed)
+      const due = Math.min(reference.due(agreed), (step.isShared ? older : upgraded).due(agreed))
       const later = step.delay === "due" ? (Number.isFinite(due) ? Math.max(due, now) : now) : now + step.delay
       const context = { now: later, hasPassed: later > now, agreed }
       now = later
-      yield* reference.apply(step, position, context)
-      yield* upgraded.apply(step, position, context)
-      const state = yield* reference.state
-      if (!hasChanged) {
-        yield* idle.apply(undefined, position, context)
-        hasChanged = state !== (yield* idle.state)
+      const isDue = context.hasPassed && due <= now
+      // Compare a scheduled change on its own, because the command may overwrite its effect.
+      for (const command of isDue ? [undefined, step] : [step]) {
+        const at = isDue && command !== undefined ? { ...context, hasPassed: false } : context
+        yield* reference.apply(command, position, at)
+        yield* upgraded.apply(command, position, at)
+        const state = yield* reference.state
+        if (!hasChanged) {
+          yield* idle.apply(undefined, position, at)
+          hasChanged = state !== (yield* idle.state)
+        }
+        yield* expectSame("Alike", state, yield* upgraded.state, position)
+        if (step.isShared) yield* older.apply(command, position, at)
+        upgraded = yield* upgrade(step.isShared ? older : upgraded, state, position)
       }
-      yield* expectSame("Alike", state, yield* upgraded.state, position)
-      if (step.isShared) yield* older.apply(step, position, context)
-      upgraded = yield* upgrade(step.isShared ? older : upgraded, state, position)
     }
     return hasChanged
   }
