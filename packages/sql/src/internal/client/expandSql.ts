@@ -38,7 +38,7 @@ const parse = (sql: string, hasParams: boolean): ReadonlyArray<Parsed> | "unchan
 
 const [parseWithParams, parseWithoutParams] = [memoize((sql) => parse(sql, true)), memoize((sql) => parse(sql, false))]
 
-/** Whether the SQL may have several statements or none, a pragma, or named parameters. Cheaper than parsing it. */
+/** Whether the SQL may be empty, or contain several statements, a pragma or named parameters. Cheaper than parsing. */
 const mayChange = (sql: string, hasParams: boolean): boolean =>
   sql.includes(";") || /^\s*(?:--|\/\*|pragma|$)/i.test(sql) || hasParams && /[:@$]/.test(sql)
 

@@ -47,7 +47,8 @@ export const replayLog = Effect.fnUntraced(function*({ report }: Workspace, opti
   const { base, file, last, replay, retained } = options
   const skipped = [...new Set(yield* skippedIn(options))]
   const reportEntry = (index: number) => index > 0 && report({ step: `applying entry ${index} of ${last}` })
-  // Members retry an entry that exhausts their heap. This process is never restarted, so it starts with the large heap.
+  // A member that runs out of heap retries in a new process with a larger heap. The replay has no such retry, so it
+  // starts with the larger heap.
   const role = { file, writes: true, skipped, largeHeap: largeHeapFor() }
   const call = yield* TaskProcess.start<Database>(role, reportEntry)
   const apply = Effect.fnUntraced(function*(commands: ReadonlyArray<Command>) {

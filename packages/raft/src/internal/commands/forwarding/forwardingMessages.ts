@@ -2,11 +2,12 @@
  * The wire format of command forwarding: requests to the leader and its responses, sent as side-channel messages.
  *
  *     open     1 │ key 8
- *     commands 2 │ session 8 │ round 4 │ first 8 │ last 8 │ count 4 │ the end of each entry 4 │ entries
+ *     commands 2 │ session 8 │ round 4 │ first 8 │ last 8 │ count 4 │ end offsets 4 × count │ entries
  *     taken    3 │ session 8 │ round 4 │ next 8
  *     wanted   4 │ session 8 │ round 4 │ next 8 │ pause 4
  *
- * Numbers are big-endian. Entries are encoded as they will be in the log.
+ * Each line shows the message's kind byte, and then each field's size in bytes. Numbers are big-endian. Entries are
+ * encoded as they will be in the log.
  */
 import type { Index } from "../../../engine/data/LogPosition.ts"
 import { kind } from "../entryFormat.ts"

@@ -12,7 +12,7 @@ export const timeoutOf = (option: string, duration: Duration.Input): Effect.Effe
     ? Effect.succeed(millis)
     : Effect.die(
       new RangeError(
-        `${option} is ${String(duration)}, but must be a number of milliseconds above 0, or such a duration`
+        `${option} is ${String(duration)}, but must be a number of milliseconds above 0, or a positive duration`
       )
     )
 }
