@@ -14,7 +14,7 @@ import * as DateTime from "effect/DateTime"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
-import { resolve } from "node:path"
+import { dirname, resolve } from "node:path"
 import { crc32 } from "node:zlib"
 import type { NotAStorage } from "./Inspection.ts"
 import * as BackupFormat from "./internal/backup/backupFormat.ts"
@@ -264,15 +264,17 @@ const write = Effect.fnUntraced(function*<E>(path: string, bytes: Stream.Stream<
         synced = end
       }))
   }))
-  const verify = Effect.catchTag(
-    Effect.scoped(open(tempPath)),
+  const verifyAndPublish = Effect.catchTag(
+    Effect.andThen(Effect.scoped(open(tempPath)), NewFile.publish(tempPath, path)),
     "StorageError",
     Effect.fnUntraced(function*(error) {
-      if (yield* disk.exists(tempPath)) return yield* error
+      // The directory's fsync follows the rename, so the temporary file is expected to be gone.
+      const isDirectoryError = error.reason._tag === "Failed" && error.reason.path === dirname(path)
+      if (isDirectoryError || (yield* disk.exists(tempPath))) return yield* error
       return yield* backupError("Exists", path, "its temporary file was deleted, probably by another backup")
     })
   )
-  const publish = copy.pipe(Effect.andThen(verify), Effect.andThen(NewFile.publish(tempPath, path)))
+  const publish = Effect.andThen(copy, verifyAndPublish)
   yield* Effect.onError(
     Effect.flatMap(publish, (isNew) => isNew ? Effect.void : exists(path)),
     () => Effect.ignore(disk.remove(tempPath))

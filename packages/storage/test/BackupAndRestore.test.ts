@@ -11,10 +11,11 @@ import * as MemoryNetwork from "effect-raft/MemoryNetwork"
 import * as MemoryStorage from "effect-raft/MemoryStorage"
 import * as Raft from "effect-raft/Raft"
 import * as Replicated from "effect-raft/Replicated"
-import { Storage } from "effect-raft/Storage"
+import { Failed, Storage, StorageError } from "effect-raft/Storage"
 import { TestClock } from "effect/testing"
 import { existsSync, linkSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { basename, dirname, join } from "node:path"
+import { Disk } from "../src/internal/disk/disk.ts"
 import { perform, steps } from "./LongWorkload.ts"
 import { optionsOn } from "./recoveryChecks.ts"
 import { powerLoss, SimulatedDisk } from "./SimulatedDisk.ts"
@@ -110,6 +111,35 @@ it.effect("of two concurrent backups to one file, the later one succeeds and the
     assert.include(error.message, "another backup")
     yield* Backup.open(file)
     assert.deepStrictEqual(readdirSync(root).filter((name) => name.startsWith("new")), ["new"])
+  }))
+
+it.effect("a backup whose temporary file is deleted after verification reports the other backup", () =>
+  Effect.gen(function*() {
+    const { root } = yield* backedUp
+    const disk = yield* Disk
+    const link: typeof disk.link = (from, to) => Effect.andThen(disk.remove(from), disk.link(from, to))
+    const backup = Backup.make({ directory: join(root, "n1"), file: join(root, "new") })
+    const error = yield* Effect.flip(Effect.provideService(backup, Disk, { ...disk, link }))
+    assert.include(error.message, "another backup")
+  }))
+
+it.effect("a backup reports a failed fsync of its directory as a storage error", () =>
+  Effect.gen(function*() {
+    const { root } = yield* backedUp
+    const disk = yield* Disk
+    const syncDirectory = (path: string) =>
+      Effect.fail(new StorageError({ reason: new Failed({ operation: "fsync", path, cause: "EIO" }) }))
+    const backup = Backup.make({ directory: join(root, "n1"), file: join(root, "new") })
+    const error = yield* Effect.flip(Effect.provideService(backup, Disk, { ...disk, syncDirectory }))
+    assert.strictEqual(error._tag, "StorageError")
+  }))
+
+it.effect("a backup may have a name of 249 bytes", () =>
+  Effect.gen(function*() {
+    const { root } = yield* backedUp
+    const file = join(root, "a".repeat(249))
+    yield* Backup.make({ directory: join(root, "n1"), file })
+    yield* Backup.open(file)
   }))
 
 describe("a backup whose bytes were corrupted in transit", () => {

@@ -10,6 +10,13 @@ import { Disk } from "../disk/disk.ts"
 /** Older versions omit the random part. */
 const suffix = /(\.[0-9a-f]{16})?\.draft$/
 
+/** The room for a backup's name beside the suffix, in bytes. File systems limit a name to 255 bytes. */
+const maxStemBytes = 232
+
+/** Truncates a name that leaves no room for the suffix. */
+const stemOf = (name: string): string =>
+  name.slice(0, new TextEncoder().encodeInto(name, new Uint8Array(maxStemBytes)).read)
+
 /** Returns the name of the backup that a temporary file belongs to, or undefined for any other file. */
 export const targetOf = (name: string): string | undefined => suffix.test(name) ? name.replace(suffix, "") : undefined
 
@@ -21,7 +28,8 @@ export const prepare = Effect.fnUntraced(function*(path: string) {
   const disk = yield* Disk
   // The directory may be writable but not readable.
   const names = yield* Effect.orElseSucceed(disk.list(dirname(path)), () => [])
-  const leftovers = names.filter((name) => targetOf(name) === basename(path))
+  const stem = stemOf(basename(path))
+  const leftovers = names.filter((name) => targetOf(name) === stem)
   yield* Effect.forEach(leftovers, (name) => Effect.ignore(disk.remove(join(dirname(path), name))), { discard: true })
-  return `${path}.${randomBytes(8).toString("hex")}.draft`
+  return `${path.slice(0, path.lastIndexOf(basename(path)))}${stem}.${randomBytes(8).toString("hex")}.draft`
 })
