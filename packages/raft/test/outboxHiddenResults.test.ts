@@ -94,6 +94,20 @@ it.effect("an item that records each failure becomes a dead letter behind dedupl
     assert.deepStrictEqual([letters, head], [[1], undefined])
   }))
 
+it.effect("a skipped item that returns after an empty result is delivered behind a filter and deduplication", () => {
+  let calls = 0
+  const returnLater = Effect.delay(Mails.use((mails) => mails.Add({ id: 1 })), "20 seconds")
+  const withdraw = Effect.gen(function*() {
+    yield* Mails.use((mails) => mails.Remove({ id: 2 }))
+    yield* Effect.forkDetach(returnLater)
+    return yield* failAfter("Remove", 1)
+  })
+  return Effect.map(
+    run(Stream.changes(Stream.filter(watch, (mail) => mail !== null)), () => calls++ === 0 ? withdraw : Effect.void),
+    (result) => assert.deepStrictEqual(result, { attempts: [1, 1], head: undefined })
+  )
+})
+
 it.effect("a cancelled item is not retried if a filter rejects its successor", () =>
   Effect.map(
     run(Stream.filter(watch, (mail) => mail?.id === 1), isCancelled),

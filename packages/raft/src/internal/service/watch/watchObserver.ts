@@ -30,7 +30,7 @@ interface Watch {
 
 export class WatchObserver {
   private readonly watches = new Set<Watch>()
-  /** The watches whose last element was outdated, and whose next result has not reached the consumer. */
+  /** The watches whose last element was outdated, and whose next non-null result has not reached the consumer. */
   private readonly awaited = new Set<Watch>()
   private readonly consumer: number
   /** The number of consecutive results that were equal to the previous result of their watch. */
@@ -57,9 +57,14 @@ export class WatchObserver {
     }
   }
 
-  /** Whether the consumer still lacks the result that replaces an outdated element. An operator may have dropped it. */
+  /** Whether the consumer still lacks the result that replaces an outdated element. */
   get awaitsResult(): boolean {
     return this.awaited.size > 0
+  }
+
+  /** Whether a watch has emitted that result. An operator is then delaying it, or has dropped it. */
+  get isResultWithheld(): boolean {
+    return [...this.awaited].some(({ last }) => last !== null)
   }
 
   /** Schedules a restart of each marked watch, unless a restart is already scheduled. */
@@ -92,7 +97,7 @@ export class WatchObserver {
       return source === undefined ? Effect.succeed(false) : source.current.pipe(
         Effect.map(Option.exists((result) => !Equal.equals(result, element))),
         Effect.orElseSucceed(() => false),
-        Effect.tap((isOutdated) => Effect.sync(() => isOutdated && source.last !== null && this.awaited.add(source)))
+        Effect.tap((isOutdated) => Effect.sync(() => isOutdated && this.awaited.add(source)))
       )
     })
   }
@@ -124,7 +129,6 @@ export class WatchObserver {
 
   private record(watch: Watch, result: unknown, fiber: number): void {
     this.repeats = result !== null && Equal.equals(result, watch.last) ? this.repeats + 1 : 0
-    if (result === null) this.awaited.delete(watch)
     watch.last = result
     watch.isSequential = fiber === this.consumer
     watch.isConsumed = false
