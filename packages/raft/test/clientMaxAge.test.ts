@@ -99,7 +99,10 @@ it.effect.each([undefined, 2000])(
       yield* cluster.network.change({ delay: [50, 50] })
       const { totals } = yield* startWatch()
       const started = { count: 0 }
-      const another = Effect.map(startWatch(maxAge === undefined ? {} : { maxAge }), () => started.count++)
+      const another = Effect.flatMap(startWatch(maxAge === undefined ? {} : { maxAge }), ({ fiber }) => {
+        started.count++
+        return Fiber.join(fiber)
+      })
       yield* Effect.forkChild(Effect.forever(Effect.delay(Effect.forkChild(another), 70)))
       yield* Effect.sleep("3 seconds")
       yield* Counter.use(({ Add }) => Add())
@@ -108,3 +111,29 @@ it.effect.each([undefined, 2000])(
       assert.isAbove(started.count, 40)
     }))
 )
+
+it.effect("watches with maxAge get their result if polling all of them takes longer than maxAge", () =>
+  withClient(Effect.fnUntraced(function*(cluster) {
+    const totals = Array.from({ length: 1100 }, () => -1)
+    const watch = Replicated.watch(Counter, "Total", {}, { maxAge: 1000 })
+    for (const index of totals.keys()) {
+      yield* Effect.forkChild(Stream.runForEach(watch, ({ total }) => Effect.sync(() => totals[index] = total)))
+    }
+    yield* Counter.use(({ Total }) => Total())
+    yield* Effect.sleep("2 seconds")
+    yield* cluster.network.change({ delay: [150, 150] })
+    yield* Counter.use(({ Add }) => Add())
+    yield* Effect.sleep("8 seconds")
+    assert.strictEqual(totals.filter((total) => total !== 1).length, 0)
+  })))
+
+it.effect("slow consumers that rejoin the long poll do not delay a new watch", () =>
+  withClient(Effect.fnUntraced(function*() {
+    const watch = Replicated.watch(Counter, "Total")
+    for (let consumer = 0; consumer < 15; consumer++) {
+      yield* Effect.forkChild(Stream.runForEach(watch, () => Effect.sleep(300 * consumer)))
+    }
+    yield* Counter.use(({ Total }) => Total())
+    yield* Effect.sleep(4500)
+    yield* Effect.timeout(Stream.runHead(watch), 100)
+  })))

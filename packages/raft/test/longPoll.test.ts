@@ -41,7 +41,7 @@ const start = Effect.fnUntraced(function*(page: { pause: number | undefined }) {
     }
   }
   const tab: BrowserTabs = { delay: Effect.sync(() => page.pause), changed: shown.await, leave: Effect.void }
-  const poll = yield* LongPoll.make(Failover.make(endpoints), Effect.succeed(tab))
+  const { poll } = yield* LongPoll.make(Failover.make(endpoints), Effect.succeed(tab))
   const see = (name: string, unlike = "x") =>
     Effect.forkChild(poll({ see: ["a", name, {}], unlike, wait: 10_000 }), { startImmediately: true })
   return { poll, requests, updates, open, see, shown }

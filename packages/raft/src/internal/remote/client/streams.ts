@@ -25,6 +25,7 @@ type RequestError = NotLeader | Busy | Unknown
 
 export interface Options {
   readonly poll: (request: Request) => Effect.Effect<Update, NotLeader>
+  readonly restartPoll: Effect.Effect<void>
   /** Sends a query in its own request, outside the long poll. */
   readonly query: (watched: Watched) => Effect.Effect<unknown, unknown>
   readonly failover: Failover
@@ -51,7 +52,7 @@ const minCheckInterval = 1000
  * polls, failing over if necessary, until the result changes.
  */
 export const results = (options: Options, watched: Watched): Stream.Stream<unknown, RequestError> => {
-  const { failover, operationOf, poll, query, requestOf, requestTimeout } = options
+  const { failover, operationOf, poll, query, requestOf, requestTimeout, restartPoll } = options
   const operation = operationOf(watched.tag)
   const read = operation === undefined ? (outcome: Outcome) => outcome : ReplyDecoder.decoder(operation)
   /** The reason for the last version mismatch with a member. It is reported if the first result times out. */
@@ -85,29 +86,23 @@ export const results = (options: Options, watched: Watched): Stream.Stream<unkno
   })
   const first = Effect.timeoutOrElse(fetch(none.hash), { duration: requestTimeout, orElse: () => onTimeout })
   /**
-   * Completes when a periodic stale read shows that `last` is outdated. A long poll is silent both on an idle cluster
-   * and in an outage, but this read fails in an outage.
+   * Runs a periodic stale read, and fails when that read fails. A long poll cannot detect an outage, because it is also
+   * silent on an idle cluster.
    */
-  const untilOutdated = (last: Last, maxAge: number) =>
+  const checkStaleness = (last: Last, maxAge: number) =>
     query({ ...watched, options: { consistency: "stale", maxAge } }).pipe(
       Effect.catch((error): Effect.Effect<never, RequestError> =>
         error instanceof Busy ? Effect.fail(error) : PendingCalls.noReplyError("DidNotHappen", failover.unreachable())
       ),
+      // If the long poll has missed a result, its member may be unresponsive.
+      Effect.flatMap((value) => isSameResult(value, last.value) ? Effect.void : restartPoll),
       Effect.delay(Math.max(maxAge, minCheckInterval)),
-      Effect.repeat({ while: (value) => isSameResult(value, last.value) }),
-      Effect.as(undefined)
+      Effect.forever
     )
-  const nextWithin = Effect.fnUntraced(function*(last: Last, maxAge: number) {
-    for (;;) {
-      // If the long poll missed a result, its member may be unresponsive. Rejoining moves it to the current member.
-      const result = yield* Effect.raceFirst(fetch(last.hash), untilOutdated(last, maxAge))
-      if (result !== undefined) return result
-    }
-  })
   const next = (last: Last) => {
     if (last === none) return first
     const maxAge = Millis.ofMaxAge(watched.options?.maxAge)
-    return Number.isFinite(maxAge) ? nextWithin(last, maxAge) : fetch(last.hash)
+    return Number.isFinite(maxAge) ? Effect.raceFirst(fetch(last.hash), checkStaleness(last, maxAge)) : fetch(last.hash)
   }
   return Stream.unfold(none, (last) => Effect.map(next(last), (result) => [result.value, result] as const))
 }

@@ -3,8 +3,8 @@
  * stream would soon leave none for commands.
  *
  * The member responds when any stream has an update. When another stream starts waiting, the client cancels the open
- * request and sends a new one for all streams. Consecutive restarts back off, because no response would ever arrive if
- * streams joined faster than a round trip.
+ * request and sends a new one for all streams. If streams joined faster than a round trip, no response would ever
+ * arrive. After `maxRestarts`, the client therefore sends a short poll and waits for its response.
  *
  * The client falls back to short polling if the streams do not fit into one request, or if its browser tab has no
  * long-poll slot (`browserTabs.ts`). It then polls the streams batch by batch, and sleeps after the last batch.
@@ -14,7 +14,6 @@ import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"
 import * as Latch from "effect/Latch"
 import { NotLeader } from "../../../../RaftError.ts"
-import * as Backoff from "../../../../shared/Backoff.ts"
 import { nowOf } from "../../../../shared/Monotonic.ts"
 import { generateClientId } from "../../../commands/sessions/sessionKey.ts"
 import { weightOf } from "../../../primitives/sizeEstimate.ts"
@@ -42,8 +41,11 @@ const shortPollInterval = 1000
  */
 const shortDelay = 250
 
-/** How long a restarted request stays open before another stream may restart it again, in milliseconds. */
-const restartBackoff = { first: 1, longest: 2000 }
+/** The number of consecutive restarts after which the client waits for a response. */
+const maxRestarts = 2
+
+/** The longest wait for that response, in milliseconds. It keeps a long backoff from delaying new streams. */
+const maxRestartDelay = 2000
 
 const never = Number.POSITIVE_INFINITY
 
@@ -112,6 +114,9 @@ class LongPoll {
       return Effect.sync(() => void this.listeners.delete(listener))
     })
 
+  /** Resends the open request, to the member that the client currently uses. */
+  readonly restart: Effect.Effect<void> = Effect.asVoid(this.joined.open)
+
   /** Polls once for all streams. */
   readonly iterate: Effect.Effect<void> = Effect.suspend(() => {
     this.joined.closeUnsafe()
@@ -137,11 +142,9 @@ class LongPoll {
       this.responseDeadline,
       now + (all.some(({ request }) => awaitsFirstResult(request)) ? firstWait : wait)
     )
-    const left = Math.max(shortWait, Math.ceil(this.responseDeadline - now))
-    const restarts = this.unanswered++
-    const restart = restarts === 0
-      ? this.joined.await
-      : Effect.andThen(Effect.sleep(Backoff.after(restartBackoff, restarts)), this.joined.await)
+    const needsResponse = this.unanswered++ >= maxRestarts
+    const left = needsResponse ? shortWait : Math.max(shortWait, Math.ceil(this.responseDeadline - now))
+    const restart = needsResponse ? Effect.delay(this.joined.await, maxRestartDelay) : this.joined.await
     return Effect.raceAllFirst([this.pollFor(all, left), restart, this.tab.changed])
   })
 
@@ -227,6 +230,6 @@ export const make = Effect.fnUntraced(
     const poll = new LongPoll(failover, yield* generateClientId, yield* page, run, () => nowOf(clock))
     // Yield so that streams that just received an update can rejoin before the next request.
     yield* Effect.forkScoped(Effect.forever(Effect.andThen(Effect.yieldNow, poll.iterate)), { startImmediately: true })
-    return poll.poll
+    return { poll: poll.poll, restart: poll.restart }
   }
 )
