@@ -40,7 +40,12 @@ const start = Effect.fnUntraced(function*(page: { pause: number | undefined }) {
       }).pipe(Effect.ensuring(Effect.sync(() => open.splice(open.indexOf(request), 1))))
     }
   }
-  const tab: BrowserTabs = { delay: Effect.sync(() => page.pause), changed: shown.await, leave: Effect.void }
+  const tab: BrowserTabs = {
+    maxPolls: 1,
+    delay: Effect.sync(() => page.pause),
+    changed: shown.await,
+    leave: Effect.void
+  }
   const { poll } = yield* LongPoll.make(Failover.make(endpoints), Effect.succeed(tab))
   const see = (name: string, unlike = "x") =>
     Effect.forkChild(poll({ see: ["a", name, {}], unlike, wait: 10_000 }), { startImmediately: true })

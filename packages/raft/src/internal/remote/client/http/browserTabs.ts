@@ -3,12 +3,14 @@
  *
  * Over HTTP/1.1 a browser opens six connections per host, shared by all tabs, and each long poll occupies one.
  * Therefore only visible tabs hold a long poll, and at most four tabs at a time. The other connections stay free for
- * commands and queries. Clients that do not run in a browser have no limit.
+ * commands and queries. A client outside a browser may hold several long polls.
  */
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 
 export interface BrowserTabs {
+  /** The number of long polls that the client may hold. */
+  readonly maxPolls: number
   /** The delay between polls in milliseconds, or undefined if the client may hold a long poll now. */
   readonly delay: Effect.Effect<number | undefined>
   /** Waits until `delay` may have changed. */
@@ -43,7 +45,13 @@ export interface Page {
 declare const document: Page["document"] | undefined
 declare const navigator: { readonly locks?: Page["locks"] }
 
-const unlimited: BrowserTabs = { delay: Effect.undefined, changed: Effect.never, leave: Effect.void }
+/** For a client without a page. A web worker shares the browser's connections, so it holds only one long poll. */
+const withoutPage: BrowserTabs = {
+  maxPolls: "importScripts" in globalThis ? 1 : 64,
+  delay: Effect.undefined,
+  changed: Effect.never,
+  leave: Effect.void
+}
 
 /** Acquires a slot if it is free. Returns the function that releases it. */
 const acquire = (locks: NonNullable<Page["locks"]>, slot: string): Effect.Effect<(() => void) | undefined> =>
@@ -70,6 +78,7 @@ export const ofPage = ({ document, locks }: Page): Effect.Effect<BrowserTabs, ne
     return visibleDelay
   })
   const tab: BrowserTabs = {
+    maxPolls: 1,
     delay: Effect.uninterruptible(
       Effect.suspend(() => document.visibilityState === "hidden" ? Effect.as(leave, hiddenDelay) : enter)
     ),
@@ -88,5 +97,5 @@ export const ofPage = ({ document, locks }: Page): Effect.Effect<BrowserTabs, ne
 }
 
 export const current: Effect.Effect<BrowserTabs, never, Scope.Scope> = Effect.suspend(() =>
-  typeof document === "undefined" ? Effect.succeed(unlimited) : ofPage({ document, locks: navigator.locks })
+  typeof document === "undefined" ? Effect.succeed(withoutPage) : ofPage({ document, locks: navigator.locks })
 )

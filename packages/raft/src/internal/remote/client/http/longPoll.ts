@@ -1,12 +1,12 @@
 /**
- * Multiplexes all streams of a client over one long poll. Browsers open six connections per host, so one request per
- * stream would soon leave none for commands.
+ * Multiplexes the streams of a client over one long poll. Browsers open six connections per host, so one request per
+ * stream would soon leave none for commands. Outside browsers, the client opens another long poll when one is full.
  *
  * The member responds when any stream has an update. When another stream starts waiting, the client cancels the open
  * request and sends a new one for all streams. If streams joined faster than a round trip, no response would ever
  * arrive. After `maxRestarts`, the client therefore sends a short poll and waits for its response.
  *
- * The client falls back to short polling if the streams do not fit into one request, or if its browser tab has no
+ * A poll falls back to short polling if its streams do not fit into one request, or if its browser tab has no
  * long-poll slot (`browserTabs.ts`). It then polls the streams batch by batch, and sleeps after the last batch.
  */
 import * as Clock from "effect/Clock"
@@ -17,7 +17,7 @@ import { NotLeader } from "../../../../RaftError.ts"
 import { nowOf } from "../../../../shared/Monotonic.ts"
 import { generateClientId } from "../../../commands/sessions/sessionKey.ts"
 import { weightOf } from "../../../primitives/sizeEstimate.ts"
-import { type AwaitChanges, type RunQueries, shortWait, type Update } from "../../protocol/clientMessages.ts"
+import { type AwaitChanges, maxCalls, type RunQueries, shortWait, type Update } from "../../protocol/clientMessages.ts"
 import { BatchSize, tooLarge } from "../batchSize.ts"
 import { type Failover, type Failure, isFailure } from "../failover.ts"
 import { RetryPolicy } from "../retryPolicy.ts"
@@ -70,7 +70,7 @@ class LongPoll {
   private readonly needsFirstResult = Latch.makeUnsafe()
   private hasChanges = false
   private readonly attempts = new RetryPolicy()
-  private readonly batches = new BatchSize()
+  private readonly batches: BatchSize
   private readonly now: () => number
   /**
    * The deadline for the member's response. Each new stream restarts the request, so a deadline per request might never
@@ -84,35 +84,39 @@ class LongPoll {
     failover: Failover,
     name: string,
     tab: BrowserTabs.BrowserTabs,
+    batches: BatchSize,
     run: (effect: Effect.Effect<void>) => unknown,
     now: () => number
   ) {
     this.now = now
     this.failover = failover
     this.tab = tab
+    this.batches = batches
     this.name = name
     this.run = run
   }
 
-  /**
-   * Returns the next update. If the poll expired without an update, the response has no outcomes and no changes. Fails
-   * only if all members deny access to this client.
-   */
-  readonly poll = (request: Request): Effect.Effect<Update, NotLeader> =>
-    Effect.callback((resume) => {
-      const listener: Listener = {
-        request,
-        size: weightOf(request),
-        settle: (update) => {
-          this.listeners.delete(listener)
-          resume(update)
-        }
+  /** Whether this poll still fits into one request with another stream, whose request has `size` bytes. */
+  hasRoom(size: number): boolean {
+    const count = this.listeners.size
+    return count < maxCalls && this.batches.first([...this.listeners, { size }]).length > count
+  }
+
+  /** Adds a stream, and returns the effect that removes it. */
+  join(request: Request, size: number, resume: Listener["settle"]): Effect.Effect<void> {
+    const listener: Listener = {
+      request,
+      size,
+      settle: (update) => {
+        this.listeners.delete(listener)
+        resume(update)
       }
-      this.listeners.add(listener)
-      this.joined.openUnsafe()
-      if (awaitsFirstResult(request)) this.needsFirstResult.openUnsafe()
-      return Effect.sync(() => void this.listeners.delete(listener))
-    })
+    }
+    this.listeners.add(listener)
+    this.joined.openUnsafe()
+    if (awaitsFirstResult(request)) this.needsFirstResult.openUnsafe()
+    return Effect.sync(() => void this.listeners.delete(listener))
+  }
 
   /** Resends the open request, to the member that the client currently uses. */
   readonly restart: Effect.Effect<void> = Effect.asVoid(this.joined.open)
@@ -227,9 +231,30 @@ export const make = Effect.fnUntraced(
   function*(failover: Failover, page: typeof BrowserTabs.current = BrowserTabs.current) {
     const run = yield* FiberSet.makeRuntime<never, void, never>()
     const clock = yield* Clock.Clock
-    const poll = new LongPoll(failover, yield* generateClientId, yield* page, run, () => nowOf(clock))
-    // Yield so that streams that just received an update can rejoin before the next request.
-    yield* Effect.forkScoped(Effect.forever(Effect.andThen(Effect.yieldNow, poll.iterate)), { startImmediately: true })
-    return { poll: poll.poll, restart: poll.restart }
+    const [id, tab, batches] = [yield* generateClientId, yield* page, new BatchSize()]
+    const polls: Array<LongPoll> = []
+    const open = (): LongPoll => {
+      const poll = new LongPoll(failover, `${id}${polls.length}`, tab, batches, run, () => nowOf(clock))
+      polls.push(poll)
+      // Yield so that streams that just received an update can rejoin before the next request.
+      run(Effect.forever(Effect.andThen(Effect.yieldNow, poll.iterate)))
+      return poll
+    }
+    /** If no more polls are allowed, the last one takes all further streams. */
+    const firstWithRoom = (size: number): LongPoll =>
+      polls.find((poll, index) => index + 1 >= tab.maxPolls || poll.hasRoom(size)) ?? open()
+    return {
+      /**
+       * Returns the next update. If the poll expired without an update, the response has no outcomes and no changes.
+       * Fails only if all members deny access to this client.
+       */
+      poll: (request: Request): Effect.Effect<Update, NotLeader> =>
+        Effect.callback((resume) => {
+          // Choose and join in one step. Otherwise another stream could take the room in between.
+          const size = weightOf(request)
+          return firstWithRoom(size).join(request, size, resume)
+        }),
+      restart: Effect.suspend(() => Effect.forEach(polls, ({ restart }) => restart, { discard: true }))
+    }
   }
 )

@@ -1,0 +1,73 @@
+/** Tests a remote client whose streams do not fit into one long poll. */
+import * as TestCluster from "@effect-raft/testing/TestCluster"
+import { assert, it } from "@effect/vitest"
+import { Effect, Logger, Schema, Stream } from "effect"
+import { Locks, type Raft, Replicated } from "effect-raft"
+import { Transport } from "effect-raft/Transport"
+
+class Counter extends Replicated.Service<Counter>()("test/Counter", {
+  state: Schema.Int,
+  commands: { Add: Replicated.command({}) },
+  queries: { Total: Replicated.query({ payload: { label: Schema.String }, success: Schema.Int }) }
+}) {
+  static readonly layer = Counter.toLayer(0, { Add: (total) => [total + 1, undefined], Total: (total) => total })
+}
+
+const layer = (options: Raft.Options) => Replicated.node([Counter.layer, Locks.layer], options)
+const members = ["n1", "n2", "n3"].map((id) => ({ id, address: id }))
+
+type Cluster = TestCluster.ScenarioCluster<Counter | Locks.Locks>
+
+const withClient = <E>(test: (cluster: Cluster) => Effect.Effect<void, E, Counter | Locks.Locks>) =>
+  TestCluster.scenario(layer, (cluster) =>
+    Counter.use(({ Total }) => Total({ label: "" })).pipe(
+      Effect.andThen(cluster.network.change({ delay: [50, 50] })),
+      Effect.andThen(test(cluster)),
+      Effect.provide(Replicated.client([Counter, Locks.Locks], { members })),
+      Effect.provideService(Transport, { join: cluster.network.join })
+    )).pipe(Effect.provide(Logger.layer([])))
+
+/** Starts the watches, and returns the array of their latest results. */
+const startWatches = Effect.fnUntraced(function*(count: number, padding = 0) {
+  const totals = Array.from({ length: count }, () => -1)
+  for (const index of totals.keys()) {
+    const watch = Replicated.watch(Counter, "Total", { label: String(index).padEnd(padding) })
+    yield* Effect.forkChild(Stream.runForEach(watch, (total) => Effect.sync(() => totals[index] = total)))
+  }
+  yield* Effect.sleep("5 seconds")
+  return totals
+})
+
+it.effect.each([[1500, 0], [100, 20_000]])(
+  "%i watches with a payload of %i bytes report each write within a few round trips",
+  ([count, padding]) =>
+    withClient(Effect.fnUntraced(function*() {
+      const totals = yield* startWatches(count!, padding)
+      for (const expected of [1, 2, 3]) {
+        yield* Counter.use(({ Add }) => Add())
+        yield* Effect.sleep(400)
+        assert.deepStrictEqual(new Set(totals), new Set([expected]))
+      }
+    }))
+)
+
+it.effect("all watches fail over if their member crashes", () =>
+  withClient(Effect.fnUntraced(function*(cluster) {
+    const totals = yield* startWatches(1000)
+    yield* cluster.leader.kill
+    yield* Effect.sleep("8 seconds")
+    yield* Counter.use(({ Add }) => Add())
+    yield* Effect.sleep("2 seconds")
+    assert.deepStrictEqual(new Set(totals), new Set([1]))
+  })))
+
+it.effect("a lock waiter keeps its turn beside thousands of watches", () =>
+  withClient(Effect.fnUntraced(function*(cluster) {
+    yield* startWatches(4000)
+    const contend = cluster.leader.run(Effect.forever(Locks.withLock("lock", () => Effect.sleep(500))))
+    yield* Effect.forkChild(Effect.all([contend, contend], { concurrency: 2 }))
+    for (let turn = 0; turn < 3; turn++) {
+      yield* Effect.sleep(777)
+      yield* Effect.timeout(Locks.withLock("lock", () => Effect.void), "3 seconds")
+    }
+  })))
