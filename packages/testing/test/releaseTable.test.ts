@@ -202,4 +202,10 @@ describe("a rollback", () => {
       ReleaseTest.rollback(first, after),
       (result) => assert.match(result.isPossible ? "possible" : result.reason, reason)
     ))
+
+  it.effect("is not reported as possible if the upgrade removes `due`", () =>
+    Effect.map(
+      ReleaseTest.rollback(shop({ Order: [euros, add] }, { ...ending, due: () => Infinity }), first),
+      (result) => assert.match(result.isPossible ? "possible" : result.reason, /the upgrade itself fails/)
+    ))
 })

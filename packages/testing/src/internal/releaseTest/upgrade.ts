@@ -117,6 +117,13 @@ const capabilitiesOf = Effect.fnUntraced(function*({ after, before }: Versions, 
   return yield* Effect.fail<Failure>({ _tag: "Stuck", steps: 0, why })
 })
 
+/** Returns the reason if the new version drops a capability that the cluster has enabled. */
+export const droppedCapabilities = (versions: Versions): Effect.Effect<string | undefined> =>
+  Effect.match(capabilitiesOf(versions, "new"), {
+    onFailure: (failure) => failure._tag === "Stuck" ? failure.why : undefined,
+    onSuccess: () => undefined
+  })
+
 /**
  * Runs the comparison and fails at the first difference. Returns whether the commands changed the state.
  * `target` labels `versions.after` in failure messages.
