@@ -1,7 +1,7 @@
 /** The timeout of a command that waits for all members to run its service. */
 import * as Effect from "effect/Effect"
 import type { Raft } from "../../Raft.ts"
-import { Busy } from "../../RaftError.ts"
+import { Busy, NotLeader } from "../../RaftError.ts"
 import type { OtherMember } from "../../StateMachine.ts"
 
 /** The retry delay suggested to callers, in milliseconds. */
@@ -20,12 +20,23 @@ const failIfBlocked = (raft: Raft["Service"]) =>
         : Effect.void
   )
 
+/** A witness applies no entries, so a wait for an entry would never end. */
+export const failIfWitness = (raft: Raft["Service"]) =>
+  Effect.flatMap(
+    raft.status,
+    ({ id, leader, members }) =>
+      members.some((member) => member.id === id && member.isWitness === true)
+        ? Effect.fail(new NotLeader({ leader }))
+        : Effect.void
+  )
+
 /**
- * Fails with `Busy` after `millis`, or immediately on a blocked node. After a timeout, the error's `reason` is
- * `summary`, followed by the members that cause the delay.
+ * Fails with `Busy` after `millis`, or immediately on a witness or a blocked node. After a timeout, the error's
+ * `reason` is `summary`, followed by the members that cause the delay.
  */
 export const failAfter = Effect.fnUntraced(
   function*(raft: Raft["Service"], millis: number, summary: string, diagnose?: Diagnose) {
+    yield* failIfWitness(raft)
     yield* failIfBlocked(raft)
     yield* Effect.sleep(millis)
     yield* failIfBlocked(raft)

@@ -148,7 +148,11 @@ const clientsOf = Effect.fnUntraced(function*(
     const source = sourceOf(watchable.feed, parts, part, codecs)
     return ClientStreams.attach(client, {
       watch: (watched) => Stream.map(WatchStream.results(watchable, { ...watched, tag: prefix + watched.tag }), copyOf),
-      changes: (after) => ChangeStream.stream(after, (from) => ChangeStream.next(source, from))
+      changes: (after) =>
+        Stream.onStart(
+          ChangeStream.stream(after, (from) => ChangeStream.next(source, from)),
+          PendingService.failIfWitness(raft)
+        )
     })
   }
   return new Map([parts.first, ...parts.others].map((part) => [part.described.id, clientOf(part)]))

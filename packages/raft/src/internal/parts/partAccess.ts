@@ -4,7 +4,7 @@
  */
 import * as Effect from "effect/Effect"
 import type { Raft } from "../../Raft.ts"
-import { Busy, type Fatal, NotLeader } from "../../RaftError.ts"
+import { Busy, type Fatal } from "../../RaftError.ts"
 import { typedId } from "../../shared/SnapshotSections.ts"
 import * as Text from "../../shared/Text.ts"
 import type { ChangeNotifier } from "../commands/changes/changeNotifier.ts"
@@ -38,15 +38,7 @@ export const gateOf = ({ feed, raft, requestTimeout, router }: Options, id: stri
   )
   const diagnose = id === typedId ? diagnoseFirst : undefined
   const timeout = PendingService.failAfter(raft, requestTimeout, pendingReason(id), diagnose)
-  // Fail immediately on a witness. It applies no entries, so its gates never open.
-  const wait: Gate["wait"] = Effect.flatMap(
-    raft.status,
-    ({ id: own, leader, members }): Gate["wait"] =>
-      members.some((member) => member.id === own && member.isWitness === true)
-        ? Effect.fail(new NotLeader({ leader }))
-        : Effect.raceFirst(opened, timeout)
-  )
-  return { isOpen, wait }
+  return { isOpen, wait: Effect.raceFirst(opened, timeout) }
 }
 
 /** Proposes a command in its log format. `queue` is the apply queue of the command's part, if any. */

@@ -1,0 +1,70 @@
+/** Tests that callers on a witness get `NotLeader`, and that remote clients avoid the witness. */
+import * as TestCluster from "@effect-raft/testing/TestCluster"
+import { assert, it } from "@effect/vitest"
+import { Effect, Logger, Schema, Stream } from "effect"
+import { Locks, type Raft, Replicated } from "effect-raft"
+import { Transport } from "effect-raft/Transport"
+
+class Counter extends Replicated.Service<Counter>()("test/Counter", {
+  state: Schema.Int,
+  commands: { Add: Replicated.command({ success: Schema.Int }) },
+  queries: {}
+}) {
+  static readonly layer = Counter.toLayer(0, { Add: (total) => [total + 1, total + 1] })
+}
+
+const withWitness = { members: { n1: { isWitness: true } } }
+const locksFirst = (options: Raft.Options) => Replicated.node([Locks.layer, Counter.layer], options)
+const locksSecond = (options: Raft.Options) => Replicated.node([Counter.layer, Locks.layer], options)
+const silent = Effect.provide(Logger.layer([]))
+const add = Counter.use(({ Add }) => Add())
+
+const calls: ReadonlyArray<readonly [string, Effect.Effect<unknown, { _tag: string }, Counter | Locks.Locks>]> = [
+  ["a command", add],
+  ["withLock", Locks.withLock("x", () => Effect.void)],
+  ["a try-lock", Locks.withLockIfAvailable("x", () => Effect.void)],
+  ["a try-lock with maxWait", Locks.withLockIfAvailable("x", () => Effect.void, { maxWait: "2 seconds" })],
+  ["a change stream", Stream.runDrain(Replicated.changes(Counter))]
+]
+
+it.effect.each(calls)(
+  "%s fails with NotLeader on a witness",
+  ([, call]) =>
+    Effect.forEach(
+      [locksFirst, locksSecond],
+      (layer) =>
+        TestCluster.scenario(layer, (cluster) =>
+          Effect.gen(function*() {
+            yield* Effect.delay(cluster.leader.run(add), "10 seconds")
+            const error = yield* Effect.flip(Effect.timeout(cluster.node("n1").run(call), "1 minute"))
+            assert.strictEqual(error._tag, "NotLeader")
+          }), withWitness)
+    ).pipe(silent)
+)
+
+it.effect("a try-lock with maxWait fails with NotLeader on a follower that does not forward", () =>
+  TestCluster.scenario((options) => locksFirst({ ...options, forwards: false }), (cluster) =>
+    Effect.gen(function*() {
+      yield* Effect.delay(cluster.leader.run(add), "10 seconds")
+      const tryLock = Locks.withLockIfAvailable("x", () => Effect.void, { maxWait: "2 seconds" })
+      const results = yield* Effect.forEach(
+        ["n1", "n2", "n3"],
+        (id) =>
+          Effect.match(cluster.node(id).run(tryLock), { onFailure: ({ _tag }) => _tag, onSuccess: ({ _tag }) => _tag })
+      )
+      assert.sameMembers(results, ["Some", "NotLeader", "NotLeader"])
+    })).pipe(silent))
+
+it.effect("a remote change stream that first contacts a witness misses no change", () =>
+  TestCluster.scenario(locksSecond, (cluster) =>
+    Effect.gen(function*() {
+      yield* Effect.replicateEffect(cluster.leader.run(add), 3)
+      yield* Effect.sleep("5 seconds")
+      const members = ["n1", "n2", "n3"].map((id) => ({ id, address: id }))
+      const changes = yield* Stream.runCollect(Stream.take(Replicated.changes(Counter), 3)).pipe(
+        Effect.timeout("5 seconds"),
+        Effect.provide(Replicated.client([Counter], { members })),
+        Effect.provideService(Transport, { join: cluster.network.join })
+      )
+      assert.deepStrictEqual(changes.map((change) => change._tag === "Applied" && change.reply), [1, 2, 3])
+    }), withWitness).pipe(silent))
