@@ -40,11 +40,15 @@ const coalesceDelay = 1
 
 const reject = (pause?: number): ResponseBody => ({ not: "now", ...(pause !== undefined && { pause }) })
 
-/** Waits until a query's result differs from the client's current result, whose hash is `unlike`. */
+/**
+ * Waits until a query's result differs from the client's current result, whose hash is `unlike`. Runs `onRead` once it
+ * has read the current result.
+ */
 export const nextResult = Effect.fnUntraced(function*(
   options: Options,
   request: RunQueries,
-  limit: number
+  limit: number,
+  onRead: Effect.Effect<void> = Effect.void
 ): Effect.fn.Return<ResponseBody> {
   const { sent, watches } = options
   const { consistency, maxAge, see, seen, unlike } = request
@@ -61,7 +65,7 @@ export const nextResult = Effect.fnUntraced(function*(
     }
     return limit <= shortWait ? Effect.undefined : Effect.flatMap(watches.next(query, last), next)
   }
-  const first = Effect.flatMap(watches.first(query, { consistency, maxAge }), next)
+  const first = watches.first(query, { consistency, maxAge }).pipe(Effect.tap(onRead), Effect.flatMap(next))
   const exit = yield* Effect.exit(Effect.timeoutOption(first, limit))
   if (Exit.isFailure(exit)) return rejectionOf(exit.cause)
   const result = Option.getOrUndefined(exit.value)
@@ -107,7 +111,10 @@ export const changes = Effect.fnUntraced(function*(
 const isUpdate = ({ changes, outcomes = [] }: ResponseBody): boolean =>
   changes !== undefined || outcomes.some((outcome) => !("open" in outcome))
 
-/** Waits until any of several requests has an update. */
+/**
+ * Waits until any of several requests has an update, and until each query has been read once. A linearizable read takes
+ * a round trip, so a busy stream would otherwise end every poll before that read completes.
+ */
 export const any = Effect.fnUntraced(function*(
   options: Options,
   { any: requests, poll }: AwaitAny,
@@ -117,8 +124,13 @@ export const any = Effect.fnUntraced(function*(
   const results: Array<readonly [index: number, result: ResponseBody]> = []
   const updated = Latch.makeUnsafe()
   const isShort = limit <= shortWait
+  const unread = new Set(requests.keys())
+  const allRead = Latch.makeUnsafe()
   const wait = Effect.fnUntraced(function*(request: RunQueries | AwaitChanges, index: number) {
-    const result = yield* "tell" in request ? changes(options, request, limit) : nextResult(options, request, limit)
+    const onRead = Effect.sync(() => void (unread.delete(index) && unread.size === 0 && allRead.openUnsafe()))
+    const result = yield* "tell" in request
+      ? Effect.andThen(onRead, changes(options, request, limit))
+      : Effect.tap(nextResult(options, request, limit, onRead), onRead)
     // Delay a rejection, so that the poll's other requests can get their updates before the client fails over.
     if (result.not !== undefined) yield* Effect.sleep(result.pause ?? rejectDelay)
     if (result.not === undefined && !isUpdate(result)) return
@@ -126,16 +138,22 @@ export const any = Effect.fnUntraced(function*(
     // Only a long poll ends at its first update. A short poll returns the updates of all requests together.
     if (!isShort) updated.openUnsafe()
   })
-  const end = () => void updated.openUnsafe()
+  const end = () => {
+    updated.openUnsafe()
+    allRead.openUnsafe()
+  }
   polls.get(poll)?.()
   polls.set(poll, end)
-  const first = Effect.andThen(updated.await, Effect.sleep(coalesceDelay))
+  const first = updated.await.pipe(
+    Effect.andThen(Effect.timeoutOption(allRead.await, shortWait)),
+    Effect.andThen(Effect.sleep(coalesceDelay))
+  )
   yield* Effect.raceFirst(Effect.forEach(requests, wait, { concurrency: "unbounded", discard: true }), first).pipe(
     Effect.ensuring(Effect.sync(() => polls.get(poll) === end && polls.delete(poll)))
   )
   const rejection = results.find(([, { not }]) => not !== undefined)?.[1].not
-  // Updates that do not fit are delivered on the next poll.
-  const sent = fitting(results.filter(([, { not }]) => not === undefined))
+  // Updates that do not fit are delivered on the next poll. Clients list the longest-waiting stream first.
+  const sent = fitting(results.filter(([, { not }]) => not === undefined).toSorted(([one], [other]) => one - other))
   return { any: sent, ...(rejection !== undefined && { not: rejection }) }
 })
 
