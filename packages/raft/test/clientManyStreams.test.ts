@@ -18,14 +18,14 @@ const members = ["n1", "n2", "n3"].map((id) => ({ id, address: id }))
 
 type Cluster = TestCluster.ScenarioCluster<Counter | Locks.Locks>
 
-const withClient = <E>(test: (cluster: Cluster) => Effect.Effect<void, E, Counter | Locks.Locks>) =>
+const withClient = <E>(test: (cluster: Cluster) => Effect.Effect<void, E, Counter | Locks.Locks>, nodes = 3) =>
   TestCluster.scenario(layer, (cluster) =>
     Counter.use(({ Total }) => Total({ label: "" })).pipe(
       Effect.andThen(cluster.network.change({ delay: [50, 50] })),
       Effect.andThen(test(cluster)),
-      Effect.provide(Replicated.client([Counter, Locks.Locks], { members })),
+      Effect.provide(Replicated.client([Counter, Locks.Locks], { members: members.slice(0, nodes) })),
       Effect.provideService(Transport, { join: cluster.network.join })
-    )).pipe(Effect.provide(Logger.layer([])))
+    ), { nodes }).pipe(Effect.provide(Logger.layer([])))
 
 /** Starts the watches, and returns the array of their latest results. */
 const startWatches = Effect.fnUntraced(function*(count: number, padding = 0) {
@@ -71,3 +71,37 @@ it.effect("a lock waiter keeps its turn beside thousands of watches", () =>
       yield* Effect.timeout(Locks.withLock("lock", () => Effect.void), "3 seconds")
     }
   })))
+
+it.effect.each<[string, Stream.Stream<unknown, unknown, Counter>]>([
+  ["change stream", Replicated.changes(Counter)],
+  ["stale watch", Replicated.watch(Counter, "Total", { label: "busy" }, { consistency: "stale" })]
+])(
+  "a busy %s starves no linearizable watch or lock waiter",
+  ([, busy]) =>
+    withClient(Effect.fnUntraced(function*(cluster) {
+      const add = Counter.use(({ Add }) => Add())
+      yield* Effect.forkChild(Stream.runDrain(busy))
+      yield* Effect.forkChild(Effect.forever(Effect.delay(Effect.forkChild(cluster.leader.run(add)), 30)))
+      yield* Effect.forkChild(cluster.leader.run(Locks.withLock("lock", () => Effect.sleep("6 seconds"))))
+      const totals = yield* startWatches(1)
+      assert.isAbove(totals[0]!, 140)
+      yield* Effect.timeout(Locks.withLock("lock", () => Effect.void), "3 seconds")
+    }))
+)
+
+it.effect("watches with large payloads leave room for other requests on their member", () =>
+  withClient(
+    Effect.fnUntraced(function*(cluster) {
+      const totals: Array<number> = []
+      yield* cluster.network.change({ delay: [1, 1] })
+      for (let index = 0; index < 200; index++) {
+        const watch = Replicated.watch(Counter, "Total", { label: String(index).padEnd(100_000) })
+        yield* Effect.forkChild(Stream.runForEach(watch, (total) => Effect.sync(() => totals[index] = total)))
+        yield* Effect.sleep(10)
+      }
+      yield* Effect.sleep("2 seconds")
+      yield* Effect.timeout(Counter.use(({ Total }) => Total({ label: "".padEnd(500_000) })), 20)
+      assert.strictEqual(totals.filter((total) => total === 0).length, 200)
+    }),
+    1
+  ))

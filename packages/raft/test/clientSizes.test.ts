@@ -50,7 +50,7 @@ const make = Effect.fnUntraced(function*(respond: Respond) {
   })
   const command = yield* makeCommands({ failover, requestTimeout: 5000 })
   const query = yield* makeQueries({ failover, requestTimeout: 5000 })
-  const { poll } = yield* LongPoll.make(failover)
+  const poll = yield* LongPoll.make(failover)
   const run = {
     command: (payload: unknown) => command(["s", "C", payload]),
     query: (payload: unknown) => query(["s", "Q", payload], {}),

@@ -1,6 +1,6 @@
 /** Tests how the streams of a client share long-poll requests. */
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Fiber, Latch } from "effect"
+import { Effect, Fiber, Latch, Logger } from "effect"
 import { TestClock } from "effect/testing"
 import * as Failover from "../src/internal/remote/client/failover.ts"
 import type { BrowserTabs } from "../src/internal/remote/client/http/browserTabs.ts"
@@ -46,7 +46,7 @@ const start = Effect.fnUntraced(function*(page: { pause: number | undefined }) {
     changed: shown.await,
     leave: Effect.void
   }
-  const { poll } = yield* LongPoll.make(Failover.make(endpoints), Effect.succeed(tab))
+  const poll = yield* LongPoll.make(Failover.make(endpoints), Effect.succeed(tab))
   const see = (name: string, unlike = "x") =>
     Effect.forkChild(poll({ see: ["a", name, {}], unlike, wait: 10_000 }), { startImmediately: true })
   return { poll, requests, updates, open, see, shown }
@@ -131,3 +131,27 @@ describe("the streams of a client", () => {
       assert.deepStrictEqual(sizes(requests), [1, 1, 1, 1, 1])
     }))
 })
+
+it.effect("a poll leaves a silent member after a long outage, although streams keep joining", () =>
+  Effect.gen(function*() {
+    const silent = new Set(["n1", "n2"])
+    let last = ""
+    const failover = Failover.make({
+      members: () => ["n1", "n2"],
+      request: (member, _, { limit }) => {
+        last = member
+        const timedOut = { ...Failover.failureOf(member, "Silent", "silent", false), isTimeout: true }
+        const response = write({ any: [[0, { outcomes: [{ ok: 1 }] }]], seen: 1 })
+        return silent.has(member) ? Effect.delay(Effect.succeed(timedOut), limit) : Effect.succeed(response)
+      }
+    })
+    const poll = yield* LongPoll.make(failover)
+    const watch = poll({ see: ["a", "b", {}], unlike: "", wait: 10_000 })
+    const first = yield* Effect.forkChild(watch)
+    yield* TestClock.adjust(20_000)
+    yield* Effect.forkChild(Effect.forever(Effect.delay(Effect.timeoutOption(watch, 1000), 500)))
+    yield* TestClock.adjust(10_000)
+    silent.delete(last === "n1" ? "n2" : "n1")
+    yield* TestClock.adjust(60_000)
+    assert.isDefined(first.pollUnsafe())
+  }).pipe(Effect.provide(Logger.layer([]))))

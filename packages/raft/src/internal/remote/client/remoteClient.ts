@@ -51,7 +51,7 @@ const refreshMembers = Effect.fnUntraced(function*(failover: Failover.Failover) 
 export const make = Effect.fnUntraced(function*(endpoints: Failover.Endpoints, requestTimeout: number) {
   const failover = Failover.make(endpoints)
   const command = yield* CommandQueue.make({ failover, requestTimeout })
-  const { poll, restart: restartPoll } = yield* LongPoll.make(failover)
+  const poll = yield* LongPoll.make(failover)
   const query = yield* QueryQueue.make({ failover, requestTimeout })
   if (endpoints.updateMembers !== undefined) yield* Effect.forkScoped(refreshMembers(failover))
 
@@ -89,12 +89,7 @@ export const make = Effect.fnUntraced(function*(endpoints: Failover.Endpoints, r
     }
     const streams: Streams.Options = {
       poll,
-      restartPoll,
-      query: (watched) =>
-        Effect.callback((resume) => {
-          const [{ see, ...rest }, operation] = [requestOf(watched), queries.get(watched.tag)]
-          return query(see, rest, resume, operation && ReplyDecoder.decoder(operation))
-        }),
+      query,
       failover,
       requestTimeout,
       requestOf,

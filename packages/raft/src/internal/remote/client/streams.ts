@@ -5,7 +5,6 @@ import { Busy, type NotLeader, type Unknown } from "../../../RaftError.ts"
 import * as Millis from "../../../shared/Millis.ts"
 import type { Place } from "../../commands/changes/changeBuffer.ts"
 import { type Change, stream } from "../../service/watch/changeStream.ts"
-import { isSameResult } from "../../service/watch/sameResult.ts"
 import type { Watched } from "../../service/watch/watchStream.ts"
 import {
   type Change as EncodedChange,
@@ -18,6 +17,7 @@ import type { Operation } from "../protocol/payloadCodecs.ts"
 import type { Failover } from "./failover.ts"
 import { type Request, wait } from "./http/longPoll.ts"
 import * as PendingCalls from "./pendingCalls.ts"
+import type * as QueryQueue from "./queryQueue.ts"
 import * as ReplyDecoder from "./replyDecoder.ts"
 import { RetryPolicy } from "./retryPolicy.ts"
 
@@ -25,9 +25,8 @@ type RequestError = NotLeader | Busy | Unknown
 
 export interface Options {
   readonly poll: (request: Request) => Effect.Effect<Update, NotLeader>
-  readonly restartPoll: Effect.Effect<void>
   /** Sends a query in its own request, outside the long poll. */
-  readonly query: (watched: Watched) => Effect.Effect<unknown, unknown>
+  readonly query: Effect.Success<ReturnType<typeof QueryQueue.make>>
   readonly failover: Failover
   /** The timeout for the first result, in milliseconds. */
   readonly requestTimeout: number
@@ -39,20 +38,43 @@ export interface Options {
 
 interface Last {
   readonly value: unknown
+  /** The encoded value. */
+  readonly json: unknown
+  /** The member's hash of the result. Empty if the result did not come from the long poll. */
   readonly hash: string
 }
 
-const none: Last = { value: undefined, hash: "" }
+const none: Last = { value: undefined, json: undefined, hash: "" }
+
+const isSameJson = (one: unknown, other: unknown): boolean => JSON.stringify(one) === JSON.stringify(other)
+
+/** Queries have no declared errors, so anything they throw is a defect. */
+const valueOf = (outcome: Outcome) => Effect.orDie(ReplyDecoder.resultOf(outcome))
 
 /** The minimum interval between the staleness checks of a watch with `maxAge`, in milliseconds. */
 const minCheckInterval = 1000
+
+/** Runs a watched query as a stale read, and returns its encoded result. */
+const readStale = ({ failover, query, requestOf }: Options, watched: Watched, read: PendingCalls.Read) =>
+  Effect.callback<unknown, unknown>((resume) => {
+    const { see, ...rest } = requestOf(watched)
+    // Decode the result here too, so that the client tries another member after a schema mismatch.
+    return query(see, { ...rest, consistency: "stale" }, resume, (outcome) => {
+      read(outcome)
+      return outcome
+    })
+  }).pipe(
+    Effect.catch((error): Effect.Effect<never, RequestError> =>
+      error instanceof Busy ? Effect.fail(error) : PendingCalls.noReplyError("DidNotHappen", failover.unreachable())
+    )
+  )
 
 /**
  * The results of a watched query. Fetching the first result can fail like the query itself. After that the client
  * polls, failing over if necessary, until the result changes.
  */
 export const results = (options: Options, watched: Watched): Stream.Stream<unknown, RequestError> => {
-  const { failover, operationOf, poll, query, requestOf, requestTimeout, restartPoll } = options
+  const { failover, operationOf, poll, requestOf, requestTimeout } = options
   const operation = operationOf(watched.tag)
   const read = operation === undefined ? (outcome: Outcome) => outcome : ReplyDecoder.decoder(operation)
   /** The reason for the last version mismatch with a member. It is reported if the first result times out. */
@@ -71,8 +93,7 @@ export const results = (options: Options, watched: Watched): Stream.Stream<unkno
         yield* attempts.backOff(failover.size(), Number.POSITIVE_INFINITY)
         continue
       }
-      // Queries have no declared errors, so anything they throw is a defect.
-      const result: Last = { value: yield* Effect.orDie(ReplyDecoder.resultOf(found)), hash }
+      const result: Last = { value: yield* valueOf(found), json: "ok" in outcome ? outcome.ok : undefined, hash }
       return result
     }
   })
@@ -85,24 +106,28 @@ export const results = (options: Options, watched: Watched): Stream.Stream<unkno
     )
   })
   const first = Effect.timeoutOrElse(fetch(none.hash), { duration: requestTimeout, orElse: () => onTimeout })
-  /**
-   * Runs a periodic stale read, and fails when that read fails. A long poll cannot detect an outage, because it is also
-   * silent on an idle cluster.
-   */
-  const checkStaleness = (last: Last, maxAge: number) =>
-    query({ ...watched, options: { consistency: "stale", maxAge } }).pipe(
-      Effect.catch((error): Effect.Effect<never, RequestError> =>
-        error instanceof Busy ? Effect.fail(error) : PendingCalls.noReplyError("DidNotHappen", failover.unreachable())
-      ),
-      // If the long poll has missed a result, its member may be unresponsive.
-      Effect.flatMap((value) => isSameResult(value, last.value) ? Effect.void : restartPoll),
-      Effect.delay(Math.max(maxAge, minCheckInterval)),
-      Effect.forever
+  /** Waits for a result from the long poll that differs from `last`. */
+  const polled = (last: Last): Effect.Effect<Last, NotLeader> =>
+    Effect.flatMap(
+      fetch(last.hash),
+      (result) => last.hash === "" && isSameJson(result.json, last.json) ? polled(result) : Effect.succeed(result)
     )
+  /**
+   * Waits for a result from a periodic stale read that differs from `last`, and fails when such a read fails. A long
+   * poll cannot detect an outage, because it is also silent on an idle cluster.
+   */
+  const checked = Effect.fnUntraced(function*(last: Last, maxAge: number) {
+    while (true) {
+      const json = yield* Effect.delay(readStale(options, watched, read), Math.max(maxAge, minCheckInterval))
+      if (isSameJson(json, last.json)) continue
+      const result: Last = { value: yield* valueOf(read({ ok: json })), json, hash: "" }
+      return result
+    }
+  })
   const next = (last: Last) => {
     if (last === none) return first
     const maxAge = Millis.ofMaxAge(watched.options?.maxAge)
-    return Number.isFinite(maxAge) ? Effect.raceFirst(fetch(last.hash), checkStaleness(last, maxAge)) : fetch(last.hash)
+    return Number.isFinite(maxAge) ? Effect.raceFirst(polled(last), checked(last, maxAge)) : fetch(last.hash)
   }
   return Stream.unfold(none, (last) => Effect.map(next(last), (result) => [result.value, result] as const))
 }

@@ -44,8 +44,11 @@ const shortDelay = 250
 /** The number of consecutive restarts after which the client waits for a response. */
 const maxRestarts = 2
 
-/** The longest wait for that response, in milliseconds. It keeps a long backoff from delaying new streams. */
-const maxRestartDelay = 2000
+/**
+ * The total size of the streams above which the client opens no further poll, in bytes. Open polls count towards the
+ * member's `maxRequestBytes`, which all clients share.
+ */
+const maxPolledBytes = 4 * 1024 * 1024
 
 const never = Number.POSITIVE_INFINITY
 
@@ -61,6 +64,8 @@ interface Listener {
 }
 
 class LongPoll {
+  /** The total size of the streams in bytes. */
+  bytes = 0
   private readonly failover: Failover
   private readonly name: string
   private readonly run: (effect: Effect.Effect<void>) => unknown
@@ -108,18 +113,20 @@ class LongPoll {
       request,
       size,
       settle: (update) => {
-        this.listeners.delete(listener)
+        this.remove(listener)
         resume(update)
       }
     }
     this.listeners.add(listener)
+    this.bytes += size
     this.joined.openUnsafe()
     if (awaitsFirstResult(request)) this.needsFirstResult.openUnsafe()
-    return Effect.sync(() => void this.listeners.delete(listener))
+    return Effect.sync(() => this.remove(listener))
   }
 
-  /** Resends the open request, to the member that the client currently uses. */
-  readonly restart: Effect.Effect<void> = Effect.asVoid(this.joined.open)
+  private remove(listener: Listener): void {
+    if (this.listeners.delete(listener)) this.bytes -= listener.size
+  }
 
   /** Polls once for all streams. */
   readonly iterate: Effect.Effect<void> = Effect.suspend(() => {
@@ -148,8 +155,12 @@ class LongPoll {
     )
     const needsResponse = this.unanswered++ >= maxRestarts
     const left = needsResponse ? shortWait : Math.max(shortWait, Math.ceil(this.responseDeadline - now))
-    const restart = needsResponse ? Effect.delay(this.joined.await, maxRestartDelay) : this.joined.await
-    return Effect.raceAllFirst([this.pollFor(all, left), restart, this.tab.changed])
+    // A short poll runs until its response or timeout, but a joining stream still cuts short the backoff after it.
+    const ended = Latch.makeUnsafe()
+    const restart = needsResponse
+      ? Effect.andThen(ended.await, Effect.delay(this.joined.await, shortDelay))
+      : this.joined.await
+    return Effect.raceAllFirst([this.pollFor(all, left, () => ended.openUnsafe()), restart, this.tab.changed])
   })
 
   /** Clears the state that spans the restarts of a request. */
@@ -182,9 +193,9 @@ class LongPoll {
     })
   }
 
-  private pollFor(all: ReadonlyArray<Listener>, wait: number): Effect.Effect<void> {
+  private pollFor(all: ReadonlyArray<Listener>, wait: number, onEnd = () => {}): Effect.Effect<void> {
     const request = { any: all.map(({ request }) => this.withLatestSeen(request)), poll: this.name, wait }
-    return Effect.map(this.failover.request(request, attemptTimeout, { attempts: this.attempts }), (result) => {
+    return Effect.map(this.failover.request(request, attemptTimeout, { attempts: this.attempts, onEnd }), (result) => {
       this.reset()
       if (isFailure(result)) return this.failed(all, result)
       // Older members need one poll per stream.
@@ -205,7 +216,7 @@ class LongPoll {
   }
 
   private pollAlone(listener: Listener): void {
-    this.listeners.delete(listener)
+    this.remove(listener)
     this.run(
       Effect.map(
         this.failover.request(this.withLatestSeen(listener.request), attemptTimeout, { attempts: this.attempts }),
@@ -226,7 +237,10 @@ class LongPoll {
   }
 }
 
-/** Creates a poller that runs until the scope closes. */
+/**
+ * Creates a poller that runs until the scope closes. It returns a stream's next update, which has no outcomes and no
+ * changes if the poll expired. It fails only if all members deny access to this client.
+ */
 export const make = Effect.fnUntraced(
   function*(failover: Failover, page: typeof BrowserTabs.current = BrowserTabs.current) {
     const run = yield* FiberSet.makeRuntime<never, void, never>()
@@ -240,21 +254,17 @@ export const make = Effect.fnUntraced(
       run(Effect.forever(Effect.andThen(Effect.yieldNow, poll.iterate)))
       return poll
     }
-    /** If no more polls are allowed, the last one takes all further streams. */
-    const firstWithRoom = (size: number): LongPoll =>
-      polls.find((poll, index) => index + 1 >= tab.maxPolls || poll.hasRoom(size)) ?? open()
-    return {
-      /**
-       * Returns the next update. If the poll expired without an update, the response has no outcomes and no changes.
-       * Fails only if all members deny access to this client.
-       */
-      poll: (request: Request): Effect.Effect<Update, NotLeader> =>
-        Effect.callback((resume) => {
-          // Choose and join in one step. Otherwise another stream could take the room in between.
-          const size = weightOf(request)
-          return firstWithRoom(size).join(request, size, resume)
-        }),
-      restart: Effect.suspend(() => Effect.forEach(polls, ({ restart }) => restart, { discard: true }))
+    /** At either limit, the last poll takes all further streams. */
+    const firstWithRoom = (size: number): LongPoll => {
+      const last = polls.at(-1)
+      if (last !== undefined && polls.reduce((sum, { bytes }) => sum + bytes, 0) > maxPolledBytes) return last
+      return polls.find((poll, index) => index + 1 >= tab.maxPolls || poll.hasRoom(size)) ?? open()
     }
+    return (request: Request): Effect.Effect<Update, NotLeader> =>
+      Effect.callback((resume) => {
+        // Choose and join in one step. Otherwise another stream could take the room in between.
+        const size = weightOf(request)
+        return firstWithRoom(size).join(request, size, resume)
+      })
   }
 )
