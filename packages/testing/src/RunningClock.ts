@@ -17,7 +17,14 @@ const isTestClock = (clock: Clock.Clock): clock is TestClock.TestClock => "withL
 /** Before Effect 4.1.2, `TestClock` does not expose its next timer, so time advances in fixed steps. */
 const hidesTimers = (clock: TestClock.TestClock): boolean => !("stateUnsafe" in clock)
 
+/**
+ * The clock cannot tell whether a fiber is idle or has only yielded. Before a jump of `millis` or more, which could
+ * expire a request, it therefore yields several times.
+ */
+const longJump = { millis: 1000, yields: 32 }
+
 const run = Effect.fnUntraced(function*(clock: TestClock.TestClock) {
+  let yields = 0
   while (true) {
     yield* Effect.yieldNow
     if (hidesTimers(clock)) {
@@ -27,7 +34,10 @@ const run = Effect.fnUntraced(function*(clock: TestClock.TestClock) {
     const [next] = clock.stateUnsafe().sleeps
     // If no fiber is sleeping, wait 1 ms of real time, because the test is computing or waiting for real I/O.
     if (next === undefined) yield* clock.withLive(Effect.sleep(1))
-    else yield* clock.setTime(next[0])
+    else if (next[0] - clock.currentTimeMillisUnsafe() < longJump.millis || ++yields > longJump.yields) {
+      yields = 0
+      yield* clock.setTime(next[0])
+    }
   }
 })
 

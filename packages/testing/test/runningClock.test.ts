@@ -70,3 +70,6 @@ describe("RunningClock", () => {
       assert.include(String(exit), "it.effect")
     }))
 })
+
+it.effect("RunningClock does not jump to a timeout while a fiber keeps yielding", () =>
+  Effect.timeout(Effect.replicateEffect(Effect.yieldNow, 10), "5 seconds").pipe(Effect.provide(RunningClock.layer)))
