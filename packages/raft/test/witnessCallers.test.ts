@@ -1,8 +1,8 @@
-/** Tests that callers on a witness get `NotLeader`, and that remote clients avoid the witness. */
+/** Tests that callers get `NotLeader` on a node that does not forward commands, such as a witness. */
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, it } from "@effect/vitest"
-import { Effect, Logger, Schema, Stream } from "effect"
-import { Locks, type Raft, Replicated } from "effect-raft"
+import { Effect, Fiber, Logger, Schema, Stream } from "effect"
+import { Locks, Raft, Replicated } from "effect-raft"
 import { Transport } from "effect-raft/Transport"
 
 class Counter extends Replicated.Service<Counter>()("test/Counter", {
@@ -68,3 +68,25 @@ it.effect("a remote change stream that first contacts a witness misses no change
       )
       assert.deepStrictEqual(changes.map((change) => change._tag === "Applied" && change.reply), [1, 2, 3])
     }), withWitness).pipe(silent))
+
+it.effect.each(
+  [
+    ["withLock", Locks.withLock("x", () => Effect.void)],
+    ["try-lock", Locks.withLockIfAvailable("x", () => Effect.void, { maxWait: "30 seconds" })]
+  ] as const
+)(
+  "a queued %s fails if its node loses leadership and does not forward",
+  ([, call]) =>
+    TestCluster.scenario((options) => locksFirst({ ...options, forwards: false }), (cluster) =>
+      Effect.gen(function*() {
+        yield* Effect.delay(cluster.leader.run(add), "10 seconds")
+        const { id } = yield* cluster.leader.run(Raft.Raft.use(({ status }) => status))
+        const node = cluster.node(id)
+        yield* Effect.forkChild(node.run(Locks.withLock("x", () => Effect.never)))
+        const waiter = yield* Effect.forkChild(Effect.delay(node.run(Effect.asVoid(call)), "1 second"))
+        yield* Effect.sleep("2 seconds")
+        yield* node.run(Raft.Raft.use((raft) => raft.transfer(id === "n1" ? "n2" : "n1")))
+        const error = yield* Effect.flip(Effect.timeout(Fiber.join(waiter), "2 minutes"))
+        assert.strictEqual(error._tag, "NotLeader")
+      })).pipe(silent)
+)
