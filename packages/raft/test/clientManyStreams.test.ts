@@ -1,4 +1,4 @@
-/** Tests a remote client whose streams do not fit into one long poll. */
+/** Tests a remote client with many streams, which must not delay each other. */
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, it } from "@effect/vitest"
 import { Effect, Logger, Schema, Stream } from "effect"
@@ -8,22 +8,32 @@ import { Transport } from "effect-raft/Transport"
 class Counter extends Replicated.Service<Counter>()("test/Counter", {
   state: Schema.Int,
   commands: { Add: Replicated.command({}) },
-  queries: { Total: Replicated.query({ payload: { label: Schema.String }, success: Schema.Int }) }
+  queries: {
+    Total: Replicated.query({ payload: { label: Schema.String }, success: Schema.Int }),
+    Large: Replicated.query({ success: Schema.String })
+  }
 }) {
-  static readonly layer = Counter.toLayer(0, { Add: (total) => [total + 1, undefined], Total: (total) => total })
+  static readonly layer = Counter.toLayer(0, {
+    Add: (total) => [total + 1, undefined],
+    Total: (total) => total,
+    Large: (total) => String(total).padEnd(600_000)
+  })
 }
+
+/** A service that no member runs. */
+class Absent extends Replicated.Service<Absent>()("test/Absent", { state: Schema.Int, commands: {}, queries: {} }) {}
 
 const layer = (options: Raft.Options) => Replicated.node([Counter.layer, Locks.layer], options)
 const members = ["n1", "n2", "n3"].map((id) => ({ id, address: id }))
 
 type Cluster = TestCluster.ScenarioCluster<Counter | Locks.Locks>
 
-const withClient = <E>(test: (cluster: Cluster) => Effect.Effect<void, E, Counter | Locks.Locks>, nodes = 3) =>
+const withClient = <E>(test: (cluster: Cluster) => Effect.Effect<void, E, Absent | Counter | Locks.Locks>, nodes = 3) =>
   TestCluster.scenario(layer, (cluster) =>
     Counter.use(({ Total }) => Total({ label: "" })).pipe(
       Effect.andThen(cluster.network.change({ delay: [50, 50] })),
       Effect.andThen(test(cluster)),
-      Effect.provide(Replicated.client([Counter, Locks.Locks], { members: members.slice(0, nodes) })),
+      Effect.provide(Replicated.client([Counter, Absent, Locks.Locks], { members: members.slice(0, nodes) })),
       Effect.provideService(Transport, { join: cluster.network.join })
     ), { nodes }).pipe(Effect.provide(Logger.layer([])))
 
@@ -105,3 +115,42 @@ it.effect("watches with large payloads leave room for other requests on their me
     }),
     1
   ))
+
+it.effect("a change stream that every member rejects delays no watch", () =>
+  withClient(Effect.fnUntraced(function*(cluster) {
+    const totals = yield* startWatches(1)
+    yield* Effect.forkChild(Stream.runDrain(Replicated.changes(Absent)))
+    for (const expected of [1, 2, 3, 4]) {
+      yield* Effect.sleep(61_300)
+      yield* cluster.leader.run(Counter.use(({ Add }) => Add()))
+      yield* Effect.sleep(500)
+      assert.deepStrictEqual(totals, [expected])
+    }
+  })))
+
+it.effect("a watch resumes within seconds after a long outage", () =>
+  withClient(
+    Effect.fnUntraced(function*(cluster) {
+      const totals = yield* startWatches(1)
+      for (const expected of [1, 2, 3]) {
+        yield* cluster.node("n1").kill
+        yield* Effect.delay(cluster.start("n1"), "2 minutes")
+        yield* cluster.leader.run(Counter.use(({ Add }) => Add()))
+        yield* Effect.sleep("4 seconds")
+        assert.deepStrictEqual(totals, [expected])
+      }
+    }),
+    1
+  ))
+
+it.effect("a small result does not wait behind large ones", () =>
+  withClient(Effect.fnUntraced(function*(cluster) {
+    for (let watch = 0; watch < 20; watch++) {
+      yield* Effect.forkChild(Stream.runDrain(Replicated.watch(Counter, "Large")))
+    }
+    yield* Effect.sleep("6 seconds")
+    const totals = yield* startWatches(1)
+    yield* cluster.leader.run(Counter.use(({ Add }) => Add()))
+    yield* Effect.sleep(400)
+    assert.deepStrictEqual(totals, [1])
+  })))

@@ -23,8 +23,8 @@ const grace = 500
 /** The assumed minimum bandwidth, in bytes per millisecond. */
 const minBytesPerMilli = 64
 
-/** The initial and maximum backoff, in milliseconds. */
-const backoff = { first: 20, longest: 30_000 }
+/** The default initial and maximum backoff, in milliseconds. */
+const defaultBackoff = { first: 20, longest: 30_000 }
 
 /** The minimum timeout of a retry, in milliseconds. A shorter attempt would only leave the outcome unknown. */
 const minAttemptTime = 100
@@ -34,6 +34,11 @@ export class RetryPolicy {
   private failures = 0
   private timeouts = 0
   private denials = 0
+  private readonly backoff: Backoff.Limits
+
+  constructor(longest = defaultBackoff.longest) {
+    this.backoff = { ...defaultBackoff, longest }
+  }
 
   /** The response timeout for a request of `length` bytes. The allowance beyond `wait` doubles after each timeout. */
   limit(wait: number, length: number): number {
@@ -73,7 +78,7 @@ export class RetryPolicy {
   backOff(members: number, timeLeft: number, requested = 0): Effect.Effect<void> {
     return Effect.flatMap(Random.next, (jitter) => {
       const round = Math.floor(this.failures / members)
-      const delay = Math.max(requested, Math.min(Backoff.after(backoff, round) * (0.5 + jitter), timeLeft / 4))
+      const delay = Math.max(requested, Math.min(Backoff.after(this.backoff, round) * (0.5 + jitter), timeLeft / 4))
       return Effect.sleep(Math.ceil(Math.min(timeLeft, delay)))
     })
   }

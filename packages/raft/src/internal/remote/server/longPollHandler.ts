@@ -17,7 +17,7 @@ import {
   shortWait
 } from "../protocol/clientMessages.ts"
 import { queryOf, rejectionOf, type ServedService } from "./queryHandler.ts"
-import { fitting } from "./responseLimits.ts"
+import { fittingUpdates } from "./responseLimits.ts"
 import type { SentResults } from "./sentResults.ts"
 
 export interface Options {
@@ -132,7 +132,7 @@ export const any = Effect.fnUntraced(function*(
       ? Effect.andThen(onRead, changes(options, request, limit))
       : Effect.tap(nextResult(options, request, limit, onRead), onRead)
     // Delay a rejection, so that the poll's other requests can get their updates before the client fails over.
-    if (result.not !== undefined) yield* Effect.sleep(result.pause ?? rejectDelay)
+    if (result.not !== undefined) yield* Effect.sleep(Math.min(limit, result.pause ?? rejectDelay))
     if (result.not === undefined && !isUpdate(result)) return
     results.push([index, result])
     // Only a long poll ends at its first update. A short poll returns the updates of all requests together.
@@ -153,7 +153,9 @@ export const any = Effect.fnUntraced(function*(
   )
   const rejection = results.find(([, { not }]) => not !== undefined)?.[1].not
   // Updates that do not fit are delivered on the next poll. Clients list the longest-waiting stream first.
-  const sent = fitting(results.filter(([, { not }]) => not === undefined).toSorted(([one], [other]) => one - other))
+  const sent = fittingUpdates(
+    results.filter(([, { not }]) => not === undefined).toSorted(([one], [other]) => one - other)
+  )
   return { any: sent, ...(rejection !== undefined && { not: rejection }) }
 })
 

@@ -7,7 +7,7 @@
 import * as Text from "../../../shared/Text.ts"
 import * as BatchLimits from "../../primitives/batchLimits.ts"
 import { weightOf } from "../../primitives/sizeEstimate.ts"
-import { type Outcome, type Response, type Update, write } from "../protocol/clientMessages.ts"
+import { maxCalls, type Outcome, type Response, type Update, write } from "../protocol/clientMessages.ts"
 
 /** The approximate maximum response size in bytes. A single outcome may exceed it. */
 export const maxResponseBytes = 1024 * 1024
@@ -20,6 +20,16 @@ export const sizeOf = (outcome: Outcome): number => weightOf("ok" in outcome ? o
 /** Returns the leading items that fit into one response: at least one, unless there are none. */
 export const fitting = <A>(items: ReadonlyArray<A>, size: (item: A) => number = weightOf): ReadonlyArray<A> =>
   BatchLimits.fitting(items, limits, size)
+
+/** The size up to which a stream's update is always sent, in bytes. Such updates at most double a response. */
+const maxSmallBytes = maxResponseBytes / maxCalls
+
+/** Returns the leading large updates that fit, and all small ones. A lock waiter must not wait behind large results. */
+export const fittingUpdates = <A>(updates: ReadonlyArray<A>): ReadonlyArray<A> => {
+  const sized = updates.map((update) => ({ update, size: weightOf(update) }))
+  const large = fitting(sized.filter(({ size }) => size > maxSmallBytes), ({ size }) => size)
+  return [...large, ...sized.filter(({ size }) => size <= maxSmallBytes)].map(({ update }) => update)
+}
 
 /**
  * Creates a check for whether the response is full. The check sums the outcomes' sizes, and stops at the first missing

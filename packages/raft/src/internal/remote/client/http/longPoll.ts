@@ -32,6 +32,9 @@ const firstWait = 1000
 /** The total timeout of one attempt and its backoff, in milliseconds. Streams retry indefinitely. */
 const attemptTimeout = 120_000
 
+/** The maximum backoff before jitter, in milliseconds. It bounds how long streams stay stale after an outage. */
+const maxBackoff = 2000
+
 /** The polling interval when the streams do not fit into one request, in milliseconds. */
 const shortPollInterval = 1000
 
@@ -74,7 +77,7 @@ class LongPoll {
   private readonly joined = Latch.makeUnsafe()
   private readonly needsFirstResult = Latch.makeUnsafe()
   private hasChanges = false
-  private readonly attempts = new RetryPolicy()
+  private readonly attempts = new RetryPolicy(maxBackoff)
   private readonly batches: BatchSize
   private readonly now: () => number
   /**
@@ -195,9 +198,13 @@ class LongPoll {
 
   private pollFor(all: ReadonlyArray<Listener>, wait: number, onEnd = () => {}): Effect.Effect<void> {
     const request = { any: all.map(({ request }) => this.withLatestSeen(request)), poll: this.name, wait }
+    const sentAt = this.now()
     return Effect.map(this.failover.request(request, attemptTimeout, { attempts: this.attempts, onEnd }), (result) => {
       this.reset()
       if (isFailure(result)) return this.failed(all, result)
+      // A member that rejects one stream still serves the others for a while, so a longer backoff would only delay
+      // them.
+      if (result.response.any !== undefined && this.now() - sentAt >= shortWait) this.attempts.succeeded()
       // Older members need one poll per stream.
       if (result.response.not === "understood") { for (const listener of all) this.pollAlone(listener) }
       for (const [index, update] of result.response.any ?? []) {
