@@ -24,6 +24,7 @@ const calls: ReadonlyArray<readonly [string, Effect.Effect<unknown, { _tag: stri
   ["withLock", Locks.withLock("x", () => Effect.void)],
   ["a try-lock", Locks.withLockIfAvailable("x", () => Effect.void)],
   ["a try-lock with maxWait", Locks.withLockIfAvailable("x", () => Effect.void, { maxWait: "2 seconds" })],
+  ["a try-lock with a long maxWait", Locks.withLockIfAvailable("x", () => Effect.void, { maxWait: "1 hour" })],
   ["a change stream", Stream.runDrain(Replicated.changes(Counter))]
 ]
 
