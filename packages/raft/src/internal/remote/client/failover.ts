@@ -135,6 +135,10 @@ const firstOrigin = 2
 const lacksSession = (request: Request, { origin, session }: Response): boolean =>
   "do" in request && request.do.length === 0 && session === undefined && origin !== undefined
 
+/** Whether the member lacks any query of a shared long poll. */
+export const lacksWatchedQuery = ({ any = [] }: Response): boolean =>
+  any.some(([, { outcomes = [] }]) => outcomes.some((outcome) => "absent" in normalize(outcome)))
+
 /** Tracks the cluster ID and the highest applied index seen, to detect a restore from backup. */
 class RestoreDetector {
   private origin: number | undefined
@@ -306,7 +310,7 @@ class Members implements Failover {
 
   /** Uses a response to choose the next member. */
   private observe(member: string, request: Request, response: Response): void {
-    const { any = [], detail, leader, members = [], membersAt, not, outcomes = [] } = response
+    const { detail, leader, members = [], membersAt, not, outcomes = [] } = response
     this.memberCache.of(member).responded()
     this.failure = detail === undefined ? undefined : failureOf(member, "Refused", detail, false)
     // Forget the membership index after a restore, because the new cluster's log indexes are not comparable.
@@ -323,7 +327,7 @@ class Members implements Failover {
     const isOpen = outcomes.some((outcome) => "open" in outcome || "absent" in outcome) ||
       lacksSession(request, response)
     // Also fail over if the member lacks any query of a shared long poll. Another member may support them all.
-    const isAbsent = any.some(([, { outcomes = [] }]) => outcomes.some((outcome) => "absent" in normalize(outcome)))
+    const isAbsent = lacksWatchedQuery(response)
     if (mayHaveLeft || isOpen || isAbsent || not === "leader" || not === "now") this.advance(member)
     if (leader !== undefined) this.prefer(leader, member)
   }

@@ -145,7 +145,7 @@ export const any = Effect.fnUntraced(function*(
   polls.get(poll)?.()
   polls.set(poll, end)
   const first = updated.await.pipe(
-    Effect.andThen(Effect.timeoutOption(allRead.await, shortWait)),
+    Effect.andThen(allRead.await),
     Effect.andThen(Effect.sleep(coalesceDelay))
   )
   yield* Effect.raceFirst(Effect.forEach(requests, wait, { concurrency: "unbounded", discard: true }), first).pipe(

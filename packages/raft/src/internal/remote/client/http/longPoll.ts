@@ -19,7 +19,7 @@ import { generateClientId } from "../../../commands/sessions/sessionKey.ts"
 import { weightOf } from "../../../primitives/sizeEstimate.ts"
 import { type AwaitChanges, maxCalls, type RunQueries, shortWait, type Update } from "../../protocol/clientMessages.ts"
 import { BatchSize, tooLarge } from "../batchSize.ts"
-import { type Failover, type Failure, isFailure } from "../failover.ts"
+import { type Failover, type Failure, isFailure, lacksWatchedQuery, type MemberResponse } from "../failover.ts"
 import { RetryPolicy } from "../retryPolicy.ts"
 import * as BrowserTabs from "./browserTabs.ts"
 
@@ -87,6 +87,8 @@ class LongPoll {
   private responseDeadline = never
   /** The number of long polls sent since the last response. */
   private unanswered = 0
+  /** The members that lack a watched query. The poll avoids them, even if the client's other requests go there. */
+  private readonly excluded = new Set<string>()
 
   constructor(
     failover: Failover,
@@ -152,12 +154,12 @@ class LongPoll {
   private readonly wait: Effect.Effect<void> = Effect.suspend(() => {
     const all = [...this.listeners]
     const now = this.now()
-    this.responseDeadline = Math.min(
-      this.responseDeadline,
-      now + (all.some(({ request }) => awaitsFirstResult(request)) ? firstWait : wait)
-    )
+    const needsFirstResult = all.some(({ request }) => awaitsFirstResult(request))
+    this.responseDeadline = Math.min(this.responseDeadline, now + (needsFirstResult ? firstWait : wait))
     const needsResponse = this.unanswered++ >= maxRestarts
-    const left = needsResponse ? shortWait : Math.max(shortWait, Math.ceil(this.responseDeadline - now))
+    // A first result ends the poll by itself, and its read may take longer than `shortWait`.
+    const least = needsFirstResult ? firstWait : shortWait
+    const left = needsResponse ? least : Math.max(least, Math.ceil(this.responseDeadline - now))
     // A short poll runs until its response or timeout, but a joining stream still cuts short the backoff after it.
     const ended = Latch.makeUnsafe()
     const restart = needsResponse
@@ -199,8 +201,10 @@ class LongPoll {
   private pollFor(all: ReadonlyArray<Listener>, wait: number, onEnd = () => {}): Effect.Effect<void> {
     const request = { any: all.map(({ request }) => this.withLatestSeen(request)), poll: this.name, wait }
     const sentAt = this.now()
-    return Effect.map(this.failover.request(request, attemptTimeout, { attempts: this.attempts, onEnd }), (result) => {
+    const options = { attempts: this.attempts, excluded: this.excluded, onEnd }
+    return Effect.map(this.failover.request(request, attemptTimeout, options), (result) => {
       this.reset()
+      this.updateExcluded(result)
       if (isFailure(result)) return this.failed(all, result)
       // A member that rejects one stream still serves the others for a while, so a longer backoff would only delay
       // them.
@@ -212,6 +216,13 @@ class LongPoll {
         all[index]?.settle(Effect.succeed(update))
       }
     })
+  }
+
+  /** Readmits all members once the remaining ones fail, or lack a query too. */
+  private updateExcluded(result: MemberResponse | Failure): void {
+    if (isFailure(result) || result.response.not !== undefined) return this.excluded.clear()
+    if (lacksWatchedQuery(result.response)) this.excluded.add(result.member)
+    if (this.excluded.size >= this.failover.size()) this.excluded.clear()
   }
 
   /**
