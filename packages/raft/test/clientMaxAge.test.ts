@@ -8,9 +8,16 @@ import { Transport } from "effect-raft/Transport"
 class Counter extends Replicated.Service<Counter>()("test/Counter", {
   state: Schema.Int,
   commands: { Add: Replicated.command({}) },
-  queries: { Total: Replicated.query({ success: Schema.Struct({ total: Schema.Int }) }) }
+  queries: {
+    Total: Replicated.query({ success: Schema.Struct({ total: Schema.Int }) }),
+    List: Replicated.query({ success: Schema.Json })
+  }
 }) {
-  static readonly layer = Counter.toLayer(0, { Add: (total) => [total + 1, undefined], Total: (total) => ({ total }) })
+  static readonly layer = Counter.toLayer(0, {
+    Add: (total) => [total + 1, undefined],
+    Total: (total) => ({ total }),
+    List: (total) => [total]
+  })
 }
 
 const ids = ["n1", "n2", "n3"]
@@ -136,4 +143,23 @@ it.effect("slow consumers that rejoin the long poll do not delay a new watch", (
     yield* Counter.use(({ Total }) => Total())
     yield* Effect.sleep(4500)
     yield* Effect.timeout(Stream.runHead(watch), 100)
+  })))
+
+it.effect("a watch with maxAge repeats no result that its consumer has mutated", () =>
+  withClient(Effect.fnUntraced(function*() {
+    let results = 0
+    const watch = Replicated.watch(Counter, "List", {}, { maxAge: 1000 })
+    const consume = (list: unknown) => Effect.sync(() => Array.isArray(list) && list.push(results++))
+    yield* Effect.timeoutOption(Stream.runForEach(watch, consume), "15 seconds")
+    assert.strictEqual(results, 1)
+  })))
+
+it.effect("a watch with maxAge survives a full query queue on its client", () =>
+  withClient(Effect.fnUntraced(function*(cluster) {
+    const { fiber } = yield* startWatch({ maxAge: 1000 })
+    yield* cluster.network.change({ delay: [50, 50] })
+    yield* Effect.sleep(850)
+    const query = Effect.exit(Counter.use(({ Total }) => Total()))
+    yield* Effect.replicateEffect(query, 16_384, { concurrency: "unbounded", discard: true })
+    assert.isUndefined(fiber.pollUnsafe())
   })))

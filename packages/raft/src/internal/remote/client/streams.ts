@@ -1,5 +1,6 @@
 /** The streams of a remote client: query watches and service changes. */
 import * as Effect from "effect/Effect"
+import * as Schedule from "effect/Schedule"
 import * as Stream from "effect/Stream"
 import { Busy, type NotLeader, type Unknown } from "../../../RaftError.ts"
 import * as Millis from "../../../shared/Millis.ts"
@@ -38,15 +39,13 @@ export interface Options {
 
 interface Last {
   readonly value: unknown
-  /** The encoded value. */
-  readonly json: unknown
+  /** The value as a JSON string, if the watch has a `maxAge`. */
+  readonly json: string | undefined
   /** The member's hash of the result. Empty if the result did not come from the long poll. */
   readonly hash: string
 }
 
 const none: Last = { value: undefined, json: undefined, hash: "" }
-
-const isSameJson = (one: unknown, other: unknown): boolean => JSON.stringify(one) === JSON.stringify(other)
 
 /** Queries have no declared errors, so anything they throw is a defect. */
 const valueOf = (outcome: Outcome) => Effect.orDie(ReplyDecoder.resultOf(outcome))
@@ -64,6 +63,11 @@ const readStale = ({ failover, query, requestOf }: Options, watched: Watched, re
       return outcome
     })
   }).pipe(
+    // The client's own queue may be full, which says nothing about the cluster.
+    Effect.retry({
+      while: (error) => error instanceof Busy && error.kind === "Overloaded",
+      schedule: Schedule.spaced(minCheckInterval)
+    }),
     Effect.catch((error): Effect.Effect<never, RequestError> =>
       error instanceof Busy ? Effect.fail(error) : PendingCalls.noReplyError("DidNotHappen", failover.unreachable())
     )
@@ -93,7 +97,8 @@ export const results = (options: Options, watched: Watched): Stream.Stream<unkno
         yield* attempts.backOff(failover.size(), Number.POSITIVE_INFINITY)
         continue
       }
-      const result: Last = { value: yield* valueOf(found), json: "ok" in outcome ? outcome.ok : undefined, hash }
+      const json = "ok" in outcome && request.maxAge !== undefined ? JSON.stringify(outcome.ok) : undefined
+      const result: Last = { value: yield* valueOf(found), json, hash }
       return result
     }
   })
@@ -110,7 +115,7 @@ export const results = (options: Options, watched: Watched): Stream.Stream<unkno
   const polled = (last: Last): Effect.Effect<Last, NotLeader> =>
     Effect.flatMap(
       fetch(last.hash),
-      (result) => last.hash === "" && isSameJson(result.json, last.json) ? polled(result) : Effect.succeed(result)
+      (result) => last.hash === "" && result.json === last.json ? polled(result) : Effect.succeed(result)
     )
   /**
    * Waits for a result from a periodic stale read that differs from `last`, and fails when such a read fails. A long
@@ -118,9 +123,10 @@ export const results = (options: Options, watched: Watched): Stream.Stream<unkno
    */
   const checked = Effect.fnUntraced(function*(last: Last, maxAge: number) {
     while (true) {
-      const json = yield* Effect.delay(readStale(options, watched, read), Math.max(maxAge, minCheckInterval))
-      if (isSameJson(json, last.json)) continue
-      const result: Last = { value: yield* valueOf(read({ ok: json })), json, hash: "" }
+      const ok = yield* Effect.delay(readStale(options, watched, read), Math.max(maxAge, minCheckInterval))
+      const json = JSON.stringify(ok)
+      if (json === last.json) continue
+      const result: Last = { value: yield* valueOf(read({ ok })), json, hash: "" }
       return result
     }
   })
