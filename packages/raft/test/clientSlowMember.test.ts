@@ -75,3 +75,32 @@ it.effect("a watch avoids a leader that lacks its query, while commands keep goi
         Effect.provideService(Transport, { join: cluster.network.join })
       )
   ).pipe(silent))
+
+it.effect("change streams that rejoin one after another do not starve a watch with slow reads", () =>
+  withSlowReads(Effect.fnUntraced(function*(cluster) {
+    let last = 0
+    yield* Effect.forkChild(Effect.forever(Effect.delay(Effect.forkChild(cluster.leader.run(add)), 200)))
+    yield* Effect.forkChild(Stream.runForEach(watch, (total) => Effect.sync(() => last = total)))
+    yield* Effect.sleep("3 seconds")
+    for (const delay of [20, 40, 60]) {
+      yield* Effect.forkChild(Stream.runForEachArray(Replicated.changes(Counter), () => Effect.sleep(delay)))
+    }
+    yield* Effect.sleep("17 seconds")
+    assert.isAbove(last, 80)
+  })))
+
+it.effect("a new watch passes a witness on its way from a leader that lacks its query", () =>
+  TestCluster.scenario(
+    (options) => (options.id === "n1" ? Older : Counter).layer(options) as ReturnType<typeof Counter.layer>,
+    (cluster) =>
+      Effect.gen(function*() {
+        yield* add
+        yield* Effect.ignore(cluster.leader.run(Raft.Raft.use((raft) => raft.transfer("n1"))))
+        yield* Effect.delay(add, "3 seconds")
+        yield* Effect.replicateEffect(Stream.runHead(watch), 15)
+      }).pipe(
+        Effect.provide(Replicated.client([Counter], { members })),
+        Effect.provideService(Transport, { join: cluster.network.join })
+      ),
+    { members: { n2: { isWitness: true } } }
+  ).pipe(silent))

@@ -7,6 +7,7 @@ import { TestClock } from "effect/testing"
 import { ChangeNotifier } from "../src/internal/commands/changes/changeNotifier.ts"
 import * as Operations from "../src/internal/remote/protocol/payloadCodecs.ts"
 import * as LongPollHandler from "../src/internal/remote/server/longPollHandler.ts"
+import { fittingUpdates } from "../src/internal/remote/server/responseLimits.ts"
 import { SentResults } from "../src/internal/remote/server/sentResults.ts"
 import { type Rerun, RerunBatch } from "../src/internal/service/localQueries.ts"
 import * as Registry from "../src/internal/service/registry.ts"
@@ -215,4 +216,10 @@ describe("a member that serves watches", () => {
         any: [[1, { outcomes: [{ ok: 7 }], hash }], [2, { changes: [], at: { origin: 0, term: 0, index: 0 } }]]
       })
     }))
+})
+
+it("selects all small updates and the leading large ones, and keeps their order for truncation", () => {
+  const large = "x".repeat(400_000)
+  const selected = fittingUpdates(["a", large, large, large, large, "b"])
+  assert.deepStrictEqual(selected.map(({ length }) => length), [1, 400_000, 400_000, 1])
 })

@@ -8,7 +8,7 @@ import * as Effect from "effect/Effect"
 import { Unreachable } from "../../../RaftError.ts"
 import type { CommandOutcome } from "../../commands/outcome.ts"
 import { withGuardedLoggers } from "../../primitives/safeLoggers.ts"
-import { normalize, readResponse, type Request, type Response, write } from "../protocol/clientMessages.ts"
+import { normalize, readResponse, readWait, type Request, type Response, write } from "../protocol/clientMessages.ts"
 import { MemberCache } from "./memberCache.ts"
 import { RetryPolicy } from "./retryPolicy.ts"
 
@@ -246,7 +246,7 @@ class Members implements Failover {
     hooks: Pick<Attempt, "maySend" | "onSend">
   ) {
     const text = write(this.membersIndex === undefined ? request : { ...request, knows: this.membersIndex })
-    const wait = "wait" in request ? request.wait : 0
+    const wait = Math.max("wait" in request ? request.wait : 0, "any" in request ? readWait : 0)
     return this.endpoints.request(member, text, {
       connect: Math.min(timeout, attempts.limit(0, 0)),
       limit: Math.min(timeout, attempts.limit(wait, text.length)),

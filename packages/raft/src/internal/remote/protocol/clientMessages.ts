@@ -25,6 +25,11 @@ export const maxCalls = 256
 export const shortWait = 500
 
 /**
+ * How long a member allows for the reads of a short poll, in milliseconds. It equals the time for an ordinary query.
+ */
+export const readWait = 1000
+
+/**
  * The client's protocol version. Version 2 adds the outcomes `busy` and `absent`, and lets a member respond to only the
  * first few commands of a request. From version 3, the client sends no payload fields if the payload's schema declares
  * none. Older clients do not send `speaks`, and older members ignore it.

@@ -12,6 +12,7 @@ import type { VersionedResult, WatchScheduler } from "../../service/watch/watchS
 import {
   type AwaitAny,
   type AwaitChanges,
+  readWait,
   type Response,
   type RunQueries,
   shortWait
@@ -66,7 +67,7 @@ export const nextResult = Effect.fnUntraced(function*(
     return limit <= shortWait ? Effect.undefined : Effect.flatMap(watches.next(query, last), next)
   }
   const first = watches.first(query, { consistency, maxAge }).pipe(Effect.tap(onRead), Effect.flatMap(next))
-  const exit = yield* Effect.exit(Effect.timeoutOption(first, limit))
+  const exit = yield* Effect.exit(Effect.timeoutOption(first, limit <= shortWait ? readWait : limit))
   if (Exit.isFailure(exit)) return rejectionOf(exit.cause)
   const result = Option.getOrUndefined(exit.value)
   return result === undefined ? { outcomes: [{ open: true }] } : { outcomes: [{ ok: result.ok }], hash: result.hash }

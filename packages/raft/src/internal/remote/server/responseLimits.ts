@@ -24,11 +24,14 @@ export const fitting = <A>(items: ReadonlyArray<A>, size: (item: A) => number = 
 /** The size up to which a stream's update is always sent, in bytes. Such updates at most double a response. */
 const maxSmallBytes = maxResponseBytes / maxCalls
 
-/** Returns the leading large updates that fit, and all small ones. A lock waiter must not wait behind large results. */
+/**
+ * Returns all small updates and the leading large ones that fit, in their original order. A lock waiter must not wait
+ * behind large results.
+ */
 export const fittingUpdates = <A>(updates: ReadonlyArray<A>): ReadonlyArray<A> => {
   const sized = updates.map((update) => ({ update, size: weightOf(update) }))
-  const large = fitting(sized.filter(({ size }) => size > maxSmallBytes), ({ size }) => size)
-  return [...large, ...sized.filter(({ size }) => size <= maxSmallBytes)].map(({ update }) => update)
+  const large = new Set(fitting(sized.filter(({ size }) => size > maxSmallBytes), ({ size }) => size))
+  return sized.filter((each) => each.size <= maxSmallBytes || large.has(each)).map(({ update }) => update)
 }
 
 /**

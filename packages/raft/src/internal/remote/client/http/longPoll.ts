@@ -157,9 +157,7 @@ class LongPoll {
     const needsFirstResult = all.some(({ request }) => awaitsFirstResult(request))
     this.responseDeadline = Math.min(this.responseDeadline, now + (needsFirstResult ? firstWait : wait))
     const needsResponse = this.unanswered++ >= maxRestarts
-    // A first result ends the poll by itself, and its read may take longer than `shortWait`.
-    const least = needsFirstResult ? firstWait : shortWait
-    const left = needsResponse ? least : Math.max(least, Math.ceil(this.responseDeadline - now))
+    const left = needsResponse ? shortWait : Math.max(shortWait, Math.ceil(this.responseDeadline - now))
     // A short poll runs until its response or timeout, but a joining stream still cuts short the backoff after it.
     const ended = Latch.makeUnsafe()
     const restart = needsResponse
@@ -218,10 +216,11 @@ class LongPoll {
     })
   }
 
-  /** Readmits all members once the remaining ones fail, or lack a query too. */
+  /** Readmits all members after a failure, or once none of them has served the query. */
   private updateExcluded(result: MemberResponse | Failure): void {
-    if (isFailure(result) || result.response.not !== undefined) return this.excluded.clear()
-    if (lacksWatchedQuery(result.response)) this.excluded.add(result.member)
+    if (isFailure(result)) return this.excluded.clear()
+    const isRejected = this.excluded.size > 0 && result.response.not !== undefined
+    if (isRejected || lacksWatchedQuery(result.response)) this.excluded.add(result.member)
     if (this.excluded.size >= this.failover.size()) this.excluded.clear()
   }
 
