@@ -2,7 +2,7 @@
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, it } from "@effect/vitest"
 import { Effect, Logger, Schema, Stream } from "effect"
-import { Locks, type Raft, Replicated } from "effect-raft"
+import { Locks, Raft, Replicated } from "effect-raft"
 import { Transport } from "effect-raft/Transport"
 
 class Counter extends Replicated.Service<Counter>()("test/Counter", {
@@ -152,5 +152,16 @@ it.effect("a small result does not wait behind large ones", () =>
     const totals = yield* startWatches(1)
     yield* cluster.leader.run(Counter.use(({ Add }) => Add()))
     yield* Effect.sleep(400)
+    assert.deepStrictEqual(totals, [1])
+  })))
+
+it.effect("a poll leaves a silent member once a command has failed there", () =>
+  withClient(Effect.fnUntraced(function*(cluster) {
+    const totals = yield* startWatches(1)
+    const { id } = yield* cluster.leader.run(Raft.Raft.use(({ status }) => status))
+    yield* Effect.sleep(5500)
+    yield* cluster.node(id).pause
+    yield* Effect.delay(Counter.use(({ Add }) => Add()), "4 seconds")
+    yield* Effect.sleep(1000)
     assert.deepStrictEqual(totals, [1])
   })))

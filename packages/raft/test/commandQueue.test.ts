@@ -46,6 +46,7 @@ const make = Effect.fnUntraced(function*(
     size: () => 1,
     seen: () => 1,
     restorations: () => restorations,
+    onFailure: () => {},
     unreachable: () => undefined
   }
   const send = yield* makeCommands({ failover, requestTimeout: 1000 })

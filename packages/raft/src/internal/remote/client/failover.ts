@@ -111,6 +111,8 @@ export interface Failover {
   readonly isLeaderUnreachable: () => boolean
   /** Why the last request failed, or undefined if the member responded. */
   readonly unreachable: () => Unreachable | undefined
+  /** Registers a listener for each failed request to a member. It stays registered as long as the client runs. */
+  readonly onFailure: (listener: (member: string) => void) => void
 }
 
 export const failureOf = (
@@ -203,6 +205,7 @@ class Members implements Failover {
   private failure: Failure | undefined
   /** The index of the latest membership change known to the client. */
   private membersIndex: number | undefined
+  private readonly failureListeners: Array<(member: string) => void> = []
 
   constructor(endpoints: Endpoints) {
     this.endpoints = endpoints
@@ -214,6 +217,7 @@ class Members implements Failover {
   readonly seen = () => this.restoreDetector.seen
   readonly restorations = () => this.restoreDetector.restorations
   readonly unreachable = () => this.failure?.unreachable
+  readonly onFailure: Failover["onFailure"] = (listener) => void this.failureListeners.push(listener)
   readonly isLeaderUnreachable = () => this.unreachableLeader !== undefined
 
   readonly request: Failover["request"] = (request, timeout, options = {}) =>
@@ -280,6 +284,7 @@ class Members implements Failover {
     if (isNew) yield* withGuardedLoggers(Effect.logWarning(unreachable.message))
     attempts.failed(failure)
     this.advance(member)
+    if (member !== undefined) { for (const listener of this.failureListeners) listener(member) }
     if (attempts.areDenied(this.size())) return { ...failure, isFinal: true }
     yield* attempts.backOff(this.size(), timeout, failure.pause)
     return failure

@@ -19,7 +19,14 @@ import { generateClientId } from "../../../commands/sessions/sessionKey.ts"
 import { weightOf } from "../../../primitives/sizeEstimate.ts"
 import { type AwaitChanges, maxCalls, type RunQueries, shortWait, type Update } from "../../protocol/clientMessages.ts"
 import { BatchSize, tooLarge } from "../batchSize.ts"
-import { type Failover, type Failure, isFailure, lacksWatchedQuery, type MemberResponse } from "../failover.ts"
+import {
+  type Failover,
+  type Failure,
+  isFailure,
+  lacksWatchedQuery,
+  type MemberResponse,
+  type Options
+} from "../failover.ts"
 import { RetryPolicy } from "../retryPolicy.ts"
 import * as BrowserTabs from "./browserTabs.ts"
 
@@ -89,6 +96,8 @@ class LongPoll {
   private unanswered = 0
   /** The members that lack a watched query. The poll avoids them, even if the client's other requests go there. */
   private readonly excluded = new Set<string>()
+  /** The member that holds the open request. */
+  private member: string | undefined
 
   constructor(
     failover: Failover,
@@ -104,6 +113,8 @@ class LongPoll {
     this.batches = batches
     this.name = name
     this.run = run
+    // Another request detects a silent member much sooner than a long poll does.
+    failover.onFailure((member) => member === this.member && this.joined.openUnsafe())
   }
 
   /** Whether this poll still fits into one request with another stream, whose request has `size` bytes. */
@@ -199,7 +210,15 @@ class LongPoll {
   private pollFor(all: ReadonlyArray<Listener>, wait: number, onEnd = () => {}): Effect.Effect<void> {
     const request = { any: all.map(({ request }) => this.withLatestSeen(request)), poll: this.name, wait }
     const sentAt = this.now()
-    const options = { attempts: this.attempts, excluded: this.excluded, onEnd }
+    const options: Options = {
+      attempts: this.attempts,
+      excluded: this.excluded,
+      onSend: (member) => void (this.member = member),
+      onEnd: () => {
+        this.member = undefined
+        onEnd()
+      }
+    }
     return Effect.map(this.failover.request(request, attemptTimeout, options), (result) => {
       this.reset()
       this.updateExcluded(result)
