@@ -104,3 +104,36 @@ it.effect("a new watch passes a witness on its way from a leader that lacks its 
       ),
     { members: { n2: { isWitness: true } } }
   ).pipe(silent))
+
+it.effect.each([0, 1])(
+  "a new watch leaves follower %i if that follower cannot send to the leader",
+  (index) =>
+    withSlowReads(Effect.fnUntraced(function*(cluster) {
+      yield* cluster.network.change({ delay: [1, 1] })
+      const { id } = yield* cluster.leader.run(Raft.Raft.use(({ status }) => status))
+      yield* cluster.network.cut(members.filter((member) => member.id !== id)[index]!.id, id)
+      yield* Stream.runHead(watch)
+    }))
+)
+
+it.effect("an open watch warns once when no member has its query any more", () => {
+  const warnings: Array<string> = []
+  let version: typeof Counter | typeof Older = Counter
+  return TestCluster.scenario(
+    (options) => version.layer(options) as ReturnType<typeof Counter.layer>,
+    (cluster) =>
+      Effect.gen(function*() {
+        yield* add
+        const logger = Logger.make(({ message }) => warnings.push(String(message)))
+        yield* Effect.forkChild(Effect.provide(Stream.runDrain(watch), Logger.layer([logger])))
+        yield* Effect.sleep("1 second")
+        version = Older
+        for (const { id } of members) yield* Effect.andThen(cluster.node(id).stop, cluster.start(id))
+        yield* Effect.sleep("2 minutes")
+        assert.strictEqual(warnings.filter((text) => text.includes("no query test/Counter.Total")).length, 1)
+      }).pipe(
+        Effect.provide(Replicated.client([Counter], { members })),
+        Effect.provideService(Transport, { join: cluster.network.join })
+      )
+  ).pipe(silent)
+})

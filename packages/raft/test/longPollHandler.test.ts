@@ -1,7 +1,7 @@
 /** Tests how a member handles the long-poll requests of clients. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Schema } from "effect"
-import { Fatal } from "effect-raft/RaftError"
+import { Fatal, NotLeader } from "effect-raft/RaftError"
 import * as Replicated from "effect-raft/Replicated"
 import { TestClock } from "effect/testing"
 import { ChangeNotifier } from "../src/internal/commands/changes/changeNotifier.ts"
@@ -27,7 +27,10 @@ const make = (runQuery: (feed: ChangeNotifier) => unknown = () => 7) => {
     const revision = feed.version
     return last.revision === revision ? last : { revision, value: runQuery(feed) }
   }
-  const read = (query: unknown) => Effect.sync(() => query instanceof RerunBatch ? query.run(rerun) : assert.fail())
+  const read = (query: unknown, bound?: { readonly maxAge?: unknown }) =>
+    bound?.maxAge === 0
+      ? Effect.fail(new NotLeader({ leader: "n2" }))
+      : Effect.sync(() => query instanceof RerunBatch ? query.run(rerun) : assert.fail())
   const options: LongPollHandler.Options = {
     feed,
     polls: new Map(),
@@ -223,3 +226,13 @@ it("selects all small updates and the leading large ones, and keeps their order 
   const selected = fittingUpdates(["a", large, large, large, large, "b"])
   assert.deepStrictEqual(selected.map(({ length }) => length), [1, 400_000, 400_000, 1])
 })
+
+it.effect("a poll reports that a watch needs the leader, although another watch has an update first", () =>
+  Effect.gen(function*() {
+    const watch = { see: ["app/Counter", "Total", {}], unlike: "", seen: 0, wait: 1000 } as const
+    const any = [watch, { ...watch, consistency: "stale", maxAge: 0 }] as const
+    const fiber = yield* Effect.forkChild(LongPollHandler.any(make().options, { any, poll: "p", wait: 1000 }, 1000))
+    yield* TestClock.adjust(10)
+    const response = yield* Fiber.join(fiber)
+    assert.deepStrictEqual([response.any?.length, response.not], [1, "leader"])
+  }))

@@ -5,6 +5,7 @@ import * as Stream from "effect/Stream"
 import { Busy, type NotLeader, type Unknown } from "../../../RaftError.ts"
 import * as Millis from "../../../shared/Millis.ts"
 import type { Place } from "../../commands/changes/changeBuffer.ts"
+import { withGuardedLoggers } from "../../primitives/safeLoggers.ts"
 import { type Change, stream } from "../../service/watch/changeStream.ts"
 import type { Watched } from "../../service/watch/watchStream.ts"
 import {
@@ -93,7 +94,11 @@ export const results = (options: Options, watched: Watched): Stream.Stream<unkno
       const found = ReplyDecoder.readWith(read, normalize(outcome))
       unsupportedReason = "absent" in found ? found.absent : undefined
       if ("absent" in found) {
+        const wasUnserved = attempts.haveFailed(failover.size())
         attempts.failed({})
+        if (unlike !== none.hash && !wasUnserved && attempts.haveFailed(failover.size())) {
+          yield* withGuardedLoggers(Effect.logWarning(`a watch is waiting for a compatible member: ${found.absent}`))
+        }
         yield* attempts.backOff(failover.size(), Number.POSITIVE_INFINITY)
         continue
       }

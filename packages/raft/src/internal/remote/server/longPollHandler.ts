@@ -66,9 +66,15 @@ export const nextResult = Effect.fnUntraced(function*(
     }
     return limit <= shortWait ? Effect.undefined : Effect.flatMap(watches.next(query, last), next)
   }
-  const first = watches.first(query, { consistency, maxAge }).pipe(Effect.tap(onRead), Effect.flatMap(next))
+  let isRead = false
+  const first = Effect.flatMap(watches.first(query, { consistency, maxAge }), (current) => {
+    isRead = true
+    return Effect.andThen(onRead, () => next(current))
+  })
   const exit = yield* Effect.exit(Effect.timeoutOption(first, limit <= shortWait ? readWait : limit))
   if (Exit.isFailure(exit)) return rejectionOf(exit.cause)
+  // This member may be unable to reach the leader. The client must not mistake that for an unchanged result.
+  if (!isRead) return reject(0)
   const result = Option.getOrUndefined(exit.value)
   return result === undefined ? { outcomes: [{ open: true }] } : { outcomes: [{ ok: result.ok }], hash: result.hash }
 })
@@ -132,10 +138,12 @@ export const any = Effect.fnUntraced(function*(
     const result = yield* "tell" in request
       ? Effect.andThen(onRead, changes(options, request, limit))
       : Effect.tap(nextResult(options, request, limit, onRead), onRead)
-    // Delay a rejection, so that the poll's other requests can get their updates before the client fails over.
-    if (result.not !== undefined) yield* Effect.sleep(Math.min(limit, result.pause ?? rejectDelay))
     if (result.not === undefined && !isUpdate(result)) return
-    results.push([index, result])
+    // Delay a rejection, so that the poll's other requests can get their updates before the client fails over. Record
+    // `leader` first, because a busy stream would otherwise hide it, and the client would never move to the leader.
+    if (result.not === "leader") results.push([index, result])
+    if (result.not !== undefined) yield* Effect.sleep(Math.min(limit, result.pause ?? rejectDelay))
+    if (result.not !== "leader") results.push([index, result])
     // Only a long poll ends at its first update. A short poll returns the updates of all requests together.
     if (!isShort) updated.openUnsafe()
   })
