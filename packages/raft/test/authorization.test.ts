@@ -112,6 +112,8 @@ describe("a route for browser clients", () => {
     Effect.gen(function*() {
       const raft = yield* Raft.Raft
       yield* writeSecrets
+      // A new node appends entries of its own shortly after it starts.
+      yield* Effect.sleep(200)
       const before = yield* raft.status
       for (const request of [open, write, { ...open, do: [] }, { ...open, do: [...write.do, ...open.do] }]) {
         yield* send(["app/Events.All", "app/Notes.changes"])(request)
