@@ -183,8 +183,8 @@ export const durability: ReadonlyArray<Row> = [
   {
     name: "backup-is-not-read-again",
     file: "storage/Backup.ts",
-    find: "Effect.andThen(verify), ",
-    replace: "",
+    find: "Effect.scoped(open(tempPath))",
+    replace: "Effect.void",
     removes: "verifies a backup before renaming it",
     test: "packages/storage/test/BackupAndRestore.test.ts"
   },
