@@ -1,5 +1,5 @@
 /** Adaptive limit on the number and size of calls per request. */
-import { fitting } from "../../primitives/batchLimits.ts"
+import { fitting, hasCapacity } from "../../primitives/batchLimits.ts"
 import { maxCalls } from "../protocol/clientMessages.ts"
 import type { Failure } from "./failover.ts"
 
@@ -20,6 +20,11 @@ export class BatchSize {
   /** Returns the leading calls that fit into a request: at least one, unless there are none. */
   first<A extends Sized>(calls: ReadonlyArray<A>): ReadonlyArray<A> {
     return fitting(calls, { count: this.maxCount, bytes: this.maxBytes }, sizeOf)
+  }
+
+  /** Whether a request with `count` calls of `bytes` in total has room for another call of `size` bytes. */
+  hasRoom(count: number, bytes: number, size: number): boolean {
+    return hasCapacity({ count: this.maxCount, bytes: this.maxBytes }, count, bytes, size)
   }
 
   succeeded(): void {

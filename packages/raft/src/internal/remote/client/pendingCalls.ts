@@ -9,7 +9,7 @@ import { hasCapacity } from "../../primitives/batchLimits.ts"
 import * as Deadlines from "../../primitives/deadlines.ts"
 import { weightOf } from "../../primitives/sizeEstimate.ts"
 import { WaitQueue } from "../../primitives/waitQueue.ts"
-import type { Call, Outcome } from "../protocol/clientMessages.ts"
+import { type Call, type Outcome, readWait } from "../protocol/clientMessages.ts"
 import { BatchSize, tooLarge } from "./batchSize.ts"
 import type { Failover, Failure } from "./failover.ts"
 
@@ -49,7 +49,7 @@ const cancelled: Call = ["", "", null]
 const limits = { count: 16_384, bytes: 64 * 1024 * 1024 }
 
 /** How long a member may hold a request before it responds with the outcomes so far, in milliseconds. */
-export const wait = 1000
+export const wait = readWait
 
 const busy = Exit.fail(new Busy({ kind: "Overloaded", retryAfter: 100 }))
 export const unknown = Exit.fail(new Unknown({ position: undefined }))

@@ -24,9 +24,7 @@ export const maxCalls = 256
  */
 export const shortWait = 500
 
-/**
- * How long a member allows for the reads of a short poll, in milliseconds. It equals the time for an ordinary query.
- */
+/** How long a member allows for a call, a watch's first result or the reads of a short poll, in milliseconds. */
 export const readWait = 1000
 
 /**

@@ -17,7 +17,7 @@ import { NotLeader } from "../../../../RaftError.ts"
 import { nowOf } from "../../../../shared/Monotonic.ts"
 import { generateClientId } from "../../../commands/sessions/sessionKey.ts"
 import { weightOf } from "../../../primitives/sizeEstimate.ts"
-import { type AwaitChanges, maxCalls, type RunQueries, shortWait, type Update } from "../../protocol/clientMessages.ts"
+import { type AwaitChanges, readWait, type RunQueries, shortWait, type Update } from "../../protocol/clientMessages.ts"
 import { BatchSize, tooLarge } from "../batchSize.ts"
 import {
   type Failover,
@@ -34,7 +34,7 @@ export type Request = Omit<RunQueries, "seen"> | AwaitChanges
 
 /** How long a member may hold a request, in milliseconds. `firstWait` applies while a stream has no result yet. */
 export const wait = 10_000
-const firstWait = 1000
+const firstWait = readWait
 
 /** The total timeout of one attempt and its backoff, in milliseconds. Streams retry indefinitely. */
 const attemptTimeout = 120_000
@@ -119,8 +119,7 @@ class LongPoll {
 
   /** Whether this poll still fits into one request with another stream, whose request has `size` bytes. */
   hasRoom(size: number): boolean {
-    const count = this.listeners.size
-    return count < maxCalls && this.batches.first([...this.listeners, { size }]).length > count
+    return this.batches.hasRoom(this.listeners.size, this.bytes, size)
   }
 
   /** Adds a stream, and returns the effect that removes it. */
