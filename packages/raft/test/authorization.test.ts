@@ -1,4 +1,5 @@
 /** Tests that a route for browser clients exposes only what it allows, for every form of request. */
+import * as RunningClock from "@effect-raft/testing/RunningClock"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer, Schema } from "effect"
 import * as MemoryNetwork from "effect-raft/MemoryNetwork"
@@ -108,12 +109,12 @@ describe("a route for browser clients", () => {
       assert.include(yield* send(["app/Events.Of"])(open), "browser clients may not use app/Events.Open\"")
     }).pipe(Effect.provide(node)))
 
-  it.live("runs no command and opens no session unless allowed", () =>
+  it.effect("runs no command and opens no session unless allowed", () =>
     Effect.gen(function*() {
       const raft = yield* Raft.Raft
       yield* writeSecrets
       // A new node appends entries of its own shortly after it starts.
-      yield* Effect.sleep(200)
+      yield* Effect.sleep("1 minute")
       const before = yield* raft.status
       for (const request of [open, write, { ...open, do: [] }, { ...open, do: [...write.do, ...open.do] }]) {
         yield* send(["app/Events.All", "app/Notes.changes"])(request)
@@ -126,7 +127,7 @@ describe("a route for browser clients", () => {
         [yield* (yield* Events).All(), yield* (yield* Notes).changes()],
         [[secret, "spam"], [secret]]
       )
-    }).pipe(Effect.provide(node)))
+    }).pipe(Effect.provide([node, RunningClock.layer])))
 
   it.live("resolves a name to the query, not to the change stream of the same name", () =>
     Effect.gen(function*() {

@@ -39,6 +39,20 @@ const withSlowReads = <E>(test: (cluster: TestCluster.ScenarioCluster<Counter>) 
       )
     })).pipe(silent)
 
+/** Runs a client of a cluster whose leader, n1, lacks the query. */
+const withOlderLeader = <A, E>(test: Effect.Effect<A, E, Counter>, traits: TestCluster.Options["members"] = {}) =>
+  TestCluster.scenario(
+    (options) => (options.id === "n1" ? Older : Counter).layer(options) as ReturnType<typeof Counter.layer>,
+    (cluster) =>
+      add.pipe(
+        Effect.andThen(Effect.ignore(cluster.leader.run(Raft.Raft.use((raft) => raft.transfer("n1"))))),
+        Effect.andThen(Effect.delay(test, "3 seconds")),
+        Effect.provide(Replicated.client([Counter], { members })),
+        Effect.provideService(Transport, { join: cluster.network.join })
+      ),
+    { members: traits }
+  ).pipe(silent)
+
 it.effect("a busy change stream does not starve a watch with slow reads", () =>
   withSlowReads(Effect.fnUntraced(function*(cluster) {
     let last = 0
@@ -58,23 +72,13 @@ it.effect("short-lived watches do not starve a new watch with slow reads", () =>
   })))
 
 it.effect("a watch avoids a leader that lacks its query, while commands keep going there", () =>
-  TestCluster.scenario(
-    (options) => (options.id === "n1" ? Older : Counter).layer(options) as ReturnType<typeof Counter.layer>,
-    (cluster) =>
-      Effect.gen(function*() {
-        yield* add
-        yield* Effect.ignore(cluster.leader.run(Raft.Raft.use((raft) => raft.transfer("n1"))))
-        yield* Effect.sleep("3 seconds")
-        let last = 0
-        yield* Effect.forkChild(Stream.runForEach(watch, (total) => Effect.sync(() => last = total)))
-        yield* Effect.replicateEffect(Effect.delay(add, 10), 500)
-        yield* Effect.sleep(100)
-        assert.isAbove(last, 490)
-      }).pipe(
-        Effect.provide(Replicated.client([Counter], { members })),
-        Effect.provideService(Transport, { join: cluster.network.join })
-      )
-  ).pipe(silent))
+  withOlderLeader(Effect.gen(function*() {
+    let last = 0
+    yield* Effect.forkChild(Stream.runForEach(watch, (total) => Effect.sync(() => last = total)))
+    yield* Effect.replicateEffect(Effect.delay(add, 10), 500)
+    yield* Effect.sleep(100)
+    assert.isAbove(last, 490)
+  })))
 
 it.effect("change streams that rejoin one after another do not starve a watch with slow reads", () =>
   withSlowReads(Effect.fnUntraced(function*(cluster) {
@@ -90,20 +94,7 @@ it.effect("change streams that rejoin one after another do not starve a watch wi
   })))
 
 it.effect("a new watch passes a witness on its way from a leader that lacks its query", () =>
-  TestCluster.scenario(
-    (options) => (options.id === "n1" ? Older : Counter).layer(options) as ReturnType<typeof Counter.layer>,
-    (cluster) =>
-      Effect.gen(function*() {
-        yield* add
-        yield* Effect.ignore(cluster.leader.run(Raft.Raft.use((raft) => raft.transfer("n1"))))
-        yield* Effect.delay(add, "3 seconds")
-        yield* Effect.replicateEffect(Stream.runHead(watch), 15)
-      }).pipe(
-        Effect.provide(Replicated.client([Counter], { members })),
-        Effect.provideService(Transport, { join: cluster.network.join })
-      ),
-    { members: { n2: { isWitness: true } } }
-  ).pipe(silent))
+  withOlderLeader(Effect.andThen(add, Effect.replicateEffect(Stream.runHead(watch), 15)), { n2: { isWitness: true } }))
 
 it.effect.each([0, 1])(
   "a new watch leaves follower %i if that follower cannot send to the leader",
