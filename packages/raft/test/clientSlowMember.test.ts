@@ -1,8 +1,8 @@
 /** Tests the watches of a remote client whose member reads slowly, or lacks a query. */
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, it } from "@effect/vitest"
-import { Effect, Logger, Schema, Stream } from "effect"
-import { Raft, Replicated } from "effect-raft"
+import { Effect, Fiber, Logger, Schema, Stream } from "effect"
+import { Locks, Outbox, Raft, Replicated } from "effect-raft"
 import { Transport } from "effect-raft/Transport"
 
 const commands = { Add: Replicated.command({}) }
@@ -11,6 +11,15 @@ const Add = (total: number) => [total + 1, undefined] as const
 
 class Older extends Replicated.Service<Older>()("test/Counter", { state: Schema.Int, commands, queries: {} }) {
   static readonly layer = Older.toLayer(0, { Add })
+}
+
+/** Has the query, but `Counter` cannot decode its result. */
+class Mismatched extends Replicated.Service<Mismatched>()("test/Counter", {
+  state: Schema.Int,
+  commands,
+  queries: { Total: Replicated.query({ success: Schema.String }) }
+}) {
+  static readonly layer = Mismatched.toLayer(0, { Add, Total: String })
 }
 
 class Counter
@@ -107,24 +116,69 @@ it.effect.each([0, 1])(
     }))
 )
 
-it.effect("an open watch warns once when no member has its query any more", () => {
-  const warnings: Array<string> = []
-  let version: typeof Counter | typeof Older = Counter
+/** Runs a client of a cluster that runs `Counter`. `rollBack` restarts members with `older`. */
+const withRollback = <E>(
+  older: typeof Older | typeof Mismatched,
+  test: (
+    rollBack: (...ids: Array<string>) => Effect.Effect<void, unknown>
+  ) => Effect.Effect<void, E, Counter | Locks.Locks>
+) => {
+  let version: typeof Counter | typeof older = Counter
   return TestCluster.scenario(
-    (options) => version.layer(options) as ReturnType<typeof Counter.layer>,
-    (cluster) =>
-      Effect.gen(function*() {
-        yield* add
-        const logger = Logger.make(({ message }) => warnings.push(String(message)))
-        yield* Effect.forkChild(Effect.provide(Stream.runDrain(watch), Logger.layer([logger])))
-        yield* Effect.sleep("1 second")
-        version = Older
-        for (const { id } of members) yield* Effect.andThen(cluster.node(id).stop, cluster.start(id))
-        yield* Effect.sleep("2 minutes")
-        assert.strictEqual(warnings.filter((text) => text.includes("no query test/Counter.Total")).length, 1)
-      }).pipe(
-        Effect.provide(Replicated.client([Counter], { members })),
+    (options) => Replicated.node([version.layer as typeof Counter.layer, Locks.layer], options),
+    (cluster) => {
+      const rollBack = Effect.fnUntraced(function*(...ids: Array<string>) {
+        version = older
+        for (const id of ids) yield* Effect.andThen(cluster.node(id).stop, cluster.start(id))
+      })
+      return Effect.andThen(add, test(rollBack)).pipe(
+        Effect.provide(Replicated.client([Counter, Locks.Locks], { members })),
         Effect.provideService(Transport, { join: cluster.network.join })
       )
+    }
   ).pipe(silent)
-})
+}
+
+const olderVersions = [{ older: Older, fault: "lacks its query" }, { older: Mismatched, fault: "has another schema" }]
+
+it.effect.each(olderVersions)(
+  "an open watch fails when every member $fault",
+  ({ older }) =>
+    withRollback(
+      older,
+      Effect.fnUntraced(function*(rollBack) {
+        const watcher = yield* Effect.forkChild(Stream.runDrain(watch))
+        yield* Effect.delay(rollBack("n1", "n2", "n3"), "1 second")
+        const error = yield* Effect.flip(Effect.timeout(Fiber.join(watcher), "1 minute"))
+        assert.deepInclude(error, { _tag: "Busy", kind: "Unsupported" })
+      })
+    )
+)
+
+it.effect.each(olderVersions.flatMap((each) => members.map(({ id }) => ({ ...each, kept: id }))))(
+  "an open watch continues without a duplicate when every member but $kept $fault",
+  ({ kept, older }) =>
+    withRollback(
+      older,
+      Effect.fnUntraced(function*(rollBack) {
+        const totals: Array<number> = []
+        yield* Effect.forkChild(Stream.runForEach(watch, (total) => Effect.sync(() => totals.push(total))))
+        for (const { id } of members) if (id !== kept) yield* Effect.delay(rollBack(id), "5 seconds")
+        yield* Effect.delay(add, "1 minute")
+        yield* Effect.sleep("1 second")
+        assert.deepStrictEqual(totals, [1, 2])
+      })
+    )
+)
+
+it.effect("an outbox releases its lock when no member has its query any more", () =>
+  withRollback(
+    Older,
+    Effect.fnUntraced(function*(rollBack) {
+      const parts = { next: Stream.map(watch, () => null), work: () => Effect.void, done: () => Effect.void }
+      const outbox = yield* Effect.forkChild(Outbox.run("mails", parts))
+      yield* Effect.delay(rollBack("n1", "n2", "n3"), "1 second")
+      yield* Effect.timeout(Locks.withLock("mails", () => Effect.void), "1 minute")
+      assert.isUndefined(outbox.pollUnsafe())
+    })
+  ))

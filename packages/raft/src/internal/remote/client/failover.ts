@@ -138,7 +138,7 @@ const lacksSession = (request: Request, { origin, session }: Response): boolean 
   "do" in request && request.do.length === 0 && session === undefined && origin !== undefined
 
 /** Whether the member lacks any query of a shared long poll. */
-export const lacksWatchedQuery = ({ any = [] }: Response): boolean =>
+const lacksWatchedQuery = ({ any = [] }: Response): boolean =>
   any.some(([, { outcomes = [] }]) => outcomes.some((outcome) => "absent" in normalize(outcome)))
 
 /** Tracks the cluster ID and the highest applied index seen, to detect a restore from backup. */

@@ -4,20 +4,14 @@ import * as Schedule from "effect/Schedule"
 import * as Stream from "effect/Stream"
 import { Busy, type NotLeader, type Unknown } from "../../../RaftError.ts"
 import * as Millis from "../../../shared/Millis.ts"
+import * as Monotonic from "../../../shared/Monotonic.ts"
 import type { Place } from "../../commands/changes/changeBuffer.ts"
-import { withGuardedLoggers } from "../../primitives/safeLoggers.ts"
 import { type Change, stream } from "../../service/watch/changeStream.ts"
 import type { Watched } from "../../service/watch/watchStream.ts"
-import {
-  type Change as EncodedChange,
-  normalize,
-  type Outcome,
-  type RunQueries,
-  type Update
-} from "../protocol/clientMessages.ts"
+import { type Change as EncodedChange, normalize, type Outcome, type RunQueries } from "../protocol/clientMessages.ts"
 import type { Operation } from "../protocol/payloadCodecs.ts"
 import type { Failover } from "./failover.ts"
-import { type Request, wait } from "./http/longPoll.ts"
+import { type Delivery, type Request, wait } from "./http/longPoll.ts"
 import * as PendingCalls from "./pendingCalls.ts"
 import type * as QueryQueue from "./queryQueue.ts"
 import * as ReplyDecoder from "./replyDecoder.ts"
@@ -26,7 +20,7 @@ import { RetryPolicy } from "./retryPolicy.ts"
 type RequestError = NotLeader | Busy | Unknown
 
 export interface Options {
-  readonly poll: (request: Request) => Effect.Effect<Update, NotLeader>
+  readonly poll: (request: Request) => Effect.Effect<Delivery, NotLeader>
   /** Sends a query in its own request, outside the long poll. */
   readonly query: Effect.Success<ReturnType<typeof QueryQueue.make>>
   readonly failover: Failover
@@ -84,24 +78,35 @@ export const results = (options: Options, watched: Watched): Stream.Stream<unkno
   const read = operation === undefined ? (outcome: Outcome) => outcome : ReplyDecoder.decoder(operation)
   /** The reason for the last version mismatch with a member. It is reported if the first result times out. */
   let unsupportedReason: string | undefined
-  /** Waits for a result whose hash is not `unlike`. */
-  const fetch = Effect.fnUntraced(function*(unlike: string) {
-    const request = { ...requestOf(watched), unlike, wait }
+  /**
+   * Waits for a result whose hash is not `lastHash`. Fails once the members have been unable to serve the query for
+   * `requestTimeout`.
+   */
+  const fetch = Effect.fnUntraced(function*(lastHash: string) {
+    const request = { ...requestOf(watched), wait }
     const attempts = new RetryPolicy()
+    let unsupportedSince: number | undefined
     while (true) {
-      const { hash = "", outcomes: [outcome] = [] } = yield* poll(request)
+      // After a mismatch, request the current result. Otherwise a compatible member would not respond until a change.
+      const unlike = unsupportedSince === undefined ? lastHash : none.hash
+      const { excludeMember, hash = "", outcomes: [outcome] = [] } = yield* poll({ ...request, unlike })
       if (outcome === undefined || "open" in outcome) continue
       const found = ReplyDecoder.readWith(read, normalize(outcome))
       unsupportedReason = "absent" in found ? found.absent : undefined
       if ("absent" in found) {
-        const wasUnserved = attempts.haveFailed(failover.size())
+        excludeMember?.()
         attempts.failed({})
-        if (unlike !== none.hash && !wasUnserved && attempts.haveFailed(failover.size())) {
-          yield* withGuardedLoggers(Effect.logWarning(`a watch is waiting for a compatible member: ${found.absent}`))
+        const now = yield* Monotonic.now
+        unsupportedSince ??= now
+        if (attempts.haveFailed(2 * failover.size()) && now - unsupportedSince >= requestTimeout) {
+          return yield* Effect.fail(ReplyDecoder.busyFor(found.absent))
         }
-        yield* attempts.backOff(failover.size(), Number.POSITIVE_INFINITY)
+        yield* attempts.backOff(failover.size(), requestTimeout)
         continue
       }
+      unsupportedSince = undefined
+      attempts.succeeded()
+      if (hash !== none.hash && hash === lastHash) continue
       const json = "ok" in outcome && request.maxAge !== undefined ? JSON.stringify(outcome.ok) : undefined
       const result: Last = { value: yield* valueOf(found), json, hash }
       return result
@@ -117,7 +122,7 @@ export const results = (options: Options, watched: Watched): Stream.Stream<unkno
   })
   const first = Effect.timeoutOrElse(fetch(none.hash), { duration: requestTimeout, orElse: () => onTimeout })
   /** Waits for a result from the long poll that differs from `last`. */
-  const polled = (last: Last): Effect.Effect<Last, NotLeader> =>
+  const polled = (last: Last): Effect.Effect<Last, NotLeader | Busy> =>
     Effect.flatMap(
       fetch(last.hash),
       (result) => last.hash === "" && result.json === last.json ? polled(result) : Effect.succeed(result)

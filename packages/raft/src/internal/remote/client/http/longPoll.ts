@@ -19,18 +19,17 @@ import { generateClientId } from "../../../commands/sessions/sessionKey.ts"
 import { weightOf } from "../../../primitives/sizeEstimate.ts"
 import { type AwaitChanges, readWait, type RunQueries, shortWait, type Update } from "../../protocol/clientMessages.ts"
 import { BatchSize, tooLarge } from "../batchSize.ts"
-import {
-  type Failover,
-  type Failure,
-  isFailure,
-  lacksWatchedQuery,
-  type MemberResponse,
-  type Options
-} from "../failover.ts"
+import { type Failover, type Failure, isFailure, type Options } from "../failover.ts"
 import { RetryPolicy } from "../retryPolicy.ts"
 import * as BrowserTabs from "./browserTabs.ts"
 
 export type Request = Omit<RunQueries, "seen"> | AwaitChanges
+
+/** An update, as a stream receives it. */
+export interface Delivery extends Update {
+  /** Moves the poll to another member. A stream calls it if this member's version cannot serve the stream's query. */
+  readonly excludeMember?: () => void
+}
 
 /** How long a member may hold a request, in milliseconds. `firstWait` applies while a stream has no result yet. */
 export const wait = 10_000
@@ -70,7 +69,7 @@ interface Listener {
   /** The approximate size of the request in bytes. */
   readonly size: number
   /** Resumes the stream with an update or a permanent failure. */
-  readonly settle: (update: Effect.Effect<Update, NotLeader>) => void
+  readonly settle: (update: Effect.Effect<Delivery, NotLeader>) => void
 }
 
 class LongPoll {
@@ -94,7 +93,7 @@ class LongPoll {
   private responseDeadline = never
   /** The number of long polls sent since the last response. */
   private unanswered = 0
-  /** The members that lack a watched query. The poll avoids them, even if the client's other requests go there. */
+  /** The members that cannot serve a watched query. The poll avoids them, even if the client's other requests go there. */
   private readonly excluded = new Set<string>()
   /** The member that holds the open request. */
   private member: string | undefined
@@ -220,8 +219,10 @@ class LongPoll {
     }
     return Effect.map(this.failover.request(request, attemptTimeout, options), (result) => {
       this.reset()
-      this.updateExcluded(result)
       if (isFailure(result)) return this.failed(all, result)
+      const excludeMember = () => this.exclude(result.member)
+      // A witness rejects every query. Exclude it too, or the poll would never return to the excluded members.
+      if (this.excluded.size > 0 && result.response.not !== undefined) excludeMember()
       // A member that rejects one stream still serves the others for a while, so a longer backoff would only delay
       // them.
       if (result.response.any !== undefined && this.now() - sentAt >= shortWait) this.attempts.succeeded()
@@ -229,17 +230,14 @@ class LongPoll {
       if (result.response.not === "understood") { for (const listener of all) this.pollAlone(listener) }
       for (const [index, update] of result.response.any ?? []) {
         if (update.changes?.[0] !== undefined) this.hasChanges = true
-        all[index]?.settle(Effect.succeed(update))
+        all[index]?.settle(Effect.succeed({ ...update, excludeMember }))
       }
     })
   }
 
-  /** Readmits all members after a failure, or once none of them has served the query. */
-  private updateExcluded(result: MemberResponse | Failure): void {
-    if (isFailure(result)) return this.excluded.clear()
-    const isRejected = this.excluded.size > 0 && result.response.not !== undefined
-    if (isRejected || lacksWatchedQuery(result.response)) this.excluded.add(result.member)
-    if (this.excluded.size >= this.failover.size()) this.excluded.clear()
+  /** Readmits all members once none of them has served the query. */
+  private exclude(member: string): void {
+    if (this.excluded.add(member).size >= this.failover.size()) this.excluded.clear()
   }
 
   /**
@@ -263,9 +261,10 @@ class LongPoll {
     )
   }
 
-  /** Fails the streams for which a retry cannot help. */
+  /** Readmits all members, and fails the streams for which a retry cannot help. */
   private failed(all: ReadonlyArray<Listener>, failure: Failure): void {
     const { isFinal, isTooLarge, unreachable } = failure
+    this.excluded.clear()
     if (isTooLarge === true) this.batches.rejected(all)?.settle(Effect.die(tooLarge(failure)))
     if (isFinal !== true) return
     for (const listener of all) listener.settle(Effect.fail(new NotLeader({ leader: undefined, unreachable })))
@@ -295,7 +294,7 @@ export const make = Effect.fnUntraced(
       if (last !== undefined && polls.reduce((sum, { bytes }) => sum + bytes, 0) > maxPolledBytes) return last
       return polls.find((poll, index) => index + 1 >= tab.maxPolls || poll.hasRoom(size)) ?? open()
     }
-    return (request: Request): Effect.Effect<Update, NotLeader> =>
+    return (request: Request): Effect.Effect<Delivery, NotLeader> =>
       Effect.callback((resume) => {
         // Choose and join in one step. Otherwise another stream could take the room in between.
         const size = weightOf(request)
