@@ -68,14 +68,12 @@ const readStale = ({ failover, query, requestOf }: Options, watched: Watched, re
     )
   )
 
-/**
- * The results of a watched query. Fetching the first result can fail like the query itself. After that the client
- * polls, failing over if necessary, until the result changes.
- */
-export const results = (options: Options, watched: Watched): Stream.Stream<unknown, RequestError> => {
-  const { failover, operationOf, poll, requestOf, requestTimeout } = options
-  const operation = operationOf(watched.tag)
-  const read = operation === undefined ? (outcome: Outcome) => outcome : ReplyDecoder.decoder(operation)
+/** Fetches the results of a watched query through the long poll. */
+const resultPoller = (
+  { failover, poll, requestOf, requestTimeout }: Options,
+  watched: Watched,
+  read: PendingCalls.Read
+) => {
   /** The reason for the last version mismatch with a member. It is reported if the first result times out. */
   let unsupportedReason: string | undefined
   /**
@@ -121,6 +119,17 @@ export const results = (options: Options, watched: Watched): Stream.Stream<unkno
     )
   })
   const first = Effect.timeoutOrElse(fetch(none.hash), { duration: requestTimeout, orElse: () => onTimeout })
+  return { fetch, first }
+}
+
+/**
+ * The results of a watched query. Fetching the first result can fail like the query itself. After that the client
+ * polls, failing over if necessary, until the result changes.
+ */
+export const results = (options: Options, watched: Watched): Stream.Stream<unknown, RequestError> => {
+  const operation = options.operationOf(watched.tag)
+  const read = operation === undefined ? (outcome: Outcome) => outcome : ReplyDecoder.decoder(operation)
+  const { fetch, first } = resultPoller(options, watched, read)
   /** Waits for a result from the long poll that differs from `last`. */
   const polled = (last: Last): Effect.Effect<Last, NotLeader | Busy> =>
     Effect.flatMap(

@@ -93,7 +93,9 @@ class LongPoll {
   private responseDeadline = never
   /** The number of long polls sent since the last response. */
   private unanswered = 0
-  /** The members that cannot serve a watched query. The poll avoids them, even if the client's other requests go there. */
+  /**
+   * The members that cannot serve a watched query. The poll avoids them, even if the client's other requests go there.
+   */
   private readonly excluded = new Set<string>()
   /** The member that holds the open request. */
   private member: string | undefined
