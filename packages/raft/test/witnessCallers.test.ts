@@ -1,8 +1,8 @@
 /** Tests that callers get `NotLeader` on a node that does not forward commands, such as a witness. */
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, it } from "@effect/vitest"
-import { Effect, Fiber, Logger, Schema, Stream } from "effect"
-import { Locks, Raft, Replicated } from "effect-raft"
+import { Context, Effect, Fiber, Layer, Logger, Schema, Stream } from "effect"
+import { Locks, MemoryStorage, Raft, Replicated } from "effect-raft"
 import { Transport } from "effect-raft/Transport"
 
 class Counter extends Replicated.Service<Counter>()("test/Counter", {
@@ -41,6 +41,31 @@ it.effect.each(calls)(
             assert.strictEqual(error._tag, "NotLeader")
           }), withWitness)
     ).pipe(silent)
+)
+
+it.effect.each([
+  { isWitness: true, expected: "NotLeader" },
+  { isWitness: false, expected: "Applied" }
+])(
+  "a change stream that starts before its node joins gets $expected if isWitness is $isWitness",
+  ({ expected, isWitness }) =>
+    TestCluster.scenario(Counter.layer, (cluster) =>
+      Effect.gen(function*() {
+        const n4 = yield* Counter.layer({ id: "n4" }).pipe(
+          Layer.provide([MemoryStorage.layer, Layer.succeed(Transport, { join: cluster.network.join })]),
+          Layer.build
+        )
+        const first = yield* Replicated.changes(Counter).pipe(
+          Stream.take(1),
+          Stream.runCollect,
+          Effect.match({ onFailure: ({ _tag }) => _tag, onSuccess: ([change]) => change?._tag }),
+          Effect.provideService(Counter, Context.get(n4, Counter)),
+          Effect.forkChild
+        )
+        yield* Effect.delay(cluster.leader.run(add), "1 second")
+        yield* cluster.leader.run(Raft.Raft.use((raft) => raft.addVoter({ id: "n4", address: "n4", isWitness })))
+        assert.strictEqual(yield* Effect.timeout(Fiber.join(first), "1 minute"), expected)
+      }).pipe(Effect.scoped)).pipe(silent)
 )
 
 it.effect("a try-lock with maxWait fails with NotLeader on a follower that does not forward", () =>

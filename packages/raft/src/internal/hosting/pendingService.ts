@@ -1,5 +1,6 @@
-/** The timeout of a command that waits for all members to run its service. */
+/** Fails calls that wait for an entry, such as the one that enables a service, if this node will not apply it. */
 import * as Effect from "effect/Effect"
+import * as Stream from "effect/Stream"
 import type { Raft } from "../../Raft.ts"
 import { Busy, NotLeader } from "../../RaftError.ts"
 import type { OtherMember } from "../../StateMachine.ts"
@@ -21,7 +22,7 @@ const failIfBlocked = (raft: Raft["Service"]) =>
   )
 
 /** A witness applies no entries, so a wait for an entry would never end. */
-export const failIfWitness = (raft: Raft["Service"]) =>
+const failIfWitness = (raft: Raft["Service"]) =>
   Effect.flatMap(
     raft.status,
     ({ id, leader, members }) =>
@@ -29,6 +30,20 @@ export const failIfWitness = (raft: Raft["Service"]) =>
         ? Effect.fail(new NotLeader({ leader }))
         : Effect.void
   )
+
+/** Fails `stream` on a witness, including a node that joins the cluster as a witness after the stream has started. */
+export const failOnWitness = <A, E>(
+  raft: Raft["Service"],
+  stream: Stream.Stream<A, E>
+): Stream.Stream<A, E | NotLeader> =>
+  Stream.unwrap(Effect.gen(function*() {
+    const { id, members } = yield* raft.status
+    yield* failIfWitness(raft)
+    // Optimization: a member cannot be converted to a witness.
+    if (members.some((member) => member.id === id)) return stream
+    const joined = Stream.runForEach(raft.changes, () => failIfWitness(raft))
+    return Stream.interruptWhen(stream, Effect.andThen(joined, Effect.never))
+  }))
 
 /**
  * Fails with `Busy` after `millis`, or immediately on a witness or a blocked node. After a timeout, the error's

@@ -149,10 +149,7 @@ const clientsOf = Effect.fnUntraced(function*(
     return ClientStreams.attach(client, {
       watch: (watched) => Stream.map(WatchStream.results(watchable, { ...watched, tag: prefix + watched.tag }), copyOf),
       changes: (after) =>
-        Stream.onStart(
-          ChangeStream.stream(after, (from) => ChangeStream.next(source, from)),
-          PendingService.failIfWitness(raft)
-        )
+        PendingService.failOnWitness(raft, ChangeStream.stream(after, (from) => ChangeStream.next(source, from)))
     })
   }
   return new Map([parts.first, ...parts.others].map((part) => [part.described.id, clientOf(part)]))
