@@ -12,7 +12,10 @@ const byId = Replicated.command({ payload: { id: Schema.Int } })
 class Mails extends Replicated.Service<Mails>()("test/Mails", {
   state: Schema.Array(Mail),
   commands: { Add: byId, Failed: byId, Remove: byId },
-  queries: { Next: Replicated.query({ success: Schema.NullOr(Mail) }) }
+  queries: {
+    Next: Replicated.query({ success: Schema.NullOr(Mail) }),
+    NextWithTime: Replicated.query({ success: Schema.NullOr(Schema.Struct({ ...Mail.fields, now: Schema.Finite })) })
+  }
 }) {
   static readonly layer = Mails.toLayer([], {
     Add: (mails, { id }) => [[...mails, { id, failures: 0 }], undefined],
@@ -21,7 +24,8 @@ class Mails extends Replicated.Service<Mails>()("test/Mails", {
       undefined
     ],
     Remove: (mails, { id }) => [mails.filter((mail) => mail.id !== id), undefined],
-    Next: (mails) => mails[0] ?? null
+    Next: (mails) => mails[0] ?? null,
+    NextWithTime: ([mail], _, __, now) => mail === undefined ? null : { ...mail, now }
   })
 }
 
@@ -81,6 +85,21 @@ it.effect.each(hidingStreams)(
   ([, next]) =>
     Effect.map(run(next, failingOnce()), ({ attempts, head }) => {
       assert.deepStrictEqual([attempts.filter((id) => id !== 9), head], [[1, 1, 2], undefined])
+    })
+)
+
+it.effect.each([100, 3000])(
+  "a source that emits every %i ms does not starve a skipped item",
+  (interval) =>
+    Effect.gen(function*() {
+      const busySource = Stream.forever(
+        Stream.fromEffect(Effect.delay(Effect.succeed({ id: 9, failures: 0 }), interval))
+      )
+      let calls = 0
+      const work = ({ id }: Mail) => id === 1 && calls++ === 0 ? Effect.fail("bounced") : Effect.void
+      const next = Stream.merge(deduplicated(Replicated.watch(Mails, "NextWithTime")), busySource)
+      const { attempts } = yield* run(next, work, { retry: Schedule.spaced("4 seconds") })
+      assert.deepStrictEqual(attempts.filter((id) => id !== 9), [1, 1, 2])
     })
 )
 
