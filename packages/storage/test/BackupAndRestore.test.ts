@@ -89,21 +89,30 @@ it.effect("a backup replaces neither a file that appears meanwhile, nor one that
     assert.isFalse(existsSync(`${file}.draft`))
   }))
 
+/** Starts a backup of n1, and holds it after its first chunk. Returns the effect that finishes it. */
+const startBackup = Effect.fnUntraced(function*(root: string, name: string) {
+  const reading = yield* Backup.read({ directory: join(root, "n1") })
+  const [started, resumed] = [yield* Latch.make(), yield* Latch.make()]
+  const hold = Stream.drain(Stream.fromEffect(Effect.andThen(started.open, resumed.await)))
+  const bytes = Stream.concat(Stream.concat(Stream.take(reading.bytes, 1), hold), Stream.drop(reading.bytes, 1))
+  const fiber = yield* Effect.forkChild(Backup.save({ ...reading, bytes }, join(root, name)))
+  yield* started.await
+  return Effect.andThen(resumed.open, Fiber.join(fiber))
+})
+
+it.effect("concurrent backups succeed if their long names differ only at the end", () =>
+  Effect.gen(function*() {
+    const { root } = yield* backedUp
+    const names = ["1", "2"].map((end) => "a".repeat(240) + end)
+    yield* Effect.all(yield* Effect.forEach(names, (name) => startBackup(root, name)))
+    for (const name of names) yield* Backup.open(join(root, name))
+  }))
+
 it.effect("of two concurrent backups to one file, the later one succeeds and the earlier one reports it", () =>
   Effect.gen(function*() {
     const { root } = yield* backedUp
     const file = join(root, "new")
-    /** Starts a backup, and holds it before its last chunk. */
-    const start = Effect.gen(function*() {
-      const reading = yield* Backup.read({ directory: join(root, "n1") })
-      const [started, resumed] = [yield* Latch.make(), yield* Latch.make()]
-      const hold = Stream.drain(Stream.fromEffect(Effect.andThen(started.open, resumed.await)))
-      const bytes = Stream.concat(Stream.concat(Stream.take(reading.bytes, 1), hold), Stream.drop(reading.bytes, 1))
-      const fiber = yield* Effect.forkChild(Backup.save({ ...reading, bytes }, file))
-      yield* started.await
-      return Effect.andThen(resumed.open, Fiber.join(fiber))
-    })
-    const [finishEarlier, finishLater] = [yield* start, yield* start]
+    const [finishEarlier, finishLater] = [yield* startBackup(root, "new"), yield* startBackup(root, "new")]
 
     const error = yield* Effect.flip(finishEarlier)
     yield* finishLater

@@ -3,7 +3,7 @@
  * a concurrent run.
  */
 import * as Effect from "effect/Effect"
-import { randomBytes } from "node:crypto"
+import { createHash, randomBytes } from "node:crypto"
 import { basename, dirname, join } from "node:path"
 import { Disk } from "../disk/disk.ts"
 
@@ -13,9 +13,15 @@ const suffix = /(\.[0-9a-f]{16})?\.draft$/
 /** The room for a backup's name beside the suffix, in bytes. File systems limit a name to 255 bytes. */
 const maxStemBytes = 232
 
-/** Truncates a name that leaves no room for the suffix. */
-const stemOf = (name: string): string =>
-  name.slice(0, new TextEncoder().encodeInto(name, new Uint8Array(maxStemBytes)).read)
+const prefixOf = (name: string, bytes: number): string =>
+  name.slice(0, new TextEncoder().encodeInto(name, new Uint8Array(bytes)).read)
+
+/** Shortens a name that leaves no room for the suffix. A hash keeps names with a common prefix distinct. */
+const stemOf = (name: string): string => {
+  if (prefixOf(name, maxStemBytes) === name) return name
+  const hash = createHash("sha256").update(name).digest("hex").slice(0, 16)
+  return prefixOf(name, maxStemBytes - hash.length) + hash
+}
 
 /** Returns the name of the backup that a temporary file belongs to, or undefined for any other file. */
 export const targetOf = (name: string): string | undefined => suffix.test(name) ? name.replace(suffix, "") : undefined
