@@ -64,7 +64,24 @@ it.effect.each(["replace n1 n4 n4:1", "replace n3 n4 n4:1", "add n4 n4:1", "prom
       yield* Effect.andThen(propose, start("n4"))
       if (line.startsWith("promote")) yield* effectRaft("add", "n4", "n4:1", "--learner")
       const { code, err, out } = yield* effectRaft(...line.split(" "))
-      assert.match(err, /n4 is now a voter, but cannot serve requests: .*no command Double/)
+      assert.match(err, /n4 cannot serve requests: .*no command Double/)
       assert.deepStrictEqual([code, out], [1, ""])
+    }))
+)
+
+it.effect.each(
+  [
+    [["replace n3 n4 n4:1"], "Member n3 replaced by n4. If n3 is still running, stop it now."],
+    [["add n5 n5:1 --learner", "replace n5 n4 n4:1"], "Member n5 replaced by n4."],
+    [["promote n3"], "Member n3 is already a voter."]
+  ] as const
+)(
+  "%j reports its result although the member is blocked",
+  ([lines, result]) =>
+    RunningCluster.seeded(Effect.gen(function*() {
+      const { effectRaft, propose, start } = yield* make
+      yield* Effect.all([propose, start("n4"), start("n5")])
+      const { code, err } = (yield* Effect.forEach(lines, (line) => effectRaft(...line.split(" ")))).at(-1)!
+      assert.deepStrictEqual([code, err.includes(result), err.includes("is now a voter")], [1, true, false], err)
     }))
 )

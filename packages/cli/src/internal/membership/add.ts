@@ -71,12 +71,11 @@ export const command = Command.make(
         ApplyChange.make(cluster, choose, { ignoresHealth: ignoreHealth })
       ).pipe(
         (work) => CatchUp.during(work, { cluster, id, timeout, pendingMessage }),
-        Effect.tap((index) => learner ? Effect.void : NewVoterCheck.check(cluster, id, index)),
-        Effect.flatMap((index) =>
-          Output.print(json, `Member ${id} ${hadRole === true ? "is already" : "added as"} a ${role}.${promotion}`, {
-            index
-          })
-        ),
+        Effect.flatMap((index) => {
+          const result = `Member ${id} ${hadRole === true ? "is already" : "added as"} a ${role}.${promotion}`
+          const check = learner ? Effect.void : NewVoterCheck.check(cluster, id, index, result)
+          return Effect.andThen(check, Output.print(json, result, { index }))
+        }),
         Effect.andThen(learner ? UnreachableHints.warn(cluster, id, address) : Effect.void)
       ))
   }

@@ -23,8 +23,13 @@ const awaitApplied = Effect.fnUntraced(function*(cluster: Cluster, id: string, i
   }
 })
 
-/** Fails if the voter is blocked. `index` is the entry that promoted it. */
-export const check = Effect.fnUntraced(function*(cluster: Cluster, id: string, index: LogPosition.Index) {
+/** Fails if the member is blocked. `index` is the entry that changed the membership, and `result` describes it. */
+export const check = Effect.fnUntraced(function*(
+  cluster: Cluster,
+  id: string,
+  index: LogPosition.Index,
+  result: string
+) {
   const unconfirmed = `Could not confirm that ${id} has applied the log. Run \`effect-raft wait ${id}\` to check.`
   const reason = yield* awaitApplied(cluster, id, index).pipe(
     Effect.timeout(timeout),
@@ -33,6 +38,6 @@ export const check = Effect.fnUntraced(function*(cluster: Cluster, id: string, i
   if (reason === null) return
   return yield* new Failure({
     code: 1,
-    sentence: `${id} is now a voter, but cannot serve requests: ${reason}`
+    sentence: `${result} However, ${id} cannot serve requests: ${reason}`
   })
 })

@@ -37,10 +37,13 @@ export const command = Command.make(
               pendingMessage:
                 `${id} is a learner and will be promoted once it has caught up. To remove it, run \`effect-raft remove ${id}\`.`
             }),
-          Effect.tap((index) => NewVoterCheck.check(cluster, id, index)),
-          Effect.flatMap((index) =>
-            Output.print(json, `Member ${id} ${wasVoter === true ? "is already a" : "promoted to"} voter.`, { index })
-          )
+          Effect.flatMap((index) => {
+            const result = `Member ${id} ${wasVoter === true ? "is already a" : "promoted to"} voter.`
+            return Effect.andThen(
+              NewVoterCheck.check(cluster, id, index, result),
+              Output.print(json, result, { index })
+            )
+          })
         )
     )
   }

@@ -42,10 +42,10 @@ export const command = Command.make(
             pendingMessage:
               `${old} remains a member until ${id} has caught up. To cancel, run \`effect-raft remove ${id}\`.`
           }),
-        Effect.tap((index) => NewVoterCheck.check(cluster, id, index)),
-        Effect.flatMap((index) =>
-          Output.print(json, `Member ${old} replaced by ${id}. If ${old} is still running, stop it now.`, { index })
-        )
+        Effect.flatMap((index) => {
+          const result = `Member ${old} replaced by ${id}. If ${old} is still running, stop it now.`
+          return Effect.andThen(NewVoterCheck.check(cluster, id, index, result), Output.print(json, result, { index }))
+        })
       ))
 ).pipe(
   Command.withShortDescription("Replace a member with a new node"),
