@@ -12,6 +12,12 @@ it("copies a cyclic result without unrolling the cycle", () => {
   for (const child of copy.children) assert.isTrue(child.parent === copy)
 })
 
+it("copies a regular expression, because a match changes its lastIndex", () => {
+  const pattern = /a/g
+  assert.isTrue(Object(copyOf([pattern]))[0].test("a"))
+  assert.strictEqual(pattern.lastIndex, 0)
+})
+
 it("copies the value of a successful Exit", () => {
   const exit = Exit.succeed([2, 1])
   assert.deepStrictEqual(copyOf(exit), exit)
