@@ -357,6 +357,7 @@ const codecsOf = (parts: HostedServices, replace: Replace): Codecs.Codecs => {
     },
     needsExactTypes: all.some(({ described }) => described.codecs.needsExactTypes),
     needsExactKeys: all.some(({ described }) => described.codecs.needsExactKeys),
+    hasNumericKeys: all.some(({ described }) => described.codecs.hasNumericKeys),
     needsExactValues: all.some(({ described }) => described.codecs.needsExactValues),
     hasUnstableValues: all.some(({ described }) => described.codecs.hasUnstableValues),
     isAmbiguous: all.some(({ described }) => described.codecs.isAmbiguous),

@@ -32,6 +32,7 @@ import {
   type Findings,
   findingsFor,
   keyCapability,
+  numericKeyCapability,
   Rejection,
   ruleFor,
   type Rules,
@@ -481,6 +482,7 @@ export const make = (options: Options, normalizes = true): StateMachine.StateMac
         [tagCapability]: codecs.hasEncodedTag,
         [typeCapability]: codecs.needsExactTypes,
         [keyCapability]: codecs.needsExactKeys,
+        [numericKeyCapability]: codecs.hasNumericKeys,
         [valueCapability]: codecs.needsExactValues,
         [declaredCapability]: options.changesOmitted === true || (stabilizes && codecs.isAmbiguous)
       }).map(([name, isNeeded]) => normalizes && isNeeded ? name : `-${name}`)

@@ -27,7 +27,15 @@ import * as FastCommandCodec from "./fastCommandCodec.ts"
 import * as LosslessCodec from "./losslessCodec.ts"
 import * as PayloadEncoder from "./payloadEncoder.ts"
 import { fingerprint } from "./schema/fingerprint.ts"
-import { isEmptyStruct, isTrusted, isUnbounded, some, someLinked, structOf } from "./schema/schemaAst.ts"
+import {
+  isEmptyStruct,
+  isNumericRecord,
+  isTrusted,
+  isUnbounded,
+  some,
+  someLinked,
+  structOf
+} from "./schema/schemaAst.ts"
 import { hasLossyKey, someUnion } from "./schema/shape.ts"
 import * as StrictDecoder from "./strictDecoder.ts"
 
@@ -80,6 +88,8 @@ export interface Codecs {
   readonly needsExactValues: boolean
   /** Whether the state needs `keyCapability`. */
   readonly needsExactKeys: boolean
+  /** Whether the state needs `numericKeyCapability`. */
+  readonly hasNumericKeys: boolean
   /** Whether a restore may change a state that was normalized without `valueCapability`. */
   readonly hasUnstableValues: boolean
   /** Hashes a normalized state in steps. */
@@ -239,6 +249,22 @@ const commandOf = (tag: string, name: string, payload: Schema.Codec<unknown, unk
   }
 }
 
+/** The properties of a state schema that decide which state checks it needs; see `stateRule.ts`. */
+const traitsOf = ({ ast }: Codec) => {
+  const hasUnstableValues = someUnion(ast, "hasBigIntTag") || some(ast, hasOptionalErrorField)
+  return {
+    hasEncodedTag: someUnion(ast, "hasEncodedTag"),
+    hasUnstableValues,
+    needsExactKeys: hasLossyKey(ast),
+    hasNumericKeys: some(ast, isNumericRecord),
+    needsExactValues: hasUnstableValues || some(ast, isEmptyStruct),
+    hasAmbiguousUnion: hasAmbiguousUnion(ast),
+    isAmbiguous: isAmbiguous(ast),
+    hasVoidMember: some(ast, hasVoidMember),
+    needsExactTypes: mayLoseContent(ast) || isMisjudged(ast) || some(ast, (each) => structOf(each) !== undefined)
+  }
+}
+
 export const make = ({ commands, nameOf = (tag) => tag, state }: Definition): Codecs => {
   const byTag = new Map<string, Command>()
   const byHead = new Map<string, Command>()
@@ -252,7 +278,7 @@ export const make = ({ commands, nameOf = (tag) => tag, state }: Definition): Co
   const fast = [...byTag.values()].filter((command) => command.fast !== undefined)
   const normalize = Normalize.make(state.ast)
   const planFor = ChunkPlan.cached(state.ast)
-  const hasUnstableValues = someUnion(state.ast, "hasBigIntTag") || some(state.ast, hasOptionalErrorField)
+  const traits = traitsOf(state)
   return {
     encodeCommand: (tag, payload) => encodeCommand(byTag.get(tag), tag, payload),
     decodeCommand: (text, isStrict = false) => {
@@ -293,19 +319,12 @@ export const make = ({ commands, nameOf = (tag) => tag, state }: Definition): Co
       tagged: rejectingLostFields(normalize, true),
       legacy: LegacyCheck.rule(state.ast)
     },
-    hasEncodedTag: someUnion(state.ast, "hasEncodedTag"),
-    hasUnstableValues,
-    needsExactKeys: hasLossyKey(state.ast),
-    needsExactValues: hasUnstableValues || some(state.ast, isEmptyStruct),
-    hasAmbiguousUnion: hasAmbiguousUnion(state.ast),
-    isAmbiguous: isAmbiguous(state.ast),
-    hasVoidMember: some(state.ast, hasVoidMember),
-    needsExactTypes: mayLoseContent(state.ast) || isMisjudged(state.ast)
-      || some(state.ast, (each) => structOf(each) !== undefined),
+    ...traits,
     hashState: StateHash.make(state.ast),
     // If the state has no unstable values, the round trip that enables normalization may use `frozen`. Legacy snapshots
     // must then use `frozen` too.
-    planFor: (conversion) => planFor(conversion === legacyConversion && !hasUnstableValues ? "frozen" : conversion),
+    planFor: (conversion) =>
+      planFor(conversion === legacyConversion && !traits.hasUnstableValues ? "frozen" : conversion),
     stateFingerprint: `${fingerprint(state)} ${StateHash.layoutOf(state.ast)}`
   }
 }

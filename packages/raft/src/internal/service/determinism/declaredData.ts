@@ -16,7 +16,14 @@ import * as SchemaAST from "effect/SchemaAST"
 import { isOpen, matches, type Memo } from "../codec/ambiguousUnions.ts"
 import * as CompiledParsers from "../codec/compiledParsers.ts"
 import { isCollection } from "../codec/schema/isCollection.ts"
-import { classFieldsOf, classStructOf, isCustomType, membersOf, partsOf } from "../codec/schema/schemaAst.ts"
+import {
+  classFieldsOf,
+  classStructOf,
+  isCustomType,
+  isNumericRecord,
+  membersOf,
+  partsOf
+} from "../codec/schema/schemaAst.ts"
 import { hasField, isObject, isPlain } from "../codec/schema/shape.ts"
 import { mapWrapped, wrappedIn } from "../codec/schema/wrappedValues.ts"
 import { setField } from "../codec/strictJson.ts"
@@ -32,12 +39,25 @@ const anyType: Types = [Schema.Any.ast]
 /** The key that holds an instance's class in the extracted data. */
 const classKey = Symbol()
 
-/** Returns a copy in which `Schema.Class` instances are plain objects, and maps and sets are a `Map` or `Set`. */
-export const declaredData = (ast: AST, value: unknown): unknown => dataOf([ast], value, new Map())
+interface Walk {
+  readonly memo: Memo
+  /** Receives each key that a record with numeric keys would change or drop. */
+  readonly onLostKey?: (key: string) => void
+}
 
-const dataOf = (types: Types, value: unknown, memo: Memo): unknown => {
+/** Returns a copy in which `Schema.Class` instances are plain objects, and maps and sets are a `Map` or `Set`. */
+export const declaredData = (ast: AST, value: unknown): unknown => dataOf([ast], value, { memo: new Map() })
+
+/** Returns the first key that a record with numeric keys would change or drop, such as "007" or "abc". */
+export const findLostNumericKey = (ast: AST, value: unknown): string | undefined => {
+  let first: string | undefined
+  dataOf([ast], value, { memo: new Map(), onLostKey: (key) => void (first ??= key) })
+  return first
+}
+
+const dataOf = (types: Types, value: unknown, walk: Walk): unknown => {
   if (!isObject(value)) return types.every(isVoid) ? undefined : value
-  const matching = matchingOf(types, value, memo)
+  const matching = matchingOf(types, value, walk)
   if (matching.length === 0) return types.every(isVoid) ? undefined : value
   if (matching.every(isOpen)) return value
   const custom = matching.find((type) => type._tag === "Declaration" && !isOpen(type))
@@ -45,11 +65,11 @@ const dataOf = (types: Types, value: unknown, memo: Memo): unknown => {
     return partsOf(custom).length === 0 ? value : ofCustom(custom, value)
   }
   const isStruct = matching.every((type) => (classFieldsOf(type) ?? type)._tag === "Objects" && !isOpen(type))
-  if (isStruct || isPlain(value) || classStructOf(value) !== undefined) return ofFields(matching, value, memo)
-  if (!Array.isArray(value)) return ofContainer(matching, value, memo)
+  if (isStruct || isPlain(value) || classStructOf(value) !== undefined) return ofFields(matching, value, walk)
+  if (!Array.isArray(value)) return ofContainer(matching, value, walk)
   const elements: Array<unknown> = []
   for (let index = 0; index < value.length; index++) {
-    elements.push(dataOf(matching.flatMap((type) => elementAt(type, index, value.length)), value[index], memo))
+    elements.push(dataOf(matching.flatMap((type) => elementAt(type, index, value.length)), value[index], walk))
   }
   return elements
 }
@@ -67,9 +87,9 @@ const ofCustom = (ast: AST, value: object): unknown => {
 const isVoid = (ast: AST): boolean => ast._tag === "Void" || (ast._tag === "Suspend" && isVoid(ast.thunk()))
 
 /** Returns the union members that an object matches. `mayMatch` usually avoids parsing the object. */
-const matchingOf = (types: Types, value: object, memo: Memo): Types => {
+const matchingOf = (types: Types, value: object, walk: Walk): Types => {
   const members = [...new Set(types.flatMap((type) => membersOf(type)))].filter((type) => mayMatch(type, value))
-  return members.length > 1 ? members.filter((type) => matches(type, value, memo)) : members
+  return members.length > 1 ? members.filter((type) => matches(type, value, walk.memo)) : members
 }
 
 const mayMatch = (ast: AST, value: object): boolean => {
@@ -86,9 +106,9 @@ const elementAt = (ast: AST, index: number, length: number): Types | AST =>
     ? ast.elements[index] ?? ast.rest[Math.max(0, index - length + ast.rest.length)] ?? anyType
     : anyType
 
-const ofContainer = (matching: Types, value: object, memo: Memo): unknown => {
+const ofContainer = (matching: Types, value: object, walk: Walk): unknown => {
   const map = (part: unknown, index: number): unknown =>
-    dataOf(matching.flatMap((type) => partsOf(type)[index] ?? anyType), part, memo)
+    dataOf(matching.flatMap((type) => partsOf(type)[index] ?? anyType), part, walk)
   const first = (part: unknown) => map(part, 0)
   if (Option.isOption(value)) return Option.isSome(value) ? Option.some(map(value.value, 0)) : value
   if (Result.isResult(value)) return Result.mapBoth(value, { onSuccess: first, onFailure: (error) => map(error, 1) })
@@ -102,13 +122,19 @@ const ofContainer = (matching: Types, value: object, memo: Memo): unknown => {
   const mapped = mapWrapped(value, map)
   if (mapped !== value) return mapped
   const parts = matching.flatMap((type) => partsOf(type).length > 0 ? partsOf(type) : anyType)
-  return Array.from(wrapped, (part) => dataOf(parts, part, memo))
+  return Array.from(wrapped, (part) => dataOf(parts, part, walk))
 }
 
-const ofFields = (matching: Types, value: object, memo: Memo): object => {
+const ofFields = (matching: Types, value: object, walk: Walk): object => {
   const data: Record<PropertyKey, unknown> = { [classKey]: classOf(matching, value) }
-  for (const [name, types] of fieldsOf(matching, value, memo)) {
-    const field = dataOf(types, Reflect.get(value, name), memo)
+  const fields = fieldsOf(matching, value, walk)
+  if (walk.onLostKey !== undefined && matching.some(isNumericRecord)) {
+    // If the value also matches a struct, a non-numeric key may be an undeclared field of that struct.
+    const isEntry = (key: string) => matching.every(isNumericRecord) || !Number.isNaN(Number(key))
+    for (const key of Object.keys(value)) if (!fields.has(key) && isEntry(key)) walk.onLostKey(key)
+  }
+  for (const [name, types] of fields) {
+    const field = dataOf(types, Reflect.get(value, name), walk)
     if (typeof name === "string") setField(data, name, field)
     else data[name] = field
   }
@@ -124,13 +150,13 @@ const classOf = (matching: Types, value: object): unknown => {
 }
 
 /** Returns the types of each declared field that a value has. */
-const fieldsOf = (matching: Types, value: object, memo: Memo): ReadonlyMap<PropertyKey, Types> => {
+const fieldsOf = (matching: Types, value: object, walk: Walk): ReadonlyMap<PropertyKey, Types> => {
   const fields = new Map<PropertyKey, Types>()
   const add = (name: PropertyKey, type: AST) => fields.set(name, [...fields.get(name) ?? [], type])
   for (const member of matching) {
     const own = member._tag === "Objects" && !isOpen(member) ? member : classStructOf(value)
     const struct = classFieldsOf(member) ?? own
-    for (const [name, type] of struct === undefined ? ownFields(value) : declaredFields(struct, value, memo)) {
+    for (const [name, type] of struct === undefined ? ownFields(value) : declaredFields(struct, value, walk)) {
       add(name, type)
     }
     // Include the fields that a subclass adds.
@@ -145,16 +171,16 @@ type Field = readonly [name: PropertyKey, type: AST]
 
 const ownFields = (value: object): ReadonlyArray<Field> => Reflect.ownKeys(value).map((name) => [name, Schema.Any.ast])
 
-function* declaredFields(struct: SchemaAST.Objects, value: object, memo: Memo): Iterable<Field> {
+function* declaredFields(struct: SchemaAST.Objects, value: object, walk: Walk): Iterable<Field> {
   for (const { name, type } of struct.propertySignatures) {
     if (typeof name === "string" ? hasField(value, name) : name in value) yield [name, type]
   }
   for (const { parameter, type } of struct.indexSignatures) {
-    for (const name of Reflect.ownKeys({ ...value })) if (isKeyOf(parameter, name, memo)) yield [name, type]
+    for (const name of Reflect.ownKeys({ ...value })) if (isKeyOf(parameter, name, walk)) yield [name, type]
   }
 }
 
-const isKeyOf = (parameter: AST, name: string | symbol, memo: Memo): boolean =>
+const isKeyOf = (parameter: AST, name: string | symbol, walk: Walk): boolean =>
   membersOf(parameter).some((key) =>
-    key._tag === "Number" ? typeof name === "string" && String(Number(name)) === name : matches(key, name, memo)
+    key._tag === "Number" ? typeof name === "string" && String(Number(name)) === name : matches(key, name, walk.memo)
   )

@@ -19,6 +19,7 @@ import {
   hasOverlap,
   isCustomType,
   isEmptyStruct,
+  isNumericRecord,
   isUnbounded,
   isUserDeclared,
   partsOf,
@@ -29,7 +30,7 @@ import { isObject } from "../codec/schema/shape.ts"
 import * as StrictJson from "../codec/strictJson.ts"
 import * as UncheckedCodec from "../codec/uncheckedCodec.ts"
 import { isExhaustion } from "../resourceErrors.ts"
-import { declaredData } from "./declaredData.ts"
+import { declaredData, findLostNumericKey } from "./declaredData.ts"
 import * as FixedPoint from "./fixedPoint.ts"
 import { type Findings, Rejection } from "./stateRule.ts"
 
@@ -88,7 +89,7 @@ export const restorer = (ast: SchemaAST.AST): (value: unknown, findings: Finding
   const validate: CompiledParsers.Parse = (value) => typed(value, { onExcessProperty: "error" })
   const withoutExcess = UncheckedCodec.retainingKeys(schema, typed)
   const [needsDepthCheck, needsKeyCheck] = [isUnbounded(ast), hasCheckedKeys(ast)]
-  const hasEmptyStruct = some(ast, isEmptyStruct)
+  const [hasEmptyStruct, hasNumericKeys] = [some(ast, isEmptyStruct), some(ast, isNumericRecord)]
   const byEquality = (value: unknown): RoundTrip => {
     const declared = withoutExcess(value)
     const json = StrictJson.write(codec.encode(value))
@@ -102,6 +103,10 @@ export const restorer = (ast: SchemaAST.AST): (value: unknown, findings: Finding
   const roundTrip = (value: unknown, findings: Findings): unknown => {
     if (needsDepthCheck && exceedsDepth(value, findings)) throw new Rejection(tooDeep)
     if (hasEmptyStruct && findings.checksValues === true && isTooDeep(value, false, true)) throw new Rejection(tooDeep)
+    const lostKey = hasNumericKeys && findings.checksNumericKeys === true ? findLostNumericKey(ast, value) : undefined
+    if (lostKey !== undefined) {
+      throw new Rejection(`a record with numeric keys would change or drop the key ${JSON.stringify(lostKey)}`)
+    }
     const { json, restored } = findings.keepsFields === true ? byData(value) : byEquality(value)
     const unstable = findings.keepsFields === true && isObject(restored) ? findUnstable?.(restored, json) : undefined
     if (unstable !== undefined) throw new Rejection(`${unstable}, because a constructor or transformation changes it`)

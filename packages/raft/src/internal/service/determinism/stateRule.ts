@@ -83,6 +83,12 @@ export const declaredCapability = "effect-raft/declared-data"
  */
 export const keyCapability = "effect-raft/exact-keys"
 
+/**
+ * Once this capability is enabled, a command fails if a record with numeric keys has a key that a snapshot would change
+ * or drop, such as "007". A node requests the capability only if its state schema has such a record.
+ */
+export const numericKeyCapability = "effect-raft/numeric-keys"
+
 /** A state that a snapshot cannot restore. The message starts with the path of the offending value. */
 export class Rejection extends Error {
   readonly #isRejection = true
@@ -108,6 +114,8 @@ export interface Findings {
   readonly checksValues?: boolean | undefined
   /** Whether `keyCapability` is enabled. */
   readonly replacesKeys?: boolean | undefined
+  /** Whether `numericKeyCapability` is enabled. */
+  readonly checksNumericKeys?: boolean | undefined
   /** Whether `declaredCapability` is enabled. */
   readonly usesDeclared?: boolean | undefined
 }
@@ -144,6 +152,7 @@ export const findingsFor = (agreed: ReadonlyArray<string>): Findings => ({
   checksValues: agreed.includes(capability) && agreed.includes(valueCapability),
   keepsFields: agreed.includes(fieldCapability),
   replacesKeys: agreed.includes(capability) && agreed.includes(keyCapability),
+  checksNumericKeys: agreed.includes(capability) && agreed.includes(numericKeyCapability),
   usesDeclared: agreed.includes(capability) && agreed.includes(declaredCapability)
 })
 

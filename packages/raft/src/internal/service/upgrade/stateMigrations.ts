@@ -64,7 +64,7 @@ interface Service {
   readonly id: string
   readonly codecs: Pick<
     Codecs,
-    "hashState" | "needsExactValues" | "planFor" | "rules" | "stateFingerprint"
+    "hashState" | "hasNumericKeys" | "needsExactValues" | "planFor" | "rules" | "stateFingerprint"
   >
 }
 
@@ -80,9 +80,14 @@ const migrate = (
     const migrated = earlier.migrate(state)
     source.isMigrated = true
     // Warn and relax the rule instead of failing, because older versions accept such a result.
-    for (const checksValues of codecs.needsExactValues ? [true, false] : [false]) {
+    const variants = [
+      ...codecs.hasNumericKeys ? [{ checksValues: codecs.needsExactValues, checksNumericKeys: true }] : [],
+      ...codecs.needsExactValues ? [{ checksValues: true }] : [],
+      { checksValues: false }
+    ]
+    for (const variant of variants) {
       try {
-        const findings = { invalid: undefined, checksTypes: true, checksValues, keepsFields: true }
+        const findings = { invalid: undefined, checksTypes: true, keepsFields: true, ...variant }
         return codecs.rules.tagged(undefined, migrated, findings)
       } catch (error) {
         if (!Rejection.is(error)) throw error

@@ -205,6 +205,11 @@ const hasCheckedPart = (key: SchemaAST.AST): boolean =>
     each._tag === "TemplateLiteral"
     && each.parts.some((part) => hasCheckedPart(part) || some(part, ({ checks }) => checks !== undefined)))
 
+/** Whether a schema is a record, or a struct with an index signature, whose keys may be numbers. */
+export const isNumericRecord = (ast: SchemaAST.AST): boolean =>
+  ast._tag === "Objects" &&
+  ast.indexSignatures.some(({ parameter }) => membersOf(parameter).some(({ _tag }) => _tag === "Number"))
+
 /** Like `hasCheckedKeys`, for checks on the parts of a template literal. */
 export const hasCheckedKeyParts = (ast: SchemaAST.AST): boolean =>
   some(

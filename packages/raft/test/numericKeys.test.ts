@@ -1,0 +1,98 @@
+/** Tests records with numeric keys, whose snapshot converts each key to a number and back. */
+import * as TestCluster from "@effect-raft/testing/TestCluster"
+import { assert, it } from "@effect/vitest"
+import { Chunk, Effect, HashMap, Logger, Option, Schema } from "effect"
+import { Replicated } from "effect-raft"
+import * as Codecs from "../src/internal/service/codec/codecs.ts"
+import { capability, fieldCapability, findingsFor } from "../src/internal/service/determinism/stateRule.ts"
+
+const { Int, Record, String: Text, Struct } = Schema
+const ById = Record(Int, Text)
+const previous = [capability, fieldCapability]
+const current = [...previous, "effect-raft/numeric-keys"]
+
+const normalize = (state: Schema.Codec<unknown, unknown>, value: unknown, agreed = current) =>
+  Codecs.make({ commands: {}, state }).rules.normalize(undefined, value, findingsFor(agreed))
+
+class Box extends Schema.Class<Box>("Box")({ owners: ById }) {}
+
+it.each<readonly [string, Schema.Codec<unknown, unknown>, (record: object) => unknown]>([
+  ["Int keys", ById, (record) => record],
+  ["Number keys", Record(Schema.Number, Text), (record) => record],
+  ["FiniteFromString keys", Record(Schema.FiniteFromString, Text), (record) => record],
+  ["a union of keys", Record(Schema.Union([Int, Schema.TemplateLiteral(["u", Text])]), Text), (record) => record],
+  ["declared fields", Schema.StructWithRest(Struct({ name: Text }), [ById]), (record) => ({ ...record, name: "" })],
+  ["a class around it", Box, (owners) => Object.assign(new Box({ owners: {} }), { owners })],
+  ["an Option around it", Schema.OptionFromNullOr(ById), Option.some],
+  ["a Chunk around it", Schema.Chunk(ById), Chunk.of],
+  ["a HashMap around it", Schema.HashMap(Text, ById), (record) => HashMap.make(["a", record])],
+  ["a transformation around it", Schema.fromJsonString(ById), (record) => record],
+  ["a union around it", Schema.Union([ById, Schema.Array(Text)]), (record) => record]
+])("a record with %s rejects a key that its snapshot would change or drop", (_, schema, wrap) => {
+  normalize(schema, wrap({ 7: "ann", [-1]: "bob" }))
+  for (const key of ["007", "7.0", "+7", "-0", "9007199254740993", "abc", ""]) {
+    assert.throws(() => normalize(schema, wrap({ 7: "ann", [key]: "bob" })), `the key "${key}"`)
+  }
+})
+
+it("a record with string keys beside its numeric keys keeps every key", () => {
+  const record = { 7: "ann", "007": "bob", abc: "cay" }
+  assert.deepStrictEqual(normalize(Record(Schema.Union([Int, Text]), Text), record), record)
+})
+
+it("a struct in a union with such a record still drops an undeclared field", () => {
+  const schema = Schema.Union([Struct({ name: Text }), ById])
+  assert.deepStrictEqual(normalize(schema, { name: "ann", extra: "" }), { name: "ann" })
+  assert.throws(() => normalize(schema, { 7: "ann", "007": "bob" }), `the key "007"`)
+})
+
+it("entries from before the capability replay as they did", () =>
+  assert.deepStrictEqual(normalize(ById, { 7: "ann", "007": "bob", abc: "cay" }, previous), { 7: "bob" }))
+
+it("only a schema with numeric keys requests the capability, because it prevents a rollback", () => {
+  const schemas = [Record(Text, Int), Schema.HashMap(Int, Int), Schema.Array(Box)]
+  assert.deepStrictEqual(schemas.map((state) => Codecs.make({ commands: {}, state }).hasNumericKeys), [
+    false,
+    false,
+    true
+  ])
+})
+
+class Owners extends Replicated.Service<Owners>()("test/Owners", {
+  state: ById,
+  commands: { Put: Replicated.command({ payload: { id: Text, owner: Text } }) },
+  queries: { All: Replicated.query({ success: ById }) }
+}) {
+  static readonly layer = Owners.toLayer(
+    {},
+    { Put: (owners, { id, owner }) => [{ ...owners, [id]: owner }, undefined], All: (owners) => owners }
+  )
+}
+
+class First extends Replicated.Service<First>()("test/First", { state: Int, commands: {}, queries: {} }) {}
+
+it.effect.each([{ others: [] }, { others: [First.toLayer(0, {})] }])(
+  "a command fails instead of overwriting the entry of another key (%#)",
+  ({ others }) =>
+    TestCluster.scenario(
+      (options) => Replicated.node([...others, Owners.layer], options),
+      (cluster) =>
+        cluster.leader.run(Owners.use(Effect.fnUntraced(function*(owners) {
+          yield* Effect.delay(owners.Put({ id: "7", owner: "ann" }), "2 seconds")
+          assert.strictEqual((yield* Effect.exit(owners.Put({ id: "007", owner: "bob" })))._tag, "Failure")
+          assert.deepStrictEqual(yield* owners.All(), { 7: "ann" })
+        })))
+    ).pipe(Effect.provide(Logger.layer([])))
+)
+
+it.effect("a migration that returns such a key warns", () =>
+  Effect.gen(function*() {
+    class Second extends Replicated.Service<Second>()("test/First", { state: ById, commands: {}, queries: {} }) {}
+    const id: string = "007"
+    const earlier = [Replicated.migrateFrom(Int, () => ({ 7: "ann", [id]: "bob" }))]
+    const [before, after] = [yield* First.toLayer(0, {}).machine, yield* Second.toLayer({}, {}, { earlier }).machine]
+    const warnings: Array<string> = []
+    const logger = Logger.make(({ message }) => warnings.push(String(message)))
+    yield* Effect.provide(after.restore(yield* before.snapshot), Logger.layer([logger]))
+    assert.include(warnings.join(), `the key "007"`)
+  }).pipe(Effect.scoped))
