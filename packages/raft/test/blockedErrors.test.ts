@@ -67,7 +67,10 @@ it.effect("locks and remote clients report that nodes cannot restore their snaps
   ).pipe(Effect.provide(Logger.layer([])))
 })
 
-it.effect("a caller that waits for a lock fails once its node has diverged", () => {
+it.effect.each([
+  { call: "withLock", wait: Locks.withLock(Effect.void, "a") },
+  { call: "a try-lock", wait: Effect.asVoid(Locks.withLockIfAvailable(Effect.void, "a", { maxWait: "1 hour" })) }
+])("$call fails once the node on which it waits has diverged", ({ wait }) => {
   class Cell extends Replicated.Service<Cell>()("app/Cell", {
     state: Schema.Boolean,
     commands: { Set: Replicated.command({}) },
@@ -81,7 +84,7 @@ it.effect("a caller that waits for a lock fails once its node has diverged", () 
       const [n1, n3] = [cluster.node("n1"), cluster.node("n3")]
       yield* n1.run(Locks.Locks.use((locks) => locks.Acquire({ name: "a", millis: 20_000, at: 0 })))
       yield* Effect.forkChild(n1.run(Effect.delay(Cell.use((cell) => cell.Set({})), "2 seconds")))
-      error = yield* n3.run(Effect.flip(Effect.timeout(Locks.withLock(Effect.void, "a"), "1 minute")))
+      error = yield* n3.run(Effect.flip(Effect.timeout(wait, "1 minute")))
     })).pipe(
       // The scenario itself reports the divergence.
       Effect.exit,
