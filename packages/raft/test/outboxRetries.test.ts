@@ -110,6 +110,21 @@ it.effect("when the schedule throws, the item becomes a dead letter with the fai
     assert.deepStrictEqual(letters, [["bad", "bounced"]])
   }))
 
+it.effect("when the schedule interrupts itself, the item becomes a dead letter", () =>
+  Effect.map(
+    run(["bad", "a"], 10, {
+      retry: Schedule.addDelay(Schedule.forever, () => Effect.interrupt),
+      deadLetter: () => Effect.void
+    }),
+    (attempts) => assert.deepStrictEqual(attempts, ["bad 0", "a 0"])
+  ))
+
+it.effect("an invalid option is a defect", () =>
+  Effect.map(
+    Effect.catchDefect(run([], 10, { lease: 0 }), Effect.succeed),
+    (defect) => assert.instanceOf(defect, RangeError)
+  ))
+
 it.effect("without deadLetter, a schedule that throws drops no item that next took from a queue", () =>
   TestCluster.scenario(layer, (cluster) =>
     cluster.leader.run(Effect.gen(function*() {
