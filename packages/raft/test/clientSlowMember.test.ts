@@ -116,6 +116,30 @@ it.effect.each([0, 1])(
     }))
 )
 
+it.effect.each([300, 800])(
+  "a watch recovers from an outage beside a rejected stream, while other watches start every %i ms",
+  (interval) => {
+    class Absent extends Replicated.Service<Absent>()("test/Absent", { state: Schema.Int, commands, queries: {} }) {}
+    return TestCluster.scenario(Counter.layer, (cluster) =>
+      Effect.gen(function*() {
+        let last = 0
+        yield* add
+        yield* Effect.forkChild(Stream.runForEach(watch, (total) => Effect.sync(() => last = total)))
+        yield* Effect.forkChild(Stream.runDrain(Replicated.changes(Absent)))
+        const shortLived = Effect.forkChild(Effect.exit(Stream.runHead(watch)))
+        yield* Effect.forkChild(Effect.forever(Effect.delay(shortLived, interval)))
+        yield* Effect.delay(Effect.forEach(members, ({ id }) => cluster.node(id).stop), "3 seconds")
+        yield* Effect.delay(Effect.forEach(members, ({ id }) => cluster.start(id)), "10 seconds")
+        yield* Effect.replicateEffect(Effect.delay(add, "2 seconds"), 10)
+        yield* Effect.sleep("2 seconds")
+        assert.strictEqual(last, 11)
+      }).pipe(
+        Effect.provide(Replicated.client([Counter, Absent], { members })),
+        Effect.provideService(Transport, { join: cluster.network.join })
+      )).pipe(silent)
+  }
+)
+
 /** Runs a client of a cluster that runs `Counter`. `rollBack` restarts members with `older`. */
 const withRollback = <E>(
   older: typeof Older | typeof Mismatched,

@@ -91,6 +91,8 @@ export interface Options {
    * Receives one outcome for the whole request, before the client backs off. The response may refine it per command.
    */
   readonly onEnd?: (outcome: CommandOutcome) => void
+  /** Receives the response before the client backs off, so that an interrupted backoff does not lose it. */
+  readonly onResponse?: (result: MemberResponse) => void
 }
 
 export interface Failover {
@@ -235,6 +237,7 @@ class Members implements Failover {
         onEnd(outcomeOf(result, "do" in request ? this.ifRejected : "DidNotHappen"))
         if (!isFailure(result)) {
           this.observe(member, request, result.response)
+          options.onResponse?.(result)
           return this.accept(result, timeout, attempts)
         }
         if (result.isWithdrawn !== true && isProbe !== true) return this.fail(member, result, timeout, attempts)

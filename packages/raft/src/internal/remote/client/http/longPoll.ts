@@ -19,7 +19,7 @@ import { generateClientId } from "../../../commands/sessions/sessionKey.ts"
 import { weightOf } from "../../../primitives/sizeEstimate.ts"
 import { type AwaitChanges, readWait, type RunQueries, shortWait, type Update } from "../../protocol/clientMessages.ts"
 import { BatchSize, tooLarge } from "../batchSize.ts"
-import { type Failover, type Failure, isFailure, type Options } from "../failover.ts"
+import { type Failover, type Failure, isFailure, type MemberResponse, type Options } from "../failover.ts"
 import { RetryPolicy } from "../retryPolicy.ts"
 import * as BrowserTabs from "./browserTabs.ts"
 
@@ -210,6 +210,7 @@ class LongPoll {
   private pollFor(all: ReadonlyArray<Listener>, wait: number, onEnd = () => {}): Effect.Effect<void> {
     const request = { any: all.map(({ request }) => this.withLatestSeen(request)), poll: this.name, wait }
     const sentAt = this.now()
+    let isServed = false
     const options: Options = {
       attempts: this.attempts,
       excluded: this.excluded,
@@ -217,24 +218,30 @@ class LongPoll {
       onEnd: () => {
         this.member = undefined
         onEnd()
+      },
+      onResponse: (result) => {
+        isServed = result.response.any !== undefined
+        this.deliver(all, result)
       }
     }
-    return Effect.map(this.failover.request(request, attemptTimeout, options), (result) => {
-      this.reset()
-      if (isFailure(result)) return this.failed(all, result)
-      const excludeMember = () => this.exclude(result.member)
-      // A witness rejects every query. Exclude it too, or the poll would never return to the excluded members.
-      if (this.excluded.size > 0 && result.response.not !== undefined) excludeMember()
-      // A member that rejects one stream still serves the others for a while, so a longer backoff would only delay
-      // them.
-      if (result.response.any !== undefined && this.now() - sentAt >= shortWait) this.attempts.succeeded()
-      // Older members need one poll per stream.
-      if (result.response.not === "understood") { for (const listener of all) this.pollAlone(listener) }
-      for (const [index, update] of result.response.any ?? []) {
-        if (update.changes?.[0] !== undefined) this.hasChanges = true
-        all[index]?.settle(Effect.succeed({ ...update, excludeMember }))
-      }
-    })
+    return this.failover.request(request, attemptTimeout, options).pipe(
+      Effect.map((result) => isFailure(result) ? this.failed(all, result) : undefined),
+      // A member that rejects one stream still serves the others, so a longer backoff would only delay them.
+      Effect.ensuring(Effect.sync(() => isServed && this.now() - sentAt >= shortWait && this.attempts.succeeded()))
+    )
+  }
+
+  private deliver(all: ReadonlyArray<Listener>, { member, response }: MemberResponse): void {
+    this.reset()
+    const excludeMember = () => this.exclude(member)
+    // A witness rejects every query. Exclude it too, or the poll would never return to the excluded members.
+    if (this.excluded.size > 0 && response.not !== undefined) excludeMember()
+    // Older members need one poll per stream.
+    if (response.not === "understood") { for (const listener of all) this.pollAlone(listener) }
+    for (const [index, update] of response.any ?? []) {
+      if (update.changes?.[0] !== undefined) this.hasChanges = true
+      all[index]?.settle(Effect.succeed({ ...update, excludeMember }))
+    }
   }
 
   /** Readmits all members once none of them has served the query. */
@@ -266,6 +273,7 @@ class LongPoll {
   /** Readmits all members, and fails the streams for which a retry cannot help. */
   private failed(all: ReadonlyArray<Listener>, failure: Failure): void {
     const { isFinal, isTooLarge, unreachable } = failure
+    this.reset()
     this.excluded.clear()
     if (isTooLarge === true) this.batches.rejected(all)?.settle(Effect.die(tooLarge(failure)))
     if (isFinal !== true) return
