@@ -59,6 +59,14 @@ export const states: ReadonlyArray<Row> = [
     test: "packages/raft/test/overlappingUnions.test.ts"
   },
   {
+    name: "numeric-record-key-overwrites-another-entry",
+    file: "raft/declaredData.ts",
+    find: "if (!fields.has(key) && isEntry(key)) walk.onLostKey(key)",
+    replace: "if (!fields.has(key) && !isEntry(key)) walk.onLostKey(key)",
+    removes: "fails a command whose numeric record key a snapshot would change",
+    test: "packages/raft/test/numericKeys.test.ts"
+  },
+  {
     name: "order-of-a-hash-collection-is-hashed",
     file: "raft/stateHash.ts",
     find: "HashMap.isHashMap(value) || HashSet.isHashSet(value)",
