@@ -1,7 +1,7 @@
 /** Tests `skipsOutdated` behind stream operators that hide the result that follows a skipped item. */
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, it } from "@effect/vitest"
-import { Effect, Logger, Schedule, Schema, Stream } from "effect"
+import { Effect, Logger, Queue, Schedule, Schema, Stream } from "effect"
 import { Locks, Outbox, type Raft, Replicated } from "effect-raft"
 
 const Mail = Schema.Struct({ id: Schema.Int, failures: Schema.Int })
@@ -88,18 +88,26 @@ it.effect.each(hidingStreams)(
     })
 )
 
-it.effect.each([100, 3000])(
-  "a source that emits every %i ms does not starve a skipped item",
+it.effect.each([51, 5011])(
+  "a restart loses no item of a queue that receives one every %i ms",
   (interval) =>
     Effect.gen(function*() {
-      const busySource = Stream.forever(
-        Stream.fromEffect(Effect.delay(Effect.succeed({ id: 9, failures: 0 }), interval))
-      )
+      const ids = Array.from({ length: 30_000 / interval }, (_, index) => 100 + index)
+      const finished: Array<number> = []
+      // Create the queue within the scenario, because a queue keeps the scheduler of its creator.
+      const queue = yield* Effect.cached(Effect.tap(Queue.unbounded<Mail>(), (queue) => {
+        const produce = Effect.forEach(ids, (id) => Effect.delay(Queue.offer(queue, { id, failures: 0 }), interval))
+        return Effect.forkDetach(Effect.delay(produce, 500))
+      }))
       let calls = 0
-      const work = ({ id }: Mail) => id === 1 && calls++ === 0 ? Effect.fail("bounced") : Effect.void
-      const next = Stream.merge(deduplicated(Replicated.watch(Mails, "NextWithTime")), busySource)
-      const { attempts } = yield* run(next, work, { retry: Schedule.spaced("4 seconds") })
-      assert.deepStrictEqual(attempts.filter((id) => id !== 9), [1, 1, 2])
+      const work = ({ id }: Mail) =>
+        id === 1 && calls++ === 0
+          ? Effect.fail("bounced")
+          : Effect.map(Effect.sleep(1), () => finished.push(id))
+      const other = Stream.unwrap(Effect.map(queue, Stream.fromQueue))
+      const next = Stream.merge(deduplicated(Replicated.watch(Mails, "NextWithTime")), other)
+      const { head } = yield* run(next, work, { retry: Schedule.spaced("4 seconds") })
+      assert.deepStrictEqual([finished.filter((id) => id >= 100), head], [ids, undefined])
     })
 )
 

@@ -110,10 +110,14 @@ it.effect("when the schedule throws, the item becomes a dead letter with the fai
     assert.deepStrictEqual(letters, [["bad", "bounced"]])
   }))
 
-it.effect("when the schedule interrupts itself, the item becomes a dead letter", () =>
+it.effect.each([
+  { how: "interrupts itself", delay: Effect.interrupt },
+  // Only untyped code can pass a schedule that fails.
+  { how: "fails", delay: Effect.fail("no delay") as Effect.Effect<never> }
+])("when the schedule $how, the item becomes a dead letter", ({ delay }) =>
   Effect.map(
     run(["bad", "a"], 10, {
-      retry: Schedule.addDelay(Schedule.forever, () => Effect.interrupt),
+      retry: Schedule.addDelay(Schedule.forever, () => delay),
       deadLetter: () => Effect.void
     }),
     (attempts) => assert.deepStrictEqual(attempts, ["bad 0", "a 0"])
