@@ -195,6 +195,40 @@ it.effect.each(olderVersions.flatMap((each) => members.map(({ id }) => ({ ...eac
     )
 )
 
+it.effect.each(members)(
+  "two watches continue if only $id has one query, and only the others have the other",
+  ({ id }) => {
+    class Renamed
+      extends Replicated.Service<Renamed>()("test/Counter", { state: Schema.Int, commands, queries: { Sum: query } })
+    {
+      static readonly layer = Renamed.toLayer(0, { Add, Sum: (total) => total })
+    }
+    class Both extends Replicated.Service<Both>()("test/Counter", {
+      state: Schema.Int,
+      commands,
+      queries: { Total: query, Sum: query }
+    }) {}
+    return TestCluster.scenario(
+      (options) => (options.id === id ? Counter : Renamed).layer(options) as ReturnType<typeof Counter.layer>,
+      (cluster) =>
+        Effect.gen(function*() {
+          const results = { Total: new Array<number>(), Sum: new Array<number>() }
+          yield* Both.use((both) => both.Add())
+          for (const name of ["Total", "Sum"] as const) {
+            const record = (total: number) => Effect.sync(() => results[name].push(total))
+            yield* Effect.forkChild(Stream.runForEach(Replicated.watch(Both, name), record))
+          }
+          yield* Effect.replicateEffect(Effect.delay(Both.use((both) => both.Add()), "10 seconds"), 3)
+          yield* Effect.sleep("10 seconds")
+          assert.deepStrictEqual(results, { Total: [1, 2, 3, 4], Sum: [1, 2, 3, 4] })
+        }).pipe(
+          Effect.provide(Replicated.client([Both], { members })),
+          Effect.provideService(Transport, { join: cluster.network.join })
+        )
+    ).pipe(silent)
+  }
+)
+
 it.effect("an outbox releases its lock when no member has its query any more", () =>
   withRollback(
     Older,

@@ -10,6 +10,7 @@ import { type Change, stream } from "../../service/watch/changeStream.ts"
 import type { Watched } from "../../service/watch/watchStream.ts"
 import { type Change as EncodedChange, normalize, type Outcome, type RunQueries } from "../protocol/clientMessages.ts"
 import type { Operation } from "../protocol/payloadCodecs.ts"
+import { hashOf } from "../protocol/resultHash.ts"
 import type { Failover } from "./failover.ts"
 import { type Delivery, type Request, wait } from "./http/longPoll.ts"
 import * as PendingCalls from "./pendingCalls.ts"
@@ -34,13 +35,11 @@ export interface Options {
 
 interface Last {
   readonly value: unknown
-  /** The value as a JSON string, if the watch has a `maxAge`. */
-  readonly json: string | undefined
-  /** The member's hash of the result. Empty if the result did not come from the long poll. */
+  /** The hash of the result's JSON. */
   readonly hash: string
 }
 
-const none: Last = { value: undefined, json: undefined, hash: "" }
+const none: Last = { value: undefined, hash: "" }
 
 /** Queries have no declared errors, so anything they throw is a defect. */
 const valueOf = (outcome: Outcome) => Effect.orDie(ReplyDecoder.resultOf(outcome))
@@ -48,12 +47,17 @@ const valueOf = (outcome: Outcome) => Effect.orDie(ReplyDecoder.resultOf(outcome
 /** The minimum interval between the staleness checks of a watch with `maxAge`, in milliseconds. */
 const minCheckInterval = 1000
 
-/** Runs a watched query as a stale read, and returns its encoded result. */
-const readStale = ({ failover, query, requestOf }: Options, watched: Watched, read: PendingCalls.Read) =>
+/** Runs a watched query once, outside the long poll. */
+const readOnce = (
+  { failover, query, requestOf }: Options,
+  watched: Watched,
+  read: PendingCalls.Read,
+  overrides?: Pick<RunQueries, "consistency">
+): Effect.Effect<Last, RequestError> =>
   Effect.callback<unknown, unknown>((resume) => {
     const { see, ...rest } = requestOf(watched)
     // Decode the result here too, so that the client tries another member after a schema mismatch.
-    return query(see, { ...rest, consistency: "stale" }, resume, (outcome) => {
+    return query(see, { ...rest, ...overrides }, resume, (outcome) => {
       read(outcome)
       return outcome
     })
@@ -65,49 +69,46 @@ const readStale = ({ failover, query, requestOf }: Options, watched: Watched, re
     }),
     Effect.catch((error): Effect.Effect<never, RequestError> =>
       error instanceof Busy ? Effect.fail(error) : PendingCalls.noReplyError("DidNotHappen", failover.unreachable())
-    )
+    ),
+    Effect.flatMap((ok) => Effect.map(valueOf(read({ ok })), (value) => ({ value, hash: hashOf(ok) })))
   )
 
 /** Fetches the results of a watched query through the long poll. */
-const resultPoller = (
-  { failover, poll, requestOf, requestTimeout }: Options,
-  watched: Watched,
-  read: PendingCalls.Read
-) => {
+const resultPoller = (options: Options, watched: Watched, read: PendingCalls.Read) => {
+  const { failover, poll, requestOf, requestTimeout } = options
   /** The reason for the last version mismatch with a member. It is reported if the first result times out. */
   let unsupportedReason: string | undefined
-  /**
-   * Waits for a result whose hash is not `lastHash`. Fails once the members have been unable to serve the query for
-   * `requestTimeout`.
-   */
-  const fetch = Effect.fnUntraced(function*(lastHash: string) {
+  /** Waits for a result that differs from `last`. Fails once no member has served the query for `requestTimeout`. */
+  const fetch = Effect.fnUntraced(function*(last: Last) {
     const request = { ...requestOf(watched), wait }
     const attempts = new RetryPolicy()
     let unsupportedSince: number | undefined
     while (true) {
       // After a mismatch, request the current result. Otherwise a compatible member would not respond until a change.
-      const unlike = unsupportedSince === undefined ? lastHash : none.hash
+      const unlike = attempts.haveFailed(1) ? none.hash : last.hash
       const { excludeMember, hash = "", outcomes: [outcome] = [] } = yield* poll({ ...request, unlike })
       if (outcome === undefined || "open" in outcome) continue
       const found = ReplyDecoder.readWith(read, normalize(outcome))
       unsupportedReason = "absent" in found ? found.absent : undefined
-      if ("absent" in found) {
-        excludeMember?.()
-        attempts.failed({})
-        const now = yield* Monotonic.now
-        unsupportedSince ??= now
-        if (attempts.haveFailed(2 * failover.size()) && now - unsupportedSince >= requestTimeout) {
-          return yield* Effect.fail(ReplyDecoder.busyFor(found.absent))
-        }
-        yield* attempts.backOff(failover.size(), requestTimeout)
+      if (!("absent" in found)) {
+        if (hash === none.hash || hash !== last.hash) return { value: yield* valueOf(found), hash }
+        unsupportedSince = undefined
+        attempts.succeeded()
         continue
       }
-      unsupportedSince = undefined
-      attempts.succeeded()
-      if (hash !== none.hash && hash === lastHash) continue
-      const json = "ok" in outcome && request.maxAge !== undefined ? JSON.stringify(outcome.ok) : undefined
-      const result: Last = { value: yield* valueOf(found), json, hash }
-      return result
+      excludeMember?.()
+      attempts.failed({})
+      unsupportedSince ??= yield* Monotonic.now
+      if (attempts.haveFailed(failover.size())) {
+        // Another stream may keep the poll away from the compatible members. A query chooses its own member.
+        const current = yield* Effect.orElseSucceed(readOnce(options, watched, read), () => undefined)
+        if (current !== undefined && current.hash !== last.hash) return current
+        if (current !== undefined) unsupportedSince = undefined
+        else if ((yield* Monotonic.now) - unsupportedSince >= requestTimeout) {
+          return yield* Effect.fail(ReplyDecoder.busyFor(found.absent))
+        }
+      }
+      yield* attempts.backOff(failover.size(), requestTimeout)
     }
   })
   const onTimeout = Effect.suspend((): Effect.Effect<never, RequestError> => {
@@ -118,7 +119,7 @@ const resultPoller = (
       reason
     )
   })
-  const first = Effect.timeoutOrElse(fetch(none.hash), { duration: requestTimeout, orElse: () => onTimeout })
+  const first = Effect.timeoutOrElse(fetch(none), { duration: requestTimeout, orElse: () => onTimeout })
   return { fetch, first }
 }
 
@@ -130,29 +131,19 @@ export const results = (options: Options, watched: Watched): Stream.Stream<unkno
   const operation = options.operationOf(watched.tag)
   const read = operation === undefined ? (outcome: Outcome) => outcome : ReplyDecoder.decoder(operation)
   const { fetch, first } = resultPoller(options, watched, read)
-  /** Waits for a result from the long poll that differs from `last`. */
-  const polled = (last: Last): Effect.Effect<Last, NotLeader | Busy> =>
-    Effect.flatMap(
-      fetch(last.hash),
-      (result) => last.hash === "" && result.json === last.json ? polled(result) : Effect.succeed(result)
-    )
   /**
    * Waits for a result from a periodic stale read that differs from `last`, and fails when such a read fails. A long
    * poll cannot detect an outage, because it is also silent on an idle cluster.
    */
-  const checked = Effect.fnUntraced(function*(last: Last, maxAge: number) {
-    while (true) {
-      const ok = yield* Effect.delay(readStale(options, watched, read), Math.max(maxAge, minCheckInterval))
-      const json = JSON.stringify(ok)
-      if (json === last.json) continue
-      const result: Last = { value: yield* valueOf(read({ ok })), json, hash: "" }
-      return result
-    }
-  })
-  const next = (last: Last) => {
+  const checked = (last: Last, maxAge: number) =>
+    Effect.repeat(
+      Effect.delay(readOnce(options, watched, read, { consistency: "stale" }), Math.max(maxAge, minCheckInterval)),
+      { while: ({ hash }) => hash === last.hash }
+    )
+  const next = (last: Last): Effect.Effect<Last, RequestError> => {
     if (last === none) return first
     const maxAge = Millis.ofMaxAge(watched.options?.maxAge)
-    return Number.isFinite(maxAge) ? Effect.raceFirst(polled(last), checked(last, maxAge)) : fetch(last.hash)
+    return Number.isFinite(maxAge) ? Effect.raceFirst(fetch(last), checked(last, maxAge)) : fetch(last)
   }
   return Stream.unfold(none, (last) => Effect.map(next(last), (result) => [result.value, result] as const))
 }

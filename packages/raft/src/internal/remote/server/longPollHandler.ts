@@ -17,6 +17,7 @@ import {
   type RunQueries,
   shortWait
 } from "../protocol/clientMessages.ts"
+import { hashOf } from "../protocol/resultHash.ts"
 import { queryOf, rejectionOf, type ServedService } from "./queryHandler.ts"
 import { fittingUpdates } from "./responseLimits.ts"
 import type { SentResults } from "./sentResults.ts"
@@ -190,14 +191,4 @@ const encodeOnce = ({ value: result }: VersionedResult, encode: Encode): Encoded
   return found
 }
 
-/** Adds a non-cryptographic hash to a result. Collisions between different results are very unlikely. */
-const withHash = (ok: unknown): Encoded => {
-  const text = JSON.stringify(ok) ?? ""
-  let [low, high] = [0x811c9dc5, 0x1000193]
-  for (let index = 0; index < text.length; index++) {
-    const code = text.charCodeAt(index)
-    low = Math.imul(low ^ code, 0x01000193)
-    high = Math.imul(high ^ (code + low), 0x85ebca6b)
-  }
-  return { ok, hash: `${text.length.toString(36)}-${(low >>> 0).toString(36)}-${(high >>> 0).toString(36)}` }
-}
+const withHash = (ok: unknown): Encoded => ({ ok, hash: hashOf(ok) })

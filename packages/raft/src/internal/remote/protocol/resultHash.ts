@@ -1,0 +1,13 @@
+/** The hash by which a client and a member compare the JSON results of a watched query. */
+
+/** A non-cryptographic hash. Collisions between different results are very unlikely. */
+export const hashOf = (result: unknown): string => {
+  const text = JSON.stringify(result) ?? ""
+  let [low, high] = [0x811c9dc5, 0x1000193]
+  for (let index = 0; index < text.length; index++) {
+    const code = text.charCodeAt(index)
+    low = Math.imul(low ^ code, 0x01000193)
+    high = Math.imul(high ^ (code + low), 0x85ebca6b)
+  }
+  return `${text.length.toString(36)}-${(low >>> 0).toString(36)}-${(high >>> 0).toString(36)}`
+}
