@@ -61,8 +61,8 @@ export const states: ReadonlyArray<Row> = [
   {
     name: "numeric-record-key-overwrites-another-entry",
     file: "raft/declaredData.ts",
-    find: "if (!fields.has(key) && isEntry(key)) walk.onLostKey(key)",
-    replace: "if (!fields.has(key) && !isEntry(key)) walk.onLostKey(key)",
+    find: "keys.undeclared ?? (isIntact()",
+    replace: "(isIntact()",
     removes: "fails a command whose numeric record key a snapshot would change",
     test: "packages/raft/test/numericKeys.test.ts"
   },

@@ -4,6 +4,7 @@ import { assert, it } from "@effect/vitest"
 import { Chunk, Effect, HashMap, Logger, Option, Schema } from "effect"
 import { Replicated } from "effect-raft"
 import * as Codecs from "../src/internal/service/codec/codecs.ts"
+import * as LosslessCodec from "../src/internal/service/codec/losslessCodec.ts"
 import { capability, fieldCapability, findingsFor } from "../src/internal/service/determinism/stateRule.ts"
 
 const { Int, Record, String: Text, Struct } = Schema
@@ -28,16 +29,33 @@ it.each<readonly [string, Schema.Codec<unknown, unknown>, (record: object) => un
   ["a HashMap around it", Schema.HashMap(Text, ById), (record) => HashMap.make(["a", record])],
   ["a transformation around it", Schema.fromJsonString(ById), (record) => record],
   ["a union around it", Schema.Union([ById, Schema.Array(Text)]), (record) => record]
-])("a record with %s rejects a key that its snapshot would change or drop", (_, schema, wrap) => {
+])("a record with %s rejects a key that its JSON would change or drop", (_, schema, wrap) => {
   normalize(schema, wrap({ 7: "ann", [-1]: "bob" }))
+  LosslessCodec.make(schema).encode(wrap({ 7: "ann", [-1]: "bob" }))
   for (const key of ["007", "7.0", "+7", "-0", "9007199254740993", "abc", ""]) {
     assert.throws(() => normalize(schema, wrap({ 7: "ann", [key]: "bob" })), `the key "${key}"`)
+    assert.throws(() => LosslessCodec.make(schema).encode(wrap({ 7: "ann", [key]: "bob" })))
   }
 })
 
-it("a record with string keys beside its numeric keys keeps every key", () => {
-  const record = { 7: "ann", "007": "bob", abc: "cay" }
-  assert.deepStrictEqual(normalize(Record(Schema.Union([Int, Text]), Text), record), record)
+it.each([
+  Record(Schema.Union([Int, Text]), Text),
+  Record(Schema.Union([Text, Int]), Text),
+  Schema.StructWithRest(Struct({}), [Record(Text, Text), ById])
+])("string keys beside numeric keys do not prevent the conversion of a key (%#)", (schema) => {
+  const record = { 7: "ann", "": "bob", abc: "cay" }
+  assert.deepStrictEqual(normalize(schema, record), record)
+  assert.deepStrictEqual(normalize(schema, { "007": "bob" }, previous), { 7: "bob", "007": "bob" })
+  assert.throws(() => normalize(schema, { "007": "bob" }), `the key "007"`)
+  // A state that already has such keys must remain writable and readable.
+  const existing = Object(normalize(schema, { 7: "ann", "07": "bob", "007": "cay" }, previous))
+  assert.deepStrictEqual(normalize(schema, { ...existing, abc: "dan" }), { ...existing, abc: "dan" })
+  assert.deepStrictEqual(LosslessCodec.make(schema).encode(existing), existing)
+})
+
+it("a command with such a key in its payload does not enter the log", () => {
+  const { encodeCommand } = Codecs.make({ commands: { Put: { payload: Struct({ owners: ById }) } }, state: Int })
+  assert.throws(() => encodeCommand("Put", { owners: { 7: "ann", "007": "bob" } }), `the key "007"`)
 })
 
 it("a struct in a union with such a record still drops an undeclared field", () => {
@@ -88,7 +106,7 @@ it.effect.each([{ others: [] }, { others: [First.toLayer(0, {})] }])(
 it.effect("a migration that returns such a key warns", () =>
   Effect.gen(function*() {
     class Second extends Replicated.Service<Second>()("test/First", { state: ById, commands: {}, queries: {} }) {}
-    const id: string = "007"
+    const id = "7".padStart(3, "0")
     const earlier = [Replicated.migrateFrom(Int, () => ({ 7: "ann", [id]: "bob" }))]
     const [before, after] = [yield* First.toLayer(0, {}).machine, yield* Second.toLayer({}, {}, { earlier }).machine]
     const warnings: Array<string> = []

@@ -11,6 +11,7 @@ import * as SchemaAST from "effect/SchemaAST"
 import * as SchemaIssue from "effect/SchemaIssue"
 import * as SchemaTransformation from "effect/SchemaTransformation"
 import { messageOf } from "../../primitives/defects.ts"
+import { findLostNumericKey } from "../determinism/declaredData.ts"
 import { tryOr } from "../resourceErrors.ts"
 import {
   choiceTest,
@@ -25,7 +26,7 @@ import {
 } from "./ambiguousUnions.ts"
 import * as CompiledParsers from "./compiledParsers.ts"
 import { hasJsonString } from "./jsonStrings.ts"
-import { hasCheckedKeyParts, hasCheckedKeys } from "./schema/schemaAst.ts"
+import { hasCheckedKeyParts, hasCheckedKeys, isNumericRecord, some } from "./schema/schemaAst.ts"
 import { closestIn, type Codec } from "./uncheckedCodec.ts"
 
 type AnySchema = Schema.Codec<unknown, unknown>
@@ -141,6 +142,17 @@ const rejectingInvalidKeys = (schema: AnySchema, encoder: CompiledParsers.Parse,
   }
 }
 
+/** Makes an encoder reject a key such as "007" in a record with numeric keys. It would overwrite the entry 7. */
+const rejectingNumericKeys = ({ ast }: AnySchema, encode: Convert, decode: Convert): Convert => {
+  if (!some(ast, isNumericRecord)) return encode
+  return (value) => {
+    const json = encode(value)
+    const lost = findLostNumericKey(ast, value, () => decode(json))
+    if (lost !== undefined) throw new LostField(lost)
+    return json
+  }
+}
+
 /** Makes an encoder reject a value whose JSON would be decoded as the wrong union member. */
 const rejectingChangedValues = ({ ast }: AnySchema, { decode, encode }: Codec): Convert => {
   if (!mayChangeValue(ast)) return encode
@@ -162,7 +174,7 @@ export const make = (schema: AnySchema, derive: Derive = Schema.toCodecJson): Co
     : { encode, decode }
   const codec = checked(schema, best, undefined, { checksTypes: true, derive })
   const exact = omittingUndefined(schema.ast, rejectingChangedValues(schema, { ...best, encode: codec.encode }))
-  return { ...codec, encode: rejectingInvalidKeys(schema, encode, exact) }
+  return { ...codec, encode: rejectingNumericKeys(schema, rejectingInvalidKeys(schema, encode, exact), best.decode) }
 }
 
 /** Like `make`, as a schema. Use it in place of `Schema.toCodecJson`. */
@@ -171,6 +183,7 @@ export const toSchema = <A>(
   derive: Derive = Schema.toCodecJson
 ): Schema.Codec<A, unknown> => {
   if (
+    !some(schema.ast, isNumericRecord) &&
     ![mayLoseContent, mayChangeValue, hasCheckedKeys, hasCheckedKeyParts, hasJsonString].some((test) =>
       test(schema.ast)
     )

@@ -8,6 +8,7 @@
  * A value whose schema describes no fields is left to `Equal.equals`. Its properties may be private or cyclic.
  */
 import * as Chunk from "effect/Chunk"
+import * as Equal from "effect/Equal"
 import * as HashSet from "effect/HashSet"
 import * as Option from "effect/Option"
 import * as Result from "effect/Result"
@@ -41,18 +42,29 @@ const classKey = Symbol()
 
 interface Walk {
   readonly memo: Memo
-  /** Receives each key that a record with numeric keys would change or drop. */
-  readonly onLostKey?: (key: string) => void
+  /** Receives each key that a record with numeric keys may change or drop. */
+  readonly onSuspectKey?: (key: string, isDeclared: boolean) => void
 }
 
 /** Returns a copy in which `Schema.Class` instances are plain objects, and maps and sets are a `Map` or `Set`. */
 export const declaredData = (ast: AST, value: unknown): unknown => dataOf([ast], value, { memo: new Map() })
 
-/** Returns the first key that a record with numeric keys would change or drop, such as "007" or "abc". */
-export const findLostNumericKey = (ast: AST, value: unknown): string | undefined => {
-  let first: string | undefined
-  dataOf([ast], value, { memo: new Map(), onLostKey: (key) => void (first ??= key) })
-  return first
+/**
+ * Describes a key that a record with numeric keys would change or drop, such as "007" or "abc". `restore` returns the
+ * round trip of the value.
+ */
+export const findLostNumericKey = (ast: AST, value: unknown, restore: () => unknown): string | undefined => {
+  const keys: { declared?: string; undeclared?: string } = {}
+  const data = dataOf([ast], value, {
+    memo: new Map(),
+    onSuspectKey: (key, isDeclared) => void (keys[isDeclared ? "declared" : "undeclared"] ??= key)
+  })
+  // A record that also has string keys keeps "007", but may copy its value to 7.
+  const isIntact = () => keys.declared === undefined || Equal.equals(data, declaredData(ast, restore()))
+  const key = keys.undeclared ?? (isIntact() ? undefined : keys.declared)
+  return key === undefined
+    ? undefined
+    : `a record with numeric keys would change or drop the key ${JSON.stringify(key)}`
 }
 
 const dataOf = (types: Types, value: unknown, walk: Walk): unknown => {
@@ -128,10 +140,12 @@ const ofContainer = (matching: Types, value: object, walk: Walk): unknown => {
 const ofFields = (matching: Types, value: object, walk: Walk): object => {
   const data: Record<PropertyKey, unknown> = { [classKey]: classOf(matching, value) }
   const fields = fieldsOf(matching, value, walk)
-  if (walk.onLostKey !== undefined && matching.some(isNumericRecord)) {
-    // If the value also matches a struct, a non-numeric key may be an undeclared field of that struct.
-    const isEntry = (key: string) => matching.every(isNumericRecord) || !Number.isNaN(Number(key))
-    for (const key of Object.keys(value)) if (!fields.has(key) && isEntry(key)) walk.onLostKey(key)
+  if (walk.onSuspectKey !== undefined && matching.some(isNumericRecord)) {
+    // If the value also matches a struct, a key that is not converted may be an undeclared field of that struct.
+    const isRecord = matching.every(isNumericRecord)
+    for (const key of Object.keys(value)) {
+      if (isConverted(key) || (isRecord && !fields.has(key))) walk.onSuspectKey(key, fields.has(key))
+    }
   }
   for (const [name, types] of fields) {
     const field = dataOf(types, Reflect.get(value, name), walk)
@@ -140,6 +154,10 @@ const ofFields = (matching: Types, value: object, walk: Walk): object => {
   }
   return data
 }
+
+/** Whether Effect converts a key to another key when it parses the key as a number. */
+const isConverted = (key: string): boolean =>
+  /^[+-]?(\d+(\.\d+)?|\.\d+)(e[+-]?\d+)?$/i.test(key) && String(Number(key)) !== key
 
 /** A subclass counts as the class that the schema declares. An instance under a struct schema counts as plain. */
 const classOf = (matching: Types, value: object): unknown => {

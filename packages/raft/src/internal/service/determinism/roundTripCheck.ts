@@ -103,11 +103,11 @@ export const restorer = (ast: SchemaAST.AST): (value: unknown, findings: Finding
   const roundTrip = (value: unknown, findings: Findings): unknown => {
     if (needsDepthCheck && exceedsDepth(value, findings)) throw new Rejection(tooDeep)
     if (hasEmptyStruct && findings.checksValues === true && isTooDeep(value, false, true)) throw new Rejection(tooDeep)
-    const lostKey = hasNumericKeys && findings.checksNumericKeys === true ? findLostNumericKey(ast, value) : undefined
-    if (lostKey !== undefined) {
-      throw new Rejection(`a record with numeric keys would change or drop the key ${JSON.stringify(lostKey)}`)
-    }
-    const { json, restored } = findings.keepsFields === true ? byData(value) : byEquality(value)
+    const convert = findings.keepsFields === true ? byData : byEquality
+    const checksKeys = hasNumericKeys && findings.checksNumericKeys === true
+    const lostKey = checksKeys ? findLostNumericKey(ast, value, () => convert(value).restored) : undefined
+    if (lostKey !== undefined) throw new Rejection(lostKey)
+    const { json, restored } = convert(value)
     const unstable = findings.keepsFields === true && isObject(restored) ? findUnstable?.(restored, json) : undefined
     if (unstable !== undefined) throw new Rejection(`${unstable}, because a constructor or transformation changes it`)
     if (!isValid(restored)) findings.invalid = whyInvalid(typed, restored)
