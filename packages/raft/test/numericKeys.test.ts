@@ -1,11 +1,13 @@
 /** Tests records with numeric keys, whose snapshot converts each key to a number and back. */
+import { RunningClock } from "@effect-raft/testing"
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, it } from "@effect/vitest"
-import { Chunk, Effect, HashMap, Logger, Option, Schema } from "effect"
-import { Replicated } from "effect-raft"
+import { Chunk, Context, Effect, HashMap, Logger, Option, Schema, type Scope } from "effect"
+import { Raft, Replicated } from "effect-raft"
 import * as Codecs from "../src/internal/service/codec/codecs.ts"
 import * as LosslessCodec from "../src/internal/service/codec/losslessCodec.ts"
 import { capability, fieldCapability, findingsFor } from "../src/internal/service/determinism/stateRule.ts"
+import * as TypedCluster from "./TypedCluster.ts"
 
 const { Int, Record, String: Text, Struct } = Schema
 const ById = Record(Int, Text)
@@ -56,6 +58,15 @@ it.each([
 it("a command with such a key in its payload does not enter the log", () => {
   const { encodeCommand } = Codecs.make({ commands: { Put: { payload: Struct({ owners: ById }) } }, state: Int })
   assert.throws(() => encodeCommand("Put", { owners: { 7: "ann", "007": "bob" } }), `the key "007"`)
+})
+
+it("a member rejects such a key from a client that declares string keys", () => {
+  const payload = Struct({ owners: Schema.HashMap(Text, ById), names: Record(Text, Text) })
+  const { acceptPayload } = Codecs.make({ commands: { Put: { payload } }, state: Int })
+  for (const decode of [(json: unknown) => acceptPayload("Put", json), LosslessCodec.make(payload).decode]) {
+    decode({ owners: [["a", { 7: "ann" }]], names: { "007": "bob" } })
+    assert.throws(() => decode({ owners: [["a", { 7: "ann", "007": "bob" }]], names: { "007": "" } }), `the key "007"`)
+  }
 })
 
 it("a struct in a union with such a record still drops an undeclared field", () => {
@@ -114,3 +125,40 @@ it.effect("a migration that returns such a key warns", () =>
     yield* Effect.provide(after.restore(yield* before.snapshot), Logger.layer([logger]))
     assert.include(warnings.join(), `the key "007"`)
   }).pipe(Effect.scoped))
+
+const withAlias = { 7: "ann", ["7".padStart(3, "0")]: "bob" }
+
+/** Runs a test on a one-node cluster, and returns the node's warnings. */
+const warningsOf = <E>(
+  test: (cluster: Effect.Success<ReturnType<typeof TypedCluster.make>>) => Effect.Effect<unknown, E, Scope.Scope>
+) => {
+  const warnings: Array<string> = []
+  const logger = Logger.make(({ message }) => warnings.push(String(message)))
+  return Effect.flatMap(TypedCluster.make({}, ["n1"]), test).pipe(
+    Effect.scoped,
+    Effect.provide([RunningClock.layer, Logger.layer([logger])]),
+    Effect.map(() => warnings.filter((text) => text.includes(`the key "007"`)))
+  )
+}
+
+it.effect("an initial state with such a key warns", () =>
+  Effect.map(
+    warningsOf((cluster) =>
+      cluster.start("n1", Owners.toLayer(withAlias, { Put: (all) => [all, undefined], All: (all) => all }))
+    ),
+    (warnings) => assert.include(warnings[0], "the initial state of test/Owners")
+  ))
+
+it.effect.each([
+  { event: "a snapshot dropped", takesSnapshot: true },
+  { event: "enabling normalization dropped", takesSnapshot: false }
+])(
+  "a node warns when $event such a key of an older state",
+  ({ event, takesSnapshot }) =>
+    warningsOf(Effect.fnUntraced(function*(cluster) {
+      const node = yield* Effect.provideService(cluster.start("n1", Owners.layer), Replicated.NormalizesStates, false)
+      yield* Effect.delay(Context.get(node, Owners).Put({ id: "007", owner: "bob" }), "2 seconds")
+      yield* takesSnapshot ? Context.get(node, Raft.Raft).snapshot : cluster.start("n1", Owners.layer)
+      yield* Effect.sleep("5 seconds")
+    })).pipe(Effect.map((warnings) => assert.include(warnings.join(), event)))
+)

@@ -25,6 +25,7 @@ import { isMisjudged, isTooDeep, tooDeep } from "./depthLimit.ts"
 import { hasOptionalErrorField } from "./errorClasses.ts"
 import * as FastCommandCodec from "./fastCommandCodec.ts"
 import * as LosslessCodec from "./losslessCodec.ts"
+import * as NumericKeys from "./numericKeys.ts"
 import * as PayloadEncoder from "./payloadEncoder.ts"
 import { fingerprint } from "./schema/fingerprint.ts"
 import {
@@ -241,7 +242,10 @@ const commandOf = (tag: string, name: string, payload: Schema.Codec<unknown, unk
     encode,
     prune: PayloadEncoder.prunerOf(payload),
     decode,
-    decodeNew: LosslessCodec.checkedDecoder(payload, { encode, decode }),
+    decodeNew: NumericKeys.checkedDecoder(payload.ast, {
+      encode,
+      decode: LosslessCodec.checkedDecoder(payload, { encode, decode })
+    }),
     // Do not trust an overlapping union, because the encoder and the decoder may select different members.
     isTrusted: isTrusted(payload.ast) && !isAmbiguous(payload.ast),
     isUnbounded: isUnbounded(payload.ast),

@@ -26,6 +26,7 @@ import {
 } from "./ambiguousUnions.ts"
 import * as CompiledParsers from "./compiledParsers.ts"
 import { hasJsonString } from "./jsonStrings.ts"
+import * as NumericKeys from "./numericKeys.ts"
 import { hasCheckedKeyParts, hasCheckedKeys, isNumericRecord, some } from "./schema/schemaAst.ts"
 import { closestIn, type Codec } from "./uncheckedCodec.ts"
 
@@ -174,7 +175,10 @@ export const make = (schema: AnySchema, derive: Derive = Schema.toCodecJson): Co
     : { encode, decode }
   const codec = checked(schema, best, undefined, { checksTypes: true, derive })
   const exact = omittingUndefined(schema.ast, rejectingChangedValues(schema, { ...best, encode: codec.encode }))
-  return { ...codec, encode: rejectingNumericKeys(schema, rejectingInvalidKeys(schema, encode, exact), best.decode) }
+  return {
+    encode: rejectingNumericKeys(schema, rejectingInvalidKeys(schema, encode, exact), best.decode),
+    decode: NumericKeys.checkedDecoder(schema.ast, codec)
+  }
 }
 
 /** Like `make`, as a schema. Use it in place of `Schema.toCodecJson`. */

@@ -16,6 +16,7 @@ import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
 import { isOpen, matches, type Memo } from "../codec/ambiguousUnions.ts"
 import * as CompiledParsers from "../codec/compiledParsers.ts"
+import { describeLoss, isConverted } from "../codec/numericKeys.ts"
 import { isCollection } from "../codec/schema/isCollection.ts"
 import {
   classFieldsOf,
@@ -62,9 +63,7 @@ export const findLostNumericKey = (ast: AST, value: unknown, restore: () => unkn
   // A record that also has string keys keeps "007", but may copy its value to 7.
   const isIntact = () => keys.declared === undefined || Equal.equals(data, declaredData(ast, restore()))
   const key = keys.undeclared ?? (isIntact() ? undefined : keys.declared)
-  return key === undefined
-    ? undefined
-    : `a record with numeric keys would change or drop the key ${JSON.stringify(key)}`
+  return key === undefined ? undefined : describeLoss(key)
 }
 
 const dataOf = (types: Types, value: unknown, walk: Walk): unknown => {
@@ -154,10 +153,6 @@ const ofFields = (matching: Types, value: object, walk: Walk): object => {
   }
   return data
 }
-
-/** Whether Effect converts a key to another key when it parses the key as a number. */
-const isConverted = (key: string): boolean =>
-  /^[+-]?(\d+(\.\d+)?|\.\d+)(e[+-]?\d+)?$/i.test(key) && String(Number(key)) !== key
 
 /** A subclass counts as the class that the schema declares. An instance under a struct schema counts as plain. */
 const classOf = (matching: Types, value: object): unknown => {

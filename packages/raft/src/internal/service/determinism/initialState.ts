@@ -94,7 +94,12 @@ const rejectionOf = (accept: Accept, state: unknown, options?: Partial<Findings>
  */
 const findRejected = ({ described: { codecs, id }, initial }: Service): string | undefined => {
   const { normalize } = codecs.rules
-  const reason = rejectionOf(normalize, initial, { checksTypes: true, checksValues: true, keepsFields: true })
+  const reason = rejectionOf(normalize, initial, {
+    checksNumericKeys: true,
+    checksTypes: true,
+    checksValues: true,
+    keepsFields: true
+  })
   if (reason === undefined || rejectionOf(normalize, initial) !== undefined) return undefined
   return `the initial state of ${id} does not round-trip through a snapshot: ${reason}`
 }

@@ -3,7 +3,9 @@
  * undeclared property affects every union that is encoded in the same batch.
  */
 import { findLostField, isAmbiguous } from "../codec/ambiguousUnions.ts"
+import { isNumericRecord, some } from "../codec/schema/schemaAst.ts"
 import { hasField } from "../codec/schema/shape.ts"
+import { findLostNumericKey } from "../determinism/declaredData.ts"
 import type { Fields, Plan } from "./chunkPlan.ts"
 import type { PartCodec } from "./partCodec.ts"
 import { smallFieldsOf, write } from "./streamingEncoder.ts"
@@ -51,6 +53,8 @@ const testing = ({ ast, decode, encode }: PartCodec, pathOf: (field: string) => 
   decode,
   encode: (value) => {
     if (isAmbiguous(ast)) report(findLostField(ast, value, decode(encode(value)), pathOf))
+    const lostKey = some(ast, isNumericRecord) ? findLostNumericKey(ast, value, () => decode(encode(value))) : undefined
+    if (lostKey !== undefined) report(`would lose an entry, because ${lostKey}`)
     return []
   }
 })
