@@ -2,7 +2,7 @@
 import { Busy } from "../../../RaftError.ts"
 
 export const advice = "Run the same version on all nodes, and make sure that handlers are deterministic. " +
-  "A node that still diverges after a restart needs an empty disk"
+  "A node that still diverges after a restart with that version needs an empty disk"
 
 export const tieAdvice = "Run the same version on all nodes, and make sure that handlers are deterministic. " +
   "Then transfer leadership to an up-to-date voter whose state is correct, " +
