@@ -2,11 +2,25 @@
 import { RunningClock } from "@effect-raft/testing"
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, it } from "@effect/vitest"
-import { Chunk, Context, Effect, HashMap, Logger, Option, Schema, type Scope } from "effect"
+import {
+  Chunk,
+  Context,
+  Effect,
+  HashMap,
+  Logger,
+  Option,
+  Schema,
+  SchemaIssue,
+  SchemaParser,
+  SchemaTransformation,
+  type Scope
+} from "effect"
 import { Raft, Replicated } from "effect-raft"
+import * as PayloadCodecs from "../src/internal/remote/protocol/payloadCodecs.ts"
 import * as Codecs from "../src/internal/service/codec/codecs.ts"
 import * as LosslessCodec from "../src/internal/service/codec/losslessCodec.ts"
 import { capability, fieldCapability, findingsFor } from "../src/internal/service/determinism/stateRule.ts"
+import * as Registry from "../src/internal/service/registry.ts"
 import * as TypedCluster from "./TypedCluster.ts"
 
 const { Int, Record, String: Text, Struct } = Schema
@@ -17,6 +31,31 @@ const current = [...previous, "effect-raft/numeric-keys"]
 const normalize = (state: Schema.Codec<unknown, unknown>, value: unknown, agreed = current) =>
   Codecs.make({ commands: {}, state }).rules.normalize(undefined, value, findingsFor(agreed))
 
+class Custom {
+  readonly value: unknown
+  constructor(value: unknown) {
+    this.value = value
+  }
+}
+
+const CustomOfIds = Schema.declareConstructor<Custom>()(
+  [ById],
+  ([item]) => (input, ast, options) =>
+    input instanceof Custom
+      ? Effect.map(SchemaParser.decodeUnknownEffect(item)(input.value, options), (value) => new Custom(value))
+      : Effect.fail(new SchemaIssue.InvalidType(ast)),
+  {
+    toCodec: ([item]) =>
+      Schema.link<Custom>()(
+        Struct({ value: item }),
+        SchemaTransformation.transform({
+          decode: ({ value }) => new Custom(value),
+          encode: (custom) => Object({ ...custom })
+        })
+      )
+  }
+)
+
 class Box extends Schema.Class<Box>("Box")({ owners: ById }) {}
 
 it.each<readonly [string, Schema.Codec<unknown, unknown>, (record: object) => unknown]>([
@@ -24,7 +63,7 @@ it.each<readonly [string, Schema.Codec<unknown, unknown>, (record: object) => un
   ["Number keys", Record(Schema.Number, Text), (record) => record],
   ["FiniteFromString keys", Record(Schema.FiniteFromString, Text), (record) => record],
   ["a union of keys", Record(Schema.Union([Int, Schema.TemplateLiteral(["u", Text])]), Text), (record) => record],
-  ["declared fields", Schema.StructWithRest(Struct({ name: Text }), [ById]), (record) => ({ ...record, name: "" })],
+  ["a custom container around it", CustomOfIds, (record) => new Custom(record)],
   ["a class around it", Box, (owners) => Object.assign(new Box({ owners: {} }), { owners })],
   ["an Option around it", Schema.OptionFromNullOr(ById), Option.some],
   ["a Chunk around it", Schema.Chunk(ById), Chunk.of],
@@ -60,13 +99,34 @@ it("a command with such a key in its payload does not enter the log", () => {
   assert.throws(() => encodeCommand("Put", { owners: { 7: "ann", "007": "bob" } }), `the key "007"`)
 })
 
-it("a member rejects such a key from a client that declares string keys", () => {
-  const payload = Struct({ owners: Schema.HashMap(Text, ById), names: Record(Text, Text) })
+it.each([
+  { schema: Schema.HashMap(Text, ById), wrap: (record: object): unknown => [["a", record]] },
+  { schema: Schema.fromJsonString(ById), wrap: JSON.stringify }
+])("a member rejects such a key from a client that declares string keys (%#)", ({ schema, wrap }) => {
+  const payload = Struct({ owners: schema, names: Record(Text, Text) })
   const { acceptPayload } = Codecs.make({ commands: { Put: { payload } }, state: Int })
-  for (const decode of [(json: unknown) => acceptPayload("Put", json), LosslessCodec.make(payload).decode]) {
-    decode({ owners: [["a", { 7: "ann" }]], names: { "007": "bob" } })
-    assert.throws(() => decode({ owners: [["a", { 7: "ann", "007": "bob" }]], names: { "007": "" } }), `the key "007"`)
-  }
+  const accept = (owners: object) => acceptPayload("Put", { owners: wrap(owners), names: { "007": "{" } })
+  accept({ 7: "ann" })
+  assert.throws(() => accept({ 7: "ann", "007": "bob" }), `the key "007"`)
+})
+
+it("a client ignores a new field of a result, whatever its keys are", () =>
+  assert.deepStrictEqual(
+    LosslessCodec.make(Struct({ byId: ById })).decode({ byId: { 7: "ann" }, byVersion: { "1.0": 1 } }),
+    { byId: { 7: "ann" } }
+  ))
+
+it("a client rejects such a key in a result that it may write back", () => {
+  const queries = { Get: Replicated.query({ success: PayloadCodecs.strict(Struct({ byId: ById })) }) }
+  class Cell extends Replicated.Service<Cell>()("test/Cell", { state: Int, commands: {}, queries }) {}
+  const { success } = PayloadCodecs.of(Registry.find(Cell)).queries.get("Get")!
+  assert.throws(() => success.decode({ byId: { 7: "ann", "007": "bob" } }), `the key "007"`)
+})
+
+it("a struct with a numeric index signature still drops an undeclared field", () => {
+  const schema = Schema.StructWithRest(Struct({ name: Text }), [ById])
+  assert.deepStrictEqual(normalize(schema, { name: "ann", extra: "" }), { name: "ann" })
+  assert.throws(() => normalize(schema, { name: "ann", "007": "bob" }), `the key "007"`)
 })
 
 it("a struct in a union with such a record still drops an undeclared field", () => {

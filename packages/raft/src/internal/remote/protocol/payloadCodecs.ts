@@ -1,6 +1,7 @@
 /** JSON codecs for the payloads, replies and errors of a service, as exchanged with remote clients. */
 import type * as Schema from "effect/Schema"
 import * as LosslessCodec from "../../service/codec/losslessCodec.ts"
+import * as NumericKeys from "../../service/codec/numericKeys.ts"
 import * as PayloadEncoder from "../../service/codec/payloadEncoder.ts"
 import * as StrictDecoder from "../../service/codec/strictDecoder.ts"
 import type { Codec } from "../../service/codec/uncheckedCodec.ts"
@@ -30,7 +31,9 @@ export const strict = <S extends Schema.Top>(success: S): S => {
 
 const resultCodecOf = (success: Schema.Codec<unknown, unknown>): Codec => {
   const codec = LosslessCodec.make(success)
-  return strictResults.has(success) ? { ...codec, decode: StrictDecoder.decoder(success, codec.decode) } : codec
+  if (!strictResults.has(success)) return codec
+  const decode = StrictDecoder.decoder(success, codec.decode)
+  return { ...codec, decode: NumericKeys.checkedDecoder(success.ast, { ...codec, decode }) }
 }
 
 /** Returns the commands and queries of a service, by tag. */

@@ -26,7 +26,6 @@ import {
 } from "./ambiguousUnions.ts"
 import * as CompiledParsers from "./compiledParsers.ts"
 import { hasJsonString } from "./jsonStrings.ts"
-import * as NumericKeys from "./numericKeys.ts"
 import { hasCheckedKeyParts, hasCheckedKeys, isNumericRecord, some } from "./schema/schemaAst.ts"
 import { closestIn, type Codec } from "./uncheckedCodec.ts"
 
@@ -176,8 +175,8 @@ export const make = (schema: AnySchema, derive: Derive = Schema.toCodecJson): Co
   const codec = checked(schema, best, undefined, { checksTypes: true, derive })
   const exact = omittingUndefined(schema.ast, rejectingChangedValues(schema, { ...best, encode: codec.encode }))
   return {
-    encode: rejectingNumericKeys(schema, rejectingInvalidKeys(schema, encode, exact), best.decode),
-    decode: NumericKeys.checkedDecoder(schema.ast, codec)
+    ...codec,
+    encode: rejectingNumericKeys(schema, rejectingInvalidKeys(schema, encode, exact), best.decode)
   }
 }
 

@@ -8,6 +8,7 @@
  * A value whose schema describes no fields is left to `Equal.equals`. Its properties may be private or cyclic.
  */
 import * as Chunk from "effect/Chunk"
+import * as Effect from "effect/Effect"
 import * as Equal from "effect/Equal"
 import * as HashSet from "effect/HashSet"
 import * as Option from "effect/Option"
@@ -30,6 +31,7 @@ import { hasField, isObject, isPlain } from "../codec/schema/shape.ts"
 import { mapWrapped, wrappedIn } from "../codec/schema/wrappedValues.ts"
 import { setField } from "../codec/strictJson.ts"
 import { retainingKeys } from "../codec/uncheckedCodec.ts"
+import { tryOr } from "../resourceErrors.ts"
 
 type AST = SchemaAST.AST
 
@@ -56,12 +58,13 @@ export const declaredData = (ast: AST, value: unknown): unknown => dataOf([ast],
  */
 export const findLostNumericKey = (ast: AST, value: unknown, restore: () => unknown): string | undefined => {
   const keys: { declared?: string; undeclared?: string } = {}
-  const data = dataOf([ast], value, {
+  const walk: Walk = {
     memo: new Map(),
     onSuspectKey: (key, isDeclared) => void (keys[isDeclared ? "declared" : "undeclared"] ??= key)
-  })
+  }
+  const data = dataOf([ast], value, walk)
   // A record that also has string keys keeps "007", but may copy its value to 7.
-  const isIntact = () => keys.declared === undefined || Equal.equals(data, declaredData(ast, restore()))
+  const isIntact = () => keys.declared === undefined || Equal.equals(data, dataOf([ast], restore(), walk))
   const key = keys.undeclared ?? (isIntact() ? undefined : keys.declared)
   return key === undefined ? undefined : describeLoss(key)
 }
@@ -72,8 +75,9 @@ const dataOf = (types: Types, value: unknown, walk: Walk): unknown => {
   if (matching.length === 0) return types.every(isVoid) ? undefined : value
   if (matching.every(isOpen)) return value
   const custom = matching.find((type) => type._tag === "Declaration" && !isOpen(type))
-  if (custom !== undefined && isCustomType(custom)) {
-    return partsOf(custom).length === 0 ? value : ofCustom(custom, value)
+  if (custom?._tag === "Declaration" && isCustomType(custom)) {
+    if (partsOf(custom).length === 0) return value
+    return walk.onSuspectKey === undefined ? ofCustom(custom, value) : contentOf(custom, value, walk)
   }
   const isStruct = matching.every((type) => (classFieldsOf(type) ?? type)._tag === "Objects" && !isOpen(type))
   if (isStruct || isPlain(value) || classStructOf(value) !== undefined) return ofFields(matching, value, walk)
@@ -93,6 +97,16 @@ const ofCustom = (ast: AST, value: object): unknown => {
   const parse = parsers.get(ast) ?? retainingKeys(schema, CompiledParsers.decoder(Schema.toType(schema)))
   parsers.set(ast, parse)
   return parse(value)
+}
+
+/** Returns the content of a custom container before its parser converts any key. Only that parser can reach it. */
+const contentOf = (ast: SchemaAST.Declaration, value: object, walk: Walk): unknown => {
+  const content: Array<unknown> = []
+  const collectors = partsOf(ast).map((part) =>
+    Schema.declare((each): each is unknown => content.push(dataOf([part], each, walk)) > 0).ast
+  )
+  tryOr(() => Effect.runSync(ast.run(collectors)(value, ast, {})), undefined)
+  return content
 }
 
 const isVoid = (ast: AST): boolean => ast._tag === "Void" || (ast._tag === "Suspend" && isVoid(ast.thunk()))
@@ -140,8 +154,8 @@ const ofFields = (matching: Types, value: object, walk: Walk): object => {
   const data: Record<PropertyKey, unknown> = { [classKey]: classOf(matching, value) }
   const fields = fieldsOf(matching, value, walk)
   if (walk.onSuspectKey !== undefined && matching.some(isNumericRecord)) {
-    // If the value also matches a struct, a key that is not converted may be an undeclared field of that struct.
-    const isRecord = matching.every(isNumericRecord)
+    // If the value matches a struct, a key that is not converted may be an undeclared field of that struct.
+    const isRecord = matching.every((type) => type._tag === "Objects" && type.propertySignatures.length === 0)
     for (const key of Object.keys(value)) {
       if (isConverted(key) || (isRecord && !fields.has(key))) walk.onSuspectKey(key, fields.has(key))
     }
