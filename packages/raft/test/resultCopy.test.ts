@@ -18,6 +18,13 @@ it("copies a regular expression, because a match changes its lastIndex", () => {
   assert.strictEqual(pattern.lastIndex, 0)
 })
 
+it("copies URLSearchParams", () => {
+  const parameters = new URLSearchParams("a=1&a=%20")
+  const copy = Object(copyOf(parameters))
+  copy.append("b", "2")
+  assert.deepStrictEqual([String(parameters), String(copy)], ["a=1&a=+", "a=1&a=+&b=2"])
+})
+
 it("copies the value of a successful Exit", () => {
   const exit = Exit.succeed([2, 1])
   assert.deepStrictEqual(copyOf(exit), exit)

@@ -1,9 +1,9 @@
 /**
  * Copies a result for a caller on the same node, so that mutating the result cannot change the node's state.
  *
- * Only plain data (`plainData.ts`), regular expressions and successful `Exit` values are copied. Any other object is
- * shared, because a copy could behave differently. `HashMap`, `HashSet` and `SortedMap` are shared too, because copying
- * them would make a query take time linear in their size.
+ * Only plain data (`plainData.ts`), `RegExp`, `URLSearchParams` and successful `Exit` values are copied. Any other
+ * object is shared, because a copy could behave differently. `HashMap`, `HashSet` and `SortedMap` are shared too,
+ * because copying them would make a query take time linear in their size.
  */
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
@@ -57,11 +57,17 @@ const copyFields = (value: object, depth: number, pass: Pass): object => {
   return fields
 }
 
+/** False for a subclass, whose constructor may take other arguments. */
+const isSearchParams = (value: object): boolean =>
+  Reflect.get(value, Symbol.toStringTag) === "URLSearchParams" &&
+  Object.hasOwn(Object.getPrototypeOf(value), Symbol.toStringTag)
+
 const copyObject = (value: object, depth: number, pass: Pass): unknown => {
   const prototype = Reflect.getPrototypeOf(value)
   if (prototype === Object.prototype) return copyFields(value, depth, pass)
   if (Exit.isExit(value)) return Exit.map(value, (success) => copyAt(success, depth, pass))
   if (value instanceof RegExp && prototype === RegExp.prototype) return new RegExp(value)
+  if (isSearchParams(value)) return Reflect.construct(value.constructor, [String(value)])
   if (!isPlainValue(value)) return value
   const copy = (part: unknown) => copyAt(part, depth, pass)
   if (Array.isArray(value)) return value.map(copy)
