@@ -19,7 +19,8 @@ type Apply = (total: number, order: Order) => number
 const shop = (
   commands: Readonly<Record<string, readonly [fields: Schema.Struct.Fields, apply: Apply]>>,
   options: Replicated.LayerOptions<number> = {},
-  initial = 0
+  initial = 0,
+  id = "app/Shop"
 ) => {
   const schemas = Object.entries(commands).map(([name, [payload]]) =>
     [name, Replicated.command({ payload: payload as { readonly euros: typeof Int } })] as const
@@ -27,7 +28,7 @@ const shop = (
   const functions = Object.entries(commands).map(([name, [, apply]]) =>
     [name, (total: number, order: Order) => [apply(total, order), undefined]] as const
   )
-  return Replicated.Service()("app/Shop", {
+  return Replicated.Service()(id, {
     state: Int,
     commands: Object.fromEntries(schemas),
     queries: { Total: Replicated.query({ success: Int }) }
@@ -120,6 +121,11 @@ const rows: Readonly<Record<string, Row>> = {
   "change the state schema (schema migration)": {
     right: inCents((total) => ({ cents: 100 * total })),
     wrong: inCents((total) => ({ cents: total }))
+  },
+  "rename a service's ID": {
+    before: shop({ Order: [euros, add] }, ending),
+    right: shop({ Order: [euros, add] }, ending),
+    wrong: shop({ Order: [euros, add] }, ending, 0, "app/Store")
   },
   "remove time-based changes": {
     before: shop({ Order: [euros, add] }, ending),
