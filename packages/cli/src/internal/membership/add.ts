@@ -73,8 +73,9 @@ export const command = Command.make(
         (work) => CatchUp.during(work, { cluster, id, timeout, pendingMessage }),
         Effect.flatMap((index) => {
           const result = `Member ${id} ${hadRole === true ? "is already" : "added as"} a ${role}.${promotion}`
-          const check = learner ? Effect.void : NewVoterCheck.check(cluster, id, index, result)
-          return Effect.andThen(check, Output.print(json, result, { index }))
+          return learner
+            ? Output.print(json, result, { index })
+            : NewVoterCheck.report(cluster, id, index, result, json)
         }),
         Effect.andThen(learner ? UnreachableHints.warn(cluster, id, address) : Effect.void)
       ))

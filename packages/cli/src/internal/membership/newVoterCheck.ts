@@ -23,19 +23,20 @@ const awaitApplied = Effect.fnUntraced(function*(cluster: Cluster, id: string, i
   }
 })
 
-/** Fails if the member is blocked. `index` is the entry that changed the membership, and `result` describes it. */
-export const check = Effect.fnUntraced(function*(
+/** Prints `result`, or fails with it if the member is blocked. `index` is the entry that changed the membership. */
+export const report = Effect.fnUntraced(function*(
   cluster: Cluster,
   id: string,
   index: LogPosition.Index,
-  result: string
+  result: string,
+  json: boolean
 ) {
   const unconfirmed = `Could not confirm that ${id} has applied the log. Run \`effect-raft wait ${id}\` to check.`
   const reason = yield* awaitApplied(cluster, id, index).pipe(
     Effect.timeout(timeout),
     Effect.catch(() => Effect.as(Output.complain(unconfirmed), null))
   )
-  if (reason === null) return
+  if (reason === null) return yield* Output.print(json, result, { index })
   return yield* new Failure({
     code: 1,
     sentence: `${result} However, ${id} cannot serve requests: ${reason}`

@@ -39,10 +39,7 @@ export const command = Command.make(
             }),
           Effect.flatMap((index) => {
             const result = `Member ${id} ${wasVoter === true ? "is already a" : "promoted to"} voter.`
-            return Effect.andThen(
-              NewVoterCheck.check(cluster, id, index, result),
-              Output.print(json, result, { index })
-            )
+            return NewVoterCheck.report(cluster, id, index, result, json)
           })
         )
     )

@@ -44,7 +44,7 @@ export const command = Command.make(
           }),
         Effect.flatMap((index) => {
           const result = `Member ${old} replaced by ${id}. If ${old} is still running, stop it now.`
-          return Effect.andThen(NewVoterCheck.check(cluster, id, index, result), Output.print(json, result, { index }))
+          return NewVoterCheck.report(cluster, id, index, result, json)
         })
       ))
 ).pipe(

@@ -1,7 +1,7 @@
 /** Fails calls that wait for an entry, such as the one that enables a service, if this node will not apply it. */
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
-import type { Raft } from "../../Raft.ts"
+import type { Raft, RaftStatus } from "../../Raft.ts"
 import { Busy, NotLeader } from "../../RaftError.ts"
 import type { OtherMember } from "../../StateMachine.ts"
 
@@ -22,14 +22,10 @@ const failIfBlocked = (raft: Raft["Service"]) =>
   )
 
 /** A witness applies no entries, so a wait for an entry would never end. */
-const failIfWitness = (raft: Raft["Service"]) =>
-  Effect.flatMap(
-    raft.status,
-    ({ id, leader, members }) =>
-      members.some((member) => member.id === id && member.isWitness === true)
-        ? Effect.fail(new NotLeader({ leader }))
-        : Effect.void
-  )
+const failIfWitness = ({ id, leader, members }: RaftStatus) =>
+  members.some((member) => member.id === id && member.isWitness === true)
+    ? Effect.fail(new NotLeader({ leader }))
+    : Effect.void
 
 /** Fails `stream` on a witness, including a node that joins the cluster as a witness after the stream has started. */
 export const failOnWitness = <A, E>(
@@ -37,11 +33,11 @@ export const failOnWitness = <A, E>(
   stream: Stream.Stream<A, E>
 ): Stream.Stream<A, E | NotLeader> =>
   Stream.unwrap(Effect.gen(function*() {
-    const { id, members } = yield* raft.status
-    yield* failIfWitness(raft)
+    const status = yield* raft.status
+    yield* failIfWitness(status)
     // Optimization: a member cannot be converted to a witness.
-    if (members.some((member) => member.id === id)) return stream
-    const joined = Stream.runForEach(raft.changes, () => failIfWitness(raft))
+    if (status.members.some(({ id }) => id === status.id)) return stream
+    const joined = Stream.runForEach(raft.changes, failIfWitness)
     return Stream.interruptWhen(stream, Effect.andThen(joined, Effect.never))
   }))
 
@@ -51,7 +47,7 @@ export const failOnWitness = <A, E>(
  */
 export const failAfter = Effect.fnUntraced(
   function*(raft: Raft["Service"], millis: number, summary: string, diagnose?: Diagnose) {
-    yield* failIfWitness(raft)
+    yield* failIfWitness(yield* raft.status)
     yield* failIfBlocked(raft)
     yield* Effect.sleep(millis)
     yield* failIfBlocked(raft)

@@ -335,8 +335,7 @@ class Members implements Failover {
     const isOpen = outcomes.some((outcome) => "open" in outcome || "absent" in outcome) ||
       lacksSession(request, response)
     // Also fail over if the member lacks any query of a shared long poll. Another member may support them all.
-    const isAbsent = lacksWatchedQuery(response)
-    if (mayHaveLeft || isOpen || isAbsent || not === "leader" || not === "now") this.advance(member)
+    if (mayHaveLeft || isOpen || lacksWatchedQuery(response) || not === "leader" || not === "now") this.advance(member)
     if (leader !== undefined) this.prefer(leader, member)
   }
 

@@ -29,8 +29,8 @@ import * as NumericKeys from "./numericKeys.ts"
 import * as PayloadEncoder from "./payloadEncoder.ts"
 import { fingerprint } from "./schema/fingerprint.ts"
 import {
+  hasNumericKeys,
   isEmptyStruct,
-  isNumericRecord,
   isTrusted,
   isUnbounded,
   some,
@@ -260,7 +260,7 @@ const traitsOf = ({ ast }: Codec) => {
     hasEncodedTag: someUnion(ast, "hasEncodedTag"),
     hasUnstableValues,
     needsExactKeys: hasLossyKey(ast),
-    hasNumericKeys: some(ast, isNumericRecord),
+    hasNumericKeys: hasNumericKeys(ast),
     needsExactValues: hasUnstableValues || some(ast, isEmptyStruct),
     hasAmbiguousUnion: hasAmbiguousUnion(ast),
     isAmbiguous: isAmbiguous(ast),

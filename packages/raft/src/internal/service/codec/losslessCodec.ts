@@ -26,7 +26,7 @@ import {
 } from "./ambiguousUnions.ts"
 import * as CompiledParsers from "./compiledParsers.ts"
 import { hasJsonString } from "./jsonStrings.ts"
-import { hasCheckedKeyParts, hasCheckedKeys, isNumericRecord, some } from "./schema/schemaAst.ts"
+import { hasCheckedKeyParts, hasCheckedKeys, hasNumericKeys } from "./schema/schemaAst.ts"
 import { closestIn, type Codec } from "./uncheckedCodec.ts"
 
 type AnySchema = Schema.Codec<unknown, unknown>
@@ -144,7 +144,7 @@ const rejectingInvalidKeys = (schema: AnySchema, encoder: CompiledParsers.Parse,
 
 /** Makes an encoder reject a key such as "007" in a record with numeric keys. It would overwrite the entry 7. */
 const rejectingNumericKeys = ({ ast }: AnySchema, encode: Convert, decode: Convert): Convert => {
-  if (!some(ast, isNumericRecord)) return encode
+  if (!hasNumericKeys(ast)) return encode
   return (value) => {
     const json = encode(value)
     const lost = findLostNumericKey(ast, value, () => decode(json))
@@ -186,8 +186,7 @@ export const toSchema = <A>(
   derive: Derive = Schema.toCodecJson
 ): Schema.Codec<A, unknown> => {
   if (
-    !some(schema.ast, isNumericRecord) &&
-    ![mayLoseContent, mayChangeValue, hasCheckedKeys, hasCheckedKeyParts, hasJsonString].some((test) =>
+    ![mayLoseContent, mayChangeValue, hasCheckedKeys, hasCheckedKeyParts, hasJsonString, hasNumericKeys].some((test) =>
       test(schema.ast)
     )
   ) {

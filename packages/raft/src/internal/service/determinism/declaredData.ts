@@ -71,7 +71,7 @@ export const findLostNumericKey = (ast: AST, value: unknown, restore: () => unkn
 
 const dataOf = (types: Types, value: unknown, walk: Walk): unknown => {
   if (!isObject(value)) return types.every(isVoid) ? undefined : value
-  const matching = matchingOf(types, value, walk)
+  const matching = matchingOf(types, value, walk.memo)
   if (matching.length === 0) return types.every(isVoid) ? undefined : value
   if (matching.every(isOpen)) return value
   const custom = matching.find((type) => type._tag === "Declaration" && !isOpen(type))
@@ -112,9 +112,9 @@ const contentOf = (ast: SchemaAST.Declaration, value: object, walk: Walk): unkno
 const isVoid = (ast: AST): boolean => ast._tag === "Void" || (ast._tag === "Suspend" && isVoid(ast.thunk()))
 
 /** Returns the union members that an object matches. `mayMatch` usually avoids parsing the object. */
-const matchingOf = (types: Types, value: object, walk: Walk): Types => {
+const matchingOf = (types: Types, value: object, memo: Memo): Types => {
   const members = [...new Set(types.flatMap((type) => membersOf(type)))].filter((type) => mayMatch(type, value))
-  return members.length > 1 ? members.filter((type) => matches(type, value, walk.memo)) : members
+  return members.length > 1 ? members.filter((type) => matches(type, value, memo)) : members
 }
 
 const mayMatch = (ast: AST, value: object): boolean => {
@@ -152,7 +152,7 @@ const ofContainer = (matching: Types, value: object, walk: Walk): unknown => {
 
 const ofFields = (matching: Types, value: object, walk: Walk): object => {
   const data: Record<PropertyKey, unknown> = { [classKey]: classOf(matching, value) }
-  const fields = fieldsOf(matching, value, walk)
+  const fields = fieldsOf(matching, value, walk.memo)
   if (walk.onSuspectKey !== undefined && matching.some(isNumericRecord)) {
     // If the value matches a struct, a key that is not converted may be an undeclared field of that struct.
     const isRecord = matching.every((type) => type._tag === "Objects" && type.propertySignatures.length === 0)
@@ -177,13 +177,13 @@ const classOf = (matching: Types, value: object): unknown => {
 }
 
 /** Returns the types of each declared field that a value has. */
-const fieldsOf = (matching: Types, value: object, walk: Walk): ReadonlyMap<PropertyKey, Types> => {
+const fieldsOf = (matching: Types, value: object, memo: Memo): ReadonlyMap<PropertyKey, Types> => {
   const fields = new Map<PropertyKey, Types>()
   const add = (name: PropertyKey, type: AST) => fields.set(name, [...fields.get(name) ?? [], type])
   for (const member of matching) {
     const own = member._tag === "Objects" && !isOpen(member) ? member : classStructOf(value)
     const struct = classFieldsOf(member) ?? own
-    for (const [name, type] of struct === undefined ? ownFields(value) : declaredFields(struct, value, walk)) {
+    for (const [name, type] of struct === undefined ? ownFields(value) : declaredFields(struct, value, memo)) {
       add(name, type)
     }
     // Include the fields that a subclass adds.
@@ -198,16 +198,16 @@ type Field = readonly [name: PropertyKey, type: AST]
 
 const ownFields = (value: object): ReadonlyArray<Field> => Reflect.ownKeys(value).map((name) => [name, Schema.Any.ast])
 
-function* declaredFields(struct: SchemaAST.Objects, value: object, walk: Walk): Iterable<Field> {
+function* declaredFields(struct: SchemaAST.Objects, value: object, memo: Memo): Iterable<Field> {
   for (const { name, type } of struct.propertySignatures) {
     if (typeof name === "string" ? hasField(value, name) : name in value) yield [name, type]
   }
   for (const { parameter, type } of struct.indexSignatures) {
-    for (const name of Reflect.ownKeys({ ...value })) if (isKeyOf(parameter, name, walk)) yield [name, type]
+    for (const name of Reflect.ownKeys({ ...value })) if (isKeyOf(parameter, name, memo)) yield [name, type]
   }
 }
 
-const isKeyOf = (parameter: AST, name: string | symbol, walk: Walk): boolean =>
+const isKeyOf = (parameter: AST, name: string | symbol, memo: Memo): boolean =>
   membersOf(parameter).some((key) =>
-    key._tag === "Number" ? typeof name === "string" && String(Number(name)) === name : matches(key, name, walk.memo)
+    key._tag === "Number" ? typeof name === "string" && String(Number(name)) === name : matches(key, name, memo)
   )

@@ -16,10 +16,10 @@ import * as KnownFields from "../codec/knownFields.ts"
 import {
   hasCheckedKeyParts,
   hasCheckedKeys,
+  hasNumericKeys,
   hasOverlap,
   isCustomType,
   isEmptyStruct,
-  isNumericRecord,
   isUnbounded,
   isUserDeclared,
   partsOf,
@@ -89,7 +89,7 @@ export const restorer = (ast: SchemaAST.AST): (value: unknown, findings: Finding
   const validate: CompiledParsers.Parse = (value) => typed(value, { onExcessProperty: "error" })
   const withoutExcess = UncheckedCodec.retainingKeys(schema, typed)
   const [needsDepthCheck, needsKeyCheck] = [isUnbounded(ast), hasCheckedKeys(ast)]
-  const [hasEmptyStruct, hasNumericKeys] = [some(ast, isEmptyStruct), some(ast, isNumericRecord)]
+  const [hasEmptyStruct, hasNumericRecord] = [some(ast, isEmptyStruct), hasNumericKeys(ast)]
   const byEquality = (value: unknown): RoundTrip => {
     const declared = withoutExcess(value)
     const json = StrictJson.write(codec.encode(value))
@@ -104,7 +104,7 @@ export const restorer = (ast: SchemaAST.AST): (value: unknown, findings: Finding
     if (needsDepthCheck && exceedsDepth(value, findings)) throw new Rejection(tooDeep)
     if (hasEmptyStruct && findings.checksValues === true && isTooDeep(value, false, true)) throw new Rejection(tooDeep)
     const convert = findings.keepsFields === true ? byData : byEquality
-    const checksKeys = hasNumericKeys && findings.checksNumericKeys === true
+    const checksKeys = hasNumericRecord && findings.checksNumericKeys === true
     const lostKey = checksKeys ? findLostNumericKey(ast, value, () => convert(value).restored) : undefined
     if (lostKey !== undefined) throw new Rejection(lostKey)
     const { json, restored } = convert(value)

@@ -3,7 +3,7 @@
  * undeclared property affects every union that is encoded in the same batch.
  */
 import { findLostField, isAmbiguous } from "../codec/ambiguousUnions.ts"
-import { isNumericRecord, some } from "../codec/schema/schemaAst.ts"
+import { hasNumericKeys } from "../codec/schema/schemaAst.ts"
 import { hasField } from "../codec/schema/shape.ts"
 import { findLostNumericKey } from "../determinism/declaredData.ts"
 import type { Fields, Plan } from "./chunkPlan.ts"
@@ -48,16 +48,17 @@ const reporting = (plan: Plan, path: string, report: Report): Plan => {
   }
 }
 
-const testing = ({ ast, decode, encode }: PartCodec, pathOf: (field: string) => string, report: Report): PartCodec => ({
-  ast,
-  decode,
-  encode: (value) => {
-    if (isAmbiguous(ast)) report(findLostField(ast, value, decode(encode(value)), pathOf))
-    const lostKey = some(ast, isNumericRecord) ? findLostNumericKey(ast, value, () => decode(encode(value))) : undefined
+const testing = ({ ast, decode, encode }: PartCodec, pathOf: (field: string) => string, report: Report): PartCodec => {
+  const checksKeys = hasNumericKeys(ast)
+  const test = (value: unknown) => {
+    const restore = () => decode(encode(value))
+    if (isAmbiguous(ast)) report(findLostField(ast, value, restore(), pathOf))
+    const lostKey = checksKeys ? findLostNumericKey(ast, value, restore) : undefined
     if (lostKey !== undefined) report(`would lose an entry, because ${lostKey}`)
     return []
   }
-})
+  return { ast, decode, encode: test }
+}
 
 /** The encoder writes a large field only if it is an own property. */
 const findInherited = ({ large }: Fields, struct: object, path: string): string | undefined => {

@@ -210,6 +210,8 @@ export const isNumericRecord = (ast: SchemaAST.AST): boolean =>
   ast._tag === "Objects" &&
   ast.indexSignatures.some(({ parameter }) => membersOf(parameter).some(({ _tag }) => _tag === "Number"))
 
+export const hasNumericKeys = (ast: SchemaAST.AST): boolean => some(ast, isNumericRecord)
+
 /** Like `hasCheckedKeys`, for checks on the parts of a template literal. */
 export const hasCheckedKeyParts = (ast: SchemaAST.AST): boolean =>
   some(
