@@ -22,9 +22,6 @@ export interface Layer {
   readonly limit?: number
 }
 
-const nodes =
-  "raft|membership|snapshots|disks|transfer|followerReads|leaderless|slowDisks|slowMachines|messageDurability|stopping"
-
 export const layers: ReadonlyArray<Layer> = [
   {
     name: "near",
@@ -42,7 +39,7 @@ export const layers: ReadonlyArray<Layer> = [
   {
     name: "paper",
     description: "the properties and figures of the Raft paper",
-    files: ["packages/raft/test/paper*.test.ts"],
+    files: ["packages/raft/test/engine/paper*.test.ts"],
     areas: ["engine"]
   },
   {
@@ -50,7 +47,7 @@ export const layers: ReadonlyArray<Layer> = [
     description: "conformance suites",
     files: [
       "packages/storage/test/FileStorage.test.ts",
-      "packages/transport/test/TcpTransport.test.ts",
+      "packages/transport/test/TcpTransport.system.test.ts",
       "packages/raft/test/Memory{Storage,Network}.test.ts"
     ],
     areas: ["storage", "transport"]
@@ -58,69 +55,73 @@ export const layers: ReadonlyArray<Layer> = [
   {
     name: "nodes",
     description: "whole nodes in memory",
-    files: [`packages/raft/test/@(${nodes}).test.ts`],
+    files: ["packages/raft/test/Raft.*test.ts"],
     areas: ["engine", "driver"]
   },
   {
     name: "services",
     description: "typed services, sessions, watches, clients and other tests on in-memory nodes",
-    files: [`packages/raft/test/!(${nodes}|Memory*|paper*|scripts|simulation).test.ts`],
+    files: [
+      "packages/raft/test/!(Raft|Raft.*|Memory*|scripts|simulation*).test.ts",
+      "packages/raft/test/{internal,shared}/**/*.test.ts"
+    ],
     areas: ["driver"]
   },
   {
     name: "wire",
     description: "sockets, frames and malformed input",
-    files: [
-      "packages/transport/test/{wire,handshake,invalidPeers,connections,protocol,sendQueue,secrets,sockets,tls,dialling,clusterId,names,fuzz,operator}*.test.ts"
-    ],
+    files: ["packages/transport/test/**/!(TcpTransport.system).test.ts"],
     areas: ["transport"]
   },
   {
     name: "damage",
     description: "torn, corrupt, missing, foreign and old files",
-    files: ["packages/storage/test/!(Crash|Faults|FileStorage|Sqlite*).test.ts"],
+    files: [
+      "packages/storage/test/!(FileStorage|FileStorage.*.search|Sqlite*).test.ts",
+      "packages/storage/test/internal/{,disk/,snapshots/,wal/}*.test.ts"
+    ],
     areas: ["storage"]
   },
   {
     name: "stores",
     description: "Effect's stores on in-memory nodes",
-    files: ["packages/stores/test/!(faults).test.ts"],
+    files: ["packages/stores/test/**/!(faults.search).test.ts"],
     areas: ["stores"]
   },
   {
     name: "databases",
     description: "the replicated SQL database",
-    files: ["packages/sql/test/*.test.ts"],
+    files: ["packages/sql/test/**/*.test.ts"],
     areas: ["sql"]
   },
   {
     name: "commands",
     description: "CLI commands and their output",
-    files: ["packages/cli/test/*.test.ts"],
+    files: ["packages/cli/test/**/*.test.ts"],
     areas: ["cli"]
   },
   {
     name: "crashes",
     description: "a crash after, and an error in, every disk call",
-    files: ["packages/storage/test/{Crash,Faults}.test.ts"],
+    files: ["packages/storage/test/FileStorage.{crashes,faults}.search.test.ts"],
     areas: ["storage"]
   },
   {
     name: "sqlite",
     description: "the conformance suite on SQLite, killed processes, corruption and I/O errors",
-    files: ["packages/storage/test/Sqlite*.test.ts"],
+    files: ["packages/storage/test/Sqlite*.test.ts", "packages/storage/test/internal/{inspection,sqlite}/*.test.ts"],
     areas: ["sqlite"]
   },
   {
     name: "rules",
     description: "unit tests of other engine modules",
-    files: ["packages/raft/test/engine/!(walk|model*).test.ts"],
+    files: ["packages/raft/test/engine/**/!(walk*|model*|paper*).test.ts"],
     areas: ["engine"]
   },
   {
     name: "walks",
     description: "random walks with invariant checks",
-    files: ["packages/raft/test/engine/walk.test.ts"],
+    files: ["packages/raft/test/engine/walk.search.test.ts"],
     areas: ["engine"]
   },
   {
@@ -138,13 +139,13 @@ export const layers: ReadonlyArray<Layer> = [
   {
     name: "simulation",
     description: "deterministic simulation of in-memory nodes, with crashes and history checks",
-    files: ["packages/raft/test/simulation*.test.ts", "packages/testing/test/testCluster.test.ts"],
+    files: ["packages/raft/test/simulation*.test.ts", "packages/testing/test/TestCluster.search.test.ts"],
     areas: ["engine", "driver"]
   },
   {
     name: "processes",
     description: "real processes",
-    files: ["test/!(browser|toolchain|wholenode*).test.ts"],
+    files: ["test/!(browser*|toolchain*|wholenode*).test.ts"],
     areas: ["engine", "driver", "storage", "transport"],
     limit: 900
   }

@@ -224,9 +224,9 @@ export const page = (figures: Figures): string =>
 
 /** The tests that report counters. */
 const counting = [
-  "packages/raft/test/engine/walk.test.ts",
-  "packages/storage/test/Crash.test.ts",
-  "packages/storage/test/Faults.test.ts"
+  "packages/raft/test/engine/walk.search.test.ts",
+  "packages/storage/test/FileStorage.crashes.search.test.ts",
+  "packages/storage/test/FileStorage.faults.search.test.ts"
 ]
 
 interface Report {

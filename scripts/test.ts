@@ -17,7 +17,7 @@ const gates: ReadonlyArray<readonly [name: string, command: string, ...args: Rea
 ]
 
 /** This test runs alone, because concurrent tests raise the CPU time that it measures by a tenth or more. */
-const cpuBudget = "test/bench/budget.test.ts"
+const cpuBudget = "test/bench/budget.system.test.ts"
 
 const results = "node_modules/.cache/vitest.json"
 

@@ -9,7 +9,7 @@ import { beforeEach } from "vitest"
 import { draw } from "../packages/raft/src/engine/data/Chance.ts"
 
 beforeEach(({ task }) => {
-  let seed = createHash("sha256").update(`${process.env["SEED"] ?? ""} ${task.fullName}`).digest().readInt32BE()
+  let seed = createHash("sha256").update(`${process.env["SEED"] ?? ""} ${task.fullTestName}`).digest().readInt32BE()
   Math.random = () => {
     const [value, next] = draw(seed)
     seed = next

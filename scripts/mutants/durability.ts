@@ -16,7 +16,7 @@ export const durability: ReadonlyArray<Row> = [
     replace: `onPersisted(write)
     const written = `,
     removes: "reports a write as durable only after storage confirms it",
-    test: "packages/raft/test/messageDurability.test.ts"
+    test: "packages/raft/test/Raft.messageDurability.test.ts"
   },
   {
     name: "written-again-after-a-failure",
@@ -73,7 +73,7 @@ export const durability: ReadonlyArray<Row> = [
     find: "  if (successor !== undefined) {\n",
     replace: "  if (successor === null) {\n",
     removes: "rejects a log with corruption before its tail",
-    test: "packages/storage/test/Corruption.test.ts"
+    test: "packages/storage/test/internal/wal/logRecovery.corruption.search.test.ts"
   },
   {
     name: "corruption-to-the-last-batch-is-mistaken-for-a-crash",
@@ -118,7 +118,7 @@ export const durability: ReadonlyArray<Row> = [
     find: "disable(\"an earlier write failed\")",
     replace: "undefined",
     removes: "rejects all operations after a failed write",
-    test: "packages/storage/test/Disk.test.ts"
+    test: "packages/storage/test/internal/disk/disk.search.test.ts"
   },
   {
     name: "fsync-error-is-ignored",
@@ -140,7 +140,7 @@ export const durability: ReadonlyArray<Row> = [
     find: "    if (change !== undefined) throw new Rejection(change)\n",
     replace: "    if (change === \"\") throw new Rejection(change)\n",
     removes: "rejects a state that does not round-trip through a snapshot",
-    test: "packages/raft/test/stateCheck.test.ts"
+    test: "packages/raft/test/internal/service/legacy/stateCheck.test.ts"
   },
   {
     name: "sqlite-does-not-sync",
@@ -155,7 +155,7 @@ export const durability: ReadonlyArray<Row> = [
     find: "acquireLock(path, lockOf(file))",
     replace: `new DatabaseSync(":memory:")`,
     removes: "locks its database file against other writers",
-    test: "packages/storage/test/SqliteCrash.test.ts"
+    test: "packages/storage/test/SqliteStorage.crashes.system.test.ts"
   },
   {
     name: "slab-checksum-is-not-compared",
@@ -170,7 +170,7 @@ export const durability: ReadonlyArray<Row> = [
     find: "if (corruption !== undefined) throw new FailureError",
     replace: "if (false) throw new FailureError",
     removes: "rejects a corrupt journal that SQLite would replay only in part",
-    test: "packages/storage/test/SqliteCrash.test.ts"
+    test: "packages/storage/test/SqliteStorage.crashes.system.test.ts"
   },
   {
     name: "backup-is-not-synced",
@@ -178,7 +178,7 @@ export const durability: ReadonlyArray<Row> = [
     find: "(file) => file.sync)",
     replace: "() => Effect.void)",
     removes: "fsyncs a backup before renaming it",
-    test: "packages/storage/test/BackupAndRestore.test.ts"
+    test: "packages/storage/test/Backup.system.test.ts"
   },
   {
     name: "backup-is-not-read-again",
@@ -186,7 +186,7 @@ export const durability: ReadonlyArray<Row> = [
     find: "Effect.scoped(open(tempPath))",
     replace: "Effect.void",
     removes: "verifies a backup before renaming it",
-    test: "packages/storage/test/BackupAndRestore.test.ts"
+    test: "packages/storage/test/Backup.system.test.ts"
   },
   {
     name: "copied-snapshot-is-replaced",
@@ -194,7 +194,7 @@ export const durability: ReadonlyArray<Row> = [
     find: "if (!isExporting) return undefined",
     replace: "if (isExporting || !isExporting) return undefined",
     removes: "retains a snapshot while an operator downloads it",
-    test: "packages/raft/test/snapshotDownload.test.ts"
+    test: "packages/raft/test/internal/remote/operator/snapshotDownload.test.ts"
   },
   {
     name: "corrupt-backup-is-restored",

@@ -120,7 +120,7 @@ export const elections: ReadonlyArray<Row> = [
     find: "target === undefined || isOnCooldown(state, target)",
     replace: "target === undefined",
     removes: "applies a cooldown to a member that ignored a transfer",
-    test: "packages/raft/test/engine/successor.test.ts"
+    test: "packages/raft/test/engine/rules/election/Successor.test.ts"
   },
   {
     name: "new-leader-accepts-commands-early",

@@ -8,7 +8,7 @@ export const identity: ReadonlyArray<Row> = [
     find: "(unique ^ random)",
     replace: "random",
     removes: "generates a unique disk ID even if the application seeds `Random`",
-    test: "packages/raft/test/sessionKey.test.ts"
+    test: "packages/raft/test/internal/commands/sessions/sessionKey.test.ts"
   },
   {
     name: "changed-disk-id-is-accepted",
@@ -72,7 +72,7 @@ export const identity: ReadonlyArray<Row> = [
     find: "hello.node !== dialled",
     replace: "false",
     removes: "rejects a peer whose ID differs from the one it connected to",
-    test: "packages/transport/test/invalidPeers.test.ts"
+    test: "packages/transport/test/internal/connections/handshakeExchange.rejections.system.test.ts"
   },
   {
     name: "missing-secret-is-accepted",
@@ -101,7 +101,7 @@ export const identity: ReadonlyArray<Row> = [
     find: "const isBetter = isNew && (",
     replace: "const isBetter = isNew && (true || ",
     removes: "keeps a valid certificate if its peers would reject the new one",
-    test: "packages/transport/test/tls.test.ts"
+    test: "packages/transport/test/internal/tls/tls.system.test.ts"
   },
   {
     name: "route-ignores-allows",
@@ -109,7 +109,7 @@ export const identity: ReadonlyArray<Row> = [
     find: "if (!isAllowed(use)) throw",
     replace: "if (false && !isAllowed(use)) throw",
     removes: "restricts HTTP clients to what their route allows",
-    test: "packages/raft/test/authorization.test.ts"
+    test: "packages/raft/test/internal/hosting/authorization.system.test.ts"
   },
   {
     name: "fragments-of-two-messages-mix",
@@ -117,7 +117,7 @@ export const identity: ReadonlyArray<Row> = [
     find: "this.takesParts && fifo === this.#inOrder && ",
     replace: "this.takesParts && ",
     removes: "does not fragment a message that overtakes another fragmented message",
-    test: "packages/transport/test/sendQueue.test.ts"
+    test: "packages/transport/test/internal/connections/sendQueue.test.ts"
   },
   {
     name: "clients-speak-as-nodes",
@@ -125,7 +125,7 @@ export const identity: ReadonlyArray<Row> = [
     find: "if (this.peer?.isClient === true && ",
     replace: "if (false && ",
     removes: "rejects Raft messages from clients",
-    test: "packages/transport/test/clients.test.ts"
+    test: "packages/transport/test/TcpTransport.clients.system.test.ts"
   },
   {
     name: "sender-is-not-checked",

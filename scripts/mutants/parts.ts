@@ -1,8 +1,6 @@
 /** Mutants of nodes with parts. */
 import type { Row } from "./Mutant.ts"
 
-const testOf = (name: string): string => `packages/raft/test/parts/${name}.test.ts`
-
 export const parts: ReadonlyArray<Row> = [
   {
     name: "part-is-used-before-all-members-run-it",
@@ -10,7 +8,7 @@ export const parts: ReadonlyArray<Row> = [
     find: "return this.isSettled || this.#enabled.includes(id) || this.isUsed(id)",
     replace: "return this.ids.includes(id)",
     removes: "delays the commands of a new state machine until all members run it",
-    test: testOf("partUpgrade")
+    test: "packages/raft/test/internal/parts/partNode.upgrade.test.ts"
   },
   {
     name: "restart-restores-every-part",
@@ -18,7 +16,7 @@ export const parts: ReadonlyArray<Row> = [
     find: "(yield* disk.position).index >= last",
     replace: "(yield* disk.position).index > last",
     removes: "skips the snapshot section of a part whose disk has its last command",
-    test: testOf("partSnapshots")
+    test: "packages/raft/test/internal/parts/partSnapshots.test.ts"
   },
   {
     name: "snapshot-while-a-part-is-ahead",
@@ -26,7 +24,7 @@ export const parts: ReadonlyArray<Row> = [
     find: "parts?.isAhead(applier.applied) === true",
     replace: "parts?.isAhead(Number.POSITIVE_INFINITY) === true",
     removes: "takes no snapshot while the disk of a part is ahead of the replay",
-    test: testOf("partSnapshots")
+    test: "packages/raft/test/internal/parts/partSnapshots.test.ts"
   },
   {
     name: "abandoned-snapshot-is-not-released",
@@ -34,7 +32,7 @@ export const parts: ReadonlyArray<Row> = [
     find: "Effect.ensuring(written, release)",
     replace: "Effect.tap(written, release)",
     removes: "releases the snapshots of the parts when a snapshot fails",
-    test: testOf("partSnapshots")
+    test: "packages/raft/test/internal/parts/partSnapshots.test.ts"
   },
   {
     name: "keepalive-ends-a-section",
@@ -42,7 +40,7 @@ export const parts: ReadonlyArray<Row> = [
     find: "chunk.length === 0 ? chunk : framed(chunk)",
     replace: "framed(chunk)",
     removes: "continues a snapshot section after an empty chunk",
-    test: testOf("partSnapshots")
+    test: "packages/raft/test/internal/parts/partSnapshots.test.ts"
   },
   {
     name: "divergence-discards-every-part",
@@ -50,7 +48,7 @@ export const parts: ReadonlyArray<Row> = [
     find: "router.queueOf(id)?.part.markDiverged(isDeclared)",
     replace: "parts.forEach((part) => id !== \"\" && part.markDiverged(isDeclared))",
     removes: "discards only the part that has diverged",
-    test: testOf("partDivergence")
+    test: "packages/raft/test/internal/driver/health/divergenceCheck.parts.test.ts"
   },
   {
     name: "part-with-a-backlog-becomes-leader",
@@ -58,7 +56,7 @@ export const parts: ReadonlyArray<Row> = [
     find: "state.isLagging === true || ",
     replace: "",
     removes: "avoids a member whose part has a backlog as the next leader",
-    test: testOf("applyQueue")
+    test: "packages/raft/test/internal/parts/applyQueue.test.ts"
   },
   {
     name: "snapshot-confirms-a-part-of-another-term",
@@ -66,7 +64,7 @@ export const parts: ReadonlyArray<Row> = [
     find: " && position.term === entry.term",
     replace: "",
     removes: "resets a part whose last command differs from that in the snapshot after a disaster recovery",
-    test: testOf("partSnapshots")
+    test: "packages/raft/test/internal/parts/partSnapshots.test.ts"
   },
   {
     name: "rebuild-copies-a-disputed-state",
@@ -74,7 +72,7 @@ export const parts: ReadonlyArray<Row> = [
     find: " || check.isDisputedWithout(to)",
     replace: "",
     removes: "offers no snapshot for a rebuild while its state differs from a third member's",
-    test: testOf("partRebuild")
+    test: "packages/raft/test/internal/driver/repair/rebuild.parts.test.ts"
   },
   {
     name: "rebuild-precedes-an-older-snapshot",
@@ -82,7 +80,7 @@ export const parts: ReadonlyArray<Row> = [
     find: "    if (applier.isRestorePending()) return\n",
     replace: "",
     removes: "leaves the repair to a snapshot that the leader has already sent",
-    test: testOf("partRebuild")
+    test: "packages/raft/test/internal/driver/repair/rebuild.parts.test.ts"
   },
   {
     name: "idle-leader-keeps-a-suspect-snapshot",
@@ -90,7 +88,7 @@ export const parts: ReadonlyArray<Row> = [
     find: "      else requestEntry()\n",
     replace: "",
     removes: "appends an entry so that an idle leader can replace its snapshot after a rebuild",
-    test: testOf("partRebuild")
+    test: "packages/raft/test/internal/driver/repair/rebuild.parts.test.ts"
   },
   {
     name: "copy-outvotes-a-correct-state",
@@ -98,7 +96,7 @@ export const parts: ReadonlyArray<Row> = [
     find: "!copies.has(id)",
     replace: "(copies.has(id) || id !== \"\")",
     removes: "does not count an unconfirmed copy toward the majority that outvotes a state",
-    test: testOf("rebuildSafety")
+    test: "packages/raft/test/internal/driver/repair/rebuild.safety.search.test.ts"
   },
   {
     name: "rebuild-trusts-an-old-hash",
@@ -106,6 +104,6 @@ export const parts: ReadonlyArray<Row> = [
     find: "      this.hashes.forget(id, index)\n",
     replace: "",
     removes: "hashes its state again before another member copies its snapshot",
-    test: testOf("partRebuild")
+    test: "packages/raft/test/internal/driver/repair/rebuild.parts.test.ts"
   }
 ]

@@ -71,7 +71,7 @@ export const reads: ReadonlyArray<Row> = [
     find: "state.heardLeaderAt : Roles.promisedAt(state)",
     replace: "state.heardLeaderAt : Number.NEGATIVE_INFINITY",
     removes: "keeps its lease promise when the leader is reported down",
-    test: "packages/raft/test/engine/fastFailover.test.ts"
+    test: "packages/raft/test/engine/rules/election/FastFailover.test.ts"
   },
   {
     name: "restart-forgets-the-promise",
@@ -79,7 +79,7 @@ export const reads: ReadonlyArray<Row> = [
     find: "promisedAt: contactAt",
     replace: "promisedAt: Number.NEGATIVE_INFINITY",
     removes: "assumes after a restart that it has promised a lease",
-    test: "packages/raft/test/engine/fastFailover.test.ts"
+    test: "packages/raft/test/engine/rules/election/FastFailover.test.ts"
   },
   {
     name: "lease-from-a-waived-round",
@@ -87,7 +87,7 @@ export const reads: ReadonlyArray<Row> = [
     find: "sequence: role.sequence, requestedUntil",
     replace: "requestedUntil",
     removes: "derives a lease only from rounds that requested it",
-    test: "packages/raft/test/engine/leaderLease.test.ts"
+    test: "packages/raft/test/engine/rules/reads/LeaderLease.test.ts"
   },
   {
     name: "old-commit-index-bounds-staleness",
@@ -95,6 +95,6 @@ export const reads: ReadonlyArray<Row> = [
     find: "commit && Log.termAt(log, tidings.commit) === tidings.term",
     replace: "commit",
     removes: "bounds staleness only by a commit index from the leader's own term",
-    test: "packages/raft/test/engine/staleReads.test.ts"
+    test: "packages/raft/test/engine/rules/reads/StaleReads.test.ts"
   }
 ]

@@ -99,7 +99,7 @@ export const replication: ReadonlyArray<Row> = [
     find: "last && previous.term === Log.lastTerm(draft.log)",
     replace: "last",
     removes: "checks the term of its last entry before appending on the fast path",
-    test: "packages/raft/test/engine/fastPath.test.ts"
+    test: "packages/raft/test/engine/FastPath.search.test.ts"
   },
   {
     name: "snapshot-keeps-what-conflicts",

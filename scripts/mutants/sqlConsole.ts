@@ -8,7 +8,7 @@ export const sqlConsole: ReadonlyArray<Row> = [
     find: "(mayWrite ? readWrite : readOnly)",
     replace: "readWrite",
     removes: "keeps the console read-only without `--write`",
-    test: "packages/cli/test/sqlConsole.test.ts"
+    test: "packages/cli/test/internal/console/command.system.test.ts"
   },
   {
     name: "proposed-write-is-cancelled",
@@ -16,6 +16,6 @@ export const sqlConsole: ReadonlyArray<Row> = [
     find: "if (running.isProposed) return \"proposed\"",
     replace: "",
     removes: "reports a write as cancelled only if it was not proposed",
-    test: "packages/sql/test/runningStatements.test.ts"
+    test: "packages/sql/test/internal/operator/runningStatements.test.ts"
   }
 ]

@@ -8,7 +8,7 @@ export const sqlFiles: ReadonlyArray<Row> = [
     find: "if (walBytes !== 0 && !hasFrames(file)) return {",
     replace: "if (isWal) return {",
     removes: "imports the transactions in a source's WAL",
-    test: "packages/sql/test/transferTasks.test.ts"
+    test: "packages/sql/test/internal/transfer/tasks.test.ts"
   },
   {
     name: "export-keeps-members-index-entries",
@@ -16,7 +16,7 @@ export const sqlFiles: ReadonlyArray<Row> = [
     find: "database.exec(`REINDEX main.${quote(String(name))}`)",
     replace: "",
     removes: "rebuilds an exported index with SQLite's own functions",
-    test: "test/upgrade/sqlExport.test.ts"
+    test: "test/upgrade/sqlExport.compat.test.ts"
   },
   {
     name: "export-replaces-a-file",
@@ -24,7 +24,7 @@ export const sqlFiles: ReadonlyArray<Row> = [
     find: "disk.link(temporary, target)",
     replace: "disk.rename(temporary, target)",
     removes: "keeps a file that appears at the target during an import or export",
-    test: "packages/cli/test/sqlTransfer.test.ts"
+    test: "packages/cli/test/internal/sql/transfer.system.test.ts"
   },
   {
     name: "recovery-includes-the-mistake",
@@ -32,7 +32,7 @@ export const sqlFiles: ReadonlyArray<Row> = [
     find: "last: before - 1",
     replace: "last: before",
     removes: "stops a point-in-time recovery before the given entry",
-    test: "packages/cli/test/sqlRecovery.test.ts"
+    test: "packages/cli/test/internal/sql/pointInTime.system.test.ts"
   },
   {
     name: "recovery-accepts-another-clusters-backup",
@@ -40,6 +40,6 @@ export const sqlFiles: ReadonlyArray<Row> = [
     find: "origin !== logOrigin",
     replace: "false",
     removes: "rejects a backup of an earlier cluster with the same name in a point-in-time recovery",
-    test: "packages/cli/test/sqlRecovery.test.ts"
+    test: "packages/cli/test/internal/sql/pointInTime.system.test.ts"
   }
 ]

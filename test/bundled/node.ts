@@ -1,4 +1,4 @@
-/** A single-node application that `browser.test.ts` bundles. */
+/** A single-node application that `browser.system.test.ts` bundles. */
 import { Effect, Layer, Schema } from "effect"
 import { MemoryNetwork, MemoryStorage, Replicated } from "effect-raft"
 

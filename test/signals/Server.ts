@@ -1,5 +1,5 @@
 /**
- * A node behind an HTTP server, for `signals.test.ts`. The optional argument selects a mode:
+ * A node behind an HTTP server, for `signals.system.test.ts`. The optional argument selects a mode:
  *
  * - `own-hangup`: the application has its own SIGHUP listener
  * - `thread`: the node runs in a worker thread, and its disk is full

@@ -1,4 +1,4 @@
-/** A member in its own process, for `workerProcesses.test.ts`. It runs each line of its input as SQL. */
+/** A member in its own process, for `workerProcess.system.test.ts`. It runs each line of its input as SQL. */
 import * as Sql from "@effect-raft/sql"
 import { FileStorage } from "@effect-raft/storage"
 import { Effect, Layer, Logger, Stream } from "effect"

@@ -1,0 +1,238 @@
+/** Tests how a member handles the long-poll requests of clients. */
+import { assert, describe, it } from "@effect/vitest"
+import { Effect, Fiber, Schema } from "effect"
+import { Fatal, NotLeader } from "effect-raft/RaftError"
+import * as Replicated from "effect-raft/Replicated"
+import { TestClock } from "effect/testing"
+import { ChangeNotifier } from "../../../../src/internal/commands/changes/changeNotifier.ts"
+import * as Operations from "../../../../src/internal/remote/protocol/payloadCodecs.ts"
+import * as LongPollHandler from "../../../../src/internal/remote/server/longPollHandler.ts"
+import { fittingUpdates } from "../../../../src/internal/remote/server/responseLimits.ts"
+import { SentResults } from "../../../../src/internal/remote/server/sentResults.ts"
+import { type Rerun, RerunBatch } from "../../../../src/internal/service/localQueries.ts"
+import * as Registry from "../../../../src/internal/service/registry.ts"
+import { WatchScheduler } from "../../../../src/internal/service/watch/watchScheduler.ts"
+
+class Counter extends Replicated.Service<Counter>()("app/Counter", {
+  state: Schema.Int,
+  commands: {},
+  queries: { Total: Replicated.query({ success: Schema.NullOr(Schema.Int) }) }
+}) {}
+
+/** A member that has applied five entries and whose state is 7. */
+const make = (runQuery: (feed: ChangeNotifier) => unknown = () => 7) => {
+  const described = Registry.find(Counter)
+  const feed = new ChangeNotifier()
+  const rerun: Rerun = (_query, last) => {
+    const revision = feed.version
+    return last.revision === revision ? last : { revision, value: runQuery(feed) }
+  }
+  const read = (query: unknown, bound?: { readonly maxAge?: unknown }) =>
+    bound?.maxAge === 0
+      ? Effect.fail(new NotLeader({ leader: "n2" }))
+      : Effect.sync(() => query instanceof RerunBatch ? query.run(rerun) : assert.fail())
+  const options: LongPollHandler.Options = {
+    feed,
+    polls: new Map(),
+    sent: new SentResults(),
+    applied: () => 5,
+    watches: new WatchScheduler({ feed, read }),
+    services: new Map([[described.id, {
+      described: { ...described, changes: { feed, read: () => undefined } },
+      ...Operations.of(described)
+    }]])
+  }
+  const watch = (fields: object) =>
+    LongPollHandler.nextResult(options, { see: ["app/Counter", "Total", {}], seen: 0, wait: 1000, ...fields }, 1000)
+  const poll = Effect.forkChild(
+    LongPollHandler.any(options, { any: [{ tell: "app/Counter", wait: 1000 }], poll: "p", wait: 1000 }, 1000),
+    { startImmediately: true }
+  )
+  return { options, poll, watch }
+}
+
+describe("a member that serves watches", () => {
+  it.effect("turns away clients that have seen a newer state", () =>
+    Effect.gen(function*() {
+      const { watch } = make()
+      assert.deepInclude(yield* watch({ unlike: "", seen: 5, consistency: "stale" }), { outcomes: [{ ok: 7 }] })
+      assert.deepInclude(yield* watch({ unlike: "", seen: 6, consistency: "stale" }), { not: "now" })
+      // With another consistency level, the read waits until the state has caught up.
+      assert.deepInclude(yield* watch({ unlike: "", seen: 6 }), { outcomes: [{ ok: 7 }] })
+    }))
+
+  it.effect("reports why a query has no result", () =>
+    Effect.gen(function*() {
+      const died = (text: string) => ({ outcomes: [{ died: text }] })
+      const { watch } = make(() => {
+        throw new Error("the query failed")
+      })
+      assert.deepStrictEqual(yield* watch({ unlike: "" }), died("the query failed"))
+      const later = yield* watch({ see: ["app/Counter", "Later", {}], unlike: "" })
+      assert.deepStrictEqual(later, died("this member has no query app/Counter.Later"))
+    }))
+
+  it.effect("distinguishes results even if half of their hash collides", () =>
+    Effect.gen(function*() {
+      for (const [before, after] of [[1_562_789, 1_779_192], [1_306_998, 1_330_520], [7, null]]) {
+        const { hash } = yield* make(() => before).watch({ unlike: "" })
+        assert.deepInclude(yield* make(() => after).watch({ unlike: hash }), { outcomes: [{ ok: after }] })
+      }
+    }))
+
+  it.effect("sends no update if a result differs only because time has passed", () =>
+    Effect.gen(function*() {
+      const { options } = make()
+      let now = 0
+      let revision = 1
+      const rerun: Rerun = (_query, last) => last.revision === revision ? last : { revision, value: ++now }
+      const read = (query: unknown) => Effect.sync(() => query instanceof RerunBatch ? query.run(rerun) : assert.fail())
+      const watches = new WatchScheduler({ feed: options.feed, read })
+      const request = (unlike: string) =>
+        LongPollHandler.nextResult(
+          { ...options, watches },
+          { see: ["app/Counter", "Total", {}], seen: 0, wait: 9, unlike },
+          9
+        )
+      const others = (index: number) => options.feed.restored({ term: 1, index }, [])
+      const { hash = "" } = yield* request("")
+      // Commands of other services are applied.
+      others(6)
+      const second = yield* request("")
+      assert.notStrictEqual(second.hash, hash)
+      for (const known of [hash, second.hash ?? ""]) {
+        others(7)
+        const waiting = yield* Effect.forkChild(request(known), { startImmediately: true })
+        yield* TestClock.adjust(10)
+        assert.deepStrictEqual(yield* Fiber.join(waiting), { outcomes: [{ open: true }] })
+      }
+      revision++
+      others(8)
+      assert.property(yield* request(hash), "hash")
+    }))
+
+  it.effect("detects a change that is applied while the query runs", () =>
+    Effect.gen(function*() {
+      let total = 7
+      const { watch } = make((feed) => {
+        feed.restored({ term: 1, index: 6 }, [])
+        return total++
+      })
+      const { hash } = yield* watch({ unlike: "" })
+      total = 7
+      assert.deepInclude(yield* watch({ unlike: hash }), { outcomes: [{ ok: 8 }] })
+    }))
+
+  it.effect("runs a query once for all watchers", () =>
+    Effect.gen(function*() {
+      let [runs, total] = [0, 7]
+      const { options, watch } = make(() => {
+        runs++
+        return total
+      })
+      const { hash } = yield* watch({ unlike: "" })
+      const all = Array.from({ length: 50 }, () => watch({ unlike: hash }))
+      const watching = yield* Effect.forkChild(Effect.all(all, { concurrency: "unbounded" }), {
+        startImmediately: true
+      })
+      yield* TestClock.adjust(1)
+      total = 8
+      options.feed.restored({ term: 1, index: 6 }, [])
+      yield* TestClock.adjust(1)
+      const responses = yield* Fiber.join(watching)
+      assert.deepStrictEqual(
+        new Set(responses.map(({ outcomes }) => JSON.stringify(outcomes))),
+        new Set(["[{\"ok\":8}]"])
+      )
+      yield* Effect.all(Array.from({ length: 50 }, () => watch({ unlike: "" })), { concurrency: "unbounded" })
+      assert.strictEqual(runs, 2)
+    }))
+
+  it.effect("reruns a query when cluster time may have changed, even if the state has not", () =>
+    Effect.gen(function*() {
+      let now = 1
+      const feed = new ChangeNotifier()
+      const rerun: Rerun = (_query, last) => last.revision === 0 ? last : { revision: 0, value: now }
+      const read = (query: unknown) => Effect.sync(() => query instanceof RerunBatch ? query.run(rerun) : assert.fail())
+      const watches = new WatchScheduler({ feed, read })
+      const request = watches.first({ tag: "Time", payload: {} }, {})
+      assert.strictEqual((yield* request).value, 1)
+      now = 2
+      // A log entry advances cluster time.
+      feed.restored({ term: 1, index: 6 }, [])
+      assert.strictEqual((yield* request).value, 2)
+    }))
+
+  it.effect("limits the cache of large query results", () =>
+    Effect.gen(function*() {
+      let runs = 0
+      const feed = new ChangeNotifier()
+      const rerun: Rerun = (_query, last) =>
+        last.revision === 0 ? last : { revision: 0, value: `${runs++}`.padEnd(2 ** 20) }
+      const read = (query: unknown) => Effect.sync(() => query instanceof RerunBatch ? query.run(rerun) : assert.fail())
+      const watches = new WatchScheduler({ feed, read })
+      const request = (payload: number) => watches.first({ tag: "Page", payload }, {})
+      yield* Effect.all([request(0), request(0), request(1), request(0)])
+      assert.strictEqual(runs, 2)
+      for (let payload = 2; payload < 18; payload++) yield* request(payload)
+      yield* request(0)
+      assert.strictEqual(runs, 19)
+    }))
+
+  it.effect("turns away clients when it stops, and clients of a service that it does not run", () =>
+    Effect.gen(function*() {
+      const { options } = make()
+      const next = (tell: string) => LongPollHandler.changes(options, { tell, wait: 1000 }, 1000)
+      options.feed.stop(new Fatal({ reason: "Stopped", cause: undefined }))
+      assert.deepStrictEqual(yield* next("app/Counter"), { not: "now" })
+      assert.deepStrictEqual(yield* next("app/Later"), { not: "now", pause: 1000 })
+      const any = [{ tell: "app/Later", wait: 1000 }]
+      const responses = yield* Effect.forkChild(LongPollHandler.any(options, { any, poll: "p", wait: 1000 }, 1000), {
+        startImmediately: true
+      })
+      yield* TestClock.adjust(1010)
+      assert.deepStrictEqual(yield* Fiber.join(responses), { any: [], not: "now" })
+    }))
+
+  it.effect("holds only the latest request of each client, and releases it afterwards", () =>
+    Effect.gen(function*() {
+      const { options, poll } = make()
+      const first = yield* poll
+      const second = yield* poll
+      yield* TestClock.adjust(1)
+      assert.isDefined(first.pollUnsafe())
+      assert.isUndefined(second.pollUnsafe())
+      const third = yield* poll
+      yield* TestClock.adjust(1)
+      assert.isDefined(second.pollUnsafe())
+      yield* Fiber.interrupt(third)
+      assert.strictEqual(options.polls.size, 0)
+    }))
+
+  it.effect("responds immediately to a short poll, and includes only updates", () =>
+    Effect.gen(function*() {
+      const { options, watch } = make()
+      const { hash = "" } = yield* watch({ unlike: "" })
+      const see = (unlike: string) => ({ see: ["app/Counter", "Total", {}] as const, seen: 0, wait: 500, unlike })
+      const any = [see(hash), see(""), { tell: "app/Counter", wait: 500 }]
+      assert.deepStrictEqual(yield* LongPollHandler.any(options, { any, poll: "p", wait: 500 }, 500), {
+        any: [[1, { outcomes: [{ ok: 7 }], hash }], [2, { changes: [], at: { origin: 0, term: 0, index: 0 } }]]
+      })
+    }))
+})
+
+it("selects all small updates and the leading large ones, and keeps their order for truncation", () => {
+  const large = "x".repeat(400_000)
+  const selected = fittingUpdates(["a", large, large, large, large, "b"])
+  assert.deepStrictEqual(selected.map(({ length }) => length), [1, 400_000, 400_000, 1])
+})
+
+it.effect("a poll reports that a watch needs the leader, although another watch has an update first", () =>
+  Effect.gen(function*() {
+    const watch = { see: ["app/Counter", "Total", {}], unlike: "", seen: 0, wait: 1000 } as const
+    const any = [watch, { ...watch, consistency: "stale", maxAge: 0 }] as const
+    const fiber = yield* Effect.forkChild(LongPollHandler.any(make().options, { any, poll: "p", wait: 1000 }, 1000))
+    yield* TestClock.adjust(10)
+    const response = yield* Fiber.join(fiber)
+    assert.deepStrictEqual([response.any?.length, response.not], [1, "leader"])
+  }))

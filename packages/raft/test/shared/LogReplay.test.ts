@@ -1,0 +1,24 @@
+import { assert, it } from "@effect/vitest"
+import { Effect, Stream } from "effect"
+import * as EntryFormat from "../../src/internal/commands/entryFormat.ts"
+import { SessionTable } from "../../src/internal/commands/sessions/sessionTable.ts"
+import * as SessionTableSnapshot from "../../src/internal/commands/sessions/sessionTableSnapshot.ts"
+import * as LogReplay from "../../src/shared/LogReplay.ts"
+import * as StateMachine from "../../src/StateMachine.ts"
+
+it.effect("a replay drops the commands that the snapshot or an earlier entry has applied", () =>
+  Effect.gen(function*() {
+    const table = new SessionTable()
+    table.admit(1, { key: new Uint8Array(8) })
+    table.consume(2, 1, 1)
+    const machine = StateMachine.make({ apply() {}, read() {}, restore() {}, snapshot: () => Uint8Array.of(7) })
+    const { head, state } = yield* SessionTableSnapshot.take(machine, table)
+    const bytes = Stream.concat(Stream.fromIterable(Array.from(head, (byte) => Uint8Array.of(byte))), state)
+
+    const replay = LogReplay.make()
+    assert.deepStrictEqual(yield* Stream.runCollect(replay.state(bytes)), [Uint8Array.of(7)])
+    const numbered = (number: number) => ({ numbered: { session: 1, number }, command: Uint8Array.of(number) })
+    const rows = [numbered(1), numbered(2), { agreed: ["capability"] }, numbered(2), numbered(3)].map(EntryFormat.rowOf)
+    const commands = replay.commands({ first: 3, runs: [{ start: 3, term: 1 }], ...EntryFormat.join(rows) })
+    assert.deepStrictEqual(commands.map(({ payload, position }) => [position.index, ...payload]), [[4, 2], [7, 3]])
+  }))

@@ -1,0 +1,25 @@
+/** A member's handling of operator requests. */
+import { assert, it } from "@effect/vitest"
+import { Clock, Effect, Stream } from "effect"
+import * as OperatorServer from "../../../src/internal/operator/operatorServer.ts"
+import { RecentHashes } from "../../../src/internal/operator/recentHashes.ts"
+import { RunningStatements } from "../../../src/internal/operator/runningStatements.ts"
+import * as Route from "../../../src/internal/remote/route.ts"
+import { timeoutIn } from "../../../src/internal/workers/statementTimeout.ts"
+import { startMember } from "../../singleMember.ts"
+
+it.live("the scan of a comparison has no statement timeout, because a retry would start another scan", () =>
+  Effect.gen(function*() {
+    const sql = yield* startMember({ file: ":memory:" })
+    yield* sql`CREATE TABLE t (a)`
+    const timeouts: Array<number> = []
+    const propose = () => Effect.withFiber((fiber) => Effect.succeed(timeouts.push(timeoutIn(fiber, 30_000))))
+    const onRequest = yield* OperatorServer.make({
+      member: Route.members.get(sql) ?? assert.fail("not a member"),
+      raft: { propose, read: () => Effect.void },
+      statements: new RunningStatements(yield* Clock.Clock),
+      hashes: new RecentHashes()
+    })
+    yield* Stream.runDrain(onRequest({ operation: "verify", payload: "key" }, "ada"))
+    assert.deepStrictEqual(timeouts, [Infinity])
+  }))

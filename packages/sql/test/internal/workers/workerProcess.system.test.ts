@@ -1,0 +1,103 @@
+/** The worker processes of a member that runs in its own process, with a 256 MB heap. */
+import { assert, it } from "@effect/vitest"
+import { Effect, Schedule } from "effect"
+import { execFileSync, spawn } from "node:child_process"
+import { once } from "node:events"
+import { join } from "node:path"
+import { createInterface } from "node:readline"
+import { environmentOf } from "../../../src/internal/workers/workerProcess.ts"
+import { endless } from "../../runaway.ts"
+import { temporaryDirectory } from "../../temporaryDirectory.ts"
+
+const start = Effect.gen(function*() {
+  const directory = yield* temporaryDirectory
+  // A worker that inherited `-e` would start another member.
+  const program = `import(${JSON.stringify(join(import.meta.dirname, "../../runawayMember.ts"))})`
+  const member = yield* Effect.acquireRelease(
+    Effect.sync(() =>
+      spawn(process.execPath, ["--max-old-space-size=256", "--no-warnings", "-e", program], {
+        env: { ...process.env, DATA: directory },
+        stdio: ["pipe", "pipe", "inherit"]
+      })
+    ),
+    (child) => Effect.sync(() => child.kill("SIGKILL"))
+  )
+  const results = createInterface({ input: member.stdout })[Symbol.asyncIterator]()
+  const send = (sql: string, timeout = 60_000) => member.stdin.write(`${JSON.stringify([sql, timeout])}\n`)
+  const run = (sql: string, timeout?: number) =>
+    Effect.promise(async () => {
+      send(sql, timeout)
+      return (await results.next()).value
+    })
+  /** The running workers of this member's database. */
+  const workers = Effect.sync(() =>
+    execFileSync("ps", ["-Aww", "-o", "pid=,state=,args="], { encoding: "utf8" }).split("\n")
+      .filter((line) => line.includes(join(directory, "n1.db")))
+      .map((line) => ({ pid: Number.parseInt(line), isBusy: /^\s*\d+ R/.test(line) }))
+  )
+  const until = (isDone: (all: Effect.Success<typeof workers>) => boolean) =>
+    Effect.repeat(workers, { until: isDone, schedule: Schedule.spaced(100) })
+  yield* run("CREATE TABLE t (n)")
+  return { member, run, send, until, workers }
+})
+
+const gigabyte =
+  "WITH c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c LIMIT 100000) SELECT hex(zeroblob(5000)) || i FROM c"
+
+it.live(
+  "an endless read, an endless write and a 1 GB result fail, and the next statement is answered",
+  () =>
+    Effect.gen(function*() {
+      const { run } = yield* start
+      assert.strictEqual(yield* run(endless, 200), "StatementTimeoutError")
+      assert.strictEqual(yield* run("SELECT 1"), "[[1]]")
+      assert.strictEqual(yield* run(`INSERT INTO t ${endless}`, 200), "StatementTimeoutError")
+      assert.strictEqual(yield* run("INSERT INTO t VALUES (2) RETURNING n"), "[[2]]")
+      assert.strictEqual(yield* run(gigabyte), "UnknownError")
+      assert.strictEqual(yield* run("SELECT n FROM t"), "[[2]]")
+    }).pipe(Effect.scoped),
+  90_000
+)
+
+it.live(
+  "workers ignore SIGINT and SIGTERM, are replaced after SIGKILL, and exit with their node",
+  () =>
+    Effect.gen(function*() {
+      const { member, run, workers } = yield* start
+      yield* run("SELECT 1")
+      const pids = Effect.map(workers, (all) => all.map(({ pid }) => pid))
+      const before = yield* pids
+      assert.lengthOf(before, 2)
+      for (const signal of ["SIGINT", "SIGTERM", "SIGKILL"]) {
+        assert.deepStrictEqual(yield* pids, before)
+        for (const pid of before) process.kill(pid, signal)
+        assert.strictEqual(yield* run(`INSERT INTO t VALUES ('${signal}')`), "[]")
+        assert.strictEqual(yield* run(`SELECT count(*) FROM t WHERE n = '${signal}'`), "[[1]]")
+      }
+      member.stdin.end()
+      assert.deepStrictEqual(yield* Effect.promise(() => once(member, "exit")), [0, null])
+      assert.deepStrictEqual(yield* pids, [])
+    }).pipe(Effect.scoped),
+  90_000
+)
+
+it.live("no worker outlives a SIGKILL of its node, even inside an endless statement", () =>
+  Effect.gen(function*() {
+    const { member, run, send, until, workers } = yield* start
+    // If this test fails, the workers would run their statements forever.
+    yield* Effect.addFinalizer(() =>
+      Effect.map(workers, (all) => all.forEach(({ pid }) => process.kill(pid, "SIGKILL")))
+    )
+    yield* run("SELECT 1")
+    send(endless)
+    send(`INSERT INTO t ${endless}`)
+    yield* Effect.replicateEffect(until((all) => all.filter(({ isBusy }) => isBusy).length === 2), 3)
+    member.kill("SIGKILL")
+    assert.isEmpty(yield* Effect.timeout(until(({ length }) => length === 0), "20 seconds"))
+  }).pipe(Effect.scoped), 90_000)
+
+it("a worker gets no debugger flags, and keeps temporary files next to the database", () => {
+  const parent = { NODE_OPTIONS: "--inspect-brk=9229 --require ./pnp.cjs --inspect-port 9230 --inspect" }
+  const { NODE_OPTIONS, SQLITE_TMPDIR } = environmentOf("/data/app.db", parent)
+  assert.deepStrictEqual([NODE_OPTIONS?.trim(), SQLITE_TMPDIR], ["--require ./pnp.cjs", "/data"])
+})

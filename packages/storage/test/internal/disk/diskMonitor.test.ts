@@ -1,0 +1,33 @@
+import { assert, describe, it } from "@effect/vitest"
+import { Clock, Effect } from "effect"
+import * as fs from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+import * as DiskMonitor from "../../../src/internal/disk/diskMonitor.ts"
+
+describe("the disk monitor", () => {
+  it.effect("survives an error in its first check, and still detects a later replacement", () =>
+    Effect.gen(function*() {
+      const directory = fs.mkdtempSync(join(tmpdir(), "effect-raft-"))
+      yield* Effect.addFinalizer(() => Effect.sync(() => fs.rmSync(directory, { recursive: true })))
+      const file = { path: join(directory, "data") }
+      // A link to itself makes `stat` fail with ELOOP.
+      fs.symlinkSync(file.path, file.path)
+      let checks = 0
+      const beforeCheck = () => {
+        checks++
+        if (checks === 2 || checks === 6) {
+          fs.writeFileSync(join(directory, "next"), "")
+          fs.renameSync(join(directory, "next"), file.path)
+        }
+        assert.isBelow(checks, 10)
+        return file
+      }
+      const clock = yield* Clock.Clock
+      const withoutDelays: Clock.Clock = Object.create(clock, { sleep: { value: () => Effect.void } })
+      const monitor = DiskMonitor.run({ file: beforeCheck, size: () => 0 }, () => Effect.void)
+      const error = yield* Effect.flip(Effect.provideService(monitor, Clock.Clock, withoutDelays))
+      assert.strictEqual(checks, 7)
+      assert.include(error.message, "replaced by another file")
+    }))
+})

@@ -1,0 +1,142 @@
+/** Host names that do not resolve, or not yet. */
+import { endingOf } from "@effect-raft/transport/Conversation"
+import { assert, describe, it } from "@effect/vitest"
+import { Effect, Exit, Fiber, Logger, References } from "effect"
+import { TestClock } from "effect/testing"
+import dns from "node:dns"
+import { isIP } from "node:net"
+import { setTimeout } from "node:timers/promises"
+import { startsWithTls } from "../../../src/internal/connections/closeReason.ts"
+import { freePort } from "../../freePort.ts"
+import { startNodeM } from "../../loneNode.ts"
+
+const known = "known.example"
+
+/** Mocks DNS for this test, without querying a server. `names` resolve to this machine. */
+const dnsWith = (names: ReadonlySet<string>) =>
+  Effect.acquireRelease(
+    Effect.sync(() => {
+      const { lookup } = dns
+      const answer = (host: string, ...rest: ReadonlyArray<unknown>) => {
+        const done = rest.at(-1)
+        if (typeof done !== "function") throw new Error("a lookup without a callback")
+        const wantsAll = typeof rest[0] === "object" && rest[0] !== null && "all" in rest[0] && rest[0].all === true
+        const unknown = Object.assign(new Error(`getaddrinfo ENOTFOUND ${host}`), { code: "ENOTFOUND" })
+        setImmediate(() => {
+          const address = isIP(host) === 0 ? "127.0.0.1" : host
+          if (isIP(host) === 0 && !names.has(host)) done(unknown)
+          else if (wantsAll) done(null, [{ address, family: 4 }])
+          else done(null, address, 4)
+        })
+      }
+      Object.assign(dns, { lookup: answer })
+      return lookup
+    }),
+    (lookup) => Effect.sync(() => void Object.assign(dns, { lookup }))
+  )
+
+/** Lets pending I/O complete, then advances the test clock. */
+const advance = Effect.andThen(Effect.promise(() => setTimeout(2)), TestClock.adjust(250))
+
+/** Starts joining with a host name as the listen address, and captures the log. */
+const join = Effect.fnUntraced(function*(listen: string) {
+  const lines: Array<string> = []
+  const logger = Logger.make<unknown, void>(({ fiber, message }) => {
+    lines.push(`${message}: ${fiber.getRef(References.CurrentLogAnnotations)["detail"]}`)
+  })
+  const joining = yield* Effect.forkChild(Effect.exit(Effect.provide(startNodeM({ listen }), Logger.layer([logger]))))
+  return { joining, lines }
+})
+
+describe("a node whose own host name does not resolve", () => {
+  it.effect("retries until it resolves, and logs the reason once", () =>
+    Effect.gen(function*() {
+      const names = new Set<string>()
+      yield* dnsWith(names)
+      const { joining, lines } = yield* join(`${known}:${yield* freePort}`)
+      while (lines.length === 0) yield* advance
+      for (let attempt = 0; attempt < 5; attempt++) yield* advance
+      assert.isUndefined(joining.pollUnsafe())
+
+      names.add(known)
+      while (joining.pollUnsafe() === undefined) yield* advance
+
+      assert.isTrue(Exit.isSuccess(yield* Fiber.join(joining)))
+      const waits = lines.filter((line) => line.startsWith("cannot listen"))
+      assert.deepStrictEqual(waits, ["cannot listen yet, trying again: getaddrinfo ENOTFOUND known.example"])
+    }))
+
+  it.effect("fails after a minute, with the reason", () =>
+    Effect.gen(function*() {
+      yield* dnsWith(new Set())
+      const { joining } = yield* join(`${known}:1`)
+      while (joining.pollUnsafe() === undefined) yield* advance
+
+      const exit = yield* Fiber.join(joining)
+      assert.include(`${exit}`, "cannot listen on known.example:1: getaddrinfo ENOTFOUND known.example")
+    }))
+})
+
+describe("a node that listens only on loopback", () => {
+  const warningsOf = (lines: ReadonlyArray<string>) => lines.filter((line) => /^(only|no auth)/.test(line))
+
+  it.effect("warns if its host name resolves to loopback, and does not warn that it is exposed", () =>
+    Effect.gen(function*() {
+      yield* dnsWith(new Set([known]))
+      const port = yield* freePort
+      const { joining, lines } = yield* join(`${known}:${port}`)
+      while (joining.pollUnsafe() === undefined) yield* advance
+
+      assert.lengthOf(warningsOf(lines), 1)
+      assert.include(lines[0], `only this machine can reach the node: ${known}:${port} resolves to 127.0.0.1 here`)
+      assert.include(lines[0], `set listen to 0.0.0.0:${port}`)
+    }))
+
+  it.effect("warns once if its member address is not local", () =>
+    Effect.gen(function*() {
+      const lines: Array<string> = []
+      const logger = Logger.make<unknown, void>(({ message }) => void lines.push(`${message}`))
+      yield* Effect.gen(function*() {
+        const { port, setMembers } = yield* startNodeM()
+        yield* setMembers([{ id: "m", address: `127.0.0.1:${port}` }])
+        yield* advance
+        assert.lengthOf(lines, 0)
+        for (const address of ["m.example:7101", "192.0.2.1:7101"]) yield* setMembers([{ id: "m", address }])
+        while (lines.length === 0) yield* advance
+      }).pipe(Effect.provide(Logger.layer([logger])))
+
+      assert.lengthOf(lines, 1)
+      assert.include(lines[0], "it listens on 127.0.0.1, but its member address is m.example:7101")
+    }))
+})
+
+describe("a failed connection", () => {
+  const failed = (code: string, message: string) => endingOf({ code, message })
+
+  it("is lost after a network or DNS error, and rejected after a certificate error", () => {
+    for (const code of ["ENOTFOUND", "EAI_AGAIN", "ECONNREFUSED", "ECONNRESET", "ERR_STREAM_PREMATURE_CLOSE"]) {
+      assert.strictEqual(failed(code, code)._tag, "Lost", code)
+    }
+    for (const code of ["CERT_HAS_EXPIRED", "SELF_SIGNED_CERT_IN_CHAIN", "ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED"]) {
+      assert.strictEqual(failed(code, code)._tag, "Refusal", code)
+    }
+  })
+
+  it("to a host with several addresses reports the error for each", () => {
+    const errors = [new Error("connect ECONNREFUSED ::1:1"), new Error("connect ECONNREFUSED 127.0.0.1:1")]
+    const { detail } = endingOf(Object.assign(new AggregateError(errors), { code: "ECONNREFUSED" }))
+
+    assert.strictEqual(detail, "connect ECONNREFUSED ::1:1; connect ECONNREFUSED 127.0.0.1:1")
+  })
+
+  it("is lost with a fallback reason if the error has no message", () => {
+    const late = Object.assign(new AggregateError([]), { code: "ETIMEDOUT" })
+    const cases = [[new Error(""), "no reason was given"], [late, "ETIMEDOUT"], [new Error("gone"), "gone"]] as const
+    for (const [error, detail] of cases) assert.deepInclude(endingOf(error), { _tag: "Lost", detail })
+  })
+
+  it("with a peer that starts with TLS is distinguished from a corrupt frame", () => {
+    const detected = [[0x16, 3, 1], [0x16], [0x16, 0, 0], [0, 3, 1]].map((bytes) => startsWithTls(Buffer.from(bytes)))
+    assert.deepStrictEqual(detected, [true, true, false, false])
+  })
+})

@@ -1,0 +1,121 @@
+/**
+ * Compiles the examples and guide snippets of each released version against the current packages, and runs the
+ * snippets. Those still in the current guide are run by `scripts/guide.package.test.ts` instead.
+ */
+import { assert, beforeAll, describe, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { execFile } from "node:child_process"
+import { cpSync, globSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { basename, join } from "node:path"
+import { promisify } from "node:util"
+import { bundlePrograms } from "../bundle.ts"
+import { freePorts } from "../freePorts.ts"
+import { withoutRoutine } from "../printed.ts"
+import { releases, results, root, tsc, unpack } from "../released/Release.ts"
+import { compilerOptions, installCurrent } from "./CurrentPackages.ts"
+
+const work = join(results, "compatible", "programs")
+
+/** These snippets run, but failed to type-check even against their own version. */
+const neverCompiled = ["backups-1.ts", "membership-1.ts", "snapshots-1.ts", "sqlite-1.ts"]
+  .map((name) => `8e6ccef/guide/${name}`)
+
+/** The environment without the test runner's variables. */
+const env = Object.fromEntries(
+  Object.entries({ ...process.env, NO_COLOR: "1" }).filter(([name]) =>
+    !/^(VITEST|NODE_ENV|NODE_OPTIONS|FORCE_COLOR)/.test(name)
+  )
+)
+
+const node = async (cwd: string, ...args: ReadonlyArray<string>): Promise<string> =>
+  (await promisify(execFile)(process.execPath, args, { cwd, env, timeout: 240_000 })).stdout
+
+/** Normalizes output: current nodes log more events, and on a busy machine the first election may take more terms. */
+const comparable = (text: string): string => withoutRoutine(text).replace(/\bterm \d+/g, "term 1")
+
+/** Documented output that has changed on purpose, with what is printed now. */
+const changedOutput = new Map([
+  // A snapshot also records the capabilities that the cluster has agreed on.
+  ["backed up counters: 1 byte", "backed up counters: 126 byte"],
+  // Reworded messages.
+  [
+    "electionTimeout is 500, but must be at least twice heartbeatInterval (400), or one late heartbeat ends a term",
+    "electionTimeout is 500, but must be at least twice heartbeatInterval (400), or one late heartbeat triggers an election"
+  ],
+  [
+    "✗ not so: what is committed is on the disks of a majority (1 is on n1)",
+    "✗ invariant violated: committed entries are on the disks of a quorum (1 is on n1)"
+  ]
+])
+
+const printed = (program: string): string =>
+  [...program.matchAll(/^\/\/ prints: (.*)$/gm)].map(([, line = ""]) => `${changedOutput.get(line) ?? line}\n`).join("")
+
+const current = globSync("docs/guide/*.md", { cwd: root }).map((page) => readFileSync(join(root, page), "utf8")).join(
+  ""
+)
+
+const isSuite = (program: string): boolean => /^(?:\w+Test\.suite|it\.\w+)\(/m.test(program)
+
+/** Whether the snippet runs until it is stopped. */
+const isServer = (program: string): boolean => program.includes("NodeRuntime.runMain")
+
+installCurrent(work)
+for (const release of releases) {
+  rmSync(join(work, release), { recursive: true, force: true })
+  for (const folder of ["examples", "guide"]) {
+    cpSync(join(unpack(release), folder), join(work, release, folder), { recursive: true })
+  }
+}
+
+/** The snippets that are not in the current guide, deduplicated. */
+const programs = releases.flatMap((release) =>
+  readdirSync(join(work, release, "guide"))
+    .map((name) => ({ name: `${release}-${basename(name, ".ts")}`, file: join(work, release, "guide", name) }))
+    .map((program) => ({ ...program, text: readFileSync(program.file, "utf8") }))
+    .filter(({ text }) => !current.includes(text) && !isServer(text))
+).filter(({ text }, index, all) => all.findIndex((other) => other.text === text) === index)
+
+it("the examples and snippets of all released versions compile", () => {
+  // Some snippets run in a browser.
+  const options = { ...compilerOptions, lib: [...compilerOptions.lib, "DOM", "DOM.Iterable"] }
+  const configuration = { compilerOptions: options, include: releases, exclude: neverCompiled }
+  writeFileSync(join(work, "tsconfig.json"), JSON.stringify(configuration))
+  assert.strictEqual(tsc(["-p", "."], work), "")
+})
+
+describe("the snippets of all released versions", () => {
+  const scripts = programs.filter(({ text }) => !isSuite(text))
+  const bundles = join(work, "bundles")
+
+  beforeAll(async () => {
+    // Assign free ports, because another test may run the same snippet or use the same ports.
+    const addressesOf = (text: string) => [...new Set(text.match(/127\.0\.0\.1:\d+/g))]
+    const ports = [...await Effect.runPromise(freePorts(scripts.flatMap(({ text }) => addressesOf(text)).length))]
+    for (const { file, text } of scripts) {
+      const own = new Map(addressesOf(text).map((address) => [address, `127.0.0.1:${ports.pop()}`]))
+      writeFileSync(file, text.replace(/127\.0\.0\.1:\d+/g, (address) => own.get(address) ?? address))
+    }
+    await bundlePrograms(Object.fromEntries(scripts.map(({ file, name }) => [name, file])), bundles)
+  })
+
+  it.each(scripts)("print the documented output: $name", async ({ name, text }) => {
+    // Some snippets store data in their working directory.
+    const folder = join(work, "runs", name)
+    rmSync(folder, { recursive: true, force: true })
+    mkdirSync(folder, { recursive: true })
+    assert.strictEqual(comparable(await node(folder, join(bundles, `${name}.mjs`))), comparable(printed(text)))
+  })
+
+  it("pass their suites", async () => {
+    const suites = programs.filter(({ text }) => isSuite(text))
+    const folder = join(work, "suites")
+    rmSync(folder, { recursive: true, force: true })
+    mkdirSync(folder)
+    for (const { name, text } of suites) writeFileSync(join(folder, `${name}.test.ts`), text)
+    // The timeout allows for a busy machine.
+    const options = ["--root", folder, "--no-isolate", "--maxWorkers=1", "--testTimeout=120000"]
+    const output = await node(root, join(root, "node_modules/vitest/vitest.mjs"), "run", ...options)
+    assert.match(output, new RegExp(`Test Files.* ${suites.length} passed`))
+  })
+})
