@@ -14,10 +14,13 @@ const busyWarnings = [
 const isBusyWarning = (line: string): boolean =>
   line.includes("WARN") && busyWarnings.some((warning) => warning.test(line))
 
-/** Removes the warnings that a busy machine causes, with any annotations on the following lines. */
-export const withoutBusyWarnings = (printed: string): string =>
-  printed.replace(/^.* \{\n(?: {2}.*\n)*\}\n|^.*\n/gm, (entry) => isBusyWarning(entry) ? "" : entry)
+/** Removes log records. A record is one line, or several if its annotations do not fit on one. */
+const without = (printed: string, isRemoved: (record: string) => boolean): string =>
+  printed.replace(/^.* \{\n(?: {2}.*\n)*\}\n|^.*\n/gm, (record) => isRemoved(record) ? "" : record)
 
-/** Like `withoutBusyWarnings`, and also removes `INFO` lines. */
+/** Removes the warnings that a busy machine causes. */
+export const withoutBusyWarnings = (printed: string): string => without(printed, isBusyWarning)
+
+/** Like `withoutBusyWarnings`, and also removes `INFO` records. */
 export const withoutRoutine = (printed: string): string =>
-  withoutBusyWarnings(printed).replace(/^\[[\d:.]+\] INFO .*\n/gm, "")
+  without(printed, (record) => isBusyWarning(record) || /^\[[\d:.]+\] INFO /.test(record))
