@@ -3,11 +3,14 @@
  * the links of all pages.
  */
 import { assert, beforeAll, describe, it } from "@effect/vitest"
+import { Effect } from "effect"
 import { execFile } from "node:child_process"
 import { existsSync, globSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
 import { bundlePrograms } from "../test/bundle.ts"
+import { isServer, runServer } from "../test/guide/servers.ts"
+import { environment, isSuite, withFreePorts } from "../test/guide/snippets.ts"
 import { withoutRoutine } from "../test/printed.ts"
 
 const root = new URL("../", import.meta.url)
@@ -22,17 +25,6 @@ const programsOf = (page: string): ReadonlyArray<string> =>
 
 const expected = (program: string): string =>
   [...program.matchAll(/^\/\/ prints: (.*)$/gm)].map((match) => `${match[1]}\n`).join("")
-
-/** Whether the example must be run by Vitest. */
-const isSuite = (program: string): boolean => /^(?:\w+Test\.suite|it\.\w+)\(/m.test(program)
-
-/** Whether the example runs until it is stopped. */
-const isServer = (program: string): boolean => program.includes("NodeRuntime.runMain")
-
-/** The environment without Vitest's variables, so that an example runs as it does for a reader. */
-const environment = Object.fromEntries(
-  Object.entries(process.env).filter(([name]) => !/^(VITEST|NODE_ENV|NODE_OPTIONS)/.test(name))
-)
 
 /** The compiler options of a strict project. */
 const configuration = JSON.stringify({
@@ -83,11 +75,13 @@ describe("the guide", () => {
   )
   const scripts = programs.filter(({ text }) => !isSuite(text) && !isServer(text))
   const suites = programs.filter(({ text }) => isSuite(text))
+  const servers = programs.filter(({ text }) => isServer(text))
 
-  const sources = new Map(scripts.map(({ name, text }) => [`${name}.ts`, text]))
   const bundles = new URL("bundles/", work)
 
   beforeAll(async () => {
+    const sources = new Map<string, string>()
+    for (const { name, text } of scripts) sources.set(`${name}.ts`, await Effect.runPromise(withFreePorts(text)))
     const folder = write("sources", sources)
     const entries = scripts.map(({ name }) => [name, fileURLToPath(new URL(`${name}.ts`, folder))])
     await bundlePrograms(Object.fromEntries(entries), fileURLToPath(bundles))
@@ -105,7 +99,7 @@ describe("the guide", () => {
   it("imports only the packages that the README or the example's own page installs", () => {
     const [, installed = ""] = /^npm install (.*?) \S*\/dist/m.exec(readFileSync(new URL("README.md", root), "utf8")) ??
       []
-    const imported = scripts.concat(programs.filter(({ text }) => isServer(text)))
+    const imported = scripts.concat(servers)
       .flatMap(({ page, text }) => {
         const names = [...text.matchAll(/ from "((?:@[\w-]+\/)?[\w-]+)/g)].map(([, name = ""]) => name)
         const [, own = ""] = /`npm install ([^`]*)`/.exec(readFileSync(new URL(page, root), "utf8")) ?? []
@@ -127,6 +121,17 @@ describe("the guide", () => {
       assert.strictEqual(withoutRoutine(printed), expected(text))
     }
   })
+
+  it("has no example whose output depends on a sleep in real time", () => {
+    const inRealTime = scripts.filter(({ text }) => expected(text) !== "" && !text.includes("@effect-raft/testing"))
+    const sleeping = inRealTime.filter(({ text }) => /Effect\.(sleep|delay|timeoutOption)\(/.test(text))
+    assert.deepStrictEqual(sleeping.map(({ name }) => name), [])
+  })
+
+  it.live.each(servers)(
+    "has a server that works: $name",
+    ({ name, text }) => runServer(fileURLToPath(new URL(name, work)), text)
+  )
 
   it("has suites that pass", async () => {
     const files = new Map(suites.map(({ name, text }) => [`${name}.test.ts`, text]))

@@ -9,7 +9,8 @@ import { cpSync, globSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFi
 import { basename, join } from "node:path"
 import { promisify } from "node:util"
 import { bundlePrograms } from "../bundle.ts"
-import { freePorts } from "../freePorts.ts"
+import { isServer, runServer } from "../guide/servers.ts"
+import { environment, isSuite, withFreePorts, withoutRaces } from "../guide/snippets.ts"
 import { withoutRoutine } from "../printed.ts"
 import { releases, results, root, tsc, unpack } from "../released/Release.ts"
 import { compilerOptions, installCurrent } from "./CurrentPackages.ts"
@@ -20,15 +21,8 @@ const work = join(results, "compatible", "programs")
 const neverCompiled = ["backups-1.ts", "membership-1.ts", "snapshots-1.ts", "sqlite-1.ts"]
   .map((name) => `8e6ccef/guide/${name}`)
 
-/** The environment without the test runner's variables. */
-const env = Object.fromEntries(
-  Object.entries({ ...process.env, NO_COLOR: "1" }).filter(([name]) =>
-    !/^(VITEST|NODE_ENV|NODE_OPTIONS|FORCE_COLOR)/.test(name)
-  )
-)
-
 const node = async (cwd: string, ...args: ReadonlyArray<string>): Promise<string> =>
-  (await promisify(execFile)(process.execPath, args, { cwd, env, timeout: 240_000 })).stdout
+  (await promisify(execFile)(process.execPath, args, { cwd, env: environment, timeout: 240_000 })).stdout
 
 /** Normalizes output: current nodes log more events, and on a busy machine the first election may take more terms. */
 const comparable = (text: string): string => withoutRoutine(text).replace(/\bterm \d+/g, "term 1")
@@ -55,11 +49,6 @@ const current = globSync("docs/guide/*.md", { cwd: root }).map((page) => readFil
   ""
 )
 
-const isSuite = (program: string): boolean => /^(?:\w+Test\.suite|it\.\w+)\(/m.test(program)
-
-/** Whether the snippet runs until it is stopped. */
-const isServer = (program: string): boolean => program.includes("NodeRuntime.runMain")
-
 installCurrent(work)
 for (const release of releases) {
   rmSync(join(work, release), { recursive: true, force: true })
@@ -73,7 +62,7 @@ const programs = releases.flatMap((release) =>
   readdirSync(join(work, release, "guide"))
     .map((name) => ({ name: `${release}-${basename(name, ".ts")}`, file: join(work, release, "guide", name) }))
     .map((program) => ({ ...program, text: readFileSync(program.file, "utf8") }))
-    .filter(({ text }) => !current.includes(text) && !isServer(text))
+    .filter(({ text }) => !current.includes(text))
 ).filter(({ text }, index, all) => all.findIndex((other) => other.text === text) === index)
 
 it("the examples and snippets of all released versions compile", () => {
@@ -85,16 +74,12 @@ it("the examples and snippets of all released versions compile", () => {
 })
 
 describe("the snippets of all released versions", () => {
-  const scripts = programs.filter(({ text }) => !isSuite(text))
+  const scripts = programs.filter(({ text }) => !isSuite(text) && !isServer(text))
   const bundles = join(work, "bundles")
 
   beforeAll(async () => {
-    // Assign free ports, because another test may run the same snippet or use the same ports.
-    const addressesOf = (text: string) => [...new Set(text.match(/127\.0\.0\.1:\d+/g))]
-    const ports = [...await Effect.runPromise(freePorts(scripts.flatMap(({ text }) => addressesOf(text)).length))]
     for (const { file, text } of scripts) {
-      const own = new Map(addressesOf(text).map((address) => [address, `127.0.0.1:${ports.pop()}`]))
-      writeFileSync(file, text.replace(/127\.0\.0\.1:\d+/g, (address) => own.get(address) ?? address))
+      writeFileSync(file, await Effect.runPromise(withFreePorts(withoutRaces(text))))
     }
     await bundlePrograms(Object.fromEntries(scripts.map(({ file, name }) => [name, file])), bundles)
   })
@@ -106,6 +91,11 @@ describe("the snippets of all released versions", () => {
     mkdirSync(folder, { recursive: true })
     assert.strictEqual(comparable(await node(folder, join(bundles, `${name}.mjs`))), comparable(printed(text)))
   })
+
+  it.live.each(programs.filter(({ text }) => isServer(text)))(
+    "work as servers: $name",
+    ({ name, text }) => runServer(join(work, "runs", name), withoutRaces(text))
+  )
 
   it("pass their suites", async () => {
     const suites = programs.filter(({ text }) => isSuite(text))

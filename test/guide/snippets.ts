@@ -1,0 +1,40 @@
+/** Prepares the programs of the current and the released guides to run on a busy machine. */
+import { Effect } from "effect"
+import { freePorts } from "../freePorts.ts"
+
+/** The environment without Vitest's variables, so that a program runs as it does for a reader. */
+export const environment = Object.fromEntries(
+  Object.entries({ ...process.env, NO_COLOR: "1" }).filter(([name]) =>
+    !/^(VITEST|NODE_ENV|NODE_OPTIONS|FORCE_COLOR)/.test(name)
+  )
+)
+
+/** Whether Vitest must run the program. */
+export const isSuite = (program: string): boolean => /^(?:\w+Test\.suite|it\.\w+)\(/m.test(program)
+
+/** Assigns free ports, because another test may run the same program. */
+export const withFreePorts = Effect.fnUntraced(function*(program: string) {
+  const local = /127\.0\.0\.1:\d+/g
+  const addresses = [...new Set(program.match(local))]
+  const ports = yield* freePorts(addresses.length)
+  return program.replace(local, (address) => `127.0.0.1:${ports[addresses.indexOf(address)]}`)
+})
+
+const until = (condition: string) => `\n  while (!(${condition})) yield* Effect.sleep(20)`
+
+/** The places where a released program relies on the machine's speed, each with the wait that it lacks. */
+const races: ReadonlyArray<readonly [RegExp, string]> = [
+  [/orders\.Place.*\n.*sleep\(500\)/, `$&${until("(yield* orders.NextMail()) === null")}`],
+  [/invitations\.Invite.*\n.*sleep\(500\)/, `$&${until("(yield* invitations.Count()) < 2")}`],
+  [/of gone\).*\n.*sleep\("2 seconds"\)/, `$&${until("(yield* survivor.raft.status).leader === undefined")}`],
+  [
+    /(const cleaner .*)(console\.log\("cleans up"\))([^]*)Effect\.timeoutOption\("1 second"\)/,
+    "const started = Promise.withResolvers<void>()\n$1started.resolve($2)$3"
+    + `Effect.raceFirst(Effect.andThen(Effect.promise(() => started.promise), Effect.sleep("1 second")))`
+  ],
+  [/(?<=process\.argv\[2\][^]*)counter\.Total\(\)/, "Effect.andThen(Raft.ready, $&)"]
+]
+
+/** Makes a released program wait for the conditions that it assumes to hold after a fixed time. */
+export const withoutRaces = (program: string): string =>
+  races.reduce((text, [race, replacement]) => text.replace(race, replacement), program)
