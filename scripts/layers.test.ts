@@ -51,23 +51,31 @@ describe("layers", () => {
     )
   })
 
-  it("rejects a public module that is missing from the exports map", () => {
-    const exports = { "./Map": "./src/Map.ts", "./*": "./src/deprecated/*.ts" }
-    const publishConfig = { exports: { "./Map": "./dist/Map.js", "./*": "./dist/deprecated/*.js" } }
-    const fields = "exports and publishConfig.exports in packages/storage/package.json"
+  it("rejects an exports map that does not list exactly the public modules", () => {
+    const exports = {
+      "./package.json": "./package.json",
+      "./Map": "./src/Map.ts",
+      "./Old": "./src/deprecated/Old.ts",
+      "./Deleted": "./src/Deleted.ts",
+      "./*": "./src/*.ts"
+    }
     assert.deepStrictEqual(
       violations({
-        "packages/storage/package.json": JSON.stringify({ exports, publishConfig }),
+        "packages/storage/package.json": JSON.stringify({ exports }),
         "packages/storage/src/Map.ts": "",
         "packages/storage/src/New.ts": "",
+        "packages/storage/src/shared/Text.ts": "",
         "packages/storage/src/internal/New.ts": "",
         "packages/storage/src/deprecated/Map.ts": "",
         "packages/storage/src/deprecated/Old.ts": ""
       }),
       [
-        `packages/storage/src/New.ts:1: ${fields} must both map ./New to this file`,
-        `packages/storage/src/deprecated/Map.ts:1: ${fields} must both map ./Map to this file`
-      ]
+        `exports must list "./New": "./src/New.ts"`,
+        `exports must list "./shared/Text": "./src/shared/Text.ts"`,
+        `exports must list "./Map": "./src/deprecated/Map.ts"`,
+        `exports "./Deleted": "./src/Deleted.ts", which is no public module`,
+        `exports "./*": "./src/*.ts", which is no public module`
+      ].map((message) => `packages/storage/package.json:1: ${message}`)
     )
   })
 

@@ -1,31 +1,34 @@
 /**
- * Checks that each public module is in its package's exports map: root modules under their own names, and those in
- * `deprecated` under the names that they had in older versions.
+ * Checks that each package's exports map lists exactly its public modules: those in the root of `src` and in `shared`
+ * under their own paths, and those in `deprecated` under the names that they had in older versions.
  */
 import type { Sources, Violation } from "./sources.ts"
 
-type Exports = Readonly<Record<string, string | null>>
-
-interface Manifest {
-  readonly exports?: Exports
-  /** Replaces `exports` in the published package. */
-  readonly publishConfig?: { readonly exports?: Exports }
+/** The subpath under which a file of a package is exported, or `undefined` if the file is private. */
+const subpathOf = (file: string): string | undefined => {
+  if (file === "./package.json") return file
+  if (file === "./src/index.ts") return "."
+  if (file === "./src/engine/index.ts") return "./engine"
+  const [, name] = /^\.\/src\/(?:deprecated\/)?((?:shared\/)?[A-Z]\w*)\.ts$/.exec(file) ?? []
+  return name === undefined ? undefined : `./${name}`
 }
 
-/** The file that `exports` maps a name to. An exact entry takes precedence over the wildcard. */
-const targetOf = (exports: Exports, name: string): string | undefined =>
-  exports[`./${name}`] ?? exports["./*"]?.replace("*", name)
-
 export const publicModules = (sources: Sources): ReadonlyArray<Violation> =>
-  [...sources.keys()].flatMap((file) => {
-    const [, packageDir, path = "", name = ""] = /^(packages\/[^/]+)\/src\/((?:deprecated\/)?(\w+))\.ts$/.exec(file) ??
-      []
-    const { exports, publishConfig }: Manifest = JSON.parse(sources.get(`${packageDir}/package.json`) ?? "{}")
-    // A package without a wildcard exports only its index.
-    if (exports?.["./*"] === undefined || name === "index" || name === "main") return []
-    const isMapped = targetOf(exports, name) === `./src/${path}.ts` &&
-      targetOf(publishConfig?.exports ?? {}, name) === `./dist/${path}.js`
-    const message =
-      `exports and publishConfig.exports in ${packageDir}/package.json must both map ./${name} to this file`
-    return isMapped ? [] : [{ file, line: 1, message }]
+  [...sources].flatMap(([manifest, text]) => {
+    const [, folder] = /^(packages\/[^/]+\/)package\.json$/.exec(manifest) ?? []
+    if (folder === undefined) return []
+    const { exports }: { readonly exports?: object } = JSON.parse(text)
+    if (exports === undefined) return []
+    const listed = Object.entries(exports).map(([subpath, file]) => `"${subpath}": ${JSON.stringify(file)}`)
+    const expected = [...sources.keys()].filter((file) => file.startsWith(folder)).flatMap((path) => {
+      const file = path.replace(folder, "./")
+      const subpath = subpathOf(file)
+      return subpath === undefined ? [] : [`"${subpath}": "${file}"`]
+    })
+    return [
+      ...expected.filter((entry) => !listed.includes(entry)).map((entry) => `exports must list ${entry}`),
+      ...listed.filter((entry) => !expected.includes(entry)).map((entry) =>
+        `exports ${entry}, which is no public module`
+      )
+    ].map((message) => ({ file: manifest, line: 1, message }))
   })

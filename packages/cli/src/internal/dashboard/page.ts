@@ -1,6 +1,6 @@
 /** Renders the dashboard: health summary, members, a three-hour timeline and alarms. It contains no JavaScript. */
 import * as Events from "../diagnostics/events.ts"
-import type { MemberReport, StatusReport } from "../diagnostics/statusReport.ts"
+import { type MemberReport, releaseOf, type StatusReport } from "../diagnostics/statusReport.ts"
 import * as SqlStatistics from "../sql/statistics.ts"
 import * as FormatUnits from "../terminal/formatUnits.ts"
 import * as HealthSummary from "./healthSummary.ts"
@@ -67,8 +67,8 @@ const timeOf = (at: number, now: number): Html => {
 const numberOf = (value: number | null): string => value === null ? "" : value.toLocaleString("en")
 
 const memberRow = (member: MemberReport): Html => {
-  const { address, applied, dataBytes, id, lag, notes, release, role, version } = member
-  const versions = [release, version].filter((each) => each !== null).join(", version ")
+  const { address, applied, dataBytes, id, lag, notes, role, version } = member
+  const versions = [releaseOf(member), version].filter((each) => each !== null).join(", version ")
   return html`<tr><td>${id}</td><td>${role ?? "unreachable"}</td><td>${address}</td>
 <td class="number">${numberOf(applied)}</td><td class="number">${numberOf(lag)}</td>
 <td class="number">${dataBytes === null ? "" : FormatUnits.bytes(dataBytes)}</td><td>${versions}</td></tr>

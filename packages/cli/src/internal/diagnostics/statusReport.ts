@@ -199,10 +199,14 @@ export const withMisconfigurations = (report: StatusReport, reasons: ReadonlyMap
 
 const numberOf = (value: number | null): string => value === null ? "" : String(value)
 
+/** A member's release for display. Releases before 0.6.0 report `0.0.0`, or `0.0.0+COMMIT` if built from git. */
+export const releaseOf = ({ release }: MemberReport): string | null =>
+  release?.replace(/^0\.0\.0$/, "before 0.6.0").replace(/^0\.0\.0\+(.*)/, "before 0.6.0 ($1)") ?? null
+
 /** Optional columns. Each is shown only if at least one member reports a value. */
 const optionalColumns: Readonly<Record<string, (member: MemberReport) => string | null>> = {
   data: ({ dataBytes }) => dataBytes === null ? null : FormatUnits.bytes(dataBytes),
-  release: ({ release }) => release,
+  release: releaseOf,
   version: ({ version }) => version
 }
 

@@ -1,2 +1,2 @@
-/** The effect-raft version. It duplicates `package.json`, which browsers cannot read; a test compares the two. */
-export const release = "0.0.0"
+/** The version of all packages. Browsers cannot read it from a `package.json`; a test checks that those agree. */
+export const release = "0.6.0"

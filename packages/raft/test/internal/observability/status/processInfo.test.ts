@@ -1,15 +1,7 @@
 /** Tests the version and data size that a node reports. */
 import { assert, it } from "@effect/vitest"
-import { readFileSync } from "node:fs"
 import * as ProcessInfo from "../../../../src/internal/observability/status/processInfo.ts"
 import { release } from "../../../../src/internal/observability/status/version.ts"
-
-it("the reported version matches package.json: update src/internal/observability/status/version.ts", () => {
-  assert.strictEqual(
-    release,
-    JSON.parse(readFileSync(`${import.meta.dirname}/../../../../package.json`, "utf8")).version
-  )
-})
 
 it("a node reads the storage size at most once per second", () => {
   let [now, calls] = [0, 0]
