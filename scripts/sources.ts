@@ -15,7 +15,6 @@ export interface Violation {
 const patterns = [
   "*.ts",
   "*.md",
-  ".changeset/*.md",
   "{packages,examples}/*/package.json",
   "{packages,examples}/*/*.{ts,md}",
   "{packages,examples}/*/{src,test}/**/*.ts",

@@ -33,6 +33,13 @@ const apiSidebar = (): Array<DefaultTheme.SidebarItem> => {
     .sort((a, b) => Number(a.collapsed) - Number(b.collapsed))
 }
 
+/** The page that shows a file of the repository, if the site has one. */
+const pageOf = (file: string): string | undefined => {
+  if (file === "/CHANGELOG.md") return "/changelog.md"
+  if (file === "/docs/guide/README.md") return "/guide/"
+  return /^\/docs(\/(?!internals).*\.md)$/.exec(file)?.[1]
+}
+
 /**
  * Rewrites links to files that are not on the site: sources, examples and internals. They point into
  * `REPOSITORY_URL`, such as `https://host/owner/effect-raft/blob/main`, or become plain text if it is not set.
@@ -40,14 +47,17 @@ const apiSidebar = (): Array<DefaultTheme.SidebarItem> => {
 const linkToRepository = (markdown: MarkdownRenderer): void => {
   const repository = process.env["REPOSITORY_URL"]
   markdown.core.ruler.push("repository", ({ env, tokens }) => {
+    // This page includes the changelog, whose links are relative to the repository's root.
+    const source = env.relativePath === "changelog.md" ? "CHANGELOG.md" : `docs/${env.relativePath}`
     const inline = tokens.flatMap(({ children }) => children ?? [])
     for (const [index, link] of inline.entries()) {
       if (link.type !== "link_open") continue
-      const { hash, pathname, protocol } = new URL(link.attrGet("href") ?? "", `file:///docs/${env.relativePath}`)
-      if (protocol !== "file:") continue
-      if (pathname === "/docs/guide/README.md") link.attrSet("href", `/guide/${hash}`)
-      if (/^\/docs\/(?!internals).*\.md$/.test(pathname)) continue
-      if (repository !== undefined) link.attrSet("href", repository + pathname + hash)
+      const href = link.attrGet("href") ?? ""
+      const { hash, pathname, protocol } = new URL(href, `file:///${source}`)
+      if (protocol !== "file:" || href.startsWith("#")) continue
+      const page = pageOf(pathname)
+      if (page !== undefined) link.attrSet("href", page + hash)
+      else if (repository !== undefined) link.attrSet("href", repository + pathname + hash)
       else {
         const close = inline.slice(index).find(({ type }) => type === "link_close")
         for (const token of close === undefined ? [] : [link, close]) token.type = "text"
@@ -55,6 +65,10 @@ const linkToRepository = (markdown: MarkdownRenderer): void => {
     }
   })
 }
+
+/** A heading's anchor as on GitHub, so that one link works in both places. */
+const slugify = (heading: string): string =>
+  heading.toLowerCase().replaceAll(/[^\p{L}\p{N}_\- ]/gu, "").replaceAll(" ", "-")
 
 export default defineConfig({
   title: "effect-raft",
@@ -68,7 +82,7 @@ export default defineConfig({
     // The pages are outside this folder, so they cannot resolve packages in its node_modules.
     resolve: { alias: [{ find: /^vue(\/server-renderer)?$/, replacement: `${pathOf("../node_modules")}/vue$1` }] }
   },
-  markdown: { config: linkToRepository },
+  markdown: { config: linkToRepository, anchor: { slugify } },
   themeConfig: {
     search: { provider: "local" },
     outline: [2, 3],
@@ -76,7 +90,8 @@ export default defineConfig({
       { text: "Guide", link: "/guide/" },
       { text: "API", link: "/api/" },
       { text: "Performance", link: "/performance" },
-      { text: "Evidence", link: "/evidence" }
+      { text: "Evidence", link: "/evidence" },
+      { text: "Changelog", link: "/changelog" }
     ],
     sidebar: { "/guide/": guideSidebar(), "/api/": apiSidebar() }
   }
