@@ -3,6 +3,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import { Failed, StorageError } from "effect-raft/Storage"
 import * as fs from "node:fs"
+import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { DirectIo } from "../../../src/internal/disk/directIo.ts"
 import { limitWrites, patched } from "../../PatchedSystem.ts"
@@ -12,24 +13,42 @@ import { commands, live, open, states, write, writes } from "../../workload.ts"
 const failed = (path: string) => (cause: unknown, offset: number) =>
   new StorageError({ reason: new Failed({ operation: "write", path, cause, offset }) })
 
-/** Creates a file with these bytes and a direct writer for it. Undefined if the system does not support direct I/O. */
+/** Whether the temporary directory accepts a direct write. It does not use the code under test. */
+const supportsDirectIo = (): boolean => {
+  const { O_CREAT, O_DIRECT, O_WRONLY } = fs.constants
+  if (O_DIRECT === undefined) return false
+  const directory = fs.mkdtempSync(join(tmpdir(), "direct-"))
+  let file: number | undefined
+  try {
+    file = fs.openSync(join(directory, "probe"), O_CREAT | O_WRONLY | O_DIRECT)
+    // A resizable buffer starts at a page boundary.
+    fs.writeSync(file, new Uint8Array(new ArrayBuffer(4096, { maxByteLength: 4096 })))
+    return true
+  } catch (error) {
+    if (error instanceof Error && "code" in error && error.code === "EINVAL") return false
+    throw error
+  } finally {
+    if (file !== undefined) fs.closeSync(file)
+    fs.rmSync(directory, { recursive: true })
+  }
+}
+
+/** Creates a file with these bytes and a direct writer for it. */
 const directFile = Effect.fnUntraced(function*(initial: string) {
   const path = join(yield* temporaryDirectory, "log")
   fs.writeFileSync(path, initial)
   const direct = new DirectIo(path, failed(path))
   yield* Effect.addFinalizer(() => Effect.sync(() => direct.close()))
-  const isSupported = direct.prepare({ buffers: [], size: 0, needed: 0 }, initial.length)
-  return { path, direct: isSupported ? direct : undefined }
+  return { path, direct }
 })
 
 /** Batch sizes, each filled with its own letter: within a block, across several blocks, and up to a block boundary. */
 const sizes = [1, 100, 3000, 4096, 5, 70_000, 4096 * 3 - 7, 7, 300_000, 12, 12]
 
-describe("a direct write", () => {
+describe.runIf(supportsDirectIo())("a direct write", () => {
   it.effect("appends to the file and pads it with zeros, on the event loop and in the thread pool", () =>
     Effect.gen(function*() {
       const { direct, path } = yield* directFile("a header")
-      if (direct === undefined) return
       let expected = Buffer.from("a header")
       for (const [batchIndex, size] of sizes.entries()) {
         const bytes = Buffer.alloc(size, 65 + batchIndex)
@@ -57,7 +76,7 @@ describe("a direct write", () => {
         }
       }))
       const { direct } = yield* directFile("a header")
-      if (direct === undefined) return
+      assert.isTrue(direct.prepare({ buffers: [], size: 0, needed: 0 }, 8))
 
       assert.deepStrictEqual(opened.map((flags) => flags & O_DSYNC), [O_DSYNC])
     }))
@@ -65,7 +84,6 @@ describe("a direct write", () => {
   it.effect("continues after a buffered write", () =>
     Effect.gen(function*() {
       const { direct, path } = yield* directFile("one")
-      if (direct === undefined) return
       const add = (text: string, position: number) => {
         const chunk = Buffer.from(text)
         assert.isTrue(direct.prepare({ buffers: [chunk], size: chunk.length, needed: chunk.length }, position))
@@ -85,7 +103,6 @@ describe("a direct write", () => {
   it.effect("continues after a short write, and fails if nothing is written", () =>
     Effect.gen(function*() {
       const { direct, path } = yield* directFile("one")
-      if (direct === undefined) return
       let maxBytes = 4096
       yield* limitWrites((size) => Math.min(size, maxBytes))
       const chunk = Buffer.alloc(30_000, "a")
@@ -147,9 +164,8 @@ describe("a log with direct writes", () => {
       for (const text of payloads) assert.isTrue(before.includes(text))
     }))
 
-  it.effect("closes every descriptor", () =>
+  it.effect.runIf(fs.existsSync("/proc/self/fd"))("closes every descriptor", () =>
     Effect.gen(function*() {
-      if (!fs.existsSync("/proc/self/fd")) return
       const storageOptions = { directory: yield* temporaryDirectory, disk, segmentBytes: 65_536 }
       const used = Effect.gen(function*() {
         yield* live(storageOptions, ({ found: { log }, write: store }) =>

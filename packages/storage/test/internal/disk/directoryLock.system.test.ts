@@ -45,23 +45,25 @@ describe("a directory that another process has open", () => {
       assert.strictEqual((yield* open({ directory, disk })).log.last, 0)
     }))
 
-  it.effect("is not left open by a process that fails to lock it, or only checks the lock", () =>
-    Effect.gen(function*() {
-      const descriptors = "/proc/self/fd"
-      if (!existsSync(descriptors)) return
-      const directory = realpathSync(yield* temporaryDirectory)
-      const child = yield* start("FileStorage", directory, 0)
-      yield* waitForLine(child, "open")
+  it.effect.runIf(existsSync("/proc/self/fd"))(
+    "is not left open by a process that fails to lock it, or only checks the lock",
+    () =>
+      Effect.gen(function*() {
+        const descriptors = "/proc/self/fd"
+        const directory = realpathSync(yield* temporaryDirectory)
+        const child = yield* start("FileStorage", directory, 0)
+        yield* waitForLine(child, "open")
 
-      assert.isTrue(isLocked(join(directory, "lock")))
-      assert.strictEqual((yield* reason(open({ directory, disk })))._tag, "Locked")
+        assert.isTrue(isLocked(join(directory, "lock")))
+        assert.strictEqual((yield* reason(open({ directory, disk })))._tag, "Locked")
 
-      const links = readdirSync(descriptors).map((name) => join(descriptors, name))
-      const opened = links.filter((link) => lstatSync(link, { throwIfNoEntry: false }) !== undefined).map((link) =>
-        readlinkSync(link)
-      )
-      assert.notInclude(opened, join(directory, "lock"))
-    }))
+        const links = readdirSync(descriptors).map((name) => join(descriptors, name))
+        const opened = links.filter((link) => lstatSync(link, { throwIfNoEntry: false }) !== undefined).map((link) =>
+          readlinkSync(link)
+        )
+        assert.notInclude(opened, join(directory, "lock"))
+      })
+  )
 
   it.effect("is locked against another process while this one has it open", () =>
     Effect.gen(function*() {

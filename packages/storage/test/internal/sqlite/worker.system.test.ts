@@ -14,17 +14,19 @@ it.effect("an idle process exits, even with an open database", () =>
     assert.strictEqual(`${execFileSync(process.execPath, program, { timeout: 240_000 })}`, "done\n")
   }))
 
-it.effect("closing a database terminates its thread", () =>
-  Effect.gen(function*() {
-    if (!existsSync("/proc/self/task")) return
-    const directory = yield* temporaryDirectory
-    const opened = (name: string) =>
-      Effect.scoped(Effect.flatMap(
-        SqliteStorage.make({ file: join(directory, name) }),
-        (storage) => storage.open({ cluster: "test", node: "n1", incarnation: 7 })
-      ))
-    yield* opened("first.db")
-    const before = readdirSync("/proc/self/task").length
-    for (const name of ["a.db", "b.db", "c.db"]) yield* opened(name)
-    assert.isAtMost(readdirSync("/proc/self/task").length, before)
-  }))
+it.effect.runIf(existsSync("/proc/self/task"))(
+  "closing a database terminates its thread",
+  () =>
+    Effect.gen(function*() {
+      const directory = yield* temporaryDirectory
+      const opened = (name: string) =>
+        Effect.scoped(Effect.flatMap(
+          SqliteStorage.make({ file: join(directory, name) }),
+          (storage) => storage.open({ cluster: "test", node: "n1", incarnation: 7 })
+        ))
+      yield* opened("first.db")
+      const before = readdirSync("/proc/self/task").length
+      for (const name of ["a.db", "b.db", "c.db"]) yield* opened(name)
+      assert.isAtMost(readdirSync("/proc/self/task").length, before)
+    })
+)
