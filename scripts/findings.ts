@@ -3,6 +3,7 @@ import { createHash } from "node:crypto"
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { dirname } from "node:path"
 import { layers } from "./evidence.ts"
+import type { MeasuredCommit } from "./measuredCommit.ts"
 import { type Area, areaOf, type Mutant } from "./mutants/Mutant.ts"
 
 /** The result of one test layer for one mutant. */
@@ -13,6 +14,8 @@ export interface Finding {
 }
 
 export interface Row {
+  /** The commit of the last run. */
+  readonly commit: MeasuredCommit
   readonly name: string
   /** A hash of `find` and `replace`, to detect that the mutant has changed. */
   readonly digest: string
@@ -37,8 +40,9 @@ export const merge = (before: Findings, now: ReadonlyArray<Row>, mutants: Readon
     const digest = digestOf(mutant)
     const isSame = (row: Row) => row.name === mutant.name && row.digest === digest
     const [old, found] = [before.mutants.find(isSame), now.find(isSame)]
-    if (old === undefined && found === undefined) return []
-    return [{ name: mutant.name, digest, findings: inOrder({ ...old?.findings, ...found?.findings }) }]
+    const last = found ?? old
+    if (last === undefined) return []
+    return [{ ...last, findings: inOrder({ ...old?.findings, ...found?.findings }) }]
   })
   return { command: "pnpm mutate", mutants: rows }
 }

@@ -14,6 +14,7 @@ import * as ModelConfigurations from "@effect-raft/testing/ModelConfigurations"
 import { mkdirSync, writeFileSync } from "node:fs"
 import { dirname } from "node:path"
 import { parseArgs } from "node:util"
+import * as MeasuredCommit from "./measuredCommit.ts"
 
 /** The recorded result of one configuration. */
 interface Line extends Omit<ModelCheck.Report, "counterexample"> {
@@ -70,7 +71,8 @@ const main = (): number => {
   print("all", total(({ states }) => states), total(({ steps }) => steps), "", total(({ recoveries }) => recoveries))
   if (json !== undefined) {
     mkdirSync(dirname(json), { recursive: true })
-    writeFileSync(json, `${JSON.stringify({ bound, configurations: lines }, undefined, 2)}\n`)
+    const figures = { commits: [MeasuredCommit.current()], bound, configurations: lines }
+    writeFileSync(json, `${JSON.stringify(figures, undefined, 2)}\n`)
   }
   return lines.some(({ violation }) => violation !== undefined) ? 1 : 0
 }

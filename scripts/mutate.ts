@@ -20,6 +20,7 @@ import { fileURLToPath } from "node:url"
 import { parseArgs } from "node:util"
 import * as Evidence from "./evidence.ts"
 import * as Findings from "./findings.ts"
+import * as MeasuredCommit from "./measuredCommit.ts"
 import { mutants } from "./mutants/all.ts"
 import { type Bench, makeBench, tryWith } from "./mutants/bench.ts"
 import { changedLines } from "./mutants/changed.ts"
@@ -54,7 +55,7 @@ export const examine = async (
     findings[layer.name] = { test: failure?.file ?? failure?.test ?? null, seconds }
     if (failure !== undefined && !isThorough) break
   }
-  return { name: mutant.name, digest: Findings.digestOf(mutant), findings }
+  return { commit: MeasuredCommit.current(), name: mutant.name, digest: Findings.digestOf(mutant), findings }
 }
 
 /** The layers for the mutant's area, optionally restricted to those named in `wanted`. */

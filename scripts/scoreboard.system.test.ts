@@ -27,18 +27,22 @@ describe("the evidence page", () => {
   })
 
   it("includes all figures of the model checker and the simulation", () => {
+    const commits = ["2026-02-01T10:00 aaaaaaaa"]
     const reported = Scoreboard.page({
       tests: {
+        commits,
         command: "pnpm scoreboard --measure",
         scripts: { reads: 3, elections: 4 },
         files: { "a.test.ts": { walks: 2 }, "b.test.ts": { walks: 3 } }
       },
       mutants: undefined,
       model: {
+        commits,
         bound: 2_000_000,
         configurations: [{ name: "three nodes", states: 1_234_567, isExhausted: true, seconds: 12.5 }]
       },
       simulate: {
+        commits,
         command: "pnpm simulate",
         seeds: 200,
         failed: 1,
@@ -46,15 +50,20 @@ describe("the evidence page", () => {
         diskFailures: 41_000,
         faults: { kill: 17 }
       },
-      torture: { hours: 6.04, failed: 0, runs: { walks: 1200, damage: 30 } }
+      torture: {
+        commits: [...commits, "2026-01-01T10:00 bbbbbbbb+", "2026-01-02T10:00 cccccccc"],
+        hours: 6.04,
+        failed: 0,
+        runs: { walks: 1200, damage: 30 }
+      }
     })
 
     assert.include(reported, "| `three nodes` | 1,234,567 | yes |")
     assert.include(reported, "| disk failures | 41,000 |\n| fault: kill | 17 |")
     assert.include(reported, "| golden scripts | 3 reads, 4 elections |\n| `a.test.ts` | 2 walks |")
     assert.include(reported, "0 steps of 5 clusters")
-    assert.include(reported, "17 faults; 1 failed, 2 undecided |")
-    assert.include(reported, "1,230 runs in 6 hours; 0 failed")
+    assert.include(reported, "17 faults; 1 failed, 2 undecided | `aaaaaaaa` (2026-02-01) |")
+    assert.include(reported, "1,230 runs in 6 hours; 0 failed | `bbbbbbbb+` (2026-01-01) to `aaaaaaaa` (2026-02-01) |")
     assert.include(reported, "| walks | 1,200 |\n| damage | 30 |")
   })
 })

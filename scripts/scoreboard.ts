@@ -4,7 +4,7 @@
  *     pnpm scoreboard              regenerates the page from the recorded figures
  *     pnpm scoreboard --measure    first runs the tests that report counters, and counts the golden scripts
  *
- * Each file of figures is written by one command:
+ * Each file of figures is written by one command, which also records the commit:
  *
  *     tests.json       `task.meta.counts` of the tests          pnpm scoreboard --measure
  *     mutants.json     the results of mutants                  pnpm mutate
@@ -19,12 +19,13 @@ import { join, relative, sep } from "node:path"
 import { fileURLToPath } from "node:url"
 import { add, type Counts } from "../test/TestCounts.ts"
 import * as Findings from "./findings.ts"
+import * as MeasuredCommit from "./measuredCommit.ts"
 import type { Tally } from "./torture.ts"
 
 const root = fileURLToPath(new URL("../", import.meta.url))
 const figuresFolder = join(root, "docs/internals/scoreboard")
 
-interface Tests {
+interface Tests extends MeasuredCommit.Measured {
   readonly command: string
   /** The number of golden scripts by folder. */
   readonly scripts: Counts
@@ -33,13 +34,13 @@ interface Tests {
 }
 
 /** The model checker's results. The page shows every field except timings. */
-interface Model {
+interface Model extends MeasuredCommit.Measured {
   /** The maximum number of states for each configuration. */
   readonly bound: number
   readonly configurations: ReadonlyArray<Readonly<Record<string, unknown>>>
 }
 
-interface Simulated {
+interface Simulated extends MeasuredCommit.Measured {
   readonly command: string
   readonly faults?: Counts
   readonly [figure: string]: unknown
@@ -50,7 +51,7 @@ export interface Figures {
   readonly mutants: Findings.Findings | undefined
   readonly model: Model | undefined
   readonly simulate: Simulated | undefined
-  readonly torture: Tally | undefined
+  readonly torture: (Tally & MeasuredCommit.Measured) | undefined
 }
 
 const load = <A>(folder: string, name: string): A | undefined => {
@@ -64,6 +65,15 @@ export const figuresIn = (folder: string): Figures => ({
   model: load(folder, "model"),
   simulate: load(folder, "simulate"),
   torture: load(folder, "torture")
+})
+
+/** The commits on which the figures of each file were measured. */
+export const commitsOf = ({ model, mutants, simulate, tests, torture }: Figures) => ({
+  tests: tests?.commits ?? [],
+  mutants: mutants?.mutants.map(({ commit }) => commit) ?? [],
+  model: model?.commits ?? [],
+  simulate: simulate?.commits ?? [],
+  torture: torture?.commits ?? []
 })
 
 // ---- page generation ----
@@ -110,42 +120,52 @@ const ofSimulation = ({ failed, faults = {}, operations, seeds, undecided = 0 }:
 const ofTorture = ({ failed, hours, runs }: Tally): string =>
   `${format(total(runs))} runs in ${format(hours)} hours; ${format(failed)} failed`
 
-/** The summary table: each method, its extent, and the command to repeat it. */
-const summary = ({ model, mutants, simulate, tests, torture }: Figures): string =>
-  table(
-    ["method", "result", "command"],
+/** The summary table: each method, its extent, its commits, and the command to repeat it. */
+const summary = (figures: Figures): string => {
+  const { model, mutants, simulate, tests, torture } = figures
+  const commits = commitsOf(figures)
+  return table(
+    ["method", "result", "commit", "command"],
     [[
       "**Mutation testing**: one rule is removed from the code, and a test must fail",
       mutants === undefined ? missing : ofMutants(mutants),
+      MeasuredCommit.range(commits.mutants),
       "`pnpm mutate`"
     ], [
       "**Model checking**: every order of events in a small cluster, within bounds",
       model === undefined ? missing : ofModel(model),
+      MeasuredCommit.range(commits.model),
       "`pnpm model`"
     ], [
       "**Deterministic simulation**: whole nodes and their storage under injected faults; histories must be linearizable",
       simulate === undefined ? missing : ofSimulation(simulate),
+      MeasuredCommit.range(commits.simulate),
       "`pnpm simulate`"
     ], [
       "**Disk fault injection**: a power loss after each disk call, and an error in each",
       tests === undefined
         ? missing
         : `${counted(tests, "crash states")} crash states, ${counted(tests, "failed calls")} failed calls`,
+      MeasuredCommit.range(commits.tests),
       "`pnpm test packages/storage`"
     ], [
       "**Random walks**: the engine under random inputs, with all invariants checked",
       tests === undefined ? missing : `${counted(tests, "steps")} steps of ${counted(tests, "walks")} clusters`,
+      MeasuredCommit.range(commits.tests),
       "`pnpm test walk`"
     ], [
       "**Golden scripts**: a scenario for one rule, or for one bug found in another implementation",
       tests === undefined ? missing : `${total(tests.scripts)}: [the list](../packages/raft/test/scripts/README.md)`,
+      MeasuredCommit.range(commits.tests),
       "`pnpm test scripts`"
     ], [
       "**Torture**: randomized tests with new seeds, and real processes that are killed, paused, partitioned and corrupted",
       torture === undefined ? missing : ofTorture(torture),
+      MeasuredCommit.range(commits.torture),
       "`pnpm torture`"
     ]]
   )
+}
 
 /** Figures that depend on the machine's speed, which the page omits. */
 const timings = ["seconds", "statesPerSecond"]
@@ -165,7 +185,7 @@ const aboutModel = (model: Model | undefined): ReadonlyArray<string> => {
 
 const aboutSimulation = (simulate: Simulated | undefined): ReadonlyArray<string> => {
   if (simulate === undefined) return []
-  const { command, faults = {}, ...figures } = simulate
+  const { command, commits: _, faults = {}, ...figures } = simulate
   return [
     "## Deterministic simulation",
     `\`${command}\``,
@@ -208,7 +228,8 @@ export const page = (figures: Figures): string =>
     [
       "<!-- Generated by scripts/scoreboard.ts from docs/internals/scoreboard. Do not edit. -->",
       "# Evidence",
-      "The results of the latest recorded test runs.",
+      "The results of recorded test runs. Each describes the commit on which it was recorded, not later code. A `+` marks "
+      + "changes on top of that commit, and a range marks figures that were collected over several commits.",
       summary(figures),
       "The [invariants](./internals/invariants.md) are checked after every step, in all of these and in production.",
       "No test proves the absence of bugs. The model checker covers only small clusters and short histories. The simulation "
@@ -269,6 +290,7 @@ const measure = (): void => {
   })
   const sorted = files.sort(([left], [right]) => left.localeCompare(right))
   const tests: Tests = {
+    commits: [MeasuredCommit.current()],
     command: "pnpm scoreboard --measure",
     scripts: scriptsByFolder(),
     files: Object.fromEntries(sorted)

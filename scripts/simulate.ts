@@ -15,6 +15,7 @@ import { parseArgs } from "node:util"
 import * as Plan from "../test/wholenode/Plan.ts"
 import { isViolation, type Report, run } from "../test/wholenode/Run.ts"
 import { shrink } from "../test/wholenode/Shrink.ts"
+import * as MeasuredCommit from "./measuredCommit.ts"
 
 interface Seeds {
   readonly from: number
@@ -93,7 +94,9 @@ const main = (): void => {
   const many = (): boolean => {
     const figures = tally({ from: integer("from"), seeds: integer("seeds") }, (seed) => run(Plan.draw(seed)), onProblem)
     console.log(figures)
-    if (values.json !== undefined) writeFileSync(values.json, `${JSON.stringify(figures, null, 2)}\n`)
+    if (values.json !== undefined) {
+      writeFileSync(values.json, `${JSON.stringify({ commits: [MeasuredCommit.current()], ...figures }, null, 2)}\n`)
+    }
     return figures.failed > 0
   }
   const hasFailed = values.plan !== undefined
