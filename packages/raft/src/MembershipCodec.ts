@@ -2,8 +2,8 @@
  * The encoding of a membership in log entries, snapshots, backups and messages.
  *
  * The encoding is JSON, because memberships are small and rare, and JSON is readable when inspecting a log. If a
- * membership specifies a log `format`, it is wrapped in an outer object. Older versions cannot decode the wrapper, so
- * they reject the membership:
+ * membership specifies a `format` (its feature level), it is wrapped in an outer object. Versions that lack the level
+ * reject the membership:
  *
  * ```text
  * {"members":[…],"voters":[…],"outgoing":[…],"departing":[…],"promoting":[…]}
@@ -14,6 +14,7 @@
  */
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
+import * as FeatureLevel from "./engine/data/membership/FeatureLevel.ts"
 import { Member } from "./engine/data/membership/Member.ts"
 import type { Membership as Described } from "./engine/data/membership/Membership.ts"
 import * as Text from "./shared/Text.ts"
@@ -35,7 +36,7 @@ const Plain = Schema.Struct({
 const smallestOrigin = 2
 
 const WithFormat = Schema.Struct({
-  format: Schema.Literal(1),
+  format: Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: FeatureLevel.newest })),
   origin: Schema.optionalKey(
     Schema.Int.check(Schema.isBetween({ minimum: smallestOrigin, maximum: Number.MAX_SAFE_INTEGER }))
   ),

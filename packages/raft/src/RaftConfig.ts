@@ -11,6 +11,7 @@ import * as Record from "effect/Record"
 import * as Runtime from "effect/Runtime"
 import * as Schema from "effect/Schema"
 import * as Struct from "effect/Struct"
+import * as FeatureLevel from "./engine/data/membership/FeatureLevel.ts"
 import * as Settings from "./engine/data/Settings.ts"
 import * as Environment from "./Environment.ts"
 import * as Millis from "./shared/Millis.ts"
@@ -54,11 +55,17 @@ export interface Options extends Settings.Settings {
    */
   readonly maxHeldMessages: number
   /**
-   * The newest log format that this node allows the cluster to write. Once all members allow format 1, the log contains
-   * entries that older versions cannot read. To be able to roll back to such a version, set this to 0 on at least one
-   * node. Default: 1.
+   * With 0 on at least one node, the cluster stays at feature level 0, and can roll back to 0.1.0. All other values are
+   * equivalent: `featureLevel` controls the later levels. Default: 1.
    */
   readonly maxLogFormat?: number
+  /**
+   * The feature level that a new cluster starts at, and that an existing cluster moves to once all members support it,
+   * as with `effect-raft finalize`. The level never decreases, and level 2 ends rollback to 0.5.0. The leader's setting
+   * applies, so set it on all nodes. Default: 0, with which a new cluster starts at the newest level, and an existing
+   * cluster keeps its level.
+   */
+  readonly featureLevel?: number
   /**
    * The maximum duration of a graceful shutdown, during which a leader transfers leadership and in-flight requests
    * complete. With 0 the node stops immediately, and the remaining nodes elect a leader only after an election timeout.
@@ -108,6 +115,7 @@ export const defaults: Required<Options> = {
   maxTailBytes: 32 * 1024 * 1024,
   maxHeldMessages: 4096,
   maxLogFormat: 1,
+  featureLevel: 0,
   shutdownTimeout: 1000
 }
 
@@ -176,16 +184,9 @@ export const make = (options: Input): Effect.Effect<Options, ConfigError> => {
       `at least twice heartbeatInterval (${heartbeatInterval}), or one late heartbeat triggers an election`
     return Effect.fail(new ConfigError({ field: "electionTimeout", value: electionTimeout, expected }))
   }
-  if (electionTimeout > maxTimeout) {
-    const expected = `at most ${maxTimeout}`
-    return Effect.fail(new ConfigError({ field: "electionTimeout", value: electionTimeout, expected }))
-  }
-  if (config.maxClockDrift > 90) {
-    return Effect.fail(new ConfigError({ field: "maxClockDrift", value: config.maxClockDrift, expected: "at most 90" }))
-  }
-  for (const field of ["maxMessageBytes", "snapshotChunkBytes"] as const) {
-    if (config[field] <= messageBytesLimit) continue
-    return Effect.fail(new ConfigError({ field, value: config[field], expected: `at most ${messageBytesLimit}` }))
+  for (const [field, maximum] of maximums) {
+    if (config[field] <= maximum) continue
+    return Effect.fail(new ConfigError({ field, value: config[field], expected: `at most ${maximum}` }))
   }
   const { snapshotBytes, snapshotEntries } = config
   return Effect.succeed({ ...config, snapshotBytes: snapshotBytes || never, snapshotEntries: snapshotEntries || never })
@@ -196,6 +197,7 @@ const mayBeZero: ReadonlyArray<keyof Options> = [
   "snapshotEntries",
   "snapshotBytes",
   "maxLogFormat",
+  "featureLevel",
   "shutdownTimeout"
 ]
 
@@ -206,6 +208,14 @@ const never = Number.MAX_SAFE_INTEGER
 const maxTimeout = 1_000_000_000
 
 const messageBytesLimit = 64 * 1024 * 1024
+
+const maximums = [
+  ["electionTimeout", maxTimeout],
+  ["maxClockDrift", 90],
+  ["maxMessageBytes", messageBytesLimit],
+  ["snapshotChunkBytes", messageBytesLimit],
+  ["featureLevel", FeatureLevel.newest]
+] as const
 
 /**
  * A layer that configures the nodes it is provided to. Omitted settings keep their defaults.

@@ -226,7 +226,7 @@ const backupError = (reason: BackupError["reason"], path: string, detail: string
   new BackupError({ reason, path, detail })
 
 const descriptionOf = Effect.fnUntraced(function*({ cluster, node }: Owner, snapshot: Log.Snapshot) {
-  const { checksum, index, membership: { format, members, origin, voters }, size, term } = snapshot
+  const { checksum, index, membership: { format = 0, members, origin, voters }, size, term } = snapshot
   const madeAt = DateTime.formatIso(yield* DateTime.now)
   const description: Description = {
     cluster,
@@ -238,7 +238,8 @@ const descriptionOf = Effect.fnUntraced(function*({ cluster, node }: Owner, snap
     voters,
     size,
     checksum,
-    ...(format !== undefined && { clusterFormat: 1 }),
+    ...(format > 0 && { clusterFormat: 1 }),
+    ...(format > 1 && { featureLevel: format }),
     ...(origin !== undefined && { origin })
   }
   return description

@@ -21,6 +21,7 @@ import { createHash } from "node:crypto"
 import { resolve } from "node:path"
 import type { Backup, Description } from "./Backup.ts"
 import * as FileStorage from "./FileStorage.ts"
+import * as BackupFormat from "./internal/backup/backupFormat.ts"
 import * as InterruptedRestore from "./internal/backup/interruptedRestore.ts"
 import * as RestoreTarget from "./internal/backup/restoreTarget.ts"
 import * as SqliteStorage from "./SqliteStorage.ts"
@@ -100,12 +101,13 @@ export const plan = (
   if (!ids.includes(node)) return reject("Members", `${node} is not in the member list`)
 
   const initial = Membership.make(members.map(({ address, id }) => ({ id, address })))
-  const { checksum, clusterFormat, index, size, term } = description
+  const { checksum, index, size, term } = description
+  const format = BackupFormat.levelOf(description)
   const inputs = [restoration, name, initial.members, index, term, size, checksum]
   const incarnationOf = (id: string) => hashToNumber(JSON.stringify([id, ...inputs]))
   // Add 1 so that the cluster ID (`origin`) is at least 2. The values 0 and 1 are reserved for clusters that have no
   // ID.
-  const cluster = clusterFormat && { format: clusterFormat, origin: 1 + hashToNumber(JSON.stringify(inputs)) }
+  const cluster = format > 0 && { format, origin: 1 + hashToNumber(JSON.stringify(inputs)) }
   const membership = { ...Membership.record(initial, incarnationOf), ...cluster }
   const snapshot: Log.Snapshot = { index, term, membership, size, checksum }
   return Effect.succeed({ cluster: name, node, incarnation: incarnationOf(node), snapshot })

@@ -13,6 +13,7 @@ import * as Table from "../terminal/table.ts"
 import * as AlarmTable from "./alarmTable.ts"
 import * as BlockedMembers from "./blockedMembers.ts"
 import * as Events from "./events.ts"
+import * as FeatureLevel from "./featureLevel.ts"
 
 export interface MemberReport {
   readonly id: string
@@ -48,6 +49,7 @@ export interface StatusReport {
   readonly term: number | null
   readonly commit: number | null
   readonly members: ReadonlyArray<MemberReport>
+  readonly featureLevel: FeatureLevel.FeatureLevelReport | null
   /** The active alarms of all nodes. */
   readonly alarms: ReadonlyArray<AlarmTable.SharedAlarm>
   /** The time and operator of the latest network backup. Null if no node has recorded one. */
@@ -168,6 +170,7 @@ export const make = (
       notes
     }
   }),
+  featureLevel: FeatureLevel.of(poll),
   alarms: AlarmTable.merge(poll.responses.values()),
   backup: lastBackup(events),
   unreachable: Object.fromEntries(
@@ -243,7 +246,8 @@ export const print = (report: StatusReport): string => {
     const headline = `Cluster ${cluster}: leader ${leader}, term ${term}, commit index ${commit}.`
     const sql = [...SqlStatistics.print(members), ...RecoveryReach.print(members)]
     const outage = report.outage === undefined ? [] : [report.outage]
-    return [headline, ...outage, ...tableOf(members), ...sql, ...backupLine(report), ...alarmsOf(alarms)].join("\n")
+    const notes = [...FeatureLevel.print(report.featureLevel), ...backupLine(report), ...alarmsOf(alarms)]
+    return [headline, ...outage, ...tableOf(members), ...sql, ...notes].join("\n")
   }
   const present = Object.entries(reasons)
   if (present.length === 0) {

@@ -39,6 +39,8 @@ export interface Reader {
   readonly id: NodeId
   /** The newest log format that the node can read. 0 for versions that predate log formats. */
   readonly format: number
+  /** The newest feature level that the node supports. Versions before 0.6.0 report only `format`. */
+  readonly level?: number | undefined
   /** The node's configured election timeout, if it reports one. */
   readonly electionTimeout?: number | undefined
 }
@@ -55,6 +57,8 @@ export interface Identity {
   readonly met: { readonly id: NodeId; readonly at: number } | undefined
   /** The log formats supported by this node and its known peers. */
   readonly readers: ReadonlyArray<Reader>
+  /** The feature level that this node raises the cluster to while it leads. Absent or 0 if there is none. */
+  readonly targetLevel?: number
   /** The latest rejection for each peer. */
   readonly objections: ReadonlyArray<Objection>
   /** The disk IDs reported by members whose logs have no cluster ID. */

@@ -13,6 +13,7 @@ import type { Membership } from "../../engine/data/membership/Membership.ts"
 import * as Engine from "../../engine/Engine.ts"
 import * as Explain from "../../engine/Explain.ts"
 import * as EngineJournal from "../../engine/Journal.ts"
+import { setTarget } from "../../engine/rules/cluster/Finalization.ts"
 import * as LastResort from "../../engine/rules/membership/LastResort.ts"
 import { Journal } from "../../Journal.ts"
 import * as MembershipCodec from "../../MembershipCodec.ts"
@@ -50,6 +51,7 @@ import { withGuardedLoggers } from "../primitives/safeLoggers.ts"
 import * as UniqueIds from "../primitives/uniqueIds.ts"
 import * as AdminActions from "./adminActions.ts"
 import { assemble, type NodeContext } from "./driverWiring.ts"
+import * as Finalization from "./finalization.ts"
 import { shutDownGracefully } from "./gracefulShutdown.ts"
 import { validateInitialMembers } from "./memberValidation.ts"
 import * as OpenStorage from "./openStorage.ts"
@@ -214,7 +216,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
   const config = yield* RaftConfig
   const clock = new EngineClock(yield* Clock.Clock)
   const { snapshotAt, started: [state, first], watchDisk, ...kept } = yield* recover(options, config, clock)
-  const current: Loop.Current = { state }
+  const current: Loop.Current = { state: setTarget(state, config.featureLevel ?? 0) }
   const inbox = new Inbox(config.maxInbox, config.maxTailBytes)
   const tail = new LogCache(config.maxTailBytes)
   const activity = new Counters(snapshotAt)
@@ -234,6 +236,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
   const parts = yield* Scope.provide(assemble(context, handshake, connection), networkScope)
   const { applier, commands, feed, operations, proposals, reads, writer } = parts
   const publisher = yield* StatusPublisher.make({ ...context, ...parts, cluster, connection, handshake, fallbacks })
+  yield* Finalization.report(context, publisher.changes)
   const warnIfPaused = ProcessPauses.warnIfPaused({ current, hasBlockedLoopSince: applier.hasBlockedLoopSince })
   const timer = yield* Timer.make(clock, inbox.wake, warnIfPaused)
   const onState = () => handshake.advertisePast(connection)
@@ -265,6 +268,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
     ),
     read: (query: unknown, options: ReadOptions) => reads.read(query, options),
     ...AdminActions.make(context, parts, connection, machine.stuck),
+    finalize: Finalization.make(context, parts.events, stopped),
     readSnapshot: (request: ChunkRequest) => exportChunk(options.id, parts, request),
     summary: Effect.sync(() => LastResort.summarize(current.state)),
     explain: explanationOf(context, parts, handshake),

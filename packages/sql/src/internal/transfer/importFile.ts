@@ -1,6 +1,6 @@
 /** Converts an application's SQLite file to a backup, from which `Restoration` creates a cluster. */
 import * as Backup from "@effect-raft/storage/Backup"
-import { Membership } from "effect-raft/engine"
+import { FeatureLevel, Membership } from "effect-raft/engine"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { createReadStream } from "node:fs"
@@ -37,7 +37,7 @@ const writeBackup = Effect.fnUntraced(function*(database: string, file: string, 
     () => ({ size: 0, checksum: 0 }),
     ({ checksum, size }, chunk) => ({ size: size + chunk.length, checksum: crc32(chunk, checksum) })
   )
-  const snapshot = { ...position, ...measured, membership: { ...Membership.make([]), format: 1 } }
+  const snapshot = { ...position, ...measured, membership: { ...Membership.make([]), format: FeatureLevel.newest } }
   const counted = Stream.tap(bytes, ({ length }) => Effect.sync(() => onChunk(length)))
   yield* Backup.save(yield* Backup.receive({ cluster: origin, node: origin, snapshot, bytes: counted }), file)
 }, Effect.mapError(failed))

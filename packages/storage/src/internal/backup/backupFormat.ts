@@ -4,11 +4,9 @@
  *     {"format":"effect-raft backup","version":1,"cluster":"kv",…}      the description
  *     1a2b3c4d                                                          the CRC-32 of that line
  *
- * A backup has version 2 if its cluster has upgraded the log format (`format` in the membership). Other backups have
- * version 1, which older readers support.
- *
  * `head -1` prints the description, which includes the size and checksum of the snapshot.
  */
+import { FeatureLevel } from "effect-raft/engine"
 import type { StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
@@ -16,9 +14,10 @@ import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { crc32 } from "node:zlib"
 import { type File, readAll } from "../disk/file.ts"
+import * as FileVersions from "../fileVersions.ts"
 
 const format = "effect-raft backup"
-const versions = { plain: 1, withFormat: 2 } as const
+const versions = FileVersions.startingAt(1)
 
 const Count = Schema.Int.check(Schema.isBetween({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER }))
 
@@ -39,8 +38,10 @@ export const Description = Schema.Struct({
   /** The size of the snapshot in bytes, and its CRC-32. */
   size: Count,
   checksum: Count,
-  /** The `format` of the cluster's membership, if it has one. */
+  /** Set if the cluster's feature level is at least 1. */
   clusterFormat: Schema.optionalKey(Schema.Literal(1)),
+  /** The cluster's feature level, if it is above 1. */
+  featureLevel: Schema.optionalKey(Schema.Int.check(Schema.isBetween({ minimum: 2, maximum: FeatureLevel.newest }))),
   /** The cluster ID, which distinguishes clusters with the same name. Older versions omit and ignore it. */
   origin: Schema.optionalKey(Count)
 })
@@ -52,9 +53,12 @@ const Preamble = Schema.fromJsonString(Schema.Struct({ format: Schema.Literal(fo
 
 const maxHeaderBytes = 1024 * 1024
 
+export const levelOf = ({ clusterFormat, featureLevel }: typeof Description.Type): number =>
+  featureLevel ?? clusterFormat ?? 0
+
 /** Encodes the header. Returns undefined if it is too long. */
 export const encodeHeader = (description: typeof Description.Type): Uint8Array | undefined => {
-  const version = description.clusterFormat === undefined ? versions.plain : versions.withFormat
+  const version = versions.at(levelOf(description))
   const line = Buffer.from(`${Schema.encodeSync(Line)({ format, version, ...description })}\n`)
   const header = Buffer.concat([line, Buffer.from(`${checksumOf(line)}\n`)])
   return header.length > maxHeaderBytes ? undefined : header
@@ -72,10 +76,9 @@ export const readHeader = Effect.fnUntraced(function*(file: File) {
   const text = line.toString()
   const preamble = Option.getOrUndefined(Schema.decodeUnknownOption(Preamble)(text))
   if (preamble === undefined) return "it is not an effect-raft backup, or its header is corrupt"
-  if (preamble.version !== versions.plain && preamble.version !== versions.withFormat) {
-    return `it has format version ${preamble.version}, but this version of effect-raft reads only ${
-      Object.values(versions).join(" and ")
-    }`
+  if (!versions.isSupported(preamble.version)) {
+    return `it has format version ${preamble.version}, but this version of effect-raft reads only `
+      + `${versions.plain} to ${versions.at(FeatureLevel.newest)}`
   }
   const start = line.length + 9
   const description = Option.getOrUndefined(Schema.decodeUnknownOption(Line)(text))

@@ -54,7 +54,7 @@ const create = (database: Database, identity: Identity) => {
 /** Validates the format version, and returns it with the metadata rows. */
 export const metadataIn = Effect.fnUntraced(function*(database: Database) {
   const version = yield* versionOf(database)
-  if (version !== Tables.versions.plain && version !== Tables.versions.withFormat) {
+  if (!Tables.versions.isSupported(version)) {
     const reason = new UnsupportedFormat({ path: database.path, offset: Tables.versionOffset, version })
     return yield* new StorageError({ reason })
   }

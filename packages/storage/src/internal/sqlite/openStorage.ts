@@ -13,6 +13,7 @@ import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import * as Semaphore from "effect/Semaphore"
 import { failed } from "../disk/file.ts"
+import * as FileVersions from "../fileVersions.ts"
 import type * as Lifecycle from "../lifecycle.ts"
 import { corruptRow } from "./corruptRows.ts"
 import type { Database, Statement } from "./database.ts"
@@ -108,11 +109,6 @@ const applyAll = (before: State["recovered"], writes: ReadonlyArray<StorageWrite
   return { recovered, kept, added }
 }
 
-/** Whether the cluster has upgraded its log format, according to any stored membership. */
-const hasFormat = ({ log, snapshot }: State["recovered"]): boolean =>
-  [log.boundary, ...(snapshot === undefined ? [] : [snapshot]), ...log.memberships]
-    .some(({ membership }) => membership.format !== undefined)
-
 const write = (storage: OpenStorage, writes: ReadonlyArray<StorageWrite>): Effect.Effect<void, StorageError> =>
   Effect.gen(function*() {
     const { database, isIntact, snapshots, state: before } = storage
@@ -139,7 +135,7 @@ const write = (storage: OpenStorage, writes: ReadonlyArray<StorageWrite>): Effec
     const state: State = { recovered, damaged, number, since }
     const isMoved = recovered.log.boundary !== before.recovered.log.boundary || current !== undefined
     if (isMoved || damaged !== before.damaged || !isIntact) statements.push(MetadataRows.beginning(state))
-    const version = hasFormat(recovered) ? Tables.versions.withFormat : storage.version
+    const version = Tables.versions.at(FileVersions.levelOf(recovered))
     if (version > storage.version) statements.push(Tables.putVersion(version))
     storage.isRemoving = isMoved || kept < before.recovered.log.last
     if (storage.isRemoving) storage.removals++

@@ -10,16 +10,13 @@ import * as Entries from "effect-raft/Entries"
 import * as Text from "effect-raft/shared/Text"
 import { crc32 } from "node:zlib"
 import { Reader, Writer } from "../disk/bytes.ts"
+import * as FileVersions from "../fileVersions.ts"
 import type { Statement } from "./database.ts"
 import type { Row } from "./statements.ts"
 
 /** The SQLite application ID in the file header: "Raft". */
 export const applicationId = 0x52616674
-/**
- * The format versions. Version 2 may contain memberships with a `format`, which readers of version 1 cannot decode. The
- * versions are otherwise identical.
- */
-export const versions = { plain: 1, withFormat: 2 } as const
+export const versions = FileVersions.startingAt(1)
 /** The offsets of the format version and the application ID in the file header. */
 export const [versionOffset, applicationIdOffset] = [60, 68]
 

@@ -9,15 +9,12 @@
 import type { Identity } from "effect-raft/Storage"
 import { crc32 } from "node:zlib"
 import { Reader, stringSize, Writer } from "../disk/bytes.ts"
+import * as FileVersions from "../fileVersions.ts"
 
 /** The magic number: a byte with the high bit set, a name, and line endings that a text-mode transfer would change. */
 const magic = Buffer.from([0x89, 0x52, 0x61, 0x66, 0x74, 0x0d, 0x0a, 0x1a])
 
-/**
- * The format versions. Version 5 may contain memberships with a `format`, which readers of version 4 cannot decode. The
- * versions are otherwise identical.
- */
-export const versions = { plain: 4, withFormat: 5 } as const
+export const versions = FileVersions.startingAt(4)
 const block = 4096
 const preambleSize = 16
 
@@ -80,7 +77,7 @@ export const decode = (bytes: Buffer): Decoded => {
     return damaged(0, "the format version has a checksum mismatch")
   }
   const found = bytes.readUInt32LE(magic.length)
-  if (found !== versions.plain && found !== versions.withFormat) {
+  if (!versions.isSupported(found)) {
     return { _tag: "Unsupported", offset: magic.length, version: found }
   }
   return decodeIdentity(bytes, found)

@@ -255,8 +255,7 @@ const appendBatch = (
   const batch = WriteBatch.encode(wal, segment, writes)
   if (batch instanceof StorageError) return Effect.fail(batch)
   if (batch.version > segment.header.version) {
-    // Start a segment with a higher version. Older releases cannot decode a membership's `format`, and the version
-    // makes them reject the log without modifying it.
+    // The feature level has risen, which needs a segment with a higher version.
     const rotate = Effect.provideService(
       rotateSegment(wal, wal.recovered, batch.version),
       Disk,

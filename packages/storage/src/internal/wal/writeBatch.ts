@@ -4,6 +4,7 @@ import * as Recovery from "effect-raft/Recovery"
 import type { StorageError, StorageWrite } from "effect-raft/Storage"
 import type { Append } from "../disk/directIo.ts"
 import { failed } from "../disk/file.ts"
+import * as FileVersions from "../fileVersions.ts"
 import type { LogIndex } from "./logIndex.ts"
 import * as Preallocation from "./preallocation.ts"
 import type { Segment } from "./segment.ts"
@@ -34,12 +35,6 @@ export interface WriteBatch extends Append {
   readonly version: number
 }
 
-/** Whether a membership in the write shows that the cluster has upgraded its log format. */
-const hasFormat = ({ boundary, entries, snapshot }: StorageWrite, { log }: State.Recovered): boolean =>
-  boundary?.membership.format !== undefined || snapshot?.membership.format !== undefined
-  || (entries !== undefined
-    && log.memberships.some(({ index, membership }) => index >= entries.first && membership.format !== undefined))
-
 /** Encodes the writes. Throws if a write is inconsistent with the log, which is a bug. */
 export const encode = (
   tail: Tail,
@@ -51,14 +46,14 @@ export const encode = (
   const sizes: Array<number> = []
   let { recovered } = tail
   let size = 0
-  let version: number = SegmentHeader.versions.plain
+  let version = SegmentHeader.versions.plain
   for (let position = 0; position < writes.length; position++) {
     const write = writes[position]
     if (write === undefined) continue
     const inconsistency = Recovery.misfit(recovered, write)
     if (inconsistency !== undefined) throw new Error(inconsistency)
     recovered = Recovery.after(recovered, write)
-    if (hasFormat(write, recovered)) version = SegmentHeader.versions.withFormat
+    version = Math.max(version, SegmentHeader.versions.at(FileVersions.levelOf(recovered)))
     const record = WalRecord.encode(header.seed, nextSequence + position, position, write, Recovery.reachOf(recovered))
     if (record.size > maxRecordBytes) {
       const detail = `a record of ${record.size} bytes exceeds maxRecordBytes (${maxRecordBytes})`

@@ -3,7 +3,7 @@
  *
  * The entry repeats the current membership with the format and the cluster ID added. Versions that predate log formats
  * cannot read past this entry, so the leader appends it only once all members support format 1. In a new cluster, the
- * upgrade is the first entry.
+ * upgrade is the first entry. `Finalization` decides on the levels above 1.
  */
 import * as Log from "../../data/Log.ts"
 import type { NodeId } from "../../data/LogPosition.ts"
@@ -12,6 +12,7 @@ import type { Reader } from "../../data/Peer.ts"
 import * as Progress from "../../data/Progress.ts"
 import type { State } from "../../data/State.ts"
 import { confirmedOrigin, identityOf, update } from "./ClusterId.ts"
+import * as Finalization from "./Finalization.ts"
 
 /** A member's disk ID, from the membership, the leader's progress or the member's handshake. */
 const diskOf = (state: State, member: Membership.Member): number | undefined => {
@@ -75,10 +76,10 @@ const isElectionTimeoutNew = (state: State): boolean => {
 
 /**
  * Whether the leader should append the membership again, to add the format and cluster ID or to change the election
- * timeout.
+ * timeout or the feature level.
  */
 export const isUpgradeDue = (state: State): boolean => {
-  if (Log.membership(state.log).format !== undefined) return isElectionTimeoutNew(state)
+  if (Log.membership(state.log).format !== undefined) return isElectionTimeoutNew(state) || Finalization.isDue(state)
   const { drawn, readers } = identityOf(state)
   return drawn > 0 && readers.length > 0 && cannotReadFormat(state).length === 0 && !isDiskExpected(state)
 }
@@ -93,14 +94,15 @@ export const upgradedMembership = (state: State): Membership.Membership => {
   const disks = new Map(membership.members.map((member) => [member.id, diskOf(state, member)]))
   const origin = confirmedOrigin(state.log) ?? membership.origin ?? (reported > 0 ? reported : drawn)
   const electionTimeout = electionTimeoutOfAll(state)
-  return { ...Membership.record(membership, (id) => disks.get(id)), format: 1, origin, electionTimeout }
+  const format = Math.max(1, Finalization.nextLevel(state))
+  return { ...Membership.record(membership, (id) => disks.get(id)), format, origin, electionTimeout }
 }
 
 export const learnFormats = (state: State, readers: ReadonlyArray<Reader>): State => {
   const known = new Map(identityOf(state).readers.map((reader) => [reader.id, reader]))
-  const isKnown = ({ electionTimeout, format, id }: Reader) => {
+  const isKnown = ({ electionTimeout, format, id, level }: Reader) => {
     const reader = known.get(id)
-    return reader?.format === format && reader.electionTimeout === electionTimeout
+    return reader?.format === format && reader.level === level && reader.electionTimeout === electionTimeout
   }
   return known.size === readers.length && readers.every(isKnown) ? state : update(state, { readers })
 }

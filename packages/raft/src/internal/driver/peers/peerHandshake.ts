@@ -3,16 +3,19 @@
  *
  * Nodes exchange the cluster ID of their logs (`Engine.past`) and the log formats that they can read. The `effect-raft`
  * attribute is a list of words: the newest supported format, the election timeout, a flag that the node runs the
- * admission check on forwarded commands, the state machine's capabilities (`StateMachine.abilities`), and the kinds of
- * service that the node runs. Versions that predate log formats do not send the attribute.
+ * admission check on forwarded commands, the newest supported feature level, the state machine's capabilities
+ * (`StateMachine.abilities`), and the kinds of service that the node runs. Versions that predate log formats do not
+ * send the attribute.
  */
 import * as Effect from "effect/Effect"
 import * as Log from "../../../engine/data/Log.ts"
 import type { NodeId } from "../../../engine/data/LogPosition.ts"
+import * as FeatureLevel from "../../../engine/data/membership/FeatureLevel.ts"
 import { find, type Membership, reachable } from "../../../engine/data/membership/Membership.ts"
 import type { Reader } from "../../../engine/data/Peer.ts"
 import type { State } from "../../../engine/data/State.ts"
 import * as Engine from "../../../engine/Engine.ts"
+import { validateReader } from "../../../engine/rules/cluster/Finalization.ts"
 import { currentRejections } from "../../../engine/rules/cluster/PeerHandshake.ts"
 import type { OtherMember } from "../../../StateMachine.ts"
 import type { Connection, Past, Peer, Self } from "../../../Transport.ts"
@@ -47,6 +50,8 @@ const maxWarnings = 256
 /** Advertises the admission check on forwarded commands. Capabilities are URI-encoded, so none has this name. */
 const admissionFlag = "@door"
 
+const levelWord = `@level-${FeatureLevel.newest}`
+
 /** Encodes a capability as one word of the attribute. A capability may contain the ID of a service or part. */
 const wordOf = (capability: string): string => {
   if (capability.isWellFormed()) return encodeURIComponent(capability)
@@ -77,7 +82,7 @@ const withFormat = (
   if (format === 0) return { attributes: given, omitted: [] }
   const attributes = { ...given }
   const advertise = (capabilities: ReadonlyArray<string>, ...rest: ReadonlyArray<string>) => {
-    attributes[attribute] = [format, electionTimeout, admissionFlag, ...capabilities.map(wordOf), ...rest]
+    attributes[attribute] = [1, electionTimeout, admissionFlag, levelWord, ...capabilities.map(wordOf), ...rest]
       .join(" ")
   }
   const isFull = () => sizeOf(attributes) > maxAttributeBytes
@@ -99,11 +104,17 @@ const sizeWarning = (id: NodeId, omitted: ReadonlyArray<string>): string =>
   `the peer metadata of ${id} is limited to ${maxAttributeBytes} bytes, so the node does not advertise ` +
   `${omitted.join(", ")}. Shorten \`attributes\`, or run fewer services`
 
-/** Reads the log format and the election timeout from a peer's attribute. */
-const readerOf = ({ attributes, id }: Peer): Reader => {
+/** Reads the log format, the election timeout and the feature level from a node's attribute. */
+const readerOf = ({ attributes, id }: Pick<Peer, "attributes" | "id">): Reader => {
   const [format = 0, electionTimeout] = (attributes[attribute] ?? "").split(" ")
     .map((word) => /^\d{1,10}$/.test(word) ? Number(word) : undefined)
-  return { id, format, electionTimeout: electionTimeout === 0 ? undefined : electionTimeout }
+  const level = / @level-(\d{1,4})(?: |$)/.exec(attributes[attribute] ?? "")?.[1]
+  return {
+    id,
+    format,
+    electionTimeout: electionTimeout === 0 ? undefined : electionTimeout,
+    ...(level !== undefined && { level: Number(level) })
+  }
 }
 
 const abilitiesOf = ({ attributes }: Pick<OtherMember, "attributes">): ReadonlyArray<string> =>
@@ -178,7 +189,7 @@ export class PeerHandshake {
     this.sizeWarnings = fitted.omitted.length === 0 ? [] : [sizeWarning(id, fitted.omitted)]
     this.kinds = kinds
     this.abilities = abilities
-    this.recordFormat({ id, format: attribute in this.attributes ? format : 0, electionTimeout })
+    this.recordFormat({ ...readerOf({ id, attributes: this.attributes }), electionTimeout })
   }
 
   readonly past: NonNullable<Self["past"]> = () => Engine.past(this.current.state)
@@ -187,7 +198,8 @@ export class PeerHandshake {
     const { current } = this
     const before = current.state
     current.state = Engine.meet(current.state, peer, isDialled)
-    const rejection = Engine.judge(current.state, peer, isDialled) ?? this.checkServices(peer)
+    const rejection = Engine.judge(current.state, peer, isDialled) ?? validateReader(current.state, readerOf(peer))
+      ?? this.checkServices(peer)
     if (rejection === undefined) {
       this.recordPeer(peer)
     } else this.isNew(rejection) // Mark the rejection as logged, because the transport logs it.
@@ -306,8 +318,6 @@ export class PeerHandshake {
 
   private recordFormat(reader: Reader): void {
     const { id } = reader
-    const cached = this.readers.get(id)
-    if (cached?.format === reader.format && cached.electionTimeout === reader.electionTimeout) return
     this.readers.delete(id)
     this.readers.set(id, reader)
     if (this.readers.size > maxPeers) this.evictPeer()

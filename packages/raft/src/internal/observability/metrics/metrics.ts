@@ -82,6 +82,7 @@ const statusSeries = (status: () => Status): ReadonlyArray<Series> => [
   gauge("last_index", "Index of the last log entry", () => status().last),
   gauge("snapshot_index", "Last log index covered by the newest snapshot", () => status().snapshot),
   gauge("log_entries", "Number of entries in the log", () => status().last - status().first + 1),
+  gauge("feature_level", "Feature level of the cluster", () => status().featureLevel ?? 0),
   gauge("members", "Number of cluster members", () => status().members.length)
 ]
 

@@ -4,6 +4,7 @@ import type { Index, NodeId, Term } from "../../../engine/data/LogPosition.ts"
 import { isVoter, type Member, type Membership, reachable } from "../../../engine/data/membership/Membership.ts"
 import { isLeader, type State, type UnknownDisk } from "../../../engine/data/State.ts"
 import * as Describe from "../../../engine/Describe.ts"
+import * as Finalization from "../../../engine/rules/cluster/Finalization.ts"
 import type { Fatal } from "../../../RaftError.ts"
 import type { RetainedSnapshot } from "../../../Storage.ts"
 import type { Alarm } from "../../driver/health/alarms.ts"
@@ -44,6 +45,10 @@ export interface Status extends ProcessInfo {
    * snapshot's last index. Entries that only record the members' disk IDs do not count as changes.
    */
   readonly membershipIndex: Index
+  /** The cluster's feature level, according to this node's log. Absent before 0.6.0. */
+  readonly featureLevel?: number
+  /** The newest feature level that this node supports. Absent before 0.6.0. */
+  readonly supportedFeatureLevel?: number
   /** The fatal error that stopped the node; undefined while it runs. */
   readonly stopped: Fatal | undefined
   /**
@@ -81,6 +86,8 @@ export const of = (
   snapshot: state.snapshot.index,
   members: membersOf(Log.membership(state.log)),
   membershipIndex: Log.changeIndex(state.log),
+  featureLevel: Finalization.currentLevel(state),
+  supportedFeatureLevel: Finalization.supportedBy(state, state.id) ?? 0,
   stopped,
   ...damageIn(alarms, state.id),
   alarms

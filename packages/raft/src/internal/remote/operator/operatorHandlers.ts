@@ -20,6 +20,7 @@ import type { PartSet } from "../../driver/partSet.ts"
 import type { ChangeOptions } from "../../driver/requests/adminRequests.ts"
 import type { ChunkRequest, ExportedChunk } from "../../driver/snapshots/snapshotExport.ts"
 import type { BackupMade } from "../../lifecycle/adminActions.ts"
+import type { Finalize } from "../../lifecycle/finalization.ts"
 import type { HistoryEvent } from "../../observability/history/eventHistory.ts"
 import type { LeaderChange } from "../../observability/history/leaderHistory.ts"
 import type { Diagnostics } from "../../observability/status/diagnostics.ts"
@@ -37,6 +38,7 @@ export interface NodeFunctions {
   readonly explain: (index: Index | undefined) => Effect.Effect<Explanation>
   readonly summary: Effect.Effect<Summary>
   readonly changeMembership: (change: Change, options: ChangeOptions, by: string) => Changed
+  readonly finalize: Finalize
   readonly history: Effect.Effect<ReadonlyArray<HistoryEvent>>
   readonly particulars: Effect.Effect<Diagnostics>
   readonly backedUp: (backup: BackupMade, by: string) => Effect.Effect<void>
@@ -79,6 +81,7 @@ export const serve = Effect.fnUntraced(function*(notes: Notes, node: NodeFunctio
       Operations.changeMembership,
       ({ by, change, ...options }) => node.changeMembership(change, options, nameOf(by))
     ),
+    RequestServer.handle(Operations.finalize, ({ by }) => node.finalize(nameOf(by))),
     RequestServer.handle(Operations.leaders, () => node.leaders),
     RequestServer.handle(Operations.history, () => node.history),
     RequestServer.handle(Operations.particulars, () => node.particulars),

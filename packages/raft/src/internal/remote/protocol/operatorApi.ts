@@ -48,6 +48,8 @@ const Status: Schema.Codec<NodeStatus, unknown> = Schema.Struct({
   snapshot: Schema.Natural,
   members: Schema.Array(Schema.Struct({ ...Member.fields, role: Schema.Literals(["voter", "learner"]) })),
   membershipIndex: Schema.Natural,
+  featureLevel: Schema.optionalKey(Schema.Natural),
+  supportedFeatureLevel: Schema.optionalKey(Schema.Natural),
   stopped: Schema.UndefinedOr(Fatal),
   damage: Schema.optionalKey(Schema.String),
   release: Schema.optionalKey(Schema.String),
@@ -203,6 +205,8 @@ export const changeMembership = operation(
   Schema.Natural,
   ChangeError
 )
+
+export const finalize = operation("finalize", true, Schema.Struct({ by }), Schema.Natural, ChangeError)
 
 export const transfer = operation(
   "transfer",

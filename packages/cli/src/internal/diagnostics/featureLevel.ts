@@ -1,0 +1,39 @@
+/** The feature level in `effect-raft status`: whether the cluster can roll back, and what finalization waits for. */
+import { FeatureLevel } from "effect-raft/engine"
+import type { PollNodes } from "../connection/pollNodes.ts"
+
+export interface FeatureLevelReport {
+  readonly current: number
+  /** The newest level that any member supports. */
+  readonly newest: number
+  /** The members that do not support `newest`. */
+  readonly outdated: ReadonlyArray<string>
+  /** The members that did not respond. */
+  readonly unknown: ReadonlyArray<string>
+}
+
+/** Returns null if no member reports a level, as before 0.6.0. */
+export const of = ({ members, responses }: PollNodes): FeatureLevelReport | null => {
+  const statuses = members.flatMap(({ id }) => responses.get(id) ?? [])
+  const levels = statuses.flatMap(({ featureLevel }) => featureLevel ?? [])
+  if (levels.length === 0) return null
+  const newest = Math.max(...levels, ...statuses.map(({ supportedFeatureLevel = 0 }) => supportedFeatureLevel))
+  return {
+    current: Math.max(...levels),
+    newest,
+    outdated: statuses.filter(({ supportedFeatureLevel = 1 }) => supportedFeatureLevel < newest).map(({ id }) => id),
+    unknown: members.filter(({ id }) => !responses.has(id)).map(({ id }) => id)
+  }
+}
+
+/** Prints nothing unless an upgrade is unfinished. */
+export const print = (report: FeatureLevelReport | null): ReadonlyArray<string> => {
+  if (report === null || report.current === report.newest) return []
+  const { current, newest, outdated, unknown } = report
+  const version = current < FeatureLevel.newest ? ` to effect-raft ${FeatureLevel.rollbackVersion}` : ""
+  const awaited = [...outdated.map((id) => `${id} (not upgraded)`), ...unknown.map((id) => `${id} (unreachable)`)]
+  const next = awaited.length === 0
+    ? `All members support level ${newest}: run \`effect-raft finalize\` (ends rollback).`
+    : `Level ${newest} needs ${awaited.join(", ")}.`
+  return ["", `Feature level ${current}: the cluster can roll back${version}.`, next]
+}

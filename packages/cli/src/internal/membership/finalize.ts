@@ -1,0 +1,51 @@
+/** `effect-raft finalize`: raises the cluster's feature level after an upgrade. */
+import { FeatureLevel } from "effect-raft/engine"
+import * as Command from "effect/cli/Command"
+import * as Effect from "effect/Effect"
+import * as Connect from "../connection/connect.ts"
+import * as FindLeader from "../connection/findLeader.ts"
+import * as NodeError from "../connection/nodeError.ts"
+import * as Retry from "../connection/retry.ts"
+import * as HelpText from "../flags/helpText.ts"
+import { nothingChanged } from "../terminal/failure.ts"
+import * as Output from "../terminal/output.ts"
+import * as Progress from "../terminal/progress.ts"
+
+const isRetryable = (error: NodeError.Any): boolean =>
+  error._tag === "NotLeader" || (error._tag === "NoLeader" && error.anyResponded)
+  || (error._tag === "MembershipError" && error.reason === "Pending")
+
+/** Returns the feature levels before and after. */
+const finalize = Effect.fnUntraced(
+  function*(cluster: Connect.Cluster) {
+    const { id, status: { featureLevel: previous } } = yield* FindLeader.find(cluster)
+    const node = cluster.operator.node(id)
+    if (previous === undefined || node.finalize === undefined) {
+      return yield* nothingChanged(`${id} runs effect-raft 0.5.0 or older. Upgrade effect-raft on every member`)
+    }
+    return { previous, featureLevel: yield* node.finalize }
+  },
+  (attempt) => Retry.retry(attempt, { isRetryable }),
+  Effect.mapError((error) => NodeError.toFailure(error))
+)
+
+export const command = Command.make(
+  "finalize",
+  { json: Output.flag, ...Connect.flags },
+  ({ json, ...connection }) =>
+    Connect.using(
+      connection,
+      Effect.fnUntraced(function*(cluster) {
+        const levels = yield* Progress.during(finalize(cluster), Effect.succeed("waiting for all members"))
+        const when = levels.previous === levels.featureLevel ? "already" : "now"
+        yield* Output.print(json, `Cluster ${cluster.name} is ${when} at feature level ${levels.featureLevel}.`, levels)
+      })
+    )
+).pipe(
+  Command.withShortDescription("Finish an upgrade of effect-raft, which ends rollback"),
+  Command.withDescription(
+    "Raises the cluster to the newest feature level. Every member must be running and upgraded. This cannot be undone: "
+      + `effect-raft ${FeatureLevel.rollbackVersion} can no longer open the data. ${HelpText.exitCodes}`
+  ),
+  Command.withExamples([{ command: "effect-raft finalize", description: "Finalize once all members are upgraded" }])
+)

@@ -1,0 +1,21 @@
+/**
+ * The feature level: the one number that decides which replicated behaviour and stored formats a cluster may use.
+ *
+ * It is the membership's `format`, so the log, snapshots and backups all carry it. It never decreases.
+ *
+ * | level | oldest version that supports it |
+ * | --- | --- |
+ * | 0 | 0.1.0 |
+ * | 1 | 0.2.0 |
+ * | 2 | 0.6.0 |
+ */
+import type { Membership } from "./Membership.ts"
+
+/** The newest level that this version supports. */
+export const newest: number = 2
+
+/** The version to which a cluster can roll back while it is below the newest level. */
+export const rollbackVersion: string = "0.5.0"
+
+/** The level of a cluster with this membership. */
+export const of = ({ format = 0 }: Membership): number => format

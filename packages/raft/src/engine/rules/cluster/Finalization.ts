@@ -1,0 +1,81 @@
+/**
+ * Chooses the feature level that a leader writes into the membership.
+ *
+ * A new cluster records the newest level in its first entry. An existing cluster keeps its level until the driver sets
+ * a higher target, because raising the level (finalization) ends the possibility of a rollback.
+ */
+import * as Log from "../../data/Log.ts"
+import type { NodeId } from "../../data/LogPosition.ts"
+import * as FeatureLevel from "../../data/membership/FeatureLevel.ts"
+import * as Membership from "../../data/membership/Membership.ts"
+import type { Reader } from "../../data/Peer.ts"
+import * as Progress from "../../data/Progress.ts"
+import { isLeader, type Leader, type State } from "../../data/State.ts"
+import { isBootstrapping } from "./Bootstrap.ts"
+import { identityOf, update } from "./ClusterId.ts"
+
+/** The level in this node's log, committed or not. */
+export const currentLevel = ({ log }: State): number => FeatureLevel.of(Log.membership(log))
+
+/** The highest level that this node knows to be committed. */
+export const committedLevel = ({ commit, log }: State): number => FeatureLevel.of(Log.membershipAt(log, commit))
+
+/** Versions before 0.6.0 advertise their `maxLogFormat`, which can exceed what they support. */
+const levelOf = ({ format, level }: Reader): number => level ?? Math.min(format, 1)
+
+/** The newest level that a node supports, or `undefined` if it has not completed a handshake. */
+export const supportedBy = (state: State, node: NodeId): number | undefined => {
+  const reader = identityOf(state).readers.find(({ id }) => id === node)
+  return reader && levelOf(reader)
+}
+
+/** Sets the level that this node raises the cluster to while it leads. With 0, the cluster keeps its level. */
+export const setTarget = (state: State, targetLevel: number): State =>
+  targetLevel === (identityOf(state).targetLevel ?? 0) ? state : update(state, { targetLevel })
+
+/** The members that prevent a level, including learners and witnesses. */
+export interface Obstacles {
+  readonly outdated: ReadonlyArray<NodeId>
+  /** A member that does not respond may have been rolled back since its last handshake. */
+  readonly silent: ReadonlyArray<NodeId>
+}
+
+export const obstaclesTo = (state: State<Leader>, level: number): Obstacles => {
+  const responds = (id: NodeId) => {
+    const progress = Progress.find(state.role.progress, id)
+    return id === state.id
+      || (progress !== undefined && Progress.isAnswering(progress, state.now, state.settings.electionTimeout))
+  }
+  const ids = Membership.reachable(Log.membership(state.log)).map(({ id }) => id)
+  return {
+    outdated: ids.filter((id) => responds(id) && (supportedBy(state, id) ?? 0) < level),
+    silent: ids.filter((id) => !responds(id))
+  }
+}
+
+/** Whether the leader should raise the level now. Checked on every step and almost always false. */
+export const isDue = (state: State): boolean => {
+  const { targetLevel = 0 } = identityOf(state)
+  if (targetLevel === 0 || targetLevel <= currentLevel(state) || !isLeader(state)) return false
+  const { outdated, silent } = obstaclesTo(state, targetLevel)
+  return outdated.length + silent.length === 0
+}
+
+/** The level of the next membership. A new cluster does not wait for initial members that have never started. */
+export const nextLevel = (state: State): number => {
+  const { targetLevel = 0 } = identityOf(state)
+  if (!isBootstrapping(state)) return isDue(state) ? targetLevel : currentLevel(state)
+  const peers = Membership.others(Log.membership(state.log), state.id).flatMap((id) => supportedBy(state, id) ?? [])
+  return Math.min(targetLevel || FeatureLevel.newest, supportedBy(state, state.id) ?? 0, ...peers)
+}
+
+/**
+ * Why a peer cannot replicate this cluster's log, or `undefined` if it may be able to. A peer with `maxLogFormat: 0`
+ * advertises nothing, whatever it can read.
+ */
+export const validateReader = (state: State, reader: Reader): string | undefined => {
+  const level = committedLevel(state)
+  if (reader.format === 0 || levelOf(reader) >= level) return undefined
+  return `the cluster is at feature level ${level}, but ${reader.id} supports only level ${levelOf(reader)}. `
+    + `Upgrade effect-raft on ${reader.id}.`
+}
