@@ -58,7 +58,7 @@ describe("a node with many peers", () => {
       const { attributes, warnings } = new PeerHandshake({ state: node() }, () => {}, given, 1, capabilities)
       const words = (attributes["effect-raft"] ?? "").split(" ").map(decodeURIComponent)
       assert.isUndefined(Handshake.fault({ attributes, cluster: "raft", incarnation: 1, node: "n1" }))
-      if (size <= 4050) assert.includeMembers(words, ["1", "app/A+due"])
+      if (size <= 4041) assert.includeMembers(words, ["1", "app/A+due"])
       if (capabilities.some((each) => !words.includes(each))) assert.match(warnings.join(), /Shorten `attributes`/)
       if (size === 3900) assert.isEmpty(warnings)
     }

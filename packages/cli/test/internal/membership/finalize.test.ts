@@ -1,0 +1,32 @@
+import { assert, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { TestClock } from "effect/testing"
+import * as RunningCluster from "../../RunningCluster.ts"
+
+const options = { config: { featureLevel: 1 }, priorities: { n1: 2 } }
+
+it.effect("status advises finalize until the cluster is finalized", () =>
+  Effect.gen(function*() {
+    const { effectRaft } = yield* RunningCluster.make(options)
+    assert.include(
+      (yield* effectRaft("status")).out,
+      "Feature level 1: the cluster can roll back to effect-raft 0.5.0.\n"
+        + "All members support level 2: run `effect-raft finalize` (ends rollback)."
+    )
+    assert.deepInclude(yield* effectRaft("finalize"), { code: 0, out: "Cluster raft is now at feature level 2." })
+    assert.deepInclude(yield* effectRaft("finalize"), { code: 0, out: "Cluster raft is already at feature level 2." })
+    assert.notInclude((yield* effectRaft("status")).out, "roll back")
+    const { featureLevel } = JSON.parse((yield* effectRaft("status", "--json")).out)
+    assert.deepStrictEqual(featureLevel, { current: 2, newest: 2, outdated: [], unknown: [] })
+  }).pipe(RunningCluster.seeded))
+
+it.effect("finalize changes nothing while a member is down, and names it", () =>
+  Effect.gen(function*() {
+    const { effectRaft, stop } = yield* RunningCluster.make(options)
+    yield* stop("n3")
+    yield* TestClock.adjust(3000)
+    const { code, err } = yield* effectRaft("finalize")
+    assert.strictEqual(code, 2)
+    assert.include(err, "no response from n3")
+    assert.include((yield* effectRaft("status")).out, "Level 2 needs n3 (unreachable).")
+  }).pipe(RunningCluster.seeded))

@@ -1,0 +1,146 @@
+import { assert, describe, it } from "@effect/vitest"
+import { Effect, Exit, Logger } from "effect"
+import { MemoryStorage, Operator, RaftConfig } from "effect-raft"
+import { Transport } from "effect-raft/Transport"
+import { TestClock } from "effect/testing"
+import { asLevel1 } from "../../OlderPeers.ts"
+import * as TestNodes from "../../TestNodes.ts"
+
+/** Starts a cluster in which the nodes in `old` advertise what 0.5.0 does. */
+const start = Effect.fnUntraced(function*(ids: ReadonlyArray<string>, options: TestNodes.Options = {}) {
+  const old = new Set(ids)
+  const nodes = yield* TestNodes.make({
+    priorities: { n1: 2 },
+    transport: (id, _, transport) => old.has(id) ? asLevel1(transport) : transport,
+    ...options
+  })
+  yield* nodes.awaitLeader
+  const operator = yield* Effect.provideService(
+    Operator.connect({ members: (options.ids ?? ["n1", "n2", "n3"]).map(TestNodes.member), name: "ada" }),
+    Transport,
+    Transport.of({ join: nodes.network.join })
+  )
+  const restart = Effect.fnUntraced(function*(id: string, isOld = false) {
+    yield* nodes.stop(id)
+    if (isOld) old.add(id)
+    else old.delete(id)
+    yield* nodes.start(id)
+    yield* TestClock.adjust(5000)
+  })
+  const levels = Effect.flatMap(
+    TestClock.adjust(5000),
+    () => Effect.forEach(nodes.running(), ({ raft }) => Effect.map(raft.status, (status) => status.featureLevel))
+  )
+  const finalize = Effect.flatMap(nodes.awaitLeader, ({ id }) => TestNodes.result(operator.node(id).finalize!))
+  yield* TestClock.adjust(5000)
+  return { ...nodes, operator, restart, levels, finalize }
+})
+
+const logTo = (lines: Array<string>) =>
+  Effect.provide(
+    Logger.layer([
+      Logger.map(
+        Logger.formatStructured,
+        ({ annotations, message }) => void lines.push(String(annotations["detail"] ?? message))
+      )
+    ])
+  )
+
+describe("a new cluster", () => {
+  it.effect("has the newest level in its first entry", () =>
+    Effect.gen(function*() {
+      const nodes = yield* start([])
+      const entries = yield* Effect.gen(function*() {
+        yield* nodes.stop("n2")
+        const storage = yield* MemoryStorage.make(nodes.disks.get("n2")!)
+        return (yield* storage.open({ cluster: "raft", node: "n2", incarnation: 1 })).log.memberships
+      })
+      assert.deepStrictEqual([entries[0]?.index, entries[0]?.membership.format], [1, 2])
+      assert.deepStrictEqual(yield* nodes.levels, [2, 2])
+    }))
+
+  it.effect("starts at the level of its oldest initial member", () =>
+    Effect.gen(function*() {
+      assert.deepStrictEqual(yield* (yield* start(["n3"])).levels, [1, 1, 1])
+    }))
+
+  it.effect("rejects an older node with the remedy, and accepts it once it is upgraded", () => {
+    const lines: Array<string> = []
+    return Effect.gen(function*() {
+      const nodes = yield* start(["n4"])
+      yield* nodes.start("n4")
+      yield* yield* TestNodes.result((yield* nodes.awaitLeader).raft.addLearner(TestNodes.member("n4")))
+      assert.deepStrictEqual(yield* nodes.levels, [2, 2, 2, 0])
+      assert.include(lines.join(), "but n4 supports only level 1. Upgrade effect-raft on n4")
+      yield* nodes.restart("n4")
+      assert.deepStrictEqual(yield* nodes.levels, [2, 2, 2, 2])
+      assert.notInclude(lines.join(), "roll back")
+    }).pipe(logTo(lines))
+  })
+})
+
+describe("an upgraded cluster", () => {
+  it.effect("keeps its level until it is finalized, and logs both", () => {
+    const lines: Array<string> = []
+    return Effect.gen(function*() {
+      const nodes = yield* start(["n3"])
+      yield* nodes.restart("n3")
+      assert.deepStrictEqual(yield* nodes.levels, [1, 1, 1])
+      for (const _ of [1, 2]) assert.deepStrictEqual(yield* nodes.finalize, Exit.succeed(2))
+      assert.deepStrictEqual(yield* nodes.levels, [2, 2, 2])
+      assert.deepStrictEqual(lines.filter((line) => line.includes("roll back")), [
+        "the cluster is at feature level 1. It can roll back to effect-raft 0.5.0 until you run "
+        + "`effect-raft finalize` or set `featureLevel` to 2",
+        "n3 is at feature level 2, and can no longer roll back to 0.5.0"
+      ])
+      const history = yield* yield* TestNodes.result(nodes.operator.node("n2").history!)
+      assert.deepStrictEqual(history.filter(({ kind }) => kind === "changed").map(({ by }) => by), ["ada"])
+    }).pipe(logTo(lines))
+  })
+
+  for (const witnesses of [[], ["n3"]]) {
+    it.effect(`is not finalized while a ${witnesses.length > 0 ? "witness" : "voter"} is rolled back or down`, () =>
+      Effect.gen(function*() {
+        const nodes = yield* start(["n3"], { witnesses })
+        yield* nodes.restart("n3")
+        yield* nodes.stop("n3")
+        yield* TestClock.adjust(1000)
+        assert.include(String(yield* nodes.finalize), "no response from n3")
+        yield* nodes.restart("n3", true)
+        assert.include(String(yield* nodes.finalize), "not supported by n3")
+        yield* nodes.restart("n3")
+        assert.deepStrictEqual(yield* nodes.levels, [1, 1, 1])
+      }))
+  }
+
+  it.effect("with the setting, finalizes when its last member is upgraded", () =>
+    Effect.gen(function*() {
+      const nodes = yield* start(["n2", "n3"], { config: { featureLevel: 2 } })
+      yield* nodes.restart("n2")
+      assert.deepStrictEqual(yield* nodes.levels, [1, 1, 1])
+      yield* nodes.stop("n2")
+      yield* TestClock.adjust(1000)
+      yield* nodes.restart("n3")
+      assert.deepStrictEqual(yield* nodes.levels, [1, 1])
+      yield* nodes.restart("n2")
+      assert.deepStrictEqual(yield* nodes.levels, [2, 2, 2])
+    }))
+
+  it.effect("keeps the level through compaction, a restart with a lower setting and a new member", () =>
+    Effect.gen(function*() {
+      const nodes = yield* start([], { ids: ["n1"], config: { featureLevel: 1, entriesKept: 1 } })
+      assert.deepStrictEqual(yield* nodes.levels, [1])
+      assert.deepStrictEqual(yield* nodes.finalize, Exit.succeed(2))
+      const { raft } = nodes.get("n1")
+      yield* yield* TestNodes.result(Effect.andThen(Effect.replicateEffect(raft.propose("a"), 5), raft.snapshot))
+      yield* nodes.restart("n1")
+      yield* nodes.start("n2")
+      yield* yield* TestNodes.result(nodes.get("n1").raft.addVoter(TestNodes.member("n2")))
+      assert.deepStrictEqual(yield* nodes.levels, [2, 2])
+    }))
+})
+
+it.effect("rejects a level that this version lacks", () =>
+  Effect.map(Effect.flip(RaftConfig.make({ featureLevel: 3 })), ({ message }) => {
+    assert.strictEqual(message, "featureLevel is 3, but must be at most 2")
+  }))
