@@ -1,20 +1,35 @@
+import { globSync } from "node:fs"
 import { availableParallelism } from "node:os"
+import { sep } from "node:path"
 import { fileURLToPath } from "node:url"
 import { defineConfig } from "vitest/config"
-import { LongestFirst } from "./test/LongestFirst.ts"
+import { sampledSearches, type Tier, tierOf, tiers } from "./scripts/tiers.ts"
+
+/** Only a run of the whole unit tier samples the searches. A run by name would otherwise find them twice. */
+const isUnitRun = process.env["TEST_TIER"] === "unit"
+
+const files = globSync(["{packages,examples}/*/test/**/*.test.ts", "{scripts,test}/**/*.test.ts"], {
+  cwd: import.meta.dirname,
+  exclude: ["**/node_modules"]
+}).map((file) => file.replaceAll(sep, "/"))
+
+const filesOf = (tier: Tier): Array<string> => [
+  ...files.filter((file) => tierOf(file) === tier),
+  ...(tier === "unit" && isUnitRun ? sampledSearches : [])
+]
 
 export default defineConfig({
   test: {
-    include: ["{packages,examples}/*/test/**/*.test.ts", "{scripts,test}/**/*.test.ts"],
+    projects: tiers.map((name) => ({ extends: true, test: { name, include: filesOf(name) } })),
     setupFiles: ["test/seedMathRandom.ts"],
     // Use processes, not threads: a test may change the working directory, or hang and have to be killed.
     pool: "forks",
     // Loading Effect takes longer than running most test files. Isolation is unnecessary, because the packages have no
     // global state.
     isolate: false,
-    // Many tests wait for child processes, so one extra worker keeps the cores busy.
-    maxWorkers: availableParallelism() + 1,
-    sequence: { sequencer: LongestFirst },
+    // Outside the unit tier, many tests wait for child processes, so one extra worker keeps the cores busy.
+    maxWorkers: availableParallelism() + (isUnitRun ? 0 : 1),
+    silent: "passed-only",
     // These timeouts only catch hangs, and allow for a slow or busy machine.
     testTimeout: 300_000,
     hookTimeout: 60_000,

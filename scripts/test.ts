@@ -1,12 +1,18 @@
 /**
- * Runs all checks that a change must pass: formatting, lint, import rules, tidy, types and tests.
+ * Runs the static checks and the tests, and ends with the line `N passed, N failed`.
  *
- * `pnpm test` runs everything and ends with the line `N passed, N failed`. Any arguments are passed to Vitest, and the
- * other checks are skipped: `pnpm test election`, `UPDATE=1 pnpm test scripts`.
+ *     pnpm test                  the static checks and the unit tier
+ *     pnpm test --tier search    one tier
+ *     pnpm test --tier others    every tier but unit
+ *     pnpm test --tier all       the static checks and every tier
+ *     pnpm test election         the matching files of any tier; all arguments are passed to Vitest
+ *
+ * With `FAIL_ON_SKIP=1`, a skipped test fails unless `tally.ts` expects it.
  */
 import { spawn, spawnSync } from "node:child_process"
 import { mkdirSync, readFileSync, rmSync } from "node:fs"
-import { dirname } from "node:path"
+import { failUnexpectedSkip, isFailure, type Result, resultsOf, summaryOf, withFailure } from "./tally.ts"
+import { tiers } from "./tiers.ts"
 
 const gates: ReadonlyArray<readonly [name: string, command: string, ...args: ReadonlyArray<string>]> = [
   ["format", "dprint", "check"],
@@ -16,35 +22,13 @@ const gates: ReadonlyArray<readonly [name: string, command: string, ...args: Rea
   ["types", "tsc", "-b"]
 ]
 
-/** This test runs alone, because concurrent tests raise the CPU time that it measures by a tenth or more. */
-const cpuBudget = "test/bench/budget.system.test.ts"
-
-const results = "node_modules/.cache/vitest.json"
-
-/** The part of Vitest's JSON report that is counted here. */
-interface Report {
-  readonly numPassedTests: number
-  readonly testResults: ReadonlyArray<{
-    readonly status: string
-    readonly assertionResults: ReadonlyArray<{ readonly status: string }>
-  }>
-}
-
-interface Tally {
-  readonly passed: number
-  readonly failed: number
-}
+/** The folder for Vitest's JSON reports, one for each tier. */
+const reports = "node_modules/.cache/test-reports"
 
 const shell = process.platform === "win32"
 
-const succeeds = (command: string, args: ReadonlyArray<string>): boolean => {
-  const { error, status } = spawnSync(command, args, { stdio: "inherit", shell })
-  if (error !== undefined) console.error(`${command} did not start: ${error.message}`)
-  return status === 0
-}
-
 /** Runs a check and buffers its output until it exits, because checks run concurrently. */
-const runGate = ([name, command, ...args]: (typeof gates)[number]): Promise<boolean> =>
+const runGate = ([name, command, ...args]: (typeof gates)[number]): Promise<Result> =>
   new Promise((resolve) => {
     const start = performance.now()
     const colors = process.stdout.isTTY ? { FORCE_COLOR: "1" } : {}
@@ -57,41 +41,39 @@ const runGate = ([name, command, ...args]: (typeof gates)[number]): Promise<bool
     child.on("close", (code) => {
       process.stdout.write(chunks.join(""))
       console.log(`${code === 0 ? "✓" : "✗"} ${name} (${((performance.now() - start) / 1000).toFixed(1)} s)`)
-      resolve(code === 0)
+      resolve({ name, outcome: code === 0 ? "passed" : "failed" })
     })
   })
 
-/** Counts passed and failed tests. A file that did not load counts as one failure. */
-const tally = (report: Report): Tally => ({
-  passed: report.numPassedTests,
-  failed: report.testResults.reduce((sum, file) => {
-    const failed = file.assertionResults.filter((test) => test.status === "failed").length
-    return sum + (failed === 0 && file.status === "failed" ? 1 : failed)
-  }, 0)
-})
-
-const runTests = (filters: ReadonlyArray<string>): Tally => {
+/** Runs Vitest in a new process, so that a tier shares neither workers nor cores with another. */
+const runVitest = (name: string, args: ReadonlyArray<string>): ReadonlyArray<Result> => {
+  const report = `${reports}/${name}.json`
   // Delete the previous report, so that it is not read if Vitest crashes.
-  rmSync(results, { force: true })
-  mkdirSync(dirname(results), { recursive: true })
-  const reporters = ["--reporter=default", "--reporter=json", `--outputFile.json=${results}`]
-  const succeeded = succeeds("vitest", ["run", ...reporters, ...filters])
+  rmSync(report, { force: true })
+  mkdirSync(reports, { recursive: true })
+  const reporters = ["--reporter=default", "--reporter=json", `--outputFile.json=${report}`]
+  const env = { ...process.env, TEST_TIER: name }
+  const { error, status } = spawnSync("vitest", ["run", ...reporters, ...args], { stdio: "inherit", env, shell })
   try {
-    const report: Report = JSON.parse(readFileSync(results, "utf8"))
-    const { failed, passed } = tally(report)
-    // An error outside a test fails the run without failing any test.
-    return { passed, failed: succeeded ? failed : Math.max(failed, 1) }
+    const results = resultsOf(JSON.parse(readFileSync(report, "utf8")))
+    return status === 0 ? results : withFailure(results, `${name}: an error outside any test`)
   } catch (cause) {
-    console.error(`Vitest wrote no report: ${cause}`)
-    return { passed: 0, failed: 1 }
+    return withFailure([], `${name}: Vitest wrote no report: ${error ?? cause}`)
   }
 }
 
-const filters = process.argv.slice(2)
-const gated = filters.length > 0 ? [] : await Promise.all(gates.map(runGate))
-const runs = (filters.length > 0 ? [filters] : [[`--exclude=${cpuBudget}`], [cpuBudget]]).map(runTests)
-const passed = runs.reduce((sum, run) => sum + run.passed, gated.filter((ok) => ok).length)
-const failed = runs.reduce((sum, run) => sum + run.failed, gated.filter((ok) => !ok).length)
+const run = async (args: ReadonlyArray<string>): Promise<ReadonlyArray<Result>> => {
+  const [flag, choice, ...rest] = args.length === 0 ? ["--tier", "unit"] : args
+  if (flag !== "--tier") return runVitest("filtered", args)
+  const chosen = tiers.filter((tier) => choice === tier || choice === "all" || (choice === "others" && tier !== "unit"))
+  if (chosen.length === 0) return withFailure([], `--tier must be one of ${tiers.join(", ")}, others or all`)
+  const checks = args.length === 0 || choice === "all" ? await Promise.all(gates.map(runGate)) : []
+  return [...checks, ...chosen.flatMap((tier) => runVitest(tier, [`--project=${tier}`, ...rest]))]
+}
 
-process.exitCode = failed === 0 ? 0 : 1
-console.log(`${passed} passed, ${failed} failed`)
+const reported = await run(process.argv.slice(2))
+const results = process.env["FAIL_ON_SKIP"] === "1" ? reported.map(failUnexpectedSkip) : reported
+
+for (const { name } of results.filter(isFailure)) console.log(`✗ ${name}`)
+process.exitCode = results.some(isFailure) ? 1 : 0
+console.log(summaryOf(results))

@@ -1,6 +1,6 @@
 /**
  * Project-specific lint checks: the sizes of files, functions and comments, names, vocabulary, direct use of time and
- * randomness, casts that suppress type errors, and citations.
+ * randomness, casts that suppress type errors, citations, and the rules in `testRules.ts`.
  *
  * Each check is a row in `rules`: the files that it applies to, and a function that finds the violations in one file.
  */
@@ -10,6 +10,7 @@ import { engine, engineFile } from "./layers.ts"
 import { sections } from "./sections.ts"
 import { readSources, report, type Sources, type Violation } from "./sources.ts"
 import { type Module, parseAll } from "./syntax.ts"
+import { misplacedTests, nondeterministicUnitTests } from "./testRules.ts"
 import { findRetiredWords } from "./vocabulary.ts"
 import * as Wrap from "./wrap.ts"
 
@@ -45,7 +46,14 @@ export const tidy = (sources: Sources): ReadonlyArray<Violation> => {
       .flatMap(({ find }) => find(module))
       .map(([line, message]) => ({ file: module.file, line, message }))
   )
-  return [...counted, ...unreferencedRules(sources), ...longReadmes(sources), ...retiredWordsInMarkdown(sources)]
+  return [
+    ...counted,
+    ...misplacedTests([...modules.keys()]),
+    ...nondeterministicUnitTests(modules),
+    ...unreferencedRules(sources),
+    ...longReadmes(sources),
+    ...retiredWordsInMarkdown(sources)
+  ]
 }
 
 const fileLength = ({ text }: Module): ReadonlyArray<Line> => {

@@ -117,7 +117,7 @@ export const identity: ReadonlyArray<Row> = [
     find: "this.takesParts && fifo === this.#inOrder && ",
     replace: "this.takesParts && ",
     removes: "does not fragment a message that overtakes another fragmented message",
-    test: "packages/transport/test/internal/connections/sendQueue.test.ts"
+    test: "packages/transport/test/internal/connections/sendQueue.system.test.ts"
   },
   {
     name: "clients-speak-as-nodes",

@@ -40,7 +40,7 @@ export const sql: ReadonlyArray<Row> = [
     find: "&& speculation.base === this.#after",
     replace: "",
     removes: "discards a speculative result if another command was committed first",
-    test: "packages/sql/test/internal/client/localBackend.system.test.ts"
+    test: "packages/sql/test/internal/client/localBackend.test.ts"
   },
   {
     name: "speculation-ignores-a-gap",
@@ -48,7 +48,7 @@ export const sql: ReadonlyArray<Row> = [
     find: "pending.after === this.#indexes[offset - 1]",
     replace: "pending.after !== undefined",
     removes: "discards a speculative result if another command was committed inside the batch",
-    test: "packages/sql/test/internal/client/localBackend.system.test.ts"
+    test: "packages/sql/test/internal/client/localBackend.test.ts"
   },
   {
     name: "speculation-is-reused-for-other-commands",
@@ -224,7 +224,7 @@ export const sql: ReadonlyArray<Row> = [
     find: " && first.isFinal",
     replace: "",
     removes: "does not return a speculative result before deferred foreign keys are checked",
-    test: "packages/sql/test/internal/client/localBackend.system.test.ts"
+    test: "packages/sql/test/internal/client/localBackend.test.ts"
   },
   {
     name: "abandoned-statement-keeps-running",
@@ -287,7 +287,7 @@ export const sql: ReadonlyArray<Row> = [
     find: "this.#isAfterHorizon(id) ? undefined : expired",
     replace: "undefined",
     removes: "rejects a commit that is too old to deduplicate",
-    test: "packages/sql/test/internal/database/commitTable.system.test.ts"
+    test: "packages/sql/test/internal/database/commitTable.test.ts"
   },
   {
     name: "repeated-commit-did-not-happen",

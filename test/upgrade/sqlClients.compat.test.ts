@@ -9,14 +9,17 @@ import * as Route from "../../packages/sql/src/internal/remote/route.ts"
 import { maxCommandBytes, plainSqlite } from "../../packages/sql/test/differential/plainSqlite.ts"
 import { firstDifference, generate, trace } from "../../packages/sql/test/differential/programs.ts"
 import { forward, proxy, repeatingProxy } from "../../packages/sql/test/proxy.ts"
-import * as current from "../../packages/sql/test/singleMember.ts"
+import * as route from "../../packages/sql/test/route.ts"
+import * as singleMember from "../../packages/sql/test/singleMember.ts"
 import { copyPrograms, root } from "../released/Release.ts"
 
 const folder = copyPrograms(
   "0f91b06",
   ["singleMember.ts", "route.ts"].map((name) => join(root, "packages/sql/test", name))
 )
-const released: typeof current = await import(/* @vite-ignore */ pathToFileURL(join(folder, "singleMember.ts")).href)
+const load = (name: string) => import(/* @vite-ignore */ pathToFileURL(join(folder, name)).href)
+const current = { ...singleMember, ...route }
+const released: typeof current = { ...await load("singleMember.ts"), ...await load("route.ts") }
 
 const requestTimeout = 30_000
 

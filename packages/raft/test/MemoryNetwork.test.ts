@@ -1,30 +1,8 @@
-import * as TransportTest from "@effect-raft/testing/TransportTest"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Layer, Logger, References, Scope } from "effect"
 import * as MemoryNetwork from "effect-raft/MemoryNetwork"
 import { type Envelope, type Self, Transport } from "effect-raft/Transport"
 import { TestClock } from "effect/testing"
-
-TransportTest.suite(
-  "MemoryNetwork",
-  Effect.sync(() => {
-    const network = MemoryNetwork.make()
-    return (node) => Effect.succeed({ transport: Transport.of({ join: network.join }), address: node })
-  })
-)
-
-TransportTest.suite(
-  "a network of the first version, without the optional features added since,",
-  Effect.sync(() => {
-    const network = MemoryNetwork.make()
-    const join: Transport["Service"]["join"] = ({ attributes, cluster, incarnation, node }, receive) =>
-      Effect.map(
-        network.join({ attributes, cluster, incarnation, node }, (envelope, sender) => receive(envelope, sender)),
-        ({ peers, send, setMembers }) => ({ peers, send, setMembers })
-      )
-    return (node) => Effect.succeed({ transport: Transport.of({ join }), address: node })
-  })
-)
 
 const self = (node: string, cluster = "test"): Self => ({ cluster, node, incarnation: 1, attributes: {} })
 

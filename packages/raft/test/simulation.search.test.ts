@@ -20,13 +20,6 @@ const first = (seed: number) => {
   return result
 }
 
-/** Returns `count` seeds in groups of ten. */
-const groups = (count: number): ReadonlyArray<ReadonlyArray<number>> =>
-  Array.from(
-    { length: count / 10 },
-    (_, group) => Array.from({ length: 10 }, (_, i) => Seeds.first + group * 10 + i)
-  )
-
 /** Describes a failed run: its seed and the end of its trace. */
 const report = (seed: number, result: ReturnType<typeof run>): string =>
   `seed ${seed}, after ${result.steps} steps\n${result.trace.slice(-40).join("\n")}`
@@ -46,27 +39,26 @@ const assertCorrect = (seed: number, result: ReturnType<typeof run>): void => {
 }
 
 describe("three nodes whose leader is killed ten times", () => {
-  it.each(groups(Seeds.amount(10, 200)))(
+  it.each(Seeds.inGroups(Seeds.several(10, 200), 10))(
     "lose no acknowledged write and stay linearizable, seeds %i to …",
     (...group) => {
       for (const seed of group) assertCorrect(seed, first(seed))
-    },
-    120_000
+    }
   )
 
   it("produce a byte-identical trace for the same seed", () => {
-    for (const seed of [2, 4]) {
+    for (const seed of Seeds.several(2, 2)) {
       const second = run(seed)
       assert.isAbove(second.trace.length, 100)
       assert.strictEqual(second.trace.join("\n"), first(seed).trace.join("\n"))
       assert.strictEqual(second.fingerprint, first(seed).fingerprint)
     }
-    assert.notStrictEqual(first(2).fingerprint, first(4).fingerprint)
+    assert.notStrictEqual(first(Seeds.first).fingerprint, first(Seeds.first + 1).fingerprint)
   })
 })
 
 describe("nodes that join and leave while leaders change and are killed", () => {
-  it.each(groups(Seeds.amount(10, 40)))(
+  it.each(Seeds.inGroups(Seeds.several(10, 40), 10))(
     "lose no acknowledged write and stay linearizable, seeds %i to …",
     (...group) => {
       const done: Array<string> = []
@@ -78,11 +70,10 @@ describe("nodes that join and leave while leaders change and are killed", () => 
         }
       }
       // The default seeds cover every kind of change. Other seeds may not.
-      if (Seeds.isGiven) return
+      if (!Seeds.areUsual) return
       for (const kind of ["AddVoter", "AddLearner", "Promote", "Demote", "Remove", "Replace", "Transfer"]) {
         assert.isAtLeast(done.filter((each) => each === kind).length, 1, kind)
       }
-    },
-    120_000
+    }
   )
 })

@@ -67,5 +67,5 @@ it("concurrent transfers are linearizable under faults", ({ task }) => {
     assert.strictEqual(report.verdict, "good", `seed ${seed}: ${report.why}`)
     operations += report.operations.length
   }
-  assert.isAbove(operations, 100)
+  assert.isAbove(operations, Seeds.amount(100, 100, 20))
 })

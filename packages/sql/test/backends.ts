@@ -1,6 +1,7 @@
 /** Clients of one database, for tests that run on a member and over HTTP. */
 import { Effect } from "effect"
-import { clientOf, serve, startMember } from "./singleMember.ts"
+import { clientOf, serve } from "./route.ts"
+import { startMember } from "./singleMember.ts"
 
 export const backends = [
   ["a member", startMember()],

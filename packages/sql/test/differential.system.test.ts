@@ -9,7 +9,8 @@ import * as Seeds from "../../raft/test/Seeds.ts"
 import { maxCommandBytes, plainSqlite } from "./differential/plainSqlite.ts"
 import { firstDifference, generate, trace } from "./differential/programs.ts"
 import { repeatingProxy } from "./proxy.ts"
-import { clientOf, serve, startMember } from "./singleMember.ts"
+import { clientOf, serve } from "./route.ts"
+import { startMember } from "./singleMember.ts"
 import { temporaryDirectory } from "./temporaryDirectory.ts"
 
 const requestTimeout = 60_000

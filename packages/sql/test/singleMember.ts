@@ -4,8 +4,6 @@ import { Context, Effect, Layer } from "effect"
 import { MemoryNetwork, MemoryStorage, RaftConfig } from "effect-raft"
 import { SqlClient } from "effect/sql"
 
-export { clientOf, serve } from "./route.ts"
-
 export const startMember = (options: Partial<Sql.Options> = {}, config: Partial<RaftConfig.Options> = {}) =>
   Sql.layer({ id: "n1", bootstrap: { members: [{ id: "n1", address: "n1" }] }, file: ":memory:", ...options }).pipe(
     Layer.provide([MemoryStorage.layer, Layer.provide(MemoryNetwork.layerTransport, MemoryNetwork.layer())]),

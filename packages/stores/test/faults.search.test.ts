@@ -101,7 +101,7 @@ const run = async <Self, Service, State, Action, Result>(
   { task }: TestContext,
   subject: TestCluster.Subject<Self, Service, State, Action, Result>
 ) => {
-  const seeds = Array.from({ length: Seeds.amount(2, 5) }, (_, index) => Seeds.first + index)
+  const seeds = Seeds.several(2, 5)
   let count = 0
   for (const seed of seeds) {
     const options = { seed, clients: 1, outside: 1, pages: 1, faults: 4 }
@@ -111,7 +111,7 @@ const run = async <Self, Service, State, Action, Result>(
     assert.strictEqual(verdict, "good", `seed ${seed}: ${why}`)
     count += operations.length
   }
-  assert.isAbove(count, 50)
+  assert.isAbove(count, Seeds.amount(50, 50, 20))
 }
 
 describe("under faults", () => {

@@ -5,7 +5,8 @@ import { Effect } from "effect"
 import { Migrator, SqlClient } from "effect/sql"
 import { command, OneDatabase, request } from "../../OneDatabase.ts"
 import { repeatingProxy } from "../../proxy.ts"
-import { clientOf, serve, startMember } from "../../singleMember.ts"
+import { clientOf, serve } from "../../route.ts"
+import { startMember } from "../../singleMember.ts"
 
 const setup = Effect.tap(
   startMember(),

@@ -6,7 +6,8 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Exit } from "effect"
 import type { SqlClient } from "effect/sql"
 import { DatabaseSync } from "node:sqlite"
-import { clientOf, serve, startMember } from "../../singleMember.ts"
+import { clientOf, serve } from "../../route.ts"
+import { startMember } from "../../singleMember.ts"
 
 /** An older orphan row and a malformed key, which no program touches. */
 const unrelated = `PRAGMA foreign_keys = OFF; CREATE TABLE a (id PRIMARY KEY, x);

@@ -3,7 +3,8 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Exit, Queue } from "effect"
 import { Migrator, SqlClient } from "effect/sql"
 import { DatabaseSync } from "node:sqlite"
-import { clientOf, serve, startMember } from "../../singleMember.ts"
+import { clientOf, serve } from "../../route.ts"
+import { startMember } from "../../singleMember.ts"
 
 const schema = `CREATE TABLE p (id INTEGER PRIMARY KEY, n); CREATE TABLE c (p REFERENCES p ON DELETE CASCADE);
   CREATE TABLE lazy (p REFERENCES p DEFERRABLE INITIALLY DEFERRED); CREATE TABLE other (n);

@@ -103,8 +103,7 @@ it.effect(
           }
         }
       }
-    }),
-  60_000
+    })
 )
 
 it.effect.each([[1, 4096], [2, 65536], [3, 512]] as const)(
@@ -131,6 +130,5 @@ it.effect.each([[1, 4096], [2, 65536], [3, 512]] as const)(
       assert.throws(() => restart(mix), FileReplaced)
       install(file, mix)
       assert.throws(() => withSource(file, () => {}), /another copy/)
-    }),
-  60_000
+    })
 )

@@ -2,7 +2,8 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { forward, proxy } from "../../proxy.ts"
-import { clientOf, serve, startMember } from "../../singleMember.ts"
+import { clientOf, serve } from "../../route.ts"
+import { startMember } from "../../singleMember.ts"
 
 it.live.each(["1", "last_insert_rowid()", "changes()"])(
   "a transaction that ends by inserting %s commits once if the response is lost",

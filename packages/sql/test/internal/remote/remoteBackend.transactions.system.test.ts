@@ -8,7 +8,8 @@ import { forbidden } from "../../../src/internal/remote/authorization.ts"
 import { responseCodec } from "../../../src/internal/remote/messages.ts"
 import * as Route from "../../../src/internal/remote/route.ts"
 import { forward, proxy } from "../../proxy.ts"
-import { clientOf, serve, startMember } from "../../singleMember.ts"
+import { clientOf, serve } from "../../route.ts"
+import { startMember } from "../../singleMember.ts"
 
 const setup = Effect.gen(function*() {
   const member = yield* startMember({ reservationLease: "10 minutes" }, { requestTimeout: 30_000 })

@@ -3,7 +3,8 @@ import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { DatabaseSync } from "node:sqlite"
 import { command, OneDatabase, request } from "../../OneDatabase.ts"
-import { clientOf, serve, startMember } from "../../singleMember.ts"
+import { clientOf, serve } from "../../route.ts"
+import { startMember } from "../../singleMember.ts"
 import { temporaryDirectory } from "../../temporaryDirectory.ts"
 
 const schemaOf = (module: string) => [`CREATE VIRTUAL TABLE v USING ${module} (a)`, "CREATE TABLE seen (x, y)"]

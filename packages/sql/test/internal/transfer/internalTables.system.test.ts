@@ -2,7 +2,8 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber, Latch } from "effect"
 import { command, OneDatabase, request, summarize } from "../../OneDatabase.ts"
-import { clientOf, serve, startMember } from "../../singleMember.ts"
+import { clientOf, serve } from "../../route.ts"
+import { startMember } from "../../singleMember.ts"
 
 const functions = ["table_list", "table_xinfo", "index_info", "index_xinfo", "foreign_key_list", "foreign_keys"]
 

@@ -133,7 +133,7 @@ const withChecksums = (record: Buffer, seed: number): Buffer => {
 
 describe("a corrupt log", () => {
   it("is either rejected, or recovered up to the first corruption, which is reported", () => {
-    fuzz(Seeds.amount(10_000, 150_000), (random, log) => {
+    fuzz(Seeds.amount(10_000, 150_000, 500), (random, log) => {
       const file = random.pick(log.files)
       const [changed, from] = damage(random, log, file)
       assertRecovery(log, file, changed, from)
@@ -141,7 +141,7 @@ describe("a corrupt log", () => {
   })
 
   it("is recovered up to a torn write in its last batch, without reporting corruption", () => {
-    fuzz(Seeds.amount(7_000, 100_000), (random, log) => {
+    fuzz(Seeds.amount(7_000, 100_000, 350), (random, log) => {
       const file = lastOf(log)
       const { batch } = file.records.at(-1) ?? assert.fail()
       const start = file.records.find((each) => each.batch === batch)?.offset ?? assert.fail()
@@ -167,7 +167,7 @@ describe("a corrupt log", () => {
   })
 
   it("is recovered or rejected if it has valid checksums and inconsistent contents", () => {
-    fuzz(Seeds.amount(3_500, 50_000), (random, log) => {
+    fuzz(Seeds.amount(3_500, 50_000, 200), (random, log) => {
       const file = random.pick(log.files)
       const { end, offset } = random.pick(file.records)
       const changed = Buffer.from(file.bytes)
@@ -192,7 +192,7 @@ const garble = (random: SeededRandom, record: Uint8Array): Buffer => {
 describe("a record body", () => {
   it("is either decoded to valid numbers or rejected", () => {
     let accepted = 0
-    fuzz(Seeds.amount(50_000, 1_000_000), (random, log) => {
+    fuzz(Seeds.amount(50_000, 1_000_000, 2500), (random, log) => {
       const file = random.pick(log.files)
       const { end, offset } = random.pick(file.records)
       const body = garble(random, file.bytes.subarray(offset, end)).subarray(WalRecord.headerSize)

@@ -134,8 +134,7 @@ it.effect(
       const work = remote.take((mail) => Effect.sync(() => taken.add(mail)))
       yield* Effect.forEach(times(180), () => work, { concurrency: 50, discard: true })
       assert.strictEqual(taken.size, 180)
-    }).pipe(Effect.scoped, run),
-  60_000
+    }).pipe(Effect.scoped, run)
 )
 
 it.effect("an interrupted worker returns the element that it never received, although the cluster is briefly busy", () =>

@@ -43,7 +43,7 @@ describe("a repeated command", () => {
     assert.strictEqual(one.value("SELECT count(*) FROM t"), 0)
   })
 
-  it.live("gets its first reply in the same batch, after a restart and from a snapshot", () =>
+  it.effect("gets its first reply in the same batch, after a restart and from a snapshot", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
       const open = (name: string) => new OneDatabase(new FileStore(join(directory, name)), 2)

@@ -1,4 +1,5 @@
 /** A console session over an operator's connection. */
+import * as RunningClock from "@effect-raft/testing/RunningClock"
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Fiber, Layer, Logger, Stream } from "effect"
 import { MemoryNetwork, MemoryStorage, Operator } from "effect-raft"
@@ -67,7 +68,7 @@ const reset = `DROP TABLE IF EXISTS c; DROP TABLE IF EXISTS p; CREATE TABLE p (i
   CREATE TABLE c (id REFERENCES p ON DELETE CASCADE); INSERT INTO p VALUES (1); INSERT INTO c VALUES (1)`
 const noRows = () => Effect.die("unexpected rows")
 
-it.live.each(
+it.effect.each(
   [
     [`${off}; ${orphan}`, [1, 9], 1],
     [`${on}; INSERT INTO c VALUES (1)`, [1, 1], 1],
@@ -93,9 +94,9 @@ it.live.each(
     }
     assert.strictEqual(session.totals.changes, 3 * changes)
     yield* Effect.flip(session.run(orphan, noRows))
-  }).pipe(Effect.scoped))
+  }).pipe(Effect.scoped).pipe(Effect.provide(RunningClock.layer)))
 
-it.live("a session hides the foreign key check, and never ignores foreign_keys = ON outside a transaction", () =>
+it.effect("a session hides the foreign key check, and never ignores foreign_keys = ON outside a transaction", () =>
   Effect.gen(function*() {
     const { operator, sql } = yield* setup
     const session = yield* SqlOperator.session(operator, { nodes: ["n1"], mayWrite: true })
@@ -107,9 +108,9 @@ it.live("a session hides the foreign key check, and never ignores foreign_keys =
     yield* run(off)
     assert.include((yield* Effect.flip(run(`${on}; ${orphan}`))).message, "separately")
     yield* run(orphan)
-  }).pipe(Effect.scoped))
+  }).pipe(Effect.scoped).pipe(Effect.provide(RunningClock.layer)))
 
-it.live.each([
+it.effect.each([
   on,
   off,
   "PRAGMA foreign_keys(0)",
@@ -131,9 +132,9 @@ it.live.each([
     yield* Effect.flip(session.run(text, () => Effect.void))
     yield* Effect.flip(session.runAtomically([text], () => Effect.void))
     yield* Effect.flip(session.run(orphan, noRows))
-  }).pipe(Effect.scoped))
+  }).pipe(Effect.scoped).pipe(Effect.provide(RunningClock.layer)))
 
-it.live("a session reports its own foreign_keys setting, which a string's transaction cannot change", () =>
+it.effect("a session reports its own foreign_keys setting, which a string's transaction cannot change", () =>
   Effect.gen(function*() {
     const session = yield* SqlOperator.session((yield* setup).operator, { nodes: ["n1"], mayWrite: true })
     const values: Array<unknown> = []
@@ -142,4 +143,4 @@ it.live("a session reports its own foreign_keys setting, which a string's transa
       yield* session.run("PRAGMA foreign_keys", ({ rows }) => Effect.sync(() => void values.push(...rows.flat())))
     }
     assert.deepStrictEqual(values, [0n, 0n, 1n])
-  }).pipe(Effect.scoped))
+  }).pipe(Effect.scoped).pipe(Effect.provide(RunningClock.layer)))

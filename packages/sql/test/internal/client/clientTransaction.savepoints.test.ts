@@ -1,5 +1,6 @@
 /** The savepoints of nested transactions and SQL strings, while another transaction has a reservation. */
 import { TestCluster } from "@effect-raft/testing"
+import * as RunningClock from "@effect-raft/testing/RunningClock"
 import { assert, it } from "@effect/vitest"
 import { Duration, Effect, Fiber, Latch } from "effect"
 import { Reactivity } from "effect/reactivity"
@@ -62,7 +63,7 @@ it.effect.each(
       )
   ))
 
-it.live("a nested rollback undoes the statements that are still queued, and no later statement", () =>
+it.effect("a nested rollback undoes the statements that are still queued, and no later statement", () =>
   Effect.gen(function*() {
     const sql = yield* startMember()
     yield* sql`CREATE TABLE t (n)`
@@ -76,4 +77,4 @@ it.live("a nested rollback undoes the statements that are still queued, and no l
       if (Array.isArray(fibers)) yield* Fiber.joinAll(fibers)
     }))
     assert.deepStrictEqual(yield* sql`SELECT n FROM t`.values, [["later"]])
-  }).pipe(Effect.scoped))
+  }).pipe(Effect.scoped).pipe(Effect.provide(RunningClock.layer)))

@@ -1,4 +1,5 @@
 /** A member's handling of operator requests. */
+import * as RunningClock from "@effect-raft/testing/RunningClock"
 import { assert, it } from "@effect/vitest"
 import { Clock, Effect, Stream } from "effect"
 import * as OperatorServer from "../../../src/internal/operator/operatorServer.ts"
@@ -8,7 +9,7 @@ import * as Route from "../../../src/internal/remote/route.ts"
 import { timeoutIn } from "../../../src/internal/workers/statementTimeout.ts"
 import { startMember } from "../../singleMember.ts"
 
-it.live("the scan of a comparison has no statement timeout, because a retry would start another scan", () =>
+it.effect("the scan of a comparison has no statement timeout, because a retry would start another scan", () =>
   Effect.gen(function*() {
     const sql = yield* startMember({ file: ":memory:" })
     yield* sql`CREATE TABLE t (a)`
@@ -22,4 +23,4 @@ it.live("the scan of a comparison has no statement timeout, because a retry woul
     })
     yield* Stream.runDrain(onRequest({ operation: "verify", payload: "key" }, "ada"))
     assert.deepStrictEqual(timeouts, [Infinity])
-  }))
+  }).pipe(Effect.provide(RunningClock.layer)))

@@ -1,5 +1,6 @@
 /** Injects one fault between a member's client, its node and its database thread. */
 import * as Sql from "@effect-raft/sql"
+import * as RunningClock from "@effect-raft/testing/RunningClock"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Stream } from "effect"
 import type { ReadOptions } from "effect-raft/Raft"
@@ -121,7 +122,7 @@ it.effect("a write succeeds even if its speculation fails", () =>
     assert.strictEqual(count(), 1)
   }).pipe(Effect.provide(Reactivity.layer)))
 
-it.live("a transaction that fails on stale reads is retried", () =>
+it.effect("a transaction that fails on stale reads is retried", () =>
   Effect.gen(function*() {
     const one = new OneDatabase()
     const reads: Array<string> = []
@@ -155,7 +156,7 @@ it.live("a transaction that fails on stale reads is retried", () =>
     one.run("CREATE TABLE u (n UNIQUE)", "INSERT INTO u VALUES (1)")
     yield* Effect.flip(sql.withTransaction(sql`INSERT OR ROLLBACK INTO u VALUES (1)`))
     assert.deepStrictEqual(reads, ["lease", "linearizable"])
-  }).pipe(Effect.provide(Reactivity.layer)))
+  }).pipe(Effect.provide(Reactivity.layer)).pipe(Effect.provide(RunningClock.layer)))
 
 const migrate = Migrator.make({})({
   loader: Migrator.fromRecord({
@@ -164,7 +165,7 @@ const migrate = Migrator.make({})({
   })
 })
 
-it.live.each(Object.keys(OneFault.ways) as ReadonlyArray<OneFault.Way>)(
+it.effect.each(Object.keys(OneFault.ways) as ReadonlyArray<OneFault.Way>)(
   "migrations run exactly once if any one request to the node %s",
   (way) =>
     Effect.gen(function*() {
@@ -194,14 +195,14 @@ it.live.each(Object.keys(OneFault.ways) as ReadonlyArray<OneFault.Way>)(
         assert.strictEqual(one.value("SELECT count(*) FROM items"), 1)
         assert.strictEqual(one.value("SELECT count(*) FROM effect_sql_migrations"), 2)
       }
-    }).pipe(Effect.provide(Reactivity.layer))
+    }).pipe(Effect.provide(Reactivity.layer)).pipe(Effect.provide(RunningClock.layer))
 )
 
-it.live("a reactive query is retried after a node-local error, and fails with an error of its statement", () =>
+it.effect("a reactive query is retried after a node-local error, and fails with an error of its statement", () =>
   Effect.gen(function*() {
     const { hasFaulted, sql } = yield* make(undefined, "is lost", "query")
     assert.deepStrictEqual(yield* observe(Stream.runHead(sql.reactive(["t"], works.read(sql)))), Exit.succeed("done"))
     assert.isTrue(hasFaulted())
     const invalid = Stream.runHead(sql.reactive(["t"], sql`SELECT * FROM missing`))
     assert.isTrue(Exit.isFailure(yield* observe(invalid)))
-  }).pipe(Effect.provide(Reactivity.layer)))
+  }).pipe(Effect.provide(Reactivity.layer)).pipe(Effect.provide(RunningClock.layer)))

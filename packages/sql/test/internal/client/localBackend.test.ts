@@ -1,4 +1,5 @@
 /** The local backend under leader changes, and speculative execution while replication is slow. */
+import * as RunningClock from "@effect-raft/testing/RunningClock"
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber, Latch, Option } from "effect"
 import { NotLeader, Unknown } from "effect-raft/RaftError"
@@ -23,14 +24,14 @@ const backendWith = (failures: number) => {
   return LocalBackend.make(raft, never, readers, { maxCommandBytes: 1000 })
 }
 
-it.live("a read is retried after a leader change, unless it is a stale read", () =>
+it.effect("a read is retried after a leader change, unless it is a stale read", () =>
   Effect.gen(function*() {
     yield* backendWith(2).catchUp({})
     yield* backendWith(2).catchUp({ consistency: "lease" })
     // A state that exceeds the staleness bound only gets older.
     const error = yield* Effect.flip(backendWith(2).catchUp({ consistency: "stale", maxAge: 100 }))
     assert.deepStrictEqual(error, new NotLeader({ leader: "n2" }))
-  }))
+  }).pipe(Effect.provide(RunningClock.layer)))
 
 /**
  * A member that has applied three commands. `afters` gives the predecessor index of each following command; after that,
@@ -195,14 +196,14 @@ it.effect("a commit waits for the statements that other transactions have in fli
     assert.strictEqual(proposed, 1)
   }))
 
-it.live("a write can be interrupted during speculation", () =>
+it.effect("a write can be interrupted during speculation", () =>
   Effect.gen(function*() {
     const raft = { read: () => Effect.void, propose: () => Effect.never, peers: Effect.succeed([]) }
     const readers: LocalBackend.Readers = { read: () => Effect.die("unused"), view: Effect.die("unused") }
     const silent = () => Effect.callback<never>(() => {})
     const backend = LocalBackend.make(raft, silent, readers, { maxCommandBytes: 1000 })
     assert.isTrue(Option.isNone(yield* Effect.timeoutOption(backend.commit(insert()), 10)))
-  }))
+  }).pipe(Effect.provide(RunningClock.layer)))
 
 it.effect("a command fails with Unknown if its result is lost to a snapshot or a database error", () =>
   Effect.gen(function*() {

@@ -1,14 +1,11 @@
 /** Tables at the largest row ID, where SQLite reports a full disk or picks row IDs at random. */
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Exit } from "effect"
 import { DatabaseSync } from "node:sqlite"
 import { largestRowId } from "../../../src/internal/database/catalog.ts"
 import { Executor } from "../../../src/internal/database/executor.ts"
 import { runTrial } from "../../../src/internal/database/trial.ts"
 import { encodeV2 } from "../../../src/internal/protocol/commandCodec.ts"
 import { command, OneDatabase, request, summarize } from "../../OneDatabase.ts"
-import { clientOf, serve, startMember } from "../../singleMember.ts"
-import { temporaryDirectory } from "../../temporaryDirectory.ts"
 
 describe.each([1, 2, 3] as const)(
   "at format version %i, an exhausted AUTOINCREMENT is the caller's error",
@@ -94,16 +91,6 @@ it("a table's first large row ID does not disturb a counter in a default", () =>
   assert.strictEqual(one.value("SELECT count(*) FROM effect_raft"), 1)
 })
 
-it.live("a repeated statement that computes the last AUTOINCREMENT key does not stop the member", () =>
-  Effect.gen(function*() {
-    const sql = yield* startMember({ file: `${yield* temporaryDirectory}/app.db` })
-    yield* sql`CREATE TABLE t (id INTEGER PRIMARY KEY AUTOINCREMENT)`
-    const insert = (bits: number) => sql`INSERT INTO t VALUES (~(1 << ${bits})), (${bits}), (NULL)`
-    yield* insert(1)
-    assert.isTrue(Exit.isFailure(yield* Effect.exit(insert(63))))
-    yield* insert(9)
-  }).pipe(Effect.scoped))
-
 it.each([
   "INSERT INTO t VALUES (1 << 3, 1), (NULL, zeroblob(1e6))",
   `INSERT INTO t (n) VALUES (${largestRowId}), (zeroblob(1e6))`
@@ -181,24 +168,6 @@ it.each([
   one.run(...largeTable)
   assert.deepStrictEqual(one.database.trial(command(request(sql))), [sql])
 })
-
-it.live(
-  "no client can commit a repeated statement that computes the largest row ID and replaces it",
-  () =>
-    Effect.gen(function*() {
-      const member = yield* startMember({ file: `${yield* temporaryDirectory}/app.db` })
-      yield* member.unsafe(largeTable.join(";"))
-      for (const sql of [member, yield* clientOf({ urls: [yield* serve(member)] })]) {
-        const alone = (bits: number) => sql`REPLACE INTO t VALUES (~(1 << ${bits}), 1), (NULL, 1)`
-        for (const write of [alone, (bits: number) => sql.withTransaction(alone(bits))]) {
-          yield* write(1)
-          assert.include((yield* Effect.flip(write(63))).message, "maximum row id")
-        }
-      }
-      assert.deepStrictEqual(yield* member`SELECT id - (1 << 60) FROM t ORDER BY id`.values, [[0], [1]])
-    }).pipe(Effect.scoped),
-  60_000
-)
 
 const throughTrigger = (module: string, key: string) => [
   `CREATE VIRTUAL TABLE v USING ${module}`,

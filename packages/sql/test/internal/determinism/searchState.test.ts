@@ -1,12 +1,9 @@
 /** The per-connection state of FTS5 must not reach the log. */
 import { assert, it } from "@effect/vitest"
-import { Effect, Exit } from "effect"
 import { DatabaseSync } from "node:sqlite"
 import { Executor } from "../../../src/internal/database/executor.ts"
 import { OpenTransaction } from "../../../src/internal/database/openTransaction.ts"
 import { command, OneDatabase, request } from "../../OneDatabase.ts"
-import { clientOf, serve, startMember } from "../../singleMember.ts"
-import { temporaryDirectory } from "../../temporaryDirectory.ts"
 
 const schema = [
   "CREATE TABLE o (x)",
@@ -118,24 +115,6 @@ it("the error of a computed debug query has no cursor ID", () => {
   const run = () => one.run("INSERT INTO o SELECT bm25(n) FROM n('*' || 'id')")
   assert.deepStrictEqual(run(), run())
 })
-
-it.live.each(["a file", ":memory:"])(
-  "neither a member nor a remote client can store a cursor ID in %s",
-  (file) =>
-    Effect.gen(function*() {
-      const member = yield* startMember({ file: file === ":memory:" ? file : `${yield* temporaryDirectory}/app.db` })
-      yield* member`PRAGMA trusted_schema = OFF`
-      yield* member.unsafe(schema.join(";"))
-      for (const sql of [member, yield* clientOf({ urls: [yield* serve(member)] })]) {
-        const write = sql`INSERT INTO o SELECT n FROM n`
-        const ignoring = Effect.andThen(Effect.ignore(write), sql`INSERT INTO o VALUES (1)`)
-        for (const each of [write, sql.withTransaction(write), sql.withTransaction(ignoring)]) {
-          assert.isTrue(Exit.isFailure(yield* Effect.exit(each)))
-        }
-        assert.isEmpty(yield* sql`SELECT * FROM o`)
-      }
-    }).pipe(Effect.scoped)
-)
 
 it.each([
   "INSERT INTO blocks VALUES (1, 1), (1, 1)",

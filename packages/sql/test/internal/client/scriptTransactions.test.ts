@@ -1,24 +1,21 @@
 /** SQL strings as applications send them: several statements, migration files, pragmas and parameters. */
 import * as Sql from "@effect-raft/sql"
+import * as RunningClock from "@effect-raft/testing/RunningClock"
 import { assert, it } from "@effect/vitest"
 import { Effect, Layer, Logger, Stream } from "effect"
 import { MemoryNetwork, MemoryStorage } from "effect-raft"
 import { Migrator, SqlClient } from "effect/sql"
-import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
-import { temporaryDirectory } from "../../temporaryDirectory.ts"
 
-const layerOf = (file: string) =>
-  Sql.layer({ id: "n1", bootstrap: { members: [{ id: "n1", address: "n1" }] }, file }).pipe(
-    Layer.provide([MemoryStorage.layer, MemoryNetwork.layerTransport]),
-    Layer.provide(MemoryNetwork.layer()),
-    Layer.provideMerge(Logger.layer([]))
-  )
+const layer = Sql.layer({ id: "n1", bootstrap: { members: [{ id: "n1", address: "n1" }] }, file: ":memory:" }).pipe(
+  Layer.provide([MemoryStorage.layer, MemoryNetwork.layerTransport]),
+  Layer.provide([MemoryNetwork.layer(), RunningClock.layer]),
+  Layer.provideMerge(Logger.layer([]))
+)
 
 const withSql = <A, E>(
-  use: (sql: SqlClient.SqlClient) => Effect.Effect<A, E, SqlClient.SqlClient>,
-  file = ":memory:"
-) => Effect.provide(Effect.flatMap(SqlClient.SqlClient, use), layerOf(file))
+  use: (sql: SqlClient.SqlClient) => Effect.Effect<A, E, SqlClient.SqlClient>
+) => Effect.provide(Effect.flatMap(SqlClient.SqlClient, use), layer)
 
 const initial = `\ufeff-- A comment; with a semicolon
 CREATE TABLE "User" ("id" INTEGER NOT NULL PRIMARY KEY AUTOINCREMENT, "name" TEXT);
@@ -63,7 +60,7 @@ const content = [
   "SELECT sql FROM sqlite_schema WHERE tbl_name NOT LIKE 'effect%' ORDER BY name"
 ]
 
-it.live.each(
+it.effect.each(
   [
     ["Drizzle", [drizzle]],
     ["Drizzle, split at its breakpoints", drizzle.split("--> statement-breakpoint")],
@@ -86,7 +83,7 @@ it.live.each(
     }))
 )
 
-it.live("a dump may fill a child table before its parent exists", () =>
+it.effect("a dump may fill a child table before its parent exists", () =>
   withSql(Effect.fnUntraced(function*(sql) {
     yield* sql`PRAGMA foreign_keys=OFF; BEGIN TRANSACTION;
       CREATE TABLE child (id REFERENCES parent); INSERT INTO child VALUES (1);
@@ -94,7 +91,7 @@ it.live("a dump may fill a child table before its parent exists", () =>
     assert.deepStrictEqual(yield* sql`SELECT * FROM child JOIN parent USING (id)`.values, [[1]])
   })))
 
-it.live("the statements of a string are atomic on every path, and the last one gives the result", () =>
+it.effect("the statements of a string are atomic on every path, and the last one gives the result", () =>
   withSql(Effect.fnUntraced(function*(sql) {
     yield* sql`CREATE TABLE t (n INTEGER UNIQUE)`
     const failing = sql`INSERT INTO t VALUES (${1}); INSERT INTO t VALUES (${1})`
@@ -113,7 +110,7 @@ it.live("the statements of a string are atomic on every path, and the last one g
     assert.deepStrictEqual(yield* sql.withTransaction(raw), { changes: 2, lastInsertRowid: 2 })
   })))
 
-it.live("parameters bind as in node:sqlite", () =>
+it.effect("parameters bind as in node:sqlite", () =>
   withSql(Effect.fnUntraced(function*(sql) {
     const values = [true, false, 1, 1n, new Uint8Array(), Uint8Array.of(7).buffer]
     assert.deepStrictEqual(
@@ -136,7 +133,7 @@ it.live("parameters bind as in node:sqlite", () =>
     assert.include((yield* Effect.flip(select("?; SELECT ?", 1, 2, 3))).message, "has 2 parameters")
   })))
 
-it.live("pragmas that tune a connection succeed, and those that would change results fail", () =>
+it.effect("pragmas that tune a connection succeed, and those that would change results fail", () =>
   withSql(Effect.fnUntraced(function*(sql) {
     assert.deepStrictEqual(yield* sql`PRAGMA journal_mode = WAL`, [{ journal_mode: "wal" }])
     assert.deepStrictEqual(yield* sql`pragma main.busy_timeout(5000);`, [{ timeout: 5000 }])
@@ -150,22 +147,7 @@ it.live("pragmas that tune a connection succeed, and those that would change res
     }
   })))
 
-it.live("queries on a file see each acknowledged schema change", () =>
-  Effect.scoped(Effect.flatMap(temporaryDirectory, (directory) =>
-    withSql(
-      Effect.fnUntraced(function*(sql) {
-        yield* sql`CREATE TABLE t (a); CREATE TABLE u (b); INSERT INTO t VALUES (1)`
-        yield* sql`SELECT * FROM t`
-        yield* sql`CREATE INDEX i ON t (a)`
-        assert.lengthOf(yield* sql`PRAGMA index_list(t)`, 1)
-        yield* sql`ALTER TABLE t ADD COLUMN b DEFAULT 2`
-        yield* sql`SELECT * FROM t JOIN u USING (b)`
-        assert.deepStrictEqual(yield* sql`SELECT * FROM t`, [{ a: 1, b: 2 }])
-      }),
-      join(directory, "app.db")
-    ))))
-
-it.live("a string ends at its first NUL, as in SQLite", () =>
+it.effect("a string ends at its first NUL, as in SQLite", () =>
   withSql((sql) =>
     Effect.gen(function*() {
       yield* sql.unsafe("CREATE TABLE t (n); INSERT INTO t VALUES (1)\0; DELETE FROM t")
@@ -173,7 +155,7 @@ it.live("a string ends at its first NUL, as in SQLite", () =>
     })
   ))
 
-it.live("a migration that adds a foreign key with a default runs as written", () =>
+it.effect("a migration that adds a foreign key with a default runs as written", () =>
   withSql((sql) =>
     Effect.gen(function*() {
       yield* sql.unsafe("CREATE TABLE t (id INTEGER PRIMARY KEY); INSERT INTO t VALUES (1)")
@@ -185,7 +167,7 @@ it.live("a migration that adds a foreign key with a default runs as written", ()
     })
   ))
 
-it.live.each<[string, Record<string, number>, ...Array<number>]>([
+it.effect.each<[string, Record<string, number>, ...Array<number>]>([
   ["SELECT 1 + :x AS v UNION SELECT 5 ORDER BY 1 + :x", { x: 1 }],
   ["SELECT :a AS a, ?1 AS b", { a: 4 }],
   ["SELECT ? AS a, :x AS b, :x AS c, ? AS d, ?2 AS e, :X AS f", { x: 1, X: 2 }, 3, 4],
@@ -197,7 +179,7 @@ it.live.each<[string, Record<string, number>, ...Array<number>]>([
     assert.deepStrictEqual(yield* sql.unsafe(text, [named, ...rest]).values, expected)
   })))
 
-it.live("a tuning pragma accepts the same numbers as SQLite", () =>
+it.effect("a tuning pragma accepts the same numbers as SQLite", () =>
   withSql(Effect.fnUntraced(function*(sql) {
     const plain = new DatabaseSync(":memory:")
     for (const number of "2000. -2e+3 2.e3 2.E-3 .5e+3 1.5e3 0x1e e3 e 2e 2+3 0x1e+3 2.x . 1.2.3".split(" ")) {
