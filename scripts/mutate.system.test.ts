@@ -52,7 +52,7 @@ it("tests that import a module or are named after it run first", () => {
     [...filesOf("near", module)],
     [
       "packages/raft/test/internal/commands/forwarding/forwardReceiver.search.test.ts",
-      "packages/raft/test/internal/commands/forwarding/forwardSender.test.ts"
+      "packages/raft/test/internal/commands/forwarding/forwardSender.search.test.ts"
     ]
   )
   assert.notInclude(filesOf("near", module), "packages/raft/test/internal/commands/forwarding/commandRouter.test.ts")

@@ -56,7 +56,7 @@ export const parts: ReadonlyArray<Row> = [
     find: "state.isLagging === true || ",
     replace: "",
     removes: "avoids a member whose part has a backlog as the next leader",
-    test: "packages/raft/test/internal/parts/applyQueue.test.ts"
+    test: "packages/raft/test/internal/parts/applyQueue.search.test.ts"
   },
   {
     name: "snapshot-confirms-a-part-of-another-term",
@@ -72,7 +72,7 @@ export const parts: ReadonlyArray<Row> = [
     find: " || check.isDisputedWithout(to)",
     replace: "",
     removes: "offers no snapshot for a rebuild while its state differs from a third member's",
-    test: "packages/raft/test/internal/driver/repair/rebuild.parts.test.ts"
+    test: "packages/raft/test/internal/driver/repair/rebuild.parts.search.test.ts"
   },
   {
     name: "rebuild-precedes-an-older-snapshot",
@@ -80,7 +80,7 @@ export const parts: ReadonlyArray<Row> = [
     find: "    if (applier.isRestorePending()) return\n",
     replace: "",
     removes: "leaves the repair to a snapshot that the leader has already sent",
-    test: "packages/raft/test/internal/driver/repair/rebuild.parts.test.ts"
+    test: "packages/raft/test/internal/driver/repair/rebuild.parts.search.test.ts"
   },
   {
     name: "idle-leader-keeps-a-suspect-snapshot",
@@ -88,7 +88,7 @@ export const parts: ReadonlyArray<Row> = [
     find: "      else requestEntry()\n",
     replace: "",
     removes: "appends an entry so that an idle leader can replace its snapshot after a rebuild",
-    test: "packages/raft/test/internal/driver/repair/rebuild.parts.test.ts"
+    test: "packages/raft/test/internal/driver/repair/rebuild.parts.search.test.ts"
   },
   {
     name: "copy-outvotes-a-correct-state",
@@ -104,6 +104,6 @@ export const parts: ReadonlyArray<Row> = [
     find: "      this.hashes.forget(id, index)\n",
     replace: "",
     removes: "hashes its state again before another member copies its snapshot",
-    test: "packages/raft/test/internal/driver/repair/rebuild.parts.test.ts"
+    test: "packages/raft/test/internal/driver/repair/rebuild.parts.search.test.ts"
   }
 ]

@@ -303,7 +303,7 @@ export const sql: ReadonlyArray<Row> = [
     find: "activity.inFlight > 0 || activity.wasUsed",
     replace: "false",
     removes: "renews the reservation of an active transaction",
-    test: "packages/sql/test/internal/transactions/reservationQueue.test.ts"
+    test: "packages/sql/test/internal/transactions/reservationQueue.search.test.ts"
   },
   {
     name: "inline-query-outlives-a-large-write",
@@ -319,7 +319,7 @@ export const sql: ReadonlyArray<Row> = [
     find: "const { allows, maxStatementTimeout: max } = options",
     replace: "const { allows = () => true, maxStatementTimeout: max } = options",
     removes: "serves the database to remote clients only if the member opts in",
-    test: "packages/sql/test/internal/remote/clientConnection.test.ts"
+    test: "packages/sql/test/internal/remote/clientConnection.search.test.ts"
   },
   {
     name: "change-feed-accepts-foreign-cursor",
@@ -335,6 +335,6 @@ export const sql: ReadonlyArray<Row> = [
     find: "rejectionOf(allowed, head, items, \"the member\")",
     replace: "rejectionOf(allowed, head, [], \"the member\")",
     removes: "authorizes each statement of `layerClient`",
-    test: "packages/sql/test/internal/remote/clientConnection.test.ts"
+    test: "packages/sql/test/internal/remote/clientConnection.search.test.ts"
   }
 ]
