@@ -10,8 +10,8 @@ import type { PollNodes } from "../connection/pollNodes.ts"
 /** The reason that each blocked member reports, by ID. */
 export type Blocked = ReadonlyMap<string, string>
 
-/** Older versions have no `blocked` field. This pattern matches the message that they put in `reasons` instead. */
-const legacyReason = /^the state machine cannot .*?, and (has stopped applying entries|applies nothing from there on): /
+/** Before 0.5.0, nodes have no `blocked` field. This pattern matches the message that they put in `reasons`. */
+const legacyReason = /^the state machine cannot .*?, and applies nothing from there on: /
 
 /** Why a node is blocked; null if it is not. */
 export const reasonOf = ({ blocked, reasons }: Pick<Explain.Explanation, "blocked" | "reasons">): string | null =>

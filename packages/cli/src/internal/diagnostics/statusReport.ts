@@ -101,12 +101,10 @@ const transferOf = ({ id, isSnapshotWithheld, snapshot }: Explain.MemberView, po
   if (snapshot === undefined) return undefined
   if (isSnapshotWithheld === true) return SnapshotText.withheld
   const progress = SnapshotText.progress(snapshot)
-  // A tied member discards all chunks, and an older leader does not report that it withholds them.
-  const suspect = [poll.responses.get(id), isSnapshotWithheld === undefined ? poll.leader : undefined]
-    .find((node) => node?.alarms?.some(({ members }) => members?.includes(node.id)))
-  return suspect === undefined
-    ? progress
-    : `${progress}, but a divergence may block the transfer: run \`effect-raft explain ${suspect.id}\``
+  // A tied member discards all chunks.
+  return poll.responses.get(id)?.alarms?.some(({ members }) => members?.includes(id)) === true
+    ? `${progress}, but a divergence may block the transfer: run \`effect-raft explain ${id}\``
+    : progress
 }
 
 const notesOf = (

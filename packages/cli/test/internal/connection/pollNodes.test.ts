@@ -107,7 +107,6 @@ it("a status report notes each member's unusual conditions", () => {
 })
 
 it.each([
-  { alarmed: "n1", reported: {}, end: "explain n1`" },
   { alarmed: "n1", reported: { isSnapshotWithheld: false }, end: "snapshot" },
   { alarmed: "n3", reported: { isSnapshotWithheld: false }, end: "explain n3`" }
 ])("a status report notes whether an alarm may block a snapshot: $alarmed, $reported", ({ alarmed, end, reported }) => {

@@ -2,12 +2,10 @@
 import { assert, it } from "@effect/vitest"
 import { reasonOf } from "../../../src/internal/diagnostics/blockedMembers.ts"
 
-it.each(["has stopped applying entries", "applies nothing from there on"])(
-  "the wording '%s' is matched only if the node sends no `blocked` field",
-  (wording) => {
-    const reasons = ["n1 is the leader", `the state machine cannot apply entry 7, and ${wording}: unknown command`]
-    assert.strictEqual(reasonOf({ reasons }), reasons[1])
-    assert.isNull(reasonOf({ reasons, blocked: null }))
-    assert.strictEqual(reasonOf({ reasons, blocked: "any wording" }), "any wording")
-  }
-)
+it("the reasons are searched only if the node sends no `blocked` field", () => {
+  const reason = "the state machine cannot apply entry 7, and applies nothing from there on: unknown command"
+  const reasons = ["n1 is the leader", reason]
+  assert.strictEqual(reasonOf({ reasons }), reason)
+  assert.isNull(reasonOf({ reasons, blocked: null }))
+  assert.strictEqual(reasonOf({ reasons, blocked: "any wording" }), "any wording")
+})

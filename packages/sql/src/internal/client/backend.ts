@@ -66,11 +66,8 @@ export class Transaction implements TransactionState {
 /** A read-only, point-in-time view of the database. */
 export interface View {
   readonly read: (request: Request) => Effect.Effect<Outcome, Failure>
-  /**
-   * Returns chunk `number` of a query's rows, counting from 0. The latest chunk can be requested again. Without
-   * `number`, returns the next chunk.
-   */
-  readonly chunk: (request: Request, number?: number) => Effect.Effect<Chunk, Failure>
+  /** Returns chunk `number` of a query's rows, counting from 0. The latest chunk can be requested again. */
+  readonly chunk: (request: Request, number: number) => Effect.Effect<Chunk, Failure>
 }
 
 export interface Backend {

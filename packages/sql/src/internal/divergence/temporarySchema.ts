@@ -3,7 +3,7 @@
  * at apply, so the transaction would conflict at every attempt.
  *
  * For a schema change, `rowHash.ts` creates no temporary objects and hashes whole tables. Appending a no-op schema
- * statement selects that method, also on members that run an older version.
+ * statement selects that method.
  */
 import { assertionOf } from "../client/commandChecks.ts"
 import { ownTable } from "../determinism/authorizer.ts"

@@ -55,8 +55,7 @@ const RequestHead = Union([
   /** Opens a named view, for the three requests below. */
   TaggedStruct("Keep", { view: Text, options: Options }),
   TaggedStruct("ReadKept", { view: Text }),
-  /** Older versions omit `number` and get the next chunk. */
-  TaggedStruct("NextPiece", { view: Text, number: optional(Int) }),
+  TaggedStruct("NextPiece", { view: Text, number: Int }),
   TaggedStruct("Release", { view: Text })
 ])
 export type RequestHead = typeof RequestHead.Type
@@ -86,7 +85,7 @@ const ResponseHead = Union([
     lease: optional(Finite),
     /** The number of commits that the database has recorded. Absent if it does not deduplicate commits. */
     sequence: optional(Int),
-    /** See `changeFeed.ts`. Absent over HTTP, and from older versions. */
+    /** See `changeFeed.ts`. Absent over HTTP. */
     changes: optional(Changes)
   })
 ])

@@ -10,7 +10,6 @@ import { describeFailure } from "../client/errors.ts"
 import { Conflict } from "../database/openTransaction.ts"
 import type { Command, Outcome, Reply, ResultSet, Step } from "../protocol/statement.ts"
 import * as PendingReleases from "../transactions/pendingReleases.ts"
-import { conflictsToReserve } from "../transactions/reservations.ts"
 import { forbidden } from "./authorization.ts"
 import type { Failover, MemberResponse } from "./failover.ts"
 import type { RequestHead, ResponseHead } from "./messages.ts"
@@ -21,10 +20,6 @@ interface Done {
   readonly items: ReadonlyArray<ResultSet>
   readonly member: string
 }
-
-/** Older members ignore `startsReserved`, so this also reports enough conflicts to make them reserve. */
-const encodeContention = ({ conflicts, name, startsReserved }: Contention): TransactionRef["contention"] =>
-  startsReserved === true ? { name, conflicts: conflictsToReserve, startsReserved } : { name, conflicts }
 
 const mayHaveReserved = ({ lease, unanswered = 0 }: Contention): boolean => lease !== undefined || unanswered > 0
 
@@ -70,7 +65,7 @@ const makeSender = (members: Failover) => {
   ) {
     const { base, ignoresForeignKeys, steps } = transaction
     const contention = transaction instanceof Transaction ? transaction.contention : undefined
-    const ref = { base, ignoresForeignKeys, contention: contention && encodeContention(contention) }
+    const ref = { base, ignoresForeignKeys, contention }
     const token = known.get(transaction)
     // Use the token only once, because a lost response leaves the member's cache in an unknown state.
     known.delete(transaction)

@@ -48,7 +48,7 @@ const openInMemory: Effect.Effect<Replica, never, Scope> = Effect.gen(function*(
     yield* Effect.sync(() => queries.openView(0))
     return {
       read: (request: Request) => Effect.sync(() => queries.readView(0, request)),
-      chunk: (request: Request, number?: number) => Effect.sync(() => queries.chunk(0, request, number))
+      chunk: (request: Request, number: number) => Effect.sync(() => queries.chunk(0, request, number))
     }
   })
   const guard = (backend: Backend): Backend => ({

@@ -40,7 +40,7 @@ const maxReplay = 20
 const [renewalsPerLease, maxRenewals] = [3, 360] as const
 
 /** A transaction gets a reservation after this many conflicts. */
-export const conflictsToReserve = 3
+const conflictsToReserve = 3
 
 /**
  * A transaction reserves after 3, 6, 12, 24… conflicts. Because of this doubling, a transaction that always lets its

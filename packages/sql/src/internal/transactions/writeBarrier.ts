@@ -6,7 +6,7 @@
  * report. A member's proposals are logged in order, so the report also follows any interrupted write. The transaction
  * continues once its own member has applied every report.
  *
- * A member that is down, runs an older version or does not forward commands sends no reports. After `maxSilence`,
+ * A member that is down or does not forward commands sends no reports. After `maxSilence`,
  * transactions stop waiting for that member until it reports again.
  */
 import * as Monotonic from "effect-raft/shared/Monotonic"
@@ -27,10 +27,6 @@ const [maxSilence, aliveInterval] = [1000, 250] as const
 
 export const isReport = ({ action }: Command): boolean => action === "drained" || action === "alive"
 
-/**
- * A report's name has the member ID, then a line break, then the reservation's name. Older members read a report as
- * the release of an unknown reservation, and ignore it.
- */
 const reportName = (member: string, reservation = ""): string => `${member}\n${reservation}`
 
 export class WriteBarrier {

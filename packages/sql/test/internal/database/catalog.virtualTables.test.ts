@@ -40,7 +40,7 @@ describe.each(modules)("a %s table", (module, write, read) => {
         one.run(sql, "DELETE FROM v", write)
         assert.deepStrictEqual(queries.read(request(read), 0), { rows: [{ n: 1 }] })
         queries.openView(1)
-        assert.deepStrictEqual(queries.chunk(1, request(read)).outcome, { rows: [{ n: 1 }] })
+        assert.deepStrictEqual(queries.chunk(1, request(read), 0).outcome, { rows: [{ n: 1 }] })
         queries.release(1)
       }
       queries.close()

@@ -56,7 +56,7 @@ const reopen = ({ database }: OneDatabase): void => {
 
 const commandOf = (all: ReadonlyArray<string>): Command => command(...all.map((sql) => request(sql)))
 
-const run = (seed: number, version: 2 | 3 | 4, setup: ReadonlyArray<string>, pool: ReadonlyArray<string>): void => {
+const run = (seed: number, version: 2 | 4, setup: ReadonlyArray<string>, pool: ReadonlyArray<string>): void => {
   const random = seededRandom(seed)
   const [used, fresh] = [new OneDatabase(undefined, version), new OneDatabase(undefined, version)]
   const apply = (next: Command) => {
@@ -91,7 +91,7 @@ it.each([
   ["ordinary tables", schema, statements],
   ["virtual tables", [...schema, ...virtualTables], [...statements, ...searching, ...searching]]
 ])("a used and a new connection give the same replies on %s", (_, setup, pool) => {
-  for (const seed of Seeds.several(8, 100)) for (const version of [2, 3, 4] as const) run(seed, version, setup, pool)
+  for (const seed of Seeds.several(8, 100)) for (const version of [2, 4] as const) run(seed, version, setup, pool)
 })
 
 it("a stream that is the first to use an R*Tree table returns all its rows", () => {
@@ -102,7 +102,7 @@ it("a stream that is the first to use an R*Tree table returns all its rows", () 
   const readers = new ReadConnections(() => copy)
   readers.openView(0)
   const sql = "SELECT name, ncol FROM pragma_table_list"
-  assert.deepEqual(readers.chunk(0, request(sql)).outcome, one.read(sql))
+  assert.deepEqual(readers.chunk(0, request(sql), 0).outcome, one.read(sql))
 })
 
 it("an FTS4 option that was rolled back does not affect later writes", () => {

@@ -18,9 +18,6 @@ it("a chunk can be requested again until the next chunk is requested", () => {
   const last = queries.chunk(1, one, 2)
   assert.deepStrictEqual([first, second, last].map(({ isLast }) => isLast), [false, false, true])
   assert.strictEqual(queries.chunk(1, one, 2), last)
-  const earlier = numbers()
-  const unnumbered = [1, 2, 3].map(() => queries.chunk(1, earlier))
-  assert.deepStrictEqual(unnumbered, [first, second, last], "older versions do not number the chunks")
   const rejected = [queries.chunk(1, one, 1), queries.chunk(1, one, 4), queries.chunk(1, numbers(), 1)]
   // A new query evicts only finished queries.
   queries.chunk(1, numbers(), 0)

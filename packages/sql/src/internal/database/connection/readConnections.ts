@@ -82,13 +82,12 @@ export class ReadConnections {
     return this.#views.get(view)?.connection.run(request, "query") ?? ended
   }
 
-  /** Returns a query's latest chunk again, or its next chunk. The default is the next chunk. */
-  chunk(view: number, request: Request, requested?: number): Chunk {
+  /** Returns a query's latest chunk again, or its next chunk. */
+  chunk(view: number, request: Request, number: number): Chunk {
     const opened = this.#views.get(view)
     if (opened === undefined) return { outcome: ended, isLast: true }
     const stream = opened.streamed.get(request.seed)
-    if (stream === undefined) return (requested ?? 0) === 0 ? begin(opened, request) : alreadyRead
-    const number = requested ?? stream.number + 1
+    if (stream === undefined) return number === 0 ? begin(opened, request) : alreadyRead
     if (number < stream.number || number > stream.number + 1) return alreadyRead
     if (number > stream.number) {
       stream.chunk = stream.next()
