@@ -41,7 +41,6 @@ const into = `INSERT OR REPLACE INTO ${ownTable} (id, term, position, log, secon
 const insertInVersion1 = `${into}) VALUES (0, ?, ?, ?, ?, ?)`
 const insertByVersion = {
   2: `${into}, outcomes, unverified) VALUES (0, ?, ?, ?, ?, ?, ?, ?)`,
-  3: `${into}, outcomes, unverified, version) VALUES (0, ?, ?, ?, ?, ?, ?, ?, 3)`,
   4: `${into}, outcomes, unverified, version) VALUES (0, ?, ?, ?, ?, ?, ?, ?, 4)`
 }
 

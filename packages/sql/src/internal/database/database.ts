@@ -53,7 +53,7 @@ export type Result =
   | { readonly alreadyApplied: true }
   /** The bytes are not a valid command. */
   | { readonly broken: string }
-  /** A newer version wrote the command. No further results follow. */
+  /** A newer or unreleased version wrote the command. No further results follow. */
   | { readonly unsupported: true }
 
 export interface Applied {
@@ -295,10 +295,10 @@ export class Database {
 
   /**
    * Runs a trial only if the command has unchecked statements that could expose the per-connection state of FTS5.
-   * Since format version 3, the check runs when the command is applied.
+   * Since format version 4, the check runs when the command is applied.
    */
   checkVirtualTables(command: Pick<Command, "ignoresForeignKeys" | "steps">): Denied | undefined {
-    const needsTrial = this.#executor.version < 3 &&
+    const needsTrial = this.#executor.version < 4 &&
       command.steps.some(({ resultDigest, sql }) =>
         resultDigest === undefined && (this.#executor.connection.searchState.isInUse || /fts5/i.test(sql))
       )

@@ -121,7 +121,7 @@ export class Executor {
     },
     // `#applyAlone` has already upgraded the database, possibly before a restart.
     upgrade: (_, index) => {
-      if (this.version >= 3) this.#changed = index
+      this.#changed = index
       return { resultSets: [] }
     },
     verify: () => {
@@ -286,8 +286,8 @@ export class Executor {
   }
 
   #checkAndRun(transaction: OpenTransaction, request: Request): Executed | Denied {
-    // From format version 3 on, skip the FTS5 check here, because `SqliteConnection.run` performs it.
-    const searchState = this.version < 3 ? this.#connection.searchState : undefined
+    // From format version 4 on, skip the FTS5 check here, because `SqliteConnection.run` performs it.
+    const searchState = this.version < 4 ? this.#connection.searchState : undefined
     const denial = searchState?.denialOf(request)
     if (denial !== undefined) return { rejection: denied(denial) }
     // The check above may have run `EXPLAIN` on a write, which resets `changes()`. Replaying the transaction restores

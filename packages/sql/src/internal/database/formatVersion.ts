@@ -1,20 +1,15 @@
 /**
  * The format version of a database, which determines what statements compute.
  *
- * The version belongs to the replicated state and not to a command, because indexes depend on the SQL functions. A
- * database is at version 1 until it applies a version 2 command. From then on every statement has version 2 semantics,
- * including queries and commands that are encoded in version 1.
+ * The version belongs to the replicated state and not to a command, because indexes depend on the SQL functions.
  *
- * At apply, version 3 rejects random row IDs (`semantics/rowIdGuard.ts`) and node-specific FTS5 values
- * (`determinism/searchState.ts`). It flushes full-text indexes after each write (`semantics/atomicWrite.ts`). Its
- * content samples include virtual tables. Its row hashes include R*Tree tables, and omit the rows that a command has
- * rolled back.
+ * - 4 is the current version.
+ * - 1 is the version of 0.4.0, and of an empty database until its first command upgrades it.
+ * - 2 is the version of a database that 0.5.0 has imported, until all members have connected. A version 1 database also
+ *   reaches it by applying a command that is encoded in version 2, as after a forced skip of its upgrade.
  *
- * Version 4 evaluates date expressions on the stored row (`semantics/clockGuard.ts`). An upgrade from version 1 to
- * version 4 is rejected if a table definition may depend on the old functions (`upgradeCheck.ts`).
- *
- * Each version adds a column to the internal table. Older versions of this package then cannot write to that table, so
- * they fail at startup instead of applying commands with older semantics.
+ * The version is stored as columns of the internal table. Applications can read that table's definition, so the
+ * statements below must not change.
  */
 import type { DatabaseSync } from "node:sqlite"
 import { ownTable } from "../determinism/authorizer.ts"
@@ -24,10 +19,15 @@ import type { FormatVersion } from "../protocol/statement.ts"
 import { quote } from "./catalog.ts"
 import { commitSchema } from "./commitTable.ts"
 
+const unreleased = "the database has format version 3, which no release of @effect-raft/sql writes. " +
+  "Run 0.5.0 on all members, which upgrades the database, and take a snapshot on each"
+
+/** Throws if the version is unsupported. */
 export const storedVersion = (database: DatabaseSync): FormatVersion => {
   const columns = database.prepare(`PRAGMA table_info(${ownTable})`).all().map(({ name }) => name)
   if (columns.includes("version4")) return 4
-  return columns.includes("version") ? 3 : columns.includes("format") ? 2 : 1
+  if (columns.includes("version")) throw new Error(unreleased)
+  return columns.includes("format") ? 2 : 1
 }
 
 /** The statements that change the internal schema to version 2. Internal tables start with `ownTable`. */
@@ -76,22 +76,16 @@ const upgradeTo2 = (database: DatabaseSync): void => {
  * Adds a `NOT NULL` column without a default, which makes older writers fail. SQLite allows that only on an empty
  * table, so the rows are deleted and reinserted.
  */
-const upgradeTo3 = (database: DatabaseSync): void => {
+const upgradeTo4 = (database: DatabaseSync): void => {
   const rows = database.prepare(`DELETE FROM ${ownTable} RETURNING *`).all().map((row) => Object.values(row))
   database.exec(`ALTER TABLE ${ownTable} ADD COLUMN version INTEGER NOT NULL`)
-  for (const row of rows) database.prepare(`INSERT INTO ${ownTable} VALUES (${"?, ".repeat(row.length)}3)`).run(...row)
-}
-
-/** The `CHECK` makes version 3 writers fail, because they store 3 in the column `version`. */
-const upgradeTo4 = (database: DatabaseSync): void =>
-  database.exec(`UPDATE ${ownTable} SET version = 4;
-    ALTER TABLE ${ownTable} ADD COLUMN version4 INTEGER
+  for (const row of rows) database.prepare(`INSERT INTO ${ownTable} VALUES (${"?, ".repeat(row.length)}4)`).run(...row)
+  database.exec(`ALTER TABLE ${ownTable} ADD COLUMN version4 INTEGER
       CONSTRAINT "this database requires a newer @effect-raft/sql" CHECK (version <> 3)`)
+}
 
 /** Upgrades an older database. The caller provides the SQLite transaction and the functions of the new version. */
 export const upgradeContent = (database: DatabaseSync, version: FormatVersion): void => {
-  const stored = storedVersion(database)
-  if (stored === 1) upgradeTo2(database)
-  if (stored < 3 && version >= 3) upgradeTo3(database)
+  if (storedVersion(database) === 1) upgradeTo2(database)
   if (version === 4) upgradeTo4(database)
 }

@@ -23,8 +23,8 @@ export class UpgradeAttempts {
     now: () => number
   ): Reply | undefined {
     const start = now()
-    // A skipped entry of version 2 or 3 still upgrades, because old log entries must keep their outcome.
-    const isSkipped = version >= 4 && "kind" in command && command.kind === "skip"
+    // A skipped entry of version 2 still upgrades, because old log entries must keep their outcome.
+    const isSkipped = version === 4 && "kind" in command && command.kind === "skip"
     const rejected = isSkipped ? skipped : connection.upgrade(version)
     const millis = isSkipped ? undefined : now() - start
     this.failed = rejected && { index, message: rejected.rejection.message, millis }

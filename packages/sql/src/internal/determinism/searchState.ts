@@ -1,5 +1,5 @@
 /**
- * Detects statements that expose the per-connection state of FTS5. Format version 3 runs the check with each statement.
+ * Detects statements that expose the per-connection state of FTS5. Format version 4 runs the check with each statement.
  * Older versions run it only before logging, where a concurrent schema change can evade it. The check reads the
  * bytecode, which includes views and triggers and shows how a column is used.
  */

@@ -59,7 +59,7 @@ export class ContentSample {
 
   /** Returns the hash of the sample for this second. */
   take(second: number): string {
-    const queries = this.#connection.version < 3 ? [tablesOf] : [tablesOf, shadowTables]
+    const queries = this.#connection.version < 4 ? [tablesOf] : [tablesOf, shadowTables]
     const tables = queries.flatMap((query) => this.#connection.rowsOf(query))
     const first = Math.floor(hashToUnit(second) * tables.length)
     const chosen = [...tables.slice(first), ...tables.slice(0, first)].slice(0, maxTables)

@@ -19,11 +19,6 @@ import { lacking, type Members } from "../replica/memberSupport.ts"
 import type { Call } from "../workers/calls.ts"
 import * as MixedVersions from "./mixedVersions.ts"
 
-const attribute = "sql-verify-range"
-
-/** The peer metadata that announces support for the command. */
-export const attributes = { [attribute]: "1" }
-
 export interface Options {
   readonly raft: Members & Pick<Raft["Service"], "propose">
   readonly call: Call<Database>
@@ -52,7 +47,7 @@ const contentsOf = ({ awaitTurn, call }: Options) => Effect.flatMap(awaitTurn, (
 
 /** Decides whether to compare all rows after a snapshot transfer. See `Repair.planVerify`. */
 export const plan = Effect.fnUntraced(function*(options: Options): Effect.fn.Return<VerifyPlan> {
-  const others = yield* lacking(options.raft, attribute)
+  const others = yield* lacking(options.raft)
   if (others.length === 0 || (yield* contentsOf(options)).bytes <= maxRoutineBytes) return "run"
   return others.some(({ isOlder }) => isOlder) ? "skip" : "wait"
 })
@@ -79,7 +74,7 @@ export const logPostponed = (planning: Effect.Effect<VerifyPlan>): Effect.Effect
 /** Commits one range. Returns the next cursor, which is empty at the end of the table. */
 const commitRange = Effect.fnUntraced(function*({ awaitTurn, raft }: Options, range: ControlFields["verifyRange"]) {
   yield* awaitTurn
-  if ((yield* lacking(raft, attribute)).length > 0) return yield* Effect.fail("a member lacks the command")
+  if ((yield* lacking(raft)).length > 0) return yield* Effect.fail("a member lacks the command")
   const command = encodeV2({ kind: "verifyRange", ...range })
   const [took, reply] = yield* Effect.timed(Effect.flatMap(raft.propose(command), replyOf))
   const cursor = "resultSets" in reply ? reply.resultSets[0]?.rows[1] : undefined
@@ -119,7 +114,7 @@ export const verify = Effect.fnUntraced(function*(options: Options) {
   const { call, raft } = options
   // Do not wait for reservations yet. Until the start is logged, an operator cannot see that a comparison is pending.
   const { bytes, tables } = yield* call("contents")
-  if (bytes <= maxRoutineBytes || tables.length === 0 || (yield* lacking(raft, attribute)).length > 0) {
+  if (bytes <= maxRoutineBytes || tables.length === 0 || (yield* lacking(raft)).length > 0) {
     return yield* Effect.isSuccess(MixedVersions.verify(raft))
   }
   yield* Effect.logInfo("a background comparison of all rows has started")

@@ -51,7 +51,7 @@ const callBytes = 256
 
 /** The tables that a comparison of all rows covers. */
 const comparedTables = (connection: SqliteConnection): ReadonlyArray<Table> =>
-  [tablesOf, contentTables, ...connection.version < 3 ? [] : [treeTables]].flatMap((sql) => connection.rowsOf(sql))
+  [tablesOf, contentTables, ...connection.version < 4 ? [] : [treeTables]].flatMap((sql) => connection.rowsOf(sql))
 
 export interface Contents {
   /** The size of the pages in use. */
@@ -160,10 +160,10 @@ export class RowHash {
     if (command.steps.some(({ sql }) => this.#connection.kindOf(sql) === "schema")) {
       return [run(), this.#ofTables(this.#namedIn(command))]
     }
-    // Node retains the arguments of `add` until a write ends, so format version 3 buffers them in temporary tables.
+    // Node retains the arguments of `add` until a write ends, so format version 4 buffers them in temporary tables.
     const widths = new Set<number>()
     const bodyOf = (calls: ReadonlyArray<ReadonlyArray<string>>): string => {
-      if (this.#connection.version < 3) return `SELECT ${calls.map((args) => `${add}(${args.join()})`).join()}`
+      if (this.#connection.version < 4) return `SELECT ${calls.map((args) => `${add}(${args.join()})`).join()}`
       for (const { length } of calls) widths.add(length)
       return calls.map((args) => `INSERT INTO ${bufferOf(args.length)} VALUES (${args.join()})`).join(";")
     }

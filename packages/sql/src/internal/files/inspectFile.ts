@@ -4,6 +4,7 @@ import { closeSync, existsSync, openSync, readSync, statSync } from "node:fs"
 import { DatabaseSync } from "node:sqlite"
 import { pathToFileURL } from "node:url"
 import { isIntact, type Position } from "../database/appliedIndex.ts"
+import { storedVersion } from "../database/formatVersion.ts"
 import { ownTable } from "../determinism/authorizer.ts"
 import { isViolated, readRequirement } from "./checkpointRecord.ts"
 import { findCorruption, isCorruption } from "./integrity.ts"
@@ -89,7 +90,8 @@ const read = (file: string, isCorrupt: boolean): Found => {
       return { kind: "foreign", what: "a SQLite database that effect-raft did not create" }
     }
     const unverified = columns.includes("unverified") ? "unverified" : "0"
-    const format = columns.includes("format") ? "format" : "2"
+    const isVersion1 = storedVersion(database) === 1
+    const format = isVersion1 ? "2" : "format"
     // The casts keep a corrupt integer from exceeding JavaScript's range.
     const row = database.prepare(`SELECT CAST(term AS REAL) AS term, CAST(position AS REAL) AS position,
       CAST(log AS REAL) AS log, CAST(${unverified} AS REAL) AS unverified, CAST(${format} AS REAL) AS format
@@ -99,7 +101,7 @@ const read = (file: string, isCorrupt: boolean): Found => {
     const log = typeof row?.["log"] === "number" ? row["log"] : null
     const hasTables = database.prepare("SELECT 1 FROM sqlite_schema LIMIT 1 OFFSET 1").get() !== undefined
     // At index 0 no command has been applied, so any tables predate this package.
-    const hadTables = first?.["name"] !== ownTable || position.index === 0 && hasTables && !columns.includes("format")
+    const hadTables = first?.["name"] !== ownTable || position.index === 0 && hasTables && isVersion1
     return position.index === 0 && !hadTables && !isCorrupt
       ? emptyUnlessCorrupt(database)
       : {

@@ -3,7 +3,6 @@
  *
  *     version 1: 0xDB · 1 · flags · statements
  *     version 2: 0xDB · 2 · flags · kind · ID · statements, or the fields of a control command
- *     version 3: as version 2, and only for the upgrade command
  *     version 4: as version 2, and only for the upgrade and skip commands
  *     statements: base · count · per statement: flags · SQL · parameters · time · seed · digest
  *
@@ -66,7 +65,6 @@ const controls: { readonly [Kind in ControlKind]: ControlCodec<Kind> } = {
       writer.byte(reservationActions.indexOf(action))
       writer.text(name)
       writer.natural(lease)
-      // `skipsBarrier` is an optional last byte, which older members neither write nor read.
       if (skipsBarrier === true) writer.byte(1)
     },
     read: (reader) => {
@@ -101,7 +99,7 @@ export const encode = (command: Command): Uint8Array<ArrayBuffer> =>
     writeStatements(writer, command)
   }).slice()
 
-/** Encodes a command in version 2. Older members stall on it, so check `FormatUpgrade.version` before proposing it. */
+/** Encodes a command in version 2. 0.4.0 stalls on it, so check `FormatUpgrade.version` before proposing it. */
 export const encodeV2 = (command: LogCommand): Uint8Array<ArrayBuffer> =>
   written((writer) => {
     const isControl = "kind" in command
@@ -112,21 +110,12 @@ export const encodeV2 = (command: LogCommand): Uint8Array<ArrayBuffer> =>
     else writeStatements(writer, command)
   }).slice()
 
-/** Encodes the command that upgrades a database to this version. Members that lack the version stall on it. */
-export const encodeUpgrade = (version: 2 | 3 | 4): Uint8Array<ArrayBuffer> =>
-  encodeV2({ kind: "upgrade" }).with(1, version)
+/** Encodes the upgrade to version 4, or a skip. In version 2, a skip would upgrade a version 1 database. */
+export const encodeV4 = (command: ControlCommand<"upgrade" | "skip">): Uint8Array<ArrayBuffer> =>
+  encodeV2(command).with(1, 4)
 
-const isUpgradeAbove2 = (bytes: Uint8Array): boolean =>
-  (bytes[1] === 3 || bytes[1] === 4) && bytes[3] === controls.upgrade.code
-
-/**
- * Encodes a skip command that leaves the database's version unchanged. Encoded in version 2, the command would upgrade
- * a version 1 database.
- */
-export const encodeSkipV4 = (command: ControlCommand<"skip">): Uint8Array<ArrayBuffer> => encodeV2(command).with(1, 4)
-
-const isControlAbove2 = (bytes: Uint8Array): boolean =>
-  isUpgradeAbove2(bytes) || bytes[1] === 4 && bytes[3] === controls.skip.code
+const isV4 = (bytes: Uint8Array): boolean =>
+  bytes[1] === 4 && (bytes[3] === controls.upgrade.code || bytes[3] === controls.skip.code)
 
 export const writeStep = (writer: Writer, { at, bigints, form, params, resultDigest, seed, sql }: Step): void => {
   writer.byte(forms.indexOf(form) + (bigints ? hasBigints : 0) + (resultDigest === undefined ? 0 : hasDigest))
@@ -140,7 +129,7 @@ export const writeStep = (writer: Writer, { at, bigints, form, params, resultDig
 
 /** The format version that a supported command requires of the database. */
 export const versionOf = (bytes: Uint8Array): FormatVersion => {
-  if (isUpgradeAbove2(bytes)) return bytes[1] === 3 ? 3 : 4
+  if (bytes[1] === 4 && bytes[3] === controls.upgrade.code) return 4
   return bytes[1] === 2 ? 2 : 1
 }
 
@@ -150,16 +139,16 @@ export const hasMagic = (bytes: Uint8Array): boolean => bytes[0] === magic
 /** Whether the header is that of a command that this version supports. */
 export const isSupported = (bytes: Uint8Array): boolean => {
   if (bytes[0] !== magic || (bytes[2] ?? 255) > ignoresKeys) return false
-  return bytes[1] === 1 || isControlAbove2(bytes) ||
+  return bytes[1] === 1 || isV4(bytes) ||
     bytes[1] === 2 && (hasStatements(bytes[3]) || controlsByCode.has(bytes[3] ?? 255))
 }
 
-/** Returns undefined for a newer format. Throws a `RangeError` if the bytes are not a command. */
+/** Returns undefined for an unsupported format. Throws a `RangeError` if the bytes are not a command. */
 export const decode = (bytes: Uint8Array): LogCommand | undefined => {
   const reader = new Reader(bytes)
   if (reader.byte() !== magic) throw new RangeError("the bytes are not an @effect-raft/sql command")
   const version = reader.byte()
-  if (version !== 1 && version !== 2 && !isControlAbove2(bytes)) return undefined
+  if (version !== 1 && version !== 2 && !isV4(bytes)) return undefined
   const flags = reader.byte()
   if (flags > ignoresKeys) return undefined
   if (version === 1) return readStatements(reader, flags)

@@ -109,7 +109,7 @@ export type ControlCommand<Kind extends ControlKind = ControlKind> = {
 export type LogCommand = Command | ControlCommand
 
 /** The format version of a database, a command or a snapshot. See `database/formatVersion.ts`. */
-export type FormatVersion = 1 | 2 | 3 | 4
+export type FormatVersion = 1 | 2 | 4
 
 /** The outcome of a command. */
 export type Reply =

@@ -1,5 +1,5 @@
 /**
- * Upgrades the database to the newest format version that all members support. See `database/formatVersion.ts`.
+ * Upgrades the database to format version 4 once no member runs 0.4.0. See `database/formatVersion.ts`.
  *
  * An older member stops applying at the first command of a newer version, so it never diverges. To avoid that stall, a
  * node proposes the upgrade only if every member has announced support in its peer metadata. There is one exception: if
@@ -13,19 +13,14 @@ import * as Fiber from "effect/Fiber"
 import type { Scope } from "effect/Scope"
 import type { Database } from "../database/database.ts"
 import type { FailedUpgrade } from "../database/upgradeAttempts.ts"
-import { encodeUpgrade } from "../protocol/commandCodec.ts"
+import { encodeV4 } from "../protocol/commandCodec.ts"
 import type { FormatVersion } from "../protocol/statement.ts"
 import { orBusy } from "../transactions/optimisticExecution.ts"
 import { Pending } from "../workers/applyPipeline.ts"
 import type { Call } from "../workers/calls.ts"
-import type { StuckApply } from "../workers/stuckApply.ts"
-
-const attribute = "sql-format"
+import { lacking } from "./memberSupport.ts"
 
 const newest = 4
-
-/** The peer metadata that announces the newest format version that this node supports. */
-export const attributes = { [attribute]: `${newest}` }
 
 /** The interval at which the node checks the members' versions, in milliseconds. */
 const pollInterval = 1000
@@ -55,20 +50,12 @@ export const fixed = (version: 1 | 2): FormatUpgrade => ({ version, ensure: Effe
 
 type Node = Pick<Raft["Service"], "peers" | "propose" | "read" | "status">
 
-/**
- * The newest version that every connected member supports, and whether all other members have connected. Witnesses are
- * ignored, because they apply no commands.
- */
-const supportOf = ({ peers, status }: Node): Effect.Effect<{ version: FormatVersion; isComplete: boolean }> =>
-  Effect.zipWith(status, peers, ({ id, members }, peers) => {
-    const others = members.filter((member) => member.id !== id && member.isWitness !== true)
-    const known = peers.filter((peer) => others.some((member) => member.id === peer.id))
-    const supports = (version: number) => known.every((peer) => Number(peer.attributes[attribute]) >= version)
-    return {
-      version: ([newest, 3, 2] as const).find(supports) ?? 1,
-      isComplete: members.length > 0 && others.every((member) => known.some((peer) => peer.id === member.id))
-    }
-  })
+/** Whether every connected member supports the upgrade, and whether all members have also connected. */
+const supportOf = (raft: Node) =>
+  Effect.zipWith(raft.status, lacking(raft), ({ members }, others) => ({
+    isSupported: !others.some(({ isOlder }) => isOlder),
+    isComplete: members.length > 0 && others.length === 0
+  }))
 
 /** Converts `Unknown` to `Busy`: the upgrade may have happened, but the statement that waits for it did not. */
 const unknownAsBusy = ({ reason = "the format upgrade has no outcome yet" }: Unknown) =>
@@ -111,8 +98,8 @@ class Upgrader implements FormatUpgrade {
     while (this.#stored < newest) {
       yield* Effect.ignore(Effect.gen({ self: this }, function*() {
         const { isEmpty } = yield* this.#refresh
-        const { isComplete, version } = yield* supportOf(this.#raft)
-        if (!isEmpty && isComplete) yield* this.#upgradeTo(version)
+        const { isComplete } = yield* supportOf(this.#raft)
+        if (!isEmpty && isComplete) yield* this.#upgrade
       }))
       if (this.#stored < newest) yield* Effect.sleep(pollInterval)
       this.#delay = Math.max(0, this.#delay - pollInterval)
@@ -132,52 +119,38 @@ class Upgrader implements FormatUpgrade {
   })
 
   readonly #beforeStatement = Effect.gen({ self: this }, function*() {
-    const { isComplete, version } = yield* supportOf(this.#raft)
+    const { isComplete, isSupported } = yield* supportOf(this.#raft)
     // Until all members have connected, only an empty database may upgrade. An empty database is always at version 1.
-    if (version <= this.#stored || !isComplete && this.#stored > 1) return
+    if (!isSupported || !isComplete && this.#stored > 1) return
     const local = yield* this.#refresh
-    if (isComplete) return yield* this.#upgradeTo(version)
+    if (isComplete) return yield* this.#upgrade
     if (!local.isEmpty) return
     // Catch up and check again, because the database may be empty only on this node.
     yield* this.#raft.read(undefined, {})
-    if ((yield* this.#refresh).isEmpty) yield* this.#upgradeTo((yield* supportOf(this.#raft)).version)
+    if ((yield* this.#refresh).isEmpty && (yield* supportOf(this.#raft)).isSupported) yield* this.#upgrade
   })
 
-  readonly #upgradeTo = (version: FormatVersion) => Effect.gen({ self: this }, function*() {
-    if (version === 1 || version <= this.#stored || this.#delay > 0) return
+  readonly #upgrade = Effect.gen({ self: this }, function*() {
+    if (this.#stored === newest || this.#delay > 0) return
     if (this.#attempt === undefined || this.#attempt.pollUnsafe() !== undefined) {
-      this.#attempt = yield* Effect.forkIn(this.#propose(version), this.#scope)
+      this.#attempt = yield* Effect.forkIn(this.#propose, this.#scope)
     }
     const exit = yield* Fiber.await(this.#attempt)
     // Only a shutdown interrupts the attempt. The caller's own request then reports the shutdown.
     if (!Exit.hasInterrupts(exit)) yield* exit
   })
 
-  readonly #propose = (version: 2 | 3 | 4) => Effect.gen({ self: this }, function*() {
-    const sent = yield* this.#raft.propose(encodeUpgrade(version))
+  readonly #propose = Effect.gen({ self: this }, function*() {
+    const sent = yield* this.#raft.propose(encodeV4({ kind: "upgrade" }))
     if (sent instanceof Pending) yield* orBusy(sent.reply)
     yield* this.#refresh
   })
 }
 
-/**
- * Keeps an operator's skip command from upgrading a version 1 database, which would bypass `database/upgradeCheck.ts`.
- * The skip still upgrades if a peer announces version 2 or 3, because such a peer supports no other kind of skip. This
- * loop needs its own fiber, because a stuck entry blocks `Upgrader.run`.
- */
-const chooseSkipVersion = Effect.fnUntraced(function*({ peers }: Node, format: FormatUpgrade, stuck: StuckApply) {
-  while (format.version === 1) {
-    stuck.mayKeepVersion1 = !(yield* peers).some((peer) => ["2", "3"].includes(peer.attributes[attribute] ?? ""))
-    yield* Effect.sleep(pollInterval)
-  }
-  stuck.mayKeepVersion1 = false
-})
-
 /** Starts checking for the upgrade in the background. */
-export const make = Effect.fnUntraced(function*(raft: Node, call: Call<Database>, stuck?: StuckApply) {
+export const make = Effect.fnUntraced(function*(raft: Node, call: Call<Database>) {
   const upgrader = new Upgrader(raft, call, yield* Effect.scope)
   yield* Effect.forkScoped(upgrader.run)
-  if (stuck !== undefined) yield* Effect.forkScoped(chooseSkipVersion(raft, upgrader, stuck))
   const upgrade: FormatUpgrade = upgrader
   return upgrade
 })

@@ -14,7 +14,6 @@ import * as LocalBackend from "../client/localBackend.ts"
 import * as Client from "../client/sqlClient.ts"
 import * as SqliteVersions from "../determinism/sqliteVersions.ts"
 import * as MixedVersions from "../divergence/mixedVersions.ts"
-import * as RangeVerify from "../divergence/rangeVerify.ts"
 import { SelfRepair } from "../divergence/selfRepair.ts"
 import * as Monitor from "../observability/monitor.ts"
 import { partId } from "../operator/operations.ts"
@@ -30,6 +29,7 @@ import * as Reservations from "../transactions/reservations.ts"
 import * as Timeout from "../workers/statementTimeout.ts"
 import * as FormatUpgrade from "./formatUpgrade.ts"
 import { LogBinding } from "./logBinding.ts"
+import { attributes } from "./memberSupport.ts"
 import * as Replica from "./openReplica.ts"
 import { SlowApply } from "./slowApply.ts"
 import * as Machine from "./stateMachine.ts"
@@ -83,7 +83,7 @@ const open = Effect.fnUntraced(function*(options: Options) {
 
   const connect = Effect.fnUntraced(function*(access: Part.Access) {
     const raft = { ...yield* Raft, ...access }
-    const format = yield* FormatUpgrade.make(raft, call, replica.stuck)
+    const format = yield* FormatUpgrade.make(raft, call)
     const config = yield* RaftConfig
     const propose = statements.trackProposals(slowApply.extend(raft.propose, config.requestTimeout, replica.isOverdue))
     // Repair commands ignore the statement timeout. A scan of all rows may outlast it, and a retry would scan again.
@@ -121,12 +121,7 @@ const open = Effect.fnUntraced(function*(options: Options) {
 export const definitionOf = (options: Options): Part.Definition<SqlClient.SqlClient, SqlClient.SqlClient> => ({
   id,
   provides: SqlClient.SqlClient,
-  attributes: {
-    ...FormatUpgrade.attributes,
-    ...Vacuum.attributes,
-    ...RangeVerify.attributes,
-    [SqliteVersions.attribute]: SqliteVersions.version
-  },
+  attributes: { ...attributes, [SqliteVersions.attribute]: SqliteVersions.version },
   recognizes: Machine.recognizes,
   open: open(options)
 })

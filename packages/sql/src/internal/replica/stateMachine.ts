@@ -23,7 +23,9 @@ const replyOf = (result: Result): unknown => {
   if ("broken" in result) {
     return new CommandFailed({ command: "from another application", defect: new Error(result.broken) })
   }
-  if ("unsupported" in result) return new CommandUnsupported({ detail: `a newer version wrote the command: ${advice}` })
+  if ("unsupported" in result) {
+    return new CommandUnsupported({ detail: `a newer or unreleased version wrote the command: ${advice}` })
+  }
   return result
 }
 

@@ -17,11 +17,6 @@ import type { Command, Reply } from "../protocol/statement.ts"
 import type { FormatUpgrade } from "./formatUpgrade.ts"
 import { lacking } from "./memberSupport.ts"
 
-const attribute = "sql-vacuum"
-
-/** The peer metadata that announces support for the command. */
-export const attributes = { [attribute]: "1" }
-
 type Node = Pick<Raft["Service"], "peers" | "propose" | "status">
 
 /** The arguments of a command that is a single `VACUUM`. SQLite itself rejects `VACUUM` in a transaction. */
@@ -46,7 +41,7 @@ export const extend = (backend: Backend, raft: Node, format: FormatUpgrade): Bac
     if (words.includes("into")) return rejected("VACUUM INTO is not supported: run `effect-raft sql export`")
     if (words.length > 0 && words.join() !== "main") return rejected("only the database main can be vacuumed")
     yield* backend.catchUp({ consistency: "lease" })
-    const older = (yield* lacking(raft, attribute)).map(({ id }) => id)
+    const older = (yield* lacking(raft)).map(({ id }) => id)
     if (older.length > 0) {
       return rejected(`VACUUM needs every member: ${older.join(", ")} has not connected, or runs an older version`)
     }

@@ -46,7 +46,7 @@ const probeStoredRow = (internal: Internal, table: TableFacts): string => {
   return `SELECT ${results.join(", ")} FROM (SELECT ${values.join(", ")})`
 }
 
-/** The query that evaluates the expressions. Old log entries depend on the inexact query of versions 2 and 3. */
+/** The query that evaluates the expressions. Old log entries depend on the inexact query of version 2. */
 const probeOf = (internal: Internal, version: FormatVersion, table: TableFacts): string =>
   version < 4
     ? `SELECT ${table.dateExpressions.join(", ")} FROM ${copiedRow(table)}`

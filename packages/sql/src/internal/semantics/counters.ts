@@ -42,7 +42,7 @@ export const restoreCounters = (internal: Internal, { changes, lastRowId }: Coun
   )
 }
 
-/** Runs internal SQL and then restores the counters. Needs format version 3 and an open SQLite transaction. */
+/** Runs internal SQL and then restores the counters. Needs format version 4 and an open SQLite transaction. */
 export const keepingCounters = <A>(internal: Internal, work: () => A): A => {
   const counters = readCounters(internal)
   const result = work()

@@ -1,5 +1,5 @@
 /**
- * The row ID rule of format version 3: a write fails if it needs a new row ID in a table that contains the largest
+ * The row ID rule of format version 4: a write fails if it needs a new row ID in a table that contains the largest
  * possible row ID, because SQLite would pick the new ID at random.
  *
  * Temporary triggers check each insert, so the rule also covers a row that exists only during the write. They call

@@ -19,7 +19,7 @@ export const checksumOfRowIds = ({ rows }: Internal, tables: ReadonlyArray<RowId
  * Call this before a write. After the write, the returned function lists the tables that may have got a random row ID.
  * A write can insert the largest row ID and remove it again, so the check also looks for large row IDs (`largeRowId`).
  * It lists a table that gets its first large row ID. A table that already had one is listed only if the table or the
- * request contains a number near 2^63. This heuristic misses computed row IDs, so format version 3 uses `rowIdGuard.ts`
+ * request contains a number near 2^63. This heuristic misses computed row IDs, so format version 4 uses `rowIdGuard.ts`
  * instead.
  */
 export const watchRowIds = (

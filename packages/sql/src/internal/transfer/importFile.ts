@@ -21,7 +21,7 @@ const chunkBytes = 256 * 1024
 
 const snapshotOf = (file: string) =>
   Stream.concat(
-    Stream.succeed(headOf(position, 2)),
+    Stream.succeed(headOf(position, 4)),
     Stream.suspend(() =>
       Stream.fromAsyncIterable<Uint8Array, ReturnType<typeof failed>>(
         createReadStream(file, { highWaterMark: chunkBytes }),

@@ -30,11 +30,12 @@ export const removeInternalTables = (database: DatabaseSync): void => {
   for (const table of tables) database.exec(`DROP TABLE IF EXISTS ${quote(table)}`)
 }
 
-/** Makes the database a replica at format version 2. The connection then has the members' SQL functions. */
+/** Makes the database a replica at format version 4. The connection then has the members' SQL functions. */
 export const addInternalTables = (database: DatabaseSync, position: Position): void => {
   const connection = new SqliteConnection(database)
   const appliedIndex = new AppliedIndex(connection)
-  const rejected = connection.upgrade()
+  // A direct upgrade would reject definitions that depend on the functions of version 1, which never ran on this file.
+  const rejected = connection.upgrade(2) ?? connection.upgrade(4)
   if (rejected !== undefined) {
     throw new Rejection(
       "Schema",

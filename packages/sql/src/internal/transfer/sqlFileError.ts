@@ -27,4 +27,7 @@ export class SqlFileError extends Schema.TaggedError<SqlFileError>()("SqlFileErr
 export const failed = (cause: unknown): SqlFileError => new SqlFileError({ reason: "Failed", detail: messageOf(cause) })
 
 export const newerVersion = (what: string): SqlFileError =>
-  new SqlFileError({ reason: "Source", detail: `a newer version of @effect-raft/sql wrote ${what}. Use that version` })
+  new SqlFileError({
+    reason: "Source",
+    detail: `a newer or unreleased version of @effect-raft/sql wrote ${what}. Use that version`
+  })

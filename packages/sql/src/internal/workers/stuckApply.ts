@@ -10,9 +10,9 @@
  */
 import type { SlowEntry, StuckEntries } from "effect-raft/StateMachine"
 import type { Batch } from "../database/database.ts"
-import { decode, encodeSkipV4, encodeV2, versionOf } from "../protocol/commandCodec.ts"
+import { decode, encodeV4 } from "../protocol/commandCodec.ts"
 import { unpack } from "../protocol/packedCommands.ts"
-import type { FormatVersion, LogCommand } from "../protocol/statement.ts"
+import type { LogCommand } from "../protocol/statement.ts"
 
 /** An entry counts as stuck after `statementTimeout`, clamped to this range of milliseconds. */
 const [minStuckMillis, maxStuckMillis] = [1000, 15_000] as const
@@ -33,8 +33,6 @@ interface Running {
   /** The distinct SQL strings of the entry. */
   readonly statements: ReadonlyArray<string>
   readonly sql: string
-  readonly version: FormatVersion | undefined
-  readonly isUpgrade: boolean
   millis: number
   crashes: number
   cause?: string
@@ -72,8 +70,6 @@ export class StuckApply implements StuckEntries {
   abandoned = 0
   /** A corruption error in an entry up to this index is known to be local, so the writer does not suspend the entry. */
   suspendsAfter = 0
-  /** Whether a skip may keep format version 1. Set by `replica/formatUpgrade.ts`. */
-  mayKeepVersion1 = false
   /** The duration after which an entry is stuck, in milliseconds. */
   readonly stuckMillis: number
   readonly #worker: Worker
@@ -105,18 +101,12 @@ export class StuckApply implements StuckEntries {
   readonly current = (): SlowEntry | undefined => {
     const running = this.#running
     if (running === undefined) return undefined
-    const { cause, isUpgrade, position, sql, version } = running
+    const { cause, position, sql } = running
     const description = cause === undefined ? sql : `${cause}: ${sql}`
-    // A skip would only restart an upgrade to version 2 or 3, so a slow upgrade of that kind does not count as stuck.
-    const mustFinish = isUpgrade && version !== 4 && cause === undefined
-    return { position, description, isStuck: !mustFinish && this.millis >= this.stuckMillis }
+    return { position, description, isStuck: this.millis >= this.stuckMillis }
   }
 
-  readonly skipCommand = ({ index, term }: SlowEntry["position"]): Uint8Array => {
-    const version = this.#running?.version
-    const encode = version === 4 || version === 1 && this.mayKeepVersion1 ? encodeSkipV4 : encodeV2
-    return encode({ kind: "skip", index, term })
-  }
+  readonly skipCommand = ({ index, term }: SlowEntry["position"]): Uint8Array => encodeV4({ kind: "skip", index, term })
 
   readonly lookAhead = (payload: Uint8Array): void => {
     const [running, command] = [this.#running, decodeOrIgnore(payload)]
@@ -184,15 +174,12 @@ export class StuckApply implements StuckEntries {
     const offset = batch?.indexes.indexOf(index) ?? -1
     if (batch === undefined || offset < 0 || this.skipped.includes(index)) return undefined
     const position = { term: batch.terms[offset] ?? 0, index }
-    const bytes = unpack(batch)[offset]
-    const command = decodeOrIgnore(bytes)
+    const command = decodeOrIgnore(unpack(batch)[offset])
     this.#last = {
       call,
       position,
       statements: statementsOf(command),
       sql: sqlOf(command),
-      version: bytes && versionOf(bytes),
-      isUpgrade: command !== undefined && "kind" in command && command.kind === "upgrade",
       millis: 0,
       crashes: 0
     }

@@ -4,7 +4,7 @@ import { Effect, Logger } from "effect"
 import { TestClock } from "effect/testing"
 import { Database } from "../../../src/internal/database/database.ts"
 import { MemoryStore } from "../../../src/internal/database/memoryStore.ts"
-import { encodeUpgrade } from "../../../src/internal/protocol/commandCodec.ts"
+import { encodeV4 } from "../../../src/internal/protocol/commandCodec.ts"
 import { pack } from "../../../src/internal/protocol/packedCommands.ts"
 import * as FormatUpgrade from "../../../src/internal/replica/formatUpgrade.ts"
 import { StuckApply } from "../../../src/internal/workers/stuckApply.ts"
@@ -113,7 +113,7 @@ it("an indexed 'now' keeps version 1, and a stored one can be replaced after the
 
 it("a skipped upgrade and its skip command keep version 1", () => {
   const batchOf = (index: number, bytes: Uint8Array) => ({ terms: [1], indexes: [index], times: [0], ...pack([bytes]) })
-  const upgrade = batchOf(1, encodeUpgrade(4))
+  const upgrade = batchOf(1, encodeV4({ kind: "upgrade" }))
   const stuck = new StuckApply({ batchOf: () => upgrade, restartDuring: () => {} }, 1000)
   stuck.onProgress(1, 1, 1000)
   const skip = stuck.skipCommand({ term: 1, index: 1 })
@@ -162,8 +162,8 @@ it("a table that is recreated with a cast to REAL is upgraded and keeps its valu
   assert.strictEqual(one.value("SELECT h FROM t JOIN child USING (id)"), 0.5)
 })
 
-it.each([2, 3] as const)("a logged upgrade to version %i replays without the check", (version) => {
+it("an upgrade to version 2 replays without the check", () => {
   const one = tableWith(hours)
-  assert.deepStrictEqual(summarize(one.upgrade(version)), [])
+  assert.deepStrictEqual(summarize(one.upgrade(2)), [])
   assert.deepStrictEqual(summarize(one.upgrade(4)), [])
 })

@@ -22,7 +22,7 @@ const execute = (sql: string, ...params: ReadonlyArray<string>) => {
   const one = new OneDatabase(undefined, 2)
   one.run(...schema, copies)
   const before = one.begin().execute(sql, ...params)
-  one.upgrade(3)
+  one.upgrade(4)
   assert.deepStrictEqual(one.begin().execute(sql, ...params), before)
   return before
 }
@@ -102,7 +102,7 @@ it("apply rejects a write that fires an existing trigger, or whose view has chan
   assert.include(JSON.stringify(execute(write)), "different on each node")
   const one = new OneDatabase(undefined, 2)
   one.run(...schema, copies, "CREATE VIEW w AS SELECT 1")
-  one.upgrade(3)
+  one.upgrade(4)
   const copy = "INSERT INTO o SELECT * FROM w"
   assert.notProperty(one.database.trial(command(request(copy))), "rejection")
   one.run("DROP VIEW w", "CREATE VIEW w AS SELECT n FROM n")
@@ -110,7 +110,7 @@ it("apply rejects a write that fires an existing trigger, or whose view has chan
 })
 
 it("the error of a computed debug query has no cursor ID", () => {
-  const one = new OneDatabase(undefined, 3)
+  const one = new OneDatabase(undefined, 4)
   one.run(...schema)
   const run = () => one.run("INSERT INTO o SELECT bm25(n) FROM n('*' || 'id')")
   assert.deepStrictEqual(run(), run())

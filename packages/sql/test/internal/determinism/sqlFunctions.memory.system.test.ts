@@ -11,7 +11,7 @@ it.each([
     import { command, OneDatabase, request } from ${
       JSON.stringify(new URL("../../OneDatabase.ts", import.meta.url).href)
     }
-    const one = new OneDatabase(undefined, 3)
+    const one = new OneDatabase(undefined, 4)
     one.run(
       "CREATE TABLE t (id INTEGER PRIMARY KEY, n UNIQUE, at DEFAULT CURRENT_TIMESTAMP)",
       "CREATE VIEW source AS WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT ${rows}) SELECT i FROM n"

@@ -33,7 +33,7 @@ describe.each(["UTF-8", "UTF-16le", "UTF-16be"])("in %s", (encoding) => {
     const database = new DatabaseSync(":memory:")
     database.exec(`PRAGMA encoding = '${encoding}'; ${sql}; ANALYZE`)
     const { connection } = new Executor(database)
-    connection.upgrade(3)
+    connection.upgrade(4)
     return connection
   }
 

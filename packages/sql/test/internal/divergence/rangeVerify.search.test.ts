@@ -3,13 +3,14 @@ import { Effect, Fiber, Logger } from "effect"
 import { Unknown } from "effect-raft/RaftError"
 import { TestClock } from "effect/testing"
 import * as RangeVerify from "../../../src/internal/divergence/rangeVerify.ts"
+import { attributes } from "../../../src/internal/replica/memberSupport.ts"
 import { decode } from "../../../src/internal/protocol/commandCodec.ts"
 import { inThread } from "../../../src/internal/workers/calls.ts"
 import { OneDatabase } from "../../OneDatabase.ts"
 
 /** Two members whose table has `count` rows of 1 MiB, and one small row that the scan reaches last. */
 const twoMembers = (count = 17) => {
-  const [own, other] = [new OneDatabase(undefined, 3), new OneDatabase(undefined, 3)]
+  const [own, other] = [new OneDatabase(undefined, 4), new OneDatabase(undefined, 4)]
   const run = (...sql: ReadonlyArray<string>) => [own, other].forEach((each) => each.run(...sql))
   run(
     "CREATE TABLE t (id PRIMARY KEY, v) WITHOUT ROWID",
@@ -17,7 +18,7 @@ const twoMembers = (count = 17) => {
       INSERT INTO t SELECT i, zeroblob(1 << 20) FROM n UNION ALL VALUES (0, zeroblob(300000)), (0.5, 'small')`
   )
   const kinds: Array<string> = []
-  const peers = [{ id: "n2", attributes: RangeVerify.attributes }]
+  const peers = [{ id: "n2", attributes }]
   const optionsOf = (afterSecond: Effect.Effect<void, Unknown> = Effect.void): RangeVerify.Options => ({
     call: inThread(own.database),
     maxCommandBytes: 1024,

@@ -40,19 +40,19 @@ it("hashes the rows in the file, and not those in the page cache", ({ onTestFini
   assert.notStrictEqual(rows.ofDatabase(), before)
 })
 
-it("hashes the rows of an R*Tree table since format version 3", () => {
-  const hashOf = (version: 2 | 3, b: number) => {
+it("hashes the rows of an R*Tree table since format version 4", () => {
+  const hashOf = (version: 2 | 4, b: number) => {
     const one = new OneDatabase(undefined, version)
     one.run("CREATE VIRTUAL TABLE r USING rtree (id, a, b)", `INSERT INTO r VALUES (1, 0, ${b})`)
     return one.apply({ kind: "verify" })
   }
   assert.deepStrictEqual(hashOf(2, 1), hashOf(2, 2))
-  assert.notDeepEqual(hashOf(3, 1), hashOf(3, 2))
+  assert.notDeepEqual(hashOf(4, 1), hashOf(4, 2))
 })
 
 it("a checked command has the results of an unchecked one", () => {
   const [checked, unchecked] = [true, false].map((isChecked) => {
-    const one = new OneDatabase(undefined, 3)
+    const one = new OneDatabase(undefined, 4)
     one.run("CREATE TABLE t (id INTEGER PRIMARY KEY, n)")
     const counters = request("SELECT changes(), last_insert_rowid()")
     return ["INSERT", "INSERT OR ROLLBACK", "INSERT OR FAIL", "REPLACE"].map((verb) =>
@@ -63,7 +63,7 @@ it("a checked command has the results of an unchecked one", () => {
 })
 
 it("buffering the rows of a checked command does not change their hash", () => {
-  const hashes = ([2, 3] as const).map((version) => {
+  const hashes = ([2, 4] as const).map((version) => {
     using database = new DatabaseSync(":memory:")
     const { connection } = new Executor(database)
     connection.upgrade(version)

@@ -2,8 +2,9 @@
 import { assert, it } from "@effect/vitest"
 import { Database } from "../../../src/internal/database/database.ts"
 import { MemoryStore } from "../../../src/internal/database/memoryStore.ts"
-import { decode, encode, encodeUpgrade, encodeV2, isSupported } from "../../../src/internal/protocol/commandCodec.ts"
+import { decode, encode, encodeV2, encodeV4, isSupported } from "../../../src/internal/protocol/commandCodec.ts"
 import { digest } from "../../../src/internal/protocol/resultDigest.ts"
+import { headOf, indexIn } from "../../../src/internal/protocol/snapshotHeader.ts"
 import type { Command } from "../../../src/internal/protocol/statement.ts"
 import { command, OneDatabase, request } from "../../OneDatabase.ts"
 
@@ -61,14 +62,24 @@ it("a content sample matches the golden value", () => {
   assert.deepStrictEqual(samples.at(-1), { second: 3, hash: "YlMkAIf7bNKn5-znDbvQ6E" })
 })
 
-it.each([3, 4] as const)("the upgrade to version %i matches the golden value, and is stored", (version) => {
-  assert.strictEqual(Buffer.from(encodeUpgrade(version)).toString("hex"), `db0${version}000100`)
-  const { database } = new OneDatabase(undefined, version)
+it("the upgrade to version 4 matches the golden value, and is stored", () => {
+  assert.strictEqual(Buffer.from(encodeV4({ kind: "upgrade" })).toString("hex"), "db04000100")
+  const { database } = new OneDatabase(undefined, 4)
   const restored = new Database(new MemoryStore())
   restored.beginRestore(1)
   restored.writeRestore(database.serialize())
   restored.finishRestore()
-  assert.deepStrictEqual(restored.describe(), { term: 1, index: 1, version })
+  assert.deepStrictEqual(restored.describe(), { term: 1, index: 1, version: 4 })
+})
+
+it("the upgrade to version 3 and its snapshots are unsupported", () => {
+  const [database, bytes] = [new Database(new MemoryStore()), Buffer.from("db03000100", "hex")]
+  const before = database.serialize()
+  const { results } = database.apply({ terms: [1], indexes: [1], times: [0], ends: [bytes.length], bytes })
+  assert.deepStrictEqual(results, [{ unsupported: true }])
+  assert.deepStrictEqual(database.serialize(), before)
+  const head = headOf({ term: 1, index: 9 }, 4)
+  assert.deepStrictEqual([1, 2, 3, 4].map((version) => indexIn(head.with(7, version))), [9, 9, undefined, 9])
 })
 
 it.each([
@@ -78,13 +89,13 @@ it.each([
   ["rtree (id, a, b)", "VALUES (?, 0, 0)"],
   ["rtree (id, a, b)", "VALUES (1, 0, ?)"],
   ["geopoly ()", "VALUES (geopoly_regular(0, 0, ?, 4))"]
-])("only version 3 samples %s %s", (module, values) => {
-  const sampleOf = (version: 2 | 3, value: number) => {
+])("only version 4 samples %s %s", (module, values) => {
+  const sampleOf = (version: 2 | 4, value: number) => {
     const one = new OneDatabase(undefined, version)
     one.apply(command(request(`CREATE VIRTUAL TABLE v USING ${module}`), request(`INSERT INTO v ${values}`, value)))
     return Array.from({ length: 10 }, () => one.applied([command()]).sampled).at(-1)?.hash
   }
   assert.strictEqual(sampleOf(2, 1), sampleOf(2, 2))
-  assert.strictEqual(sampleOf(3, 1), sampleOf(3, 1))
-  assert.notStrictEqual(sampleOf(3, 1), sampleOf(3, 2))
+  assert.strictEqual(sampleOf(4, 1), sampleOf(4, 1))
+  assert.notStrictEqual(sampleOf(4, 1), sampleOf(4, 2))
 })

@@ -53,8 +53,8 @@ describe.each([
   })
 })
 
-it.each([2, 3] as const)("version %i ignores the condition of a partial index until the upgrade", (version) => {
-  const one = new OneDatabase(undefined, version)
+it("version 2 ignores the condition of a partial index until the upgrade", () => {
+  const one = new OneDatabase(undefined, 2)
   one.run(`CREATE TABLE t (${columns})`, "CREATE INDEX i ON t (datetime(x ->> 'at')) WHERE json_valid(x)")
   const insert = () => summarize(one.run("INSERT INTO t (x) VALUES ('plain')")[0])
   assert.strictEqual(insert(), "malformed JSON")

@@ -31,7 +31,7 @@ it.live.each(["fts4", "fts5"])("the counters match SQLite after a write to %s", 
     }
   }).pipe(Effect.scoped), 60_000)
 
-it.each([[2, "1/0"], [3, "2/41"]] as const)("format version %i stores %s", (version, stored) => {
+it.each([[2, "1/0"], [4, "2/41"]] as const)("format version %i stores %s", (version, stored) => {
   const one = new OneDatabase(undefined, version)
   one.run(...schemaOf("fts4"))
   one.apply(command(request(fill), request(store)))
@@ -39,7 +39,7 @@ it.each([[2, "1/0"], [3, "2/41"]] as const)("format version %i stores %s", (vers
 })
 
 it.each(["fts3", "fts4", "fts5"])("triggers, views and defaults see the counters of a write to %s", (module) => {
-  const one = new OneDatabase(undefined, 3)
+  const one = new OneDatabase(undefined, 4)
   one.run(
     ...schemaOf(module),
     "CREATE TABLE defaults (x DEFAULT (changes()), y DEFAULT (last_insert_rowid()))",

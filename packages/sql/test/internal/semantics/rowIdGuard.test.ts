@@ -7,7 +7,7 @@ import { runTrial } from "../../../src/internal/database/trial.ts"
 import { encodeV2 } from "../../../src/internal/protocol/commandCodec.ts"
 import { command, OneDatabase, request, summarize } from "../../OneDatabase.ts"
 
-describe.each([1, 2, 3] as const)(
+describe.each([1, 2, 4] as const)(
   "at format version %i, an exhausted AUTOINCREMENT is the caller's error",
   (version) => {
     const next = request("INSERT INTO t VALUES (NULL)")
@@ -153,7 +153,7 @@ it.each([
       INSERT INTO t VALUES (~(1 << new.x), 1), (NULL, 2); UPDATE o SET x = last_insert_rowid(); DELETE FROM t; END`
   ]
 ])("apply rejects the random row ID of %s", (sql, ...setup) => {
-  const one = new OneDatabase(undefined, 3)
+  const one = new OneDatabase(undefined, 4)
   one.run(...largeTable, ...setup)
   assert.include(summarize(one.run(sql)[0]), "maximum row id")
   assert.strictEqual(one.value("SELECT group_concat(n) FROM t"), "9")
@@ -186,7 +186,7 @@ it.each([
   throughTrigger("fts4 (a, b)", "docid"),
   throughTrigger("rtree (id, a, b)", "id")
 ])("apply rejects the random row ID of a single insert after %s", (...setup) => {
-  const one = new OneDatabase(undefined, 3)
+  const one = new OneDatabase(undefined, 4)
   one.run(...largeTable, ...setup)
   const insert = (bits: number) =>
     summarize(one.apply(command(request("INSERT OR IGNORE INTO t (n) VALUES (?)", bits)))[0])
@@ -203,7 +203,7 @@ it.each([
   ["geopoly (a)", "rowid, _shape", shape, `rowid = NULL, _shape = ${shape}`],
   ["fts4 (a, b)", "docid, b", "5", "rowid = NULL, docid = NULL"]
 ])("apply rejects the random row ID of an update of %s", (module, columns, value, assignment) => {
-  const one = new OneDatabase(undefined, 3)
+  const one = new OneDatabase(undefined, 4)
   const insert = (id: bigint, a: number) => `INSERT INTO v (${columns}, a) VALUES (${id}, ${value}, ${a})`
   const update = `UPDATE OR IGNORE v SET ${assignment} WHERE a = 1`
   const setup = [
@@ -218,7 +218,7 @@ it.each([
 })
 
 it("explicit row IDs are accepted beside the largest one", () => {
-  const one = new OneDatabase(undefined, 3)
+  const one = new OneDatabase(undefined, 4)
   const results = one.run(
     ...largeTable,
     "CREATE TRIGGER g BEFORE INSERT ON t WHEN new.n < 0 BEGIN SELECT RAISE(ABORT, 'negative'); END",
@@ -234,7 +234,7 @@ it.each([
   "REPLACE INTO t (n, id) VALUES (1 + 1, ?), (2, NULL), (3, -3) RETURNING n",
   "INSERT INTO t VALUES (1, 1), (2, 2)"
 ])("%s needs no temporary triggers, also with the usual trigger of a full-text index", (sql) => {
-  const one = new OneDatabase(undefined, 3)
+  const one = new OneDatabase(undefined, 4)
   one.run(...largeTable, "CREATE VIRTUAL TABLE v USING fts5 (n)")
   one.run(`CREATE TRIGGER sync AFTER UPDATE ON t BEGIN
     DELETE FROM v WHERE rowid = old.id; INSERT INTO v (rowid, n) VALUES (new.id, new.n); END`)
@@ -243,14 +243,14 @@ it.each([
 })
 
 it.each([largestRowId, ` +0${largestRowId}`])("apply rejects a random row ID after the parameter %s", (id) => {
-  const one = new OneDatabase(undefined, 3)
+  const one = new OneDatabase(undefined, 4)
   one.run(...largeTable)
   const [result] = one.apply(command(request("REPLACE INTO t VALUES (?, 1), (NULL, 1)", id)))
   assert.include(summarize(result), "maximum row id")
 })
 
 it("a row of a VALUES list sees the row ID of the previous row", () => {
-  const one = new OneDatabase(undefined, 3)
+  const one = new OneDatabase(undefined, 4)
   const insert = request("REPLACE INTO t VALUES (?, 'a'), (NULL, last_insert_rowid())", 7)
   one.apply(command(request("CREATE TABLE t (id INTEGER PRIMARY KEY, n UNIQUE)"), insert))
   assert.strictEqual(one.value("SELECT n FROM t WHERE id = 8"), 7)
@@ -261,7 +261,7 @@ it.each([
   ["UPDATE sqlite_sequence SET oid = ~(1 << 63)"],
   ["DELETE FROM t", "CREATE TRIGGER g DELETE ON t BEGIN INSERT INTO SQLITE_STAT1 ('OID') VALUES (~(1 << 63)); END"]
 ])("apply rejects a row ID for one of SQLite's own tables in %s", (sql, ...setup) => {
-  const one = new OneDatabase(undefined, 3)
+  const one = new OneDatabase(undefined, 4)
   one.run("CREATE TABLE t (id INTEGER PRIMARY KEY AUTOINCREMENT)", "ANALYZE", ...setup)
   assert.include(summarize(one.run(sql)[0]), "cannot be set")
   assert.property(one.run("INSERT INTO sqlite_sequence (name, seq) VALUES ('t', 5)")[0], "resultSets")
@@ -269,7 +269,7 @@ it.each([
 
 it("a write has the same outcome if a checked command has compiled it first", () => {
   const [cached, fresh] = [true, false].map((isChecked) => {
-    const one = new OneDatabase(undefined, 3)
+    const one = new OneDatabase(undefined, 4)
     one.run(...largeTable)
     const insert = (id: bigint) => command(request("INSERT OR IGNORE INTO t VALUES (NULL, 9), (?, NULL)", id))
     one.apply({ ...insert(1n), isChecked })

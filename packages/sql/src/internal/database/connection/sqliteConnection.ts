@@ -113,7 +113,7 @@ export class SqliteConnection {
 
   #installFunctions(version: FormatVersion): void {
     install(this.database, version, () => this.#timeAndSeed)
-    if (this.#version >= 3) {
+    if (this.#version >= 4) {
       this.database.function(rowIdObserver, this.#logged.rowIds.observe)
     }
   }
@@ -129,7 +129,7 @@ export class SqliteConnection {
     // A virtual table may compile its internal writes during a read, but only once per connection. Denying them would
     // fail the read only on the nodes that have not compiled them yet.
     const isForModule = this.#version >= 2 && source === "transactionRead" && this.#running !== undefined &&
-      (this.#version >= 3 || !this.#openedIndexes.has(first))
+      (this.#version >= 4 || !this.#openedIndexes.has(first))
     if (action === constants.SQLITE_CREATE_TABLE && this.#running !== undefined) this.#openedIndexes.add(first)
     if ((this.#isExplaining || isForModule) && rowWrites.has(action)) return constants.SQLITE_OK
     // A query is not in the log, so it gets the current rules at any version.
@@ -195,12 +195,12 @@ export class SqliteConnection {
   }
 
   /** Upgrades the database in its own SQLite transaction. Returns the error if the data prevents that. */
-  upgrade(version: FormatVersion = 2): { readonly rejection: Rejection } | undefined {
+  upgrade(version: FormatVersion): { readonly rejection: Rejection } | undefined {
     this.control("BEGIN IMMEDIATE")
     try {
       this.#timeAndSeed = new TimeAndSeed(internalRequest)
       this.#installFunctions(version)
-      // Upgrades to versions 2 and 3 skip these checks, because old log entries must keep their outcome.
+      // An upgrade to version 2 skips these checks, because old log entries must keep their outcome.
       if (this.#version === 1 && version >= 4) {
         const dependencies = findVersion1Dependencies(this.database)
         if (dependencies.length > 0) throw new Error(dependencies.join("; "))
@@ -324,12 +324,12 @@ export class SqliteConnection {
         })
     )
     if (kind === "schema" && "rows" in outcome) this.#openedIndexes.afterSchemaChange(sql)
-    return this.#version >= 3 && "rejection" in outcome ? { rejection: withoutCursorId(outcome.rejection) } : outcome
+    return this.#version >= 4 && "rejection" in outcome ? { rejection: withoutCursorId(outcome.rejection) } : outcome
   }
 
-  /** Since format version 3, rolls back the transaction if the statement exposes the per-connection state of FTS5. */
+  /** Since format version 4, rolls back the transaction if the statement exposes the per-connection state of FTS5. */
   #checkSearchState(request: Request): Outcome | undefined {
-    if (this.#version < 3) return undefined
+    if (this.#version < 4) return undefined
     const denial = this.#asNode(() =>
       this.searchState.denialOf(request, (inspect) => keepingCounters(this.#internal, inspect))
     )
@@ -363,7 +363,7 @@ export class SqliteConnection {
       const execute = () => prepared.execute(request, false)
       return prepared.kind === "change" && prepared.hasColumns ? this.#returning(execute) : execute()
     })
-    // Older versions treat this error as fatal. The statement may have no savepoint, so roll back the whole
+    // 0.4.0 treats this error as fatal. The statement may have no savepoint, so roll back the whole
     // transaction.
     if ("rejection" in outcome && outcome.rejection === indexedClock) this.control("ROLLBACK")
     return outcome
@@ -452,7 +452,7 @@ export class SqliteConnection {
     let made = this.#compile(sql, kind)
     // Compile again, so that `access` is the same on every node. The first compilation may include the writes that an
     // R*Tree table compiles on first use.
-    if (version >= 3 && [...made.access.inserted].some((name) => name.endsWith("_rowid"))) {
+    if (version >= 4 && [...made.access.inserted].some((name) => name.endsWith("_rowid"))) {
       made = this.#compile(sql, kind)
     }
     if (kind === "change") this.#rejectContentOption(made.access.tables)
