@@ -132,7 +132,7 @@ export const sql: ReadonlyArray<Row> = [
   },
   {
     name: "upgrade-keeps-old-indexes",
-    file: "sql/formatVersion.ts",
+    file: "sql/migration.ts",
     find: "callsChangedFunction(tokensOf(String(sql)))",
     replace: "sql === null",
     removes: "rebuilds indexes on changed functions in the format upgrade",
@@ -144,13 +144,13 @@ export const sql: ReadonlyArray<Row> = [
     find: "dependencies.length > 0",
     replace: "dependencies.length < 0",
     removes: "rejects a format upgrade that would change a row",
-    test: "packages/sql/test/internal/database/upgradeCheck.test.ts"
+    test: "packages/sql/test/internal/legacy/format1/upgradeCheck.test.ts"
   },
   {
     name: "index-depends-on-the-time",
-    file: "sql/textRules.ts",
-    find: "dependsOnTime(sql) ?",
-    replace: "false ?",
+    file: "sql/statements.ts",
+    find: "if (dependsOnTime(sql))",
+    replace: "if (false)",
     removes: "rejects an index that depends on the time of a statement",
     test: "packages/sql/test/internal/database/executor.test.ts"
   },

@@ -12,6 +12,7 @@ import { isAdopted } from "../files/inspectFile.ts"
 import { isCorruption } from "../files/integrity.ts"
 import type { Category } from "../files/setAside.ts"
 import { type Frames, truncateWal } from "../files/wal.ts"
+import type { FailedUpgrade } from "../legacy/upgradeAttempts.ts"
 import { decode } from "../protocol/commandCodec.ts"
 import { pack, type PackedCommands, unpack } from "../protocol/packedCommands.ts"
 import type { Command, FormatVersion, LogCommand, Outcome, Reply, Request } from "../protocol/statement.ts"
@@ -29,7 +30,6 @@ import {
 import { ReplyBudget } from "./replyBudget.ts"
 import type { Inspection, Replacement, Store } from "./store.ts"
 import { runTrial } from "./trial.ts"
-import type { FailedUpgrade } from "./upgradeAttempts.ts"
 
 /** A batch of committed commands. */
 export interface Batch extends PackedCommands {

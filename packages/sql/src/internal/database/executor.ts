@@ -16,6 +16,7 @@ import { denied, isConstraintError, isFull, noRowIdLeft } from "../determinism/e
 import { ContentSample } from "../divergence/contentSample.ts"
 import { OutcomeHash } from "../divergence/outcomeHash.ts"
 import { RowHash } from "../divergence/rowHash.ts"
+import { UpgradeAttempts } from "../legacy/upgradeAttempts.ts"
 import { versionOf } from "../protocol/commandCodec.ts"
 import { digest } from "../protocol/resultDigest.ts"
 import type {
@@ -41,7 +42,6 @@ import { rolledBack, SqliteConnection } from "./connection/sqliteConnection.ts"
 import { Conflict, describeStatement, type Executed, type OpenTransaction } from "./openTransaction.ts"
 import { type KeptReply, ReplyBudget } from "./replyBudget.ts"
 import { reachesRowIdLimit } from "./rowIdProbe.ts"
-import { UpgradeAttempts } from "./upgradeAttempts.ts"
 
 /** A command and its encoding in the log. */
 export interface EncodedCommand {

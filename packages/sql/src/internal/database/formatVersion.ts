@@ -8,15 +8,15 @@
  * - 2 is the version of a database that 0.5.0 has imported, until all members have connected. A version 1 database also
  *   reaches it by applying a command that is encoded in version 2, as after a forced skip of its upgrade.
  *
+ * The rules of versions 1 and 2 are in `legacy/`.
+ *
  * The version is stored as columns of the internal table. Applications can read that table's definition, so the
  * statements below must not change.
  */
 import type { DatabaseSync } from "node:sqlite"
 import { ownTable } from "../determinism/authorizer.ts"
-import { changedFunctions } from "../determinism/sqlFunctions.ts"
-import { type Token, tokensOf, unquoted } from "../parsing/scanner.ts"
+import { migrateContent } from "../legacy/format1/migration.ts"
 import type { FormatVersion } from "../protocol/statement.ts"
-import { quote } from "./catalog.ts"
 import { commitSchema } from "./commitTable.ts"
 
 const unreleased = "the database has format version 3, which no release of @effect-raft/sql writes. " +
@@ -38,38 +38,9 @@ const version2Schema: ReadonlyArray<string> = [
   ...commitSchema
 ]
 
-export const callsChangedFunction = (tokens: ReadonlyArray<Token>): boolean =>
-  tokens.some((token, at) => tokens[at + 1]?.word === "(" && changedFunctions.includes(unquoted(token)))
-
-/**
- * The tables whose indexes may contain the result of one of the `changedFunctions`, directly or through a generated
- * column.
- */
-const tablesToReindex = (database: DatabaseSync): ReadonlySet<string> =>
-  new Set(
-    database.prepare("SELECT tbl_name, sql FROM sqlite_schema WHERE rootpage > 0 AND sql NOT NULL ORDER BY name").all()
-      .filter(({ sql }) => callsChangedFunction(tokensOf(String(sql)))).map(({ tbl_name }) => String(tbl_name))
-  )
-
-const reindex = (database: DatabaseSync, table: string): void => {
-  try {
-    database.exec(`REINDEX main.${quote(table)}`)
-  } catch (error) {
-    if (error instanceof Error && error.message.startsWith("non-deterministic")) {
-      error.message = `an index of the table ${quote(table)} contains a value such as 'now': drop the index first`
-    }
-    throw error
-  }
-}
-
 const upgradeTo2 = (database: DatabaseSync): void => {
   for (const sql of version2Schema) database.exec(sql)
-  for (const table of tablesToReindex(database)) reindex(database, table)
-  // Drop the temporary objects that version 1 accepted. They exist only on the nodes that have not restarted since
-  // creating them.
-  for (const { name, type } of database.prepare("SELECT name, type FROM sqlite_temp_schema").all()) {
-    if (!String(name).startsWith("sqlite_")) database.exec(`DROP ${type} IF EXISTS temp.${quote(String(name))}`)
-  }
+  migrateContent(database)
 }
 
 /**

@@ -91,8 +91,8 @@ export const readOnlyDenial = "cannot write in a read-only query"
 export const isModuleProbe = (action: number, first: string | null): boolean =>
   action === constants.SQLITE_PRAGMA && first === "data_version"
 
-/** Returns the reason to deny an action in format version 1, or undefined to allow it. */
-export const denialInVersion1 = (
+/** The rules that `denialOf` extends. Format version 1 applies only these. */
+export const baseDenial = (
   source: Source,
   action: number,
   first: string | null,
@@ -100,7 +100,7 @@ export const denialInVersion1 = (
 ): string | undefined => {
   if (source === "node") return undefined
   if (source === "transactionRead") {
-    return denialInVersion1("log", action, first, second) ?? denialInVersion1("query", action, first, second)
+    return baseDenial("log", action, first, second) ?? baseDenial("query", action, first, second)
   }
   const name = first?.toLowerCase() ?? ""
   if (action === constants.SQLITE_PRAGMA) return pragma(name, second, source)
@@ -146,7 +146,7 @@ const pragmaDenial = (source: Source, { action, first, schema, second }: Action)
   if (source === "query" && name === "foreign_keys" && isOn(second ?? "")) return undefined
   const isSet = isAssignment({ name, argument: second ?? undefined })
   if (isSet && schema?.toLowerCase() === "temp") return temporaryDenial
-  const denial = transactionPragmas.has(name) ? undefined : denialInVersion1(source, action, first, second)
+  const denial = transactionPragmas.has(name) ? undefined : baseDenial(source, action, first, second)
   return denial ?? (isSet && source !== "log" ? readOnlyDenial : undefined)
 }
 
@@ -165,5 +165,5 @@ export const denialOf = (source: Source, compiled: Action): string | undefined =
     // Treat `optimize()` of FTS3 and FTS4 as a write, because it rewrites the index.
     if (second === "optimize" && source !== "log") return readOnlyDenial
   }
-  return denialInVersion1(source, action, first, second)
+  return baseDenial(source, action, first, second)
 }

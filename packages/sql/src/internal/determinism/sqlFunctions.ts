@@ -1,12 +1,8 @@
 /**
  * Deterministic replacements for SQLite's time, random and math functions. They also apply in defaults, triggers and
  * indexes.
- *
- * Format version 1 passes every integer as a real and differs from SQLite in some edge cases. Version 2 has SQLite's
- * types and results.
  */
 import { DatabaseSync, type SQLInputValue, type SQLOutputValue, type StatementSync } from "node:sqlite"
-import type { FormatVersion } from "../protocol/statement.ts"
 import { clockSwitch } from "./authorizer.ts"
 import type { TimeAndSeed } from "./timeAndSeed.ts"
 
@@ -30,29 +26,12 @@ class BuiltIn {
   }
 }
 
-const builtIn = new BuiltIn()
+export const builtIn = new BuiltIn()
 
 /** Whether SQLite parses the value as one of `words`. It treats a blob as a string, and a string ends at a NUL. */
-const isWord = (value: SQLOutputValue, ...words: ReadonlyArray<string>): boolean => {
+export const isWord = (value: SQLOutputValue, ...words: ReadonlyArray<string>): boolean => {
   const text = value instanceof Uint8Array ? String.fromCharCode(...value.subarray(0, 16)) : value
   return typeof text === "string" && words.includes(text.slice(0, 16).toLowerCase().split("\0")[0] ?? "")
-}
-
-/** Replaces `now` with the statement's time. Unlike version 2, it also does so in the format argument of `strftime`. */
-const withTimeInVersion1 = (
-  name: string,
-  args: ReadonlyArray<SQLOutputValue>,
-  now: () => string
-): ReadonlyArray<SQLInputValue> => {
-  const first = name === "strftime" ? 1 : 0
-  if (args.length === first) return [...args, now()]
-  return args.flatMap((arg, offset): ReadonlyArray<SQLInputValue> => {
-    if (isWord(arg, "now")) return [now()]
-    // As a time value, `subsec` means `now` with milliseconds. `timediff` takes two time values and no modifiers.
-    if (!isWord(arg, "subsec", "subsecond")) return [arg]
-    if (name === "timediff") return [now()]
-    return offset === first ? [now(), arg] : [arg]
-  })
 }
 
 export const dateFunctions = ["datetime", "date", "time", "julianday", "unixepoch", "strftime", "timediff"]
@@ -86,15 +65,6 @@ const callDate = (name: string, args: ReadonlyArray<SQLOutputValue>, statement: 
   return builtIn.call(name, explicit, true)
 }
 
-const callDateInVersion1: typeof callDate = (name, args, statement) => {
-  if (args.some((arg) => isWord(arg, "localtime", "utc"))) throw new Error(timeZoneDenial(name))
-  const now = () => {
-    statement.hasReadClock = true
-    return statement.now
-  }
-  return builtIn.call(name, withTimeInVersion1(name, args, now), false)
-}
-
 /**
  * Unary math functions. Each platform's math library may round the last digit differently, whereas Node bundles the
  * same implementation on all platforms.
@@ -119,7 +89,7 @@ const unaryMath: Readonly<Record<string, (value: number) => number>> = {
 }
 
 /** Binary math functions. A logarithm needs a base above 1. */
-const binaryMath: Readonly<Record<string, (first: number, second: number) => number>> = {
+export const binaryMath: Readonly<Record<string, (first: number, second: number) => number>> = {
   atan2: Math.atan2,
   log: (base, value) => base > 1 && value > 0 ? Math.log(value) / Math.log(base) : Number.NaN,
   pow: Math.pow,
@@ -129,7 +99,7 @@ const binaryMath: Readonly<Record<string, (first: number, second: number) => num
 const isNumber = /^\s*[+-]?(?:\d+\.?\d*|\.\d+)(?:e[+-]?\d+)?\s*$/i
 
 /** Coerces a value to a number as SQLite does. Anything else yields NaN, which becomes NULL. */
-const numberOf = (value: SQLOutputValue): number => {
+export const numberOf = (value: SQLOutputValue): number => {
   if (typeof value === "number" || typeof value === "bigint") return Number(value)
   return typeof value === "string" && isNumber.test(value) ? Number(value) : Number.NaN
 }
@@ -148,24 +118,26 @@ const callBinary = (name: string, first: SQLOutputValue, second: SQLOutputValue)
   return binaryMath[name]?.(x, y) ?? Number.NaN
 }
 
-const installMath = (database: DatabaseSync, isVersion2: boolean): void => {
-  const options = { deterministic: true, useBigIntArguments: isVersion2 }
+const exact = {
+  useBigIntArguments: true,
+  sizeOf: (size: SQLOutputValue) => Math.trunc(realOf(size)),
+  callDate,
+  callBinary
+}
+
+/** How the functions convert their arguments and results. Only format version 1 differs from SQLite. */
+export type Conversions = typeof exact
+
+const installMath = (database: DatabaseSync, conversions: Conversions): void => {
+  const options = { deterministic: true, useBigIntArguments: conversions.useBigIntArguments }
   const orNull = (value: number) => Number.isNaN(value) ? null : value
   for (const [name, compute] of Object.entries({ ...unaryMath, log: unaryMath["log10"] ?? Math.log10 })) {
     database.function(name, options, (value) => orNull(compute(numberOf(value))))
   }
-  for (const [name, compute] of Object.entries(binaryMath)) {
-    database.function(
-      name,
-      options,
-      (first, second) =>
-        orNull(isVersion2 ? callBinary(name, first, second) : compute(numberOf(first), numberOf(second)))
-    )
+  for (const name of Object.keys(binaryMath)) {
+    database.function(name, options, (first, second) => orNull(conversions.callBinary(name, first, second)))
   }
 }
-
-/** The functions whose results differ between the format versions, so that indexes on them must be rebuilt. */
-export const changedFunctions: ReadonlyArray<string> = [...dateFunctions, ...Object.keys(binaryMath)]
 
 /**
  * The functions that use more heap with each call, typically 25 to 250 bytes. Node retains the arguments and the result
@@ -179,24 +151,23 @@ export const retainingFunctions: ReadonlySet<string> = new Set(
  * Installs the replacements on a connection, overriding those of any other format version. `current` returns the time
  * and seed of the running statement.
  */
-export const install = (database: DatabaseSync, version: FormatVersion, current: () => TimeAndSeed): void => {
-  const isVersion2 = version >= 2
+export const install = (database: DatabaseSync, current: () => TimeAndSeed, conversions: Conversions = exact): void => {
+  const { sizeOf, useBigIntArguments } = conversions
   database.function("random", () => current().bytes(8).readBigInt64LE())
-  database.function("randomblob", { useBigIntArguments: isVersion2 }, (size) => {
-    const length = Math.max(1, isVersion2 ? Math.trunc(realOf(size)) : Number(size))
+  database.function("randomblob", { useBigIntArguments }, (size) => {
+    const length = Math.max(1, sizeOf(size))
     if (length > maxRandomBytes) throw new Error(`randomblob: the maximum size is ${maxRandomBytes} bytes`)
     return Uint8Array.from(current().bytes(length))
   })
   database.function("current_timestamp", () => current().format("timestamp"))
   database.function("current_date", () => current().format("date"))
   database.function("current_time", () => current().format("time"))
-  const call = isVersion2 ? callDate : callDateInVersion1
   for (const name of dateFunctions) {
-    const options = { varargs: true, deterministic: true, useBigIntArguments: isVersion2 }
-    database.function(name, options, (...args) => call(name, args, current()))
+    const options = { varargs: true, deterministic: true, useBigIntArguments }
+    database.function(name, options, (...args) => conversions.callDate(name, args, current()))
   }
-  installMath(database, isVersion2)
-  if (!isVersion2) return
+  installMath(database, conversions)
+  if (conversions !== exact) return
   database.function(clockSwitch, (isAllowed) => {
     current().barredFunctions = isAllowed === 1 ? [] : dateFunctions
     return null

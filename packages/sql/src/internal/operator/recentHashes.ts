@@ -8,8 +8,8 @@ import type { Command, StateMachine } from "effect-raft/StateMachine"
 import * as Effect from "effect/Effect"
 import type { Failure } from "../client/backend.ts"
 import { replyOf } from "../client/localBackend.ts"
+import type { FormatUpgrade } from "../legacy/formatUpgrade.ts"
 import { decode, encodeV2, isVerify } from "../protocol/commandCodec.ts"
-import type { FormatUpgrade } from "../replica/formatUpgrade.ts"
 import { Pending } from "../workers/applyPipeline.ts"
 
 const maxEntries = 16

@@ -2,10 +2,8 @@
  * Predicts a statement's kind from its SQL, so that a client without a database can route it. The prediction is not
  * trusted: the authorizer rejects a `read` that would change anything, however it is spelled.
  */
-import type { FormatVersion } from "../protocol/statement.ts"
 import { isAssignment, pragmaOf } from "./pragma.ts"
 import { scan, tokensOf } from "./scanner.ts"
-import { tokenize } from "./tokenizer.ts"
 
 /**
  * The kind of a statement.
@@ -17,7 +15,7 @@ import { tokenize } from "./tokenizer.ts"
  */
 export type StatementKind = "read" | "change" | "savepoint" | "schema"
 
-const kinds: Readonly<Record<string, StatementKind>> = {
+export const kinds: Readonly<Record<string, StatementKind>> = {
   select: "read",
   values: "read",
   explain: "read",
@@ -33,7 +31,7 @@ const kinds: Readonly<Record<string, StatementKind>> = {
 /**
  * Classifies by the keyword after a `WITH` clause. The keyword must follow `)`, because a CTE may be named `values`.
  */
-const afterWith = (tokens: Iterable<string>): StatementKind => {
+export const afterWith = (tokens: Iterable<string>): StatementKind => {
   let depth = 0
   let before = ""
   for (const token of tokens) {
@@ -44,18 +42,6 @@ const afterWith = (tokens: Iterable<string>): StatementKind => {
     before = token
   }
   return "read"
-}
-
-/** Pragmas that are stored in the database. A value may follow `=` or be in parentheses. */
-const isStored = /^(?:application_id|encoding|user_version)$/
-
-const findInVersion1 = (sql: string): StatementKind => {
-  const tokens = tokenize(sql)
-  const { value: word = "" } = tokens.next()
-  if (word === "with") return afterWith(tokens)
-  if (word !== "pragma") return kinds[word] ?? "schema"
-  const rest = [...tokens]
-  return rest.includes("=") || rest.includes("(") && rest.some((token) => isStored.test(token)) ? "schema" : "read"
 }
 
 function* wordsOf(sql: string): Generator<string, void> {
@@ -86,9 +72,3 @@ export const memoize = <A>(find: (sql: string) => A): (sql: string) => A => {
 }
 
 export const kindOf = memoize(find)
-
-const kindInVersion1 = memoize(findInVersion1)
-
-/** Classifies a statement by the rules of this format version. Version 1 misclassifies some syntax. */
-export const kindAt = (version: FormatVersion, sql: string): StatementKind =>
-  version === 1 ? kindInVersion1(sql) : kindOf(sql)

@@ -6,11 +6,11 @@ import * as RcMap from "effect/RcMap"
 import type { Scope } from "effect/Scope"
 import type { Failure, Transaction, View } from "../client/backend.ts"
 import { Conflict } from "../database/openTransaction.ts"
+import * as OlderCommits from "../legacy/olderCommits.ts"
 import { application, Source } from "../operator/runningStatements.ts"
 import type { Outcome, Rejection, Request, ResultSet, Step } from "../protocol/statement.ts"
 import { commitOnce, type Member } from "./deduplication.ts"
 import type { RequestHead, ResponseHead } from "./messages.ts"
-import * as OlderCommits from "./olderCommits.ts"
 import { TransactionCache } from "./transactionCache.ts"
 
 /** The idle timeout of a view, and the maximum number of open views. */

@@ -11,11 +11,11 @@ import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import type { Backend, Failure } from "../client/backend.ts"
 import { replyOf } from "../client/localBackend.ts"
+import type { FormatUpgrade } from "../legacy/formatUpgrade.ts"
+import { lacking } from "../legacy/memberSupport.ts"
 import { tokensOf, unquoted } from "../parsing/scanner.ts"
 import { encodeV2, isVacuum } from "../protocol/commandCodec.ts"
 import type { Command, Reply } from "../protocol/statement.ts"
-import type { FormatUpgrade } from "./formatUpgrade.ts"
-import { lacking } from "./memberSupport.ts"
 
 type Node = Pick<Raft["Service"], "peers" | "propose" | "status">
 

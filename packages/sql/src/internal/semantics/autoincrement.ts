@@ -5,15 +5,10 @@
 import { quote } from "../database/catalog.ts"
 import type { Instruction } from "../database/connection/boundedPlan.ts"
 import { tokensOf } from "../parsing/scanner.ts"
-import type { Request, Value } from "../protocol/statement.ts"
+import type { Value } from "../protocol/statement.ts"
 
 /** The lowest row ID that counts as near the limit. No statement inserts enough rows to cover the remaining gap. */
 export const nearLimit = 9_223_372_000_000_000_000n
-const nearLimitInText = /92233720\d{11}|0x7f{7}[\da-f]{8}/i
-
-/** Whether the statement's SQL or parameters contain a number near the largest row ID. */
-export const mentionsLimit = ({ params, sql }: Request): boolean =>
-  [sql, ...params].some((value) => !(value instanceof Uint8Array) && nearLimitInText.test(String(value)))
 
 /**
  * Maps each `AUTOINCREMENT` table to a query that returns a row if the table is near the largest row ID. The query's

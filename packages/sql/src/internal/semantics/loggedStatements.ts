@@ -4,16 +4,17 @@ import type { PreparedStatement } from "../database/connection/preparedStatement
 import type { Action } from "../determinism/authorizer.ts"
 import { dateFunctions } from "../determinism/sqlFunctions.ts"
 import type { TimeAndSeed } from "../determinism/timeAndSeed.ts"
+import * as Format2 from "../legacy/format2/rowWrite.ts"
 import { isOn, pragmaOf } from "../parsing/pragma.ts"
 import { tokensOf } from "../parsing/scanner.ts"
 import { memoize, type StatementKind } from "../parsing/statementKind.ts"
 import type { FormatVersion, Request, ResultSet } from "../protocol/statement.ts"
-import { atomically, type Connection, flushing, guarded } from "./atomicWrite.ts"
+import { atomically, type Connection, flushing } from "./atomicWrite.ts"
 import { withClockGuard } from "./clockGuard.ts"
 import { isTableFromQuery } from "./dateExpressions.ts"
 import { ForeignKeys } from "./foreignKeys.ts"
 import { RowIdGuard } from "./rowIdGuard.ts"
-import type { RowIdQueries, SchemaCache } from "./schemaCache.ts"
+import type { SchemaCache } from "./schemaCache.ts"
 import { rejectRandomNames } from "./sqliteRandomness.ts"
 import { isDropTable } from "./textRules.ts"
 import { riskOf } from "./transientRowIds.ts"
@@ -102,14 +103,18 @@ export class LoggedStatements {
 
   #write(statement: LoggedStatement, prepared: PreparedStatement): ResultSet {
     const { request, restart, version } = statement
-    if (version === 2) return this.#writeInVersion2(statement, prepared)
     const [connection, { access, kind }] = [this.#connection, prepared]
+    const execute = () => this.#execute(prepared, request)
+    if (version === 2) {
+      return kind === "schema"
+        ? this.#changeSchema(statement, prepared)
+        : Format2.writeRows(connection, this.#schema, access, { request, restart, execute })
+    }
     const changeSchema = () => flushing(connection, () => this.#changeSchema(statement, prepared))
     // Schema changes skip the guards below, except `DROP TABLE`, which can fire triggers through a foreign key.
     if (kind === "schema" && !isDropTable(request.sql)) return changeSchema()
     const tables = [...access.filled].map((name) => this.#schema.table(name))
     const mayBuffer = [...access.tables].some((name) => this.#schema.table(name).module?.startsWith("fts"))
-    const execute = () => this.#execute(prepared, request)
     const write = kind === "schema" ? changeSchema : mayBuffer ? () => flushing(connection, execute) : execute
     const risk = prepared.rowIdRisk ??= riskOf(connection, this.#schema, request.sql, access)
     return this.rowIds.run(
@@ -117,18 +122,6 @@ export class LoggedStatements {
       request.params,
       () => withClockGuard(connection, version, tables, access.functions, restart(), write)
     )
-  }
-
-  #writeInVersion2(statement: LoggedStatement, prepared: PreparedStatement): ResultSet {
-    const { request, restart } = statement
-    if (prepared.kind === "schema") return this.#changeSchema(statement, prepared)
-    const { filled, functions, hasOtherWrites, inserted } = prepared.access
-    const tables = [...filled].map((name) => this.#schema.table(name))
-    const rowIds: Array<RowIdQueries> = []
-    for (const table of tables) if (inserted.has(table.name)) rowIds.push(...table.rowIds)
-    const execute = () => this.#execute(prepared, request)
-    const mayRemoveRows = hasOtherWrites || /replace/i.test(request.sql) || tables.some((table) => table.mayReplace)
-    return guarded(this.#connection, { tables, rowIds, functions, request, mayRemoveRows, restart, execute })
   }
 
   #changeSchema({ isAlone, request, restart }: LoggedStatement, prepared: PreparedStatement): ResultSet {

@@ -1,21 +1,19 @@
 /** The rules that reject a statement by its SQL, before SQLite compiles it. */
 import { scan, tokensOf, unquoted } from "../parsing/scanner.ts"
-import { kindAt, kindOf, memoize } from "../parsing/statementKind.ts"
-import { dependsOnTime } from "../parsing/timeDependentSchema.ts"
-import { isEmpty, tokenize } from "../parsing/tokenizer.ts"
-import type { FormatVersion } from "../protocol/statement.ts"
+import { kindOf, memoize } from "../parsing/statementKind.ts"
+import { isEmpty } from "../parsing/tokenizer.ts"
 import { isTableFromQuery } from "./dateExpressions.ts"
-import { clockDenial, schemaDenial } from "./unsupportedSchema.ts"
+import { schemaDenial } from "./unsupportedSchema.ts"
 
 /** `EXPLAIN` output includes the schema version and how often the connection has loaded the schema. */
-const explainDenial = "EXPLAIN output differs between nodes: use EXPLAIN QUERY PLAN, or run it outside a transaction"
+export const explainDenial =
+  "EXPLAIN output differs between nodes: use EXPLAIN QUERY PLAN, or run it outside a transaction"
 
-const firstWords = (sql: string, version: FormatVersion = 2): ReadonlyArray<string> => {
+export const emptyDenial = "the SQL string has no statement"
+
+const firstWords = (sql: string): ReadonlyArray<string> => {
   const words: Array<string> = []
-  for (const token of version === 1 ? tokenize(sql) : scan(sql)) {
-    const word = typeof token === "string" ? token : token.word
-    if ((word !== ";" || version === 1) && words.push(word) === 2) break
-  }
+  for (const { word } of scan(sql)) if (word !== ";" && words.push(word) === 2) break
   return words
 }
 
@@ -43,21 +41,19 @@ export const counterIn = (sql: string): string | undefined => {
     .map(unquoted).find((name) => name === "last_insert_rowid" || name === "changes")
 }
 
-const denialOf = (sql: string, version: FormatVersion, source: "log" | "query"): string | undefined => {
-  if (kindAt(version, sql) !== "schema") {
-    const [first, second] = firstWords(sql, version)
+const denialOf = (sql: string, source: "log" | "query"): string | undefined => {
+  if (kindOf(sql) !== "schema") {
+    const [first, second] = firstWords(sql)
     return source === "log" && first === "explain" && second !== "query" ? explainDenial : undefined
   }
   // Reject empty SQL here, because in some Node versions it fails as if the database were closed.
-  if (isEmpty(sql)) return "the SQL string has no statement"
-  if (version >= 2) return schemaDenial(sql)
-  return dependsOnTime(sql) ? clockDenial : undefined
+  return isEmpty(sql) ? emptyDenial : schemaDenial(sql)
 }
 
-/** Throws if the SQL breaks a rule of this format version. */
-export const rejectText = (sql: string, version: FormatVersion, source: "log" | "query"): void => {
+/** Throws if the SQL breaks a rule. */
+export const rejectText = (sql: string, source: "log" | "query"): void => {
   // Old log entries must replay unchanged, so `client/commandChecks.ts` checks writes for these calls before logging.
   const counter = source === "query" ? counterIn(sql) : undefined
-  const denial = counter === undefined ? denialOf(sql, version, source) : counterDenial(counter)
+  const denial = counter === undefined ? denialOf(sql, source) : counterDenial(counter)
   if (denial !== undefined) throw new Error(denial)
 }

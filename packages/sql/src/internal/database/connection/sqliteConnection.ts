@@ -2,7 +2,7 @@
 import { constants, type DatabaseSync, type StatementSync } from "node:sqlite"
 import {
   type Action,
-  denialInVersion1,
+  baseDenial,
   denialOf,
   isModuleProbe,
   isRowCapture,
@@ -15,16 +15,18 @@ import { denied, indexedClock, rejectionOf } from "../../determinism/errorClassi
 import { SearchState, withoutCursorId } from "../../determinism/searchState.ts"
 import { dateFunctions, install } from "../../determinism/sqlFunctions.ts"
 import { TimeAndSeed } from "../../determinism/timeAndSeed.ts"
-import { kindAt, type StatementKind } from "../../parsing/statementKind.ts"
+import { conversions } from "../../legacy/format1/functions.ts"
+import * as Format1 from "../../legacy/format1/statements.ts"
+import { findVersion1Dependencies } from "../../legacy/format1/upgradeCheck.ts"
+import { OpenedIndexes } from "../../legacy/format2/openedIndexes.ts"
+import { kindOf, type StatementKind } from "../../parsing/statementKind.ts"
 import type { FormatVersion, Outcome, Rejection, Request, Row, Value } from "../../protocol/statement.ts"
 import { keepingCounters } from "../../semantics/counters.ts"
 import { LoggedStatements } from "../../semantics/loggedStatements.ts"
-import { OpenedIndexes } from "../../semantics/openedIndexes.ts"
 import { SchemaCache } from "../../semantics/schemaCache.ts"
 import { counterDenial, isExplain, rejectText } from "../../semantics/textRules.ts"
 import { definitions, hasContentOption, hasStatistics, quote, virtualTables } from "../catalog.ts"
 import { storedVersion, upgradeContent } from "../formatVersion.ts"
-import { findVersion1Dependencies } from "../upgradeCheck.ts"
 import { PreparedStatement } from "./preparedStatement.ts"
 import { type Chunk, maxResultBytes, take } from "./rowChunks.ts"
 import { StatementAccess } from "./statementAccess.ts"
@@ -37,9 +39,6 @@ const maxPrepared = 500
 
 /** Increments the schema version and changes nothing else. */
 const changeSchema = `CREATE VIEW ${ownTable}_version AS SELECT 1; DROP VIEW ${ownTable}_version`
-
-/** The savepoint around a statement with `RETURNING` in format version 1. */
-const returningSavepoint = "effect_raft_statement"
 
 const rowWrites = new Set([constants.SQLITE_INSERT, constants.SQLITE_UPDATE, constants.SQLITE_DELETE])
 
@@ -112,7 +111,7 @@ export class SqliteConnection {
   }
 
   #installFunctions(version: FormatVersion): void {
-    install(this.database, version, () => this.#timeAndSeed)
+    install(this.database, () => this.#timeAndSeed, version === 1 ? conversions : undefined)
     if (this.#version >= 4) {
       this.database.function(rowIdObserver, this.#logged.rowIds.observe)
     }
@@ -134,7 +133,7 @@ export class SqliteConnection {
     if ((this.#isExplaining || isForModule) && rowWrites.has(action)) return constants.SQLITE_OK
     // A query is not in the log, so it gets the current rules at any version.
     const denial = this.#version === 1 && source !== "query"
-      ? denialInVersion1(source, action, first, second)
+      ? baseDenial(source, action, first, second)
       : denialOf(source, compiled)
     if (denial !== undefined) {
       this.#denial = denial
@@ -160,7 +159,7 @@ export class SqliteConnection {
   }
 
   kindOf(sql: string): StatementKind {
-    return kindAt(this.#version, sql)
+    return this.#version === 1 ? Format1.kindOf(sql) : kindOf(sql)
   }
 
   /**
@@ -361,7 +360,7 @@ export class SqliteConnection {
     const outcome = this.#during(new TimeAndSeed(request), source, () => {
       const prepared = this.#start(request, "log", false)
       const execute = () => prepared.execute(request, false)
-      return prepared.kind === "change" && prepared.hasColumns ? this.#returning(execute) : execute()
+      return prepared.kind === "change" && prepared.hasColumns ? Format1.returning(this.#internal, execute) : execute()
     })
     // 0.4.0 treats this error as fatal. The statement may have no savepoint, so roll back the whole
     // transaction.
@@ -443,8 +442,9 @@ export class SqliteConnection {
     const cached = isCached ? cache.get(sql) : undefined
     if (cached !== undefined) return cached
     const version = source === "query" ? 2 : this.#version
-    const kind = kindAt(version, sql)
-    rejectText(sql, version, source)
+    const rules = version === 1 ? Format1 : { kindOf, rejectText }
+    const kind = rules.kindOf(sql)
+    rules.rejectText(sql, source)
     const isExplained = isExplain(sql)
     this.#isExplaining = isExplained && version >= 2
     // Refresh the schema with a dummy query, because `EXPLAIN` does not check for schema changes.
@@ -488,27 +488,6 @@ export class SqliteConnection {
     for (const { name, sql } of this.#internal.rows(definitions)) {
       if (!tables.has(String(name)) || !hasContentOption(String(sql))) continue
       throw new Error(`${name} could diverge between nodes: create this FTS5 table without the content option`)
-    }
-  }
-
-  /**
-   * Runs a version 1 statement with `RETURNING`. If a returned integer is too large for JavaScript, the statement fails
-   * and its changes are rolled back.
-   */
-  #returning<A>(run: () => A): A {
-    const { database } = this
-    const { control } = this.#internal
-    control(`SAVEPOINT ${returningSavepoint}`)
-    try {
-      const rows = run()
-      if (database.isTransaction) control(`RELEASE ${returningSavepoint}`)
-      return rows
-    } catch (error) {
-      if (database.isTransaction) {
-        if (!(error instanceof Error && "errcode" in error)) control(`ROLLBACK TO ${returningSavepoint}`)
-        control(`RELEASE ${returningSavepoint}`)
-      }
-      throw error
     }
   }
 }

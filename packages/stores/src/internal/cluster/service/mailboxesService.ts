@@ -2,6 +2,7 @@
 import * as Replicated from "effect-raft/Replicated"
 import * as InternalCommands from "effect-raft/shared/InternalCommands"
 import * as HashMap from "effect/HashMap"
+import { legacyQueries } from "./legacy/readHandlers.ts"
 import { commands, queries } from "./mailboxesApi.ts"
 import { initial, MailboxesState } from "./mailboxesState.ts"
 import * as OverviewQueries from "./overviewQueries.ts"
@@ -51,10 +52,7 @@ export class Mailboxes extends Replicated.Service<Mailboxes>()("effect-raft/stor
       Failures: OverviewQueries.failures,
       Failed: RetryableRequests.failed,
       Size: ({ requests }) => HashMap.size(requests),
-      Waiting: ReadHandlers.waiting,
-      WaitingById: ReadHandlers.waitingById,
-      Replies: ReadHandlers.replies,
-      ByAddress: ReadHandlers.byAddress
+      ...legacyQueries
     },
     { due: Retention.due, onDue: Retention.onDue }
   )

@@ -63,7 +63,7 @@ interface Search extends Omit<Payload<"Unread">, "claimed"> {
 }
 
 /** The undelivered messages in these shards that are due, oldest first. */
-const search = (state: MailboxesState, { addresses, isClaimed, limit, now, shards }: Search) => {
+export const search = (state: MailboxesState, { addresses, isClaimed, limit, now, shards }: Search) => {
   const { delayed, ready } = deliveryQueueOf(state)
   const [all, isWanted, maxCount] = [new Set(shards), isAmong(addresses), limit ?? Number.POSITIVE_INFINITY]
   const found: Array<Waiting> = []
@@ -82,7 +82,7 @@ const search = (state: MailboxesState, { addresses, isClaimed, limit, now, shard
   })
 }
 
-const countFittingMessages = (found: ReturnType<typeof search>): number =>
+export const countFittingMessages = (found: ReturnType<typeof search>): number =>
   countFitting(found, ({ stored }) => sizeOf(stored))
 
 export const unread = (state: MailboxesState, { claimed, ...request }: Payload<"Unread">) => {
@@ -137,24 +137,3 @@ export const requests = (state: MailboxesState, { after, entity, tag, type }: Pa
   }
   return { texts, last: null }
 }
-
-/** The query that older versions use. They identify claimed messages by ID, and query again for the rest. */
-export const waiting = (
-  state: MailboxesState,
-  { claimed, ...request }: Payload<"Waiting">
-): ReadonlyArray<StoredMessage> => {
-  const found = search(state, { ...request, isClaimed: ({ id, note = id }) => claimed.has(note) })
-  return found.slice(0, countFittingMessages(found)).map(({ stored }) => stored)
-}
-
-export const waitingById = (
-  state: MailboxesState,
-  { ids, now }: Payload<"WaitingById">
-): ReadonlyArray<StoredMessage> =>
-  letters(state, { names: ids.map((id) => [id, null]), now }).filter((stored) => stored !== null)
-
-export const replies = (state: MailboxesState, request: Payload<"Replies">): ReadonlyArray<string> =>
-  answers(state, { ...request, skip: 0 }).texts
-
-export const byAddress = (state: MailboxesState, request: Payload<"ByAddress">): ReadonlyArray<string> =>
-  requests(state, { ...request, after: "" }).texts

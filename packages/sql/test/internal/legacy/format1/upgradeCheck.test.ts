@@ -2,13 +2,13 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Logger } from "effect"
 import { TestClock } from "effect/testing"
-import { Database } from "../../../src/internal/database/database.ts"
-import { MemoryStore } from "../../../src/internal/database/memoryStore.ts"
-import { encodeV4 } from "../../../src/internal/protocol/commandCodec.ts"
-import { pack } from "../../../src/internal/protocol/packedCommands.ts"
-import * as FormatUpgrade from "../../../src/internal/replica/formatUpgrade.ts"
-import { StuckApply } from "../../../src/internal/workers/stuckApply.ts"
-import { command, OneDatabase, request, summarize } from "../../OneDatabase.ts"
+import { Database } from "../../../../src/internal/database/database.ts"
+import { MemoryStore } from "../../../../src/internal/database/memoryStore.ts"
+import * as FormatUpgrade from "../../../../src/internal/legacy/formatUpgrade.ts"
+import { encodeV4 } from "../../../../src/internal/protocol/commandCodec.ts"
+import { pack } from "../../../../src/internal/protocol/packedCommands.ts"
+import { StuckApply } from "../../../../src/internal/workers/stuckApply.ts"
+import { command, OneDatabase, request, summarize } from "../../../OneDatabase.ts"
 
 const inVersion1 = (...statements: ReadonlyArray<string>): OneDatabase => {
   const one = new OneDatabase()

@@ -6,7 +6,7 @@
  * unusual arguments: `strftime` for an integer format, `log` for non-numeric text, and `pow` for ±1 raised to infinity
  * or NULL raised to 0.
  */
-import { listAt, type Token, unquoted } from "../parsing/scanner.ts"
+import { listAt, type Token, unquoted } from "../../parsing/scanner.ts"
 
 type Tokens = ReadonlyArray<Token>
 

@@ -3,7 +3,7 @@
  * flush for the first time. At format version 2, the authorizer denies that write, so the query fails on every node.
  * Old log entries must still fail in the same way when they are replayed.
  */
-import { tokensOf } from "../parsing/scanner.ts"
+import { tokensOf } from "../../parsing/scanner.ts"
 
 export class OpenedIndexes {
   readonly #created = new Set<string | null>()

@@ -4,7 +4,7 @@
  * version of the service, and reject the command permanently.
  */
 import type { Call, RunCommands } from "../protocol/clientMessages.ts"
-import type { ServedService } from "./queryHandler.ts"
+import type { ServedService } from "../server/queryHandler.ts"
 
 /** The first protocol version whose clients remove these fields themselves. */
 const prunesFrom = 3

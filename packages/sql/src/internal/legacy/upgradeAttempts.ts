@@ -1,6 +1,6 @@
-/** Applies format upgrades, and records a failure so that `replica/formatUpgrade.ts` can back off. */
+/** Applies format upgrades, and records a failure so that `formatUpgrade.ts` can back off. */
+import type { SqliteConnection } from "../database/connection/sqliteConnection.ts"
 import type { FormatVersion, LogCommand, Reply } from "../protocol/statement.ts"
-import type { SqliteConnection } from "./connection/sqliteConnection.ts"
 
 export interface FailedUpgrade {
   readonly index: number

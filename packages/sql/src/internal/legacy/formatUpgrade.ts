@@ -12,13 +12,13 @@ import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import type { Scope } from "effect/Scope"
 import type { Database } from "../database/database.ts"
-import type { FailedUpgrade } from "../database/upgradeAttempts.ts"
 import { encodeV4 } from "../protocol/commandCodec.ts"
 import type { FormatVersion } from "../protocol/statement.ts"
 import { orBusy } from "../transactions/optimisticExecution.ts"
 import { Pending } from "../workers/applyPipeline.ts"
 import type { Call } from "../workers/calls.ts"
 import { lacking } from "./memberSupport.ts"
+import type { FailedUpgrade } from "./upgradeAttempts.ts"
 
 const newest = 4
 

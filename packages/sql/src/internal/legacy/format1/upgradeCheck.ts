@@ -6,17 +6,17 @@
  * check reads only the schema, so it is fast and also covers future rows.
  */
 import type { DatabaseSync } from "node:sqlite"
-import { listAt, tokensOf } from "../parsing/scanner.ts"
+import { quote } from "../../database/catalog.ts"
+import { listAt, tokensOf } from "../../parsing/scanner.ts"
 import {
   checkExpressions,
   dateCalls,
   generatedExpressions,
   readsClock,
   rowExpressions
-} from "../semantics/dateExpressions.ts"
-import { argumentRewrites, epochRewrite, ignoresEpochType, isExactSum } from "../semantics/stableExpressions.ts"
-import { quote } from "./catalog.ts"
-import { callsChangedFunction } from "./formatVersion.ts"
+} from "../../semantics/dateExpressions.ts"
+import { callsChangedFunction } from "./migration.ts"
+import { argumentRewrites, epochRewrite, ignoresEpochType, isExactSum } from "./stableExpressions.ts"
 
 /** Whether a declared type has `INTEGER`, `REAL` or `NUMERIC` affinity. `ANY` has no affinity in a `STRICT` table. */
 const isNumeric = (type: string): boolean => /int/i.test(type) || !/char|clob|text|blob|any|^$/i.test(type)

@@ -1,5 +1,5 @@
 /**
- * Commits of older clients, which send no sequence number.
+ * Commits of 0.4.0 clients, which send no sequence number.
  *
  * Such a client retries after `NotLeader` or `Busy` until its timeout, and then reports "nothing was written". That may
  * be false if a proxy has also sent the commit to another member. But `NotLeader` and `Busy` are the only errors that
@@ -11,7 +11,7 @@ import * as Monotonic from "effect-raft/shared/Monotonic"
 import * as Effect from "effect/Effect"
 import type { Failure, Transaction } from "../client/backend.ts"
 import type { Reply } from "../protocol/statement.ts"
-import { commitOnce, type Member } from "./deduplication.ts"
+import { commitOnce, type Member } from "../remote/deduplication.ts"
 
 /** The number of rejected commit IDs that a member remembers. An ID takes at most 50 bytes. */
 const maxRejected = 10_000
