@@ -23,10 +23,10 @@ const membersOf = (count: number) =>
   Effect.map(freePorts(count), (ports) => ports.map((port, at) => ({ id: `n${at + 1}`, address: `127.0.0.1:${port}` })))
 
 const versionOf = (sql: SqlClient.SqlClient) =>
-  Effect.map(sql`SELECT typeof(unixepoch())`.values, ([row]) => row?.[0] === "real" ? 1 : 2)
+  Effect.map(sql`SELECT typeof(unixepoch())`.values, ([row]) => row?.[0] === "real" ? 1 : 4)
 
 const upgraded = (sql: SqlClient.SqlClient) =>
-  Effect.repeat(versionOf(sql), { until: (version) => version === 2, schedule: Schedule.spaced(50) })
+  Effect.repeat(versionOf(sql), { until: (version) => version === 4, schedule: Schedule.spaced(50) })
 
 const schema = [
   "CREATE TABLE notes (n INTEGER, value)",
@@ -34,7 +34,7 @@ const schema = [
   "CREATE TABLE strict (n INTEGER) STRICT"
 ]
 
-/** Each of these statements has a different effect in version 2. */
+/** Each of these statements has a different effect in version 4. */
 const changed = (sql: SqlClient.SqlClient, n: number) =>
   Effect.all([
     sql`INSERT INTO notes VALUES (${n}, 'at-' || unixepoch('2026-03-01'))`,
@@ -88,7 +88,7 @@ it.live("an older version's database file, snapshot and log give the same rows, 
       if (name !== "file") rmSync(join(root, name, "n1.db"))
       const { sql, stop } = yield* start(Current, name)
       assert.deepStrictEqual(yield* contentOf(sql), expected, name)
-      assert.strictEqual(yield* versionOf(sql), 2)
+      assert.strictEqual(yield* versionOf(sql), 4)
       yield* assertIntact(sql)
       yield* stop
     }
@@ -128,7 +128,7 @@ it.live("a generated column that would change keeps format version 1 until its t
 
 it.live.each([
   { release: "0f91b06", Older: Released, format: 1 },
-  { release: "5fae3e6", Older: await load("5fae3e6"), format: 2 }
+  { release: "159a3f6", Older: await load("159a3f6"), format: 4 }
 ])(
   "a rolling upgrade from $release under load has format $format until the last node",
   ({ format, Older }) =>
@@ -159,7 +159,7 @@ it.live.each([
         yield* changed(node.sql, step)
         const isLast = step === steps.length - 1
         for (const { sql } of nodes) {
-          assert.strictEqual(yield* isLast ? upgraded(sql) : versionOf(sql), isLast ? 2 : format)
+          assert.strictEqual(yield* isLast ? upgraded(sql) : versionOf(sql), isLast ? 4 : format)
         }
         // The release must be able to restore it.
         if (step === 0) yield* node.raft.snapshot
@@ -178,14 +178,14 @@ it.live.each([
     }))
 )
 
-it.live("a new cluster has version 2 from its first statement, while a member is down", () =>
+it.live("a new cluster has version 4 from its first statement, while a member is down", () =>
   quietly(Effect.gen(function*() {
     const directory = yield* temporaryDirectory
     const members = yield* membersOf(3)
     const start = (at: number) => Current.start(directory, members, members[at]!)
     const nodes = yield* Effect.forEach([0, 1], start)
-    for (const { sql } of nodes) assert.strictEqual(yield* versionOf(sql), 2)
-    assert.strictEqual(yield* versionOf((yield* start(2)).sql), 2)
+    for (const { sql } of nodes) assert.strictEqual(yield* versionOf(sql), 4)
+    assert.strictEqual(yield* versionOf((yield* start(2)).sql), 4)
   })))
 
 it.live("a new cluster with an older member keeps version 1, whichever member gets the first statement", () =>

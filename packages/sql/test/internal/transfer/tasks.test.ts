@@ -68,6 +68,7 @@ describe("an import and an export", () => {
     "PRAGMA encoding = 'UTF-16le'",
     "PRAGMA encoding = 'UTF-16be'",
     "PRAGMA auto_vacuum = FULL",
+    "CREATE TABLE hours (at, hour AS (unixepoch(at) / 3600))",
     "PRAGMA auto_vacuum = INCREMENTAL",
     "CREATE VIRTUAL TABLE trigrams USING fts5(a, tokenize=trigram, detail=none)",
     "CREATE VIRTUAL TABLE \"no sizes\" USING fts4(a, matchinfo=fts3); CREATE VIRTUAL TABLE oldest USING fts3(a)",
@@ -85,7 +86,7 @@ describe("an import and an export", () => {
         {
           using database = new DatabaseSync(replica)
           const member = new SqliteConnection(database)
-          assert.strictEqual(member.version, 2)
+          assert.strictEqual(member.version, 4)
           assert.deepEqual(member.rowsOf("PRAGMA integrity_check"), [{ integrity_check: "ok" }])
         }
         assert.deepStrictEqual(exported(), { warnings: [] })

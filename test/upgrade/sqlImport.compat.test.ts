@@ -1,0 +1,62 @@
+/** 0.5.0 imports a database at format version 2, and logs writes under it until every member has connected. */
+import { assert, it } from "@effect/vitest"
+import { Effect, Logger, Schedule } from "effect"
+import type { SqlClient } from "effect/sql"
+import { TestConsole } from "effect/testing"
+import { rmSync } from "node:fs"
+import { join } from "node:path"
+import { pathToFileURL } from "node:url"
+import { effectRaft } from "../../packages/cli/test/Directory.ts"
+import { exec } from "../../packages/sql/test/plainFiles.ts"
+import { temporaryDirectory } from "../../packages/sql/test/temporaryDirectory.ts"
+import { freePorts } from "../freePorts.ts"
+import { copyPrograms } from "../released/Release.ts"
+import type * as SqlImport from "./SqlImport.ts"
+import * as Current from "./SqlNode.ts"
+
+const programs = copyPrograms("159a3f6", ["SqlNode.ts", "SqlImport.ts"].map((name) => join(import.meta.dirname, name)))
+const urlOf = (name: string) => pathToFileURL(join(programs, name)).href
+const Released: typeof Current = await import(/* @vite-ignore */ urlOf("SqlNode.ts"))
+const { importFile }: typeof SqlImport = await import(/* @vite-ignore */ urlOf("SqlImport.ts"))
+
+/** Stores `changes()` after a full-text write of two rows: 1 at format version 2, and 2 at version 4. */
+const write = (sql: SqlClient.SqlClient) =>
+  sql`INSERT INTO words VALUES ('a'), ('b'); INSERT INTO seen VALUES (changes())`
+
+const seenBy = (sql: SqlClient.SqlClient) => Effect.map(sql`SELECT * FROM seen`.values, (rows) => rows.flat())
+
+const upgradedSchema = (sql: SqlClient.SqlClient) =>
+  Effect.repeat(Effect.map(sql`SELECT * FROM sqlite_schema`, (rows) => JSON.stringify(rows)), {
+    until: (text) => text.includes("version4"),
+    schedule: Schedule.spaced(50)
+  })
+
+it.live("the log of an imported database replays, upgrades and rolls back", () =>
+  Effect.gen(function*() {
+    const root = yield* temporaryDirectory
+    const [source, file, data] = [join(root, "app.db"), join(root, "app.backup"), join(root, "data")]
+    const members = (yield* freePorts(3)).map((port, at) => ({ id: `n${at + 1}`, address: `127.0.0.1:${port}` }))
+    exec(source, "CREATE VIRTUAL TABLE words USING fts4 (word); CREATE TABLE seen (changes)")
+    yield* importFile(source, { file })
+    const list = members.map(({ address, id }) => `${id}=${address}`).join()
+    const { code, err } = yield* effectRaft("restore", file, data, "--cluster", "raft", "--members", list)
+    assert.strictEqual(code, 0, err)
+
+    const start = (version: typeof Current, at: number) => version.start(data, members, members[at]!)
+    const [released, stopped] = yield* Effect.all([start(Released, 0), start(Released, 1)])
+    yield* write(released.sql)
+    yield* stopped.stop
+    rmSync(join(data, "n2.db"))
+    const replayed = yield* start(Current, 1)
+    yield* write(replayed.sql)
+
+    const clients = [released, replayed, yield* start(Current, 2)].map(({ sql }) => sql)
+    assert.strictEqual(new Set(yield* Effect.forEach(clients, upgradedSchema)).size, 1)
+    yield* write(replayed.sql)
+    for (const sql of clients) assert.deepStrictEqual(yield* seenBy(sql), [1, 1, 2])
+
+    yield* replayed.stop
+    const rolledBack = yield* start(Released, 1)
+    yield* write(rolledBack.sql)
+    assert.deepStrictEqual(yield* seenBy(rolledBack.sql), [1, 1, 2, 2])
+  }).pipe(Effect.scoped, Effect.provide([Logger.layer([]), TestConsole.layer])))
