@@ -1,6 +1,7 @@
 /**
- * Tests that the state check accepts and rejects the same states as each release since 0f91b06. Its result can decide
+ * Tests that the legacy rule accepts and rejects the same states as each release since 0f91b06. Its result can decide
  * whether a command takes effect, so any change would make a node that replays the log reach a different state.
+ * `test/states/replay.compat.test.ts` covers normalization.
  */
 import { assert, it } from "@effect/vitest"
 import { Effect, Logger, Schema, Stream } from "effect"

@@ -1,5 +1,17 @@
 /** Generates state schemas with values and updates, and describes all that a handler can observe of a value. */
-import { Duration, Equal, Hash, HashMap, HashSet, Option, Result, Schema, SchemaTransformation } from "effect"
+import {
+  Chunk,
+  DateTime,
+  Duration,
+  Equal,
+  Hash,
+  HashMap,
+  HashSet,
+  Option,
+  Result,
+  Schema,
+  SchemaTransformation
+} from "effect"
 import * as SortedMap from "effect-raft/SortedMap"
 
 type Codec = Schema.Codec<unknown, unknown>
@@ -22,12 +34,12 @@ export interface Generated {
   readonly next: (random: Random, old?: unknown) => unknown
 }
 
-const pick = <A>(random: Random, [first, ...others]: readonly [A, ...ReadonlyArray<A>]): A => {
+export const pick = <A>(random: Random, [first, ...others]: readonly [A, ...ReadonlyArray<A>]): A => {
   const index = random(1 + others.length)
   return index === 0 ? first : others[index - 1] as A
 }
 
-const leaf = (schema: Codec, values: () => readonly [unknown, ...ReadonlyArray<unknown>]): Generated => ({
+export const leaf = (schema: Codec, values: () => readonly [unknown, ...ReadonlyArray<unknown>]): Generated => ({
   schema,
   next: (random) => pick(random, values())
 })
@@ -44,7 +56,7 @@ const Decimal = Schema.String.pipe(
 )
 
 /** It restores 0.58 as 0.57, and 0.57 as 0.56. */
-const Price = Schema.Int.pipe(Schema.decodeTo(
+export const Price = Schema.Int.pipe(Schema.decodeTo(
   Schema.Finite,
   SchemaTransformation.transform({ decode: (cents) => cents / 100, encode: (price) => Math.floor(100 * price) })
 ))
@@ -131,16 +143,19 @@ const besideInvalid = ({ next, schema }: Generated): Generated => ({
 
 const deep: unknown = JSON.parse(`${"[".repeat(3000)}${"]".repeat(3000)}`)
 
+/** One of its values can overflow the stack, unless the depth limit rejects it. */
+export const overflowing = leaf(Schema.Struct({}), () => [{}, { a: 1 }, { a: { b: 1 } }, { deep }])
+
 const errors = besideInvalid(leaf(Failed, () => [new Failed({}), new Failed({ message: "a", cause: "b" })]))
 
-const leaves = [
+export const leaves = [
   ...keys,
   errors,
   besideInvalid(leaf(
     Schema.Union([Schema.Struct({ tag: Schema.Literal(1n) }), Schema.Struct({ tag: Schema.Literal("1") })]),
     () => [{ tag: 1n }, { tag: 1n }, { tag: "1" }]
   )),
-  leaf(Schema.Struct({}), () => [{}, { a: 1 }, { a: { b: 1 } }, { deep }]),
+  overflowing,
   leaf(Schema.Number, () => [0, -0, 1, Number.NaN, Infinity]),
   leaf(Decimal, () => [0, -0, 1]),
   leaf(Schema.BigInt, () => [1n, 2n]),
@@ -308,13 +323,13 @@ export const observe = (value: unknown, seen = new Set<unknown>()): string => {
   seen.add(value)
   const all = (parts: Iterable<unknown>) => Array.from(parts, (part) => observe(part, seen))
   if (HashMap.isHashMap(value) || HashSet.isHashSet(value)) return `${mark}hashed(${all(value).toSorted().join()})`
-  if (Duration.isDuration(value)) return JSON.stringify(value)
+  if (Duration.isDuration(value) || DateTime.isDateTime(value)) return JSON.stringify(value)
   const type = mark + (value.constructor?.name ?? "no prototype")
   if (value instanceof Cached) return `${type}(${observe(Object.assign(value, { cache: [value] }).order, seen)})`
   if (value instanceof Failed) return `${type}(${all([value.message, value.cause]).join()})`
   if (value instanceof Money) return `${type}(${value.price})`
   if (value instanceof Date) return `${type}(${value.getTime()})`
   const isIterable = Array.isArray(value) || value instanceof Map || value instanceof Set ||
-    SortedMap.isSortedMap(value)
+    SortedMap.isSortedMap(value) || Chunk.isChunk(value)
   return `${type}(${all(isIterable ? value : Object.entries(value)).join()})`
 }

@@ -8,13 +8,14 @@ import { pathToFileURL } from "node:url"
 import { copyPrograms } from "../released/Release.ts"
 import { Bookings } from "./Bookings.ts"
 
-const programs = copyPrograms("0f91b06", [join(import.meta.dirname, "Bookings.ts")])
-const older: { Bookings: typeof Bookings } = await import(
-  /* @vite-ignore */ pathToFileURL(join(programs, "Bookings.ts")).href
-)
+const load = (release: string): Promise<{ Bookings: typeof Bookings }> => {
+  const programs = copyPrograms(release, [join(import.meta.dirname, "Bookings.ts")])
+  return import(/* @vite-ignore */ pathToFileURL(join(programs, "Bookings.ts")).href)
+}
 
 const versions = {
-  older: older.Bookings.layer,
+  older: (await load("0f91b06")).Bookings.layer,
+  "0.5.0": (await load("159a3f6")).Bookings.layer,
   current: Bookings.layer,
   reversible: (options: Raft.Options) =>
     Layer.provide(Bookings.layer(options), Layer.succeed(Replicated.NormalizesStates, false))
@@ -97,3 +98,25 @@ it("with NormalizesStates set to false, the cluster disables normalization and c
     const legacy = JSON.stringify([{ name: "bob", row: 2 }, { ann: 1, bob: 2 }])
     assert.deepStrictEqual(yield* Effect.forEach(ids, show), [legacy, legacy, legacy])
   })))
+
+it.each(["log", "snapshot"])(
+  "a cluster goes from 0.5.0 to this version and back, node by node, from its %s",
+  (source) =>
+    scenario(Effect.fnUntraced(function*({ book, restart, show, snapshot, status }) {
+      for (const id of ids) yield* restart(id, "0.5.0")
+      const rows: Record<string, number> = {}
+      for (const version of ["current", "0.5.0", "current"] as const) {
+        for (const id of ids) {
+          if (source === "snapshot") yield* snapshot(id)
+          yield* restart(id, version)
+          const row = Object.keys(rows).length
+          rows[`r${row}`] = row
+          yield* book(`r${row}`, row)
+          for (const member of ids) {
+            assert.strictEqual(yield* show(member), JSON.stringify([{ row }, rows]))
+            assert.deepStrictEqual((yield* status(member)).alarms ?? [], [])
+          }
+        }
+      }
+    }))
+)

@@ -4,8 +4,6 @@ import { assert, it } from "@effect/vitest"
 import { Context, Effect, Layer, Logger, Schema } from "effect"
 import { Raft, Replicated, SortedMap } from "effect-raft"
 import { inspect } from "node:util"
-import * as Codecs from "../../../src/internal/service/codec/codecs.ts"
-import { capability, findingsFor } from "../../../src/internal/service/determinism/stateRule.ts"
 import * as TypedCluster from "../../TypedCluster.ts"
 
 const virtualTime = Layer.merge(RunningClock.layer, Logger.layer([]))
@@ -59,21 +57,3 @@ it.effect.each<KeySchema>([Schema.Tuple([Schema.Int]), Schema.Array(Schema.Int)]
       assert.strictEqual(yield* Effect.delay(Context.get(node, Keys).Rebuild({}), "2 seconds"), "done")
     }).pipe(Effect.provideService(Replicated.RefusesInvalidStates, true), Effect.provide(virtualTime), Effect.scoped)
 )
-
-it.each([true, false])(
-  "a key keeps -0, as in older versions, until exact-keys is enabled (enabled: %s)",
-  (isEnabled) => {
-    const { rules } = Codecs.make({ commands: {}, state: SortedMap.schema(Schema.fromJsonString(Pair), Schema.Int) })
-    const findings = findingsFor([capability, ...isEnabled ? ["effect-raft/exact-keys"] : []])
-    for (const before of [undefined, SortedMap.make([[0, "a"], 1])]) {
-      const kept = rules.normalize(before, SortedMap.make([[-0, "a"], 1]), findings)
-      assert.deepStrictEqual(SortedMap.isSortedMap(kept) && [...kept], [[[isEnabled ? 0 : -0, "a"], 1]])
-    }
-  }
-)
-
-it("plain keys do not request exact-keys, which would prevent a rollback", () => {
-  for (const key of [Pair, Schema.Finite, Schema.String]) {
-    assert.isFalse(Codecs.make({ commands: {}, state: SortedMap.schema(key, Schema.Int) }).needsExactKeys)
-  }
-})

@@ -99,7 +99,7 @@ it("expired tickets are bounded, refunded once, and dropped when their element i
   assert.isEmpty([...QueueHandlers.settle(taken, { ticket: "42", result: "done", delay: 0 }, 42).expired ?? []])
 })
 
-it.effect("EnableRefunds is admitted only once all members have agreed on a capability of this version", () =>
+it.effect("EnableRefunds is admitted only once normalization is enabled", () =>
   Effect.gen(function*() {
     const { abilities = [], checkFor } = yield* Queues.layer.machine
     const isAdmitted = (agreed: ReadonlyArray<string>) =>
@@ -107,7 +107,7 @@ it.effect("EnableRefunds is admitted only once all members have agreed on a capa
         const check = checkFor?.([], agreed)
         return check?.isUniform === true || check?.obstacle(JSON.stringify([tag, {}])) === undefined
       })
-    assert.deepStrictEqual(isAdmitted(["effect-raft/normalized-states"]), [true, false])
+    assert.deepStrictEqual(isAdmitted([]), [false, false])
     assert.deepStrictEqual(isAdmitted(abilities), [true, true])
   }).pipe(Effect.scoped))
 

@@ -4,9 +4,11 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Layer, Logger, Result, Schema, SchemaGetter } from "effect"
 import { Locks, Raft, Replicated } from "effect-raft"
 import { inspect } from "node:util"
+import { hasAmbiguousUnion } from "../../../../src/internal/service/codec/ambiguousUnions.ts"
 import * as Codecs from "../../../../src/internal/service/codec/codecs.ts"
 import * as PayloadEncoder from "../../../../src/internal/service/codec/payloadEncoder.ts"
-import { ruleFor } from "../../../../src/internal/service/determinism/stateRule.ts"
+import { shapeOf } from "../../../../src/internal/service/codec/schema/shape.ts"
+import { findingsFor } from "../../../../src/internal/service/legacy/capabilities.ts"
 import * as StateMigrations from "../../../../src/internal/service/upgrade/stateMigrations.ts"
 import { wrappers } from "../../../OverlappingUnions.ts"
 import { SeededRandom } from "../../../SeededRandom.ts"
@@ -14,7 +16,8 @@ import { SeededRandom } from "../../../SeededRandom.ts"
 type Codec = Schema.Codec<unknown, unknown>
 
 const [Narrow, Wide] = [Schema.Struct({ a: Schema.Int }), Schema.Struct({ a: Schema.Int, b: Schema.Int })]
-const [normalizedStates, unionFields] = ["effect-raft/normalized-states", "effect-raft/union-fields"]
+/** The capabilities that 0.5.0 requests for every schema. */
+const always = ["effect-raft/normalized-states", "effect-raft/exact-fields"]
 
 const codecsOf = (schema: Codec) =>
   Codecs.make({ state: schema, commands: { Put: { payload: Schema.Struct({ value: schema }) } } })
@@ -62,7 +65,7 @@ describe("a union of wrapped structs that overlap", () => {
 
   it("keeps every declared field of a state, also in a snapshot, or fails the command", () =>
     holds((codecs) => (value) => {
-      const kept = codecs.rules[ruleFor([normalizedStates, unionFields])](undefined, value, { invalid: undefined })
+      const kept = codecs.rules.normalized(undefined, value, { invalid: undefined })
       return Result.getOrElse(Result.try(() => restore(codecs, kept)), () => "not restored")
     }))
 
@@ -77,7 +80,7 @@ describe("a union of wrapped structs that overlap", () => {
   it("replays older entries as before", () => {
     const { decodeCommand, rules } = codecsOf(Lists)
     const [sent, kept] = [[{ a: 1, b: 2 }], [{ a: 1 }]]
-    assert.deepStrictEqual(rules[ruleFor([normalizedStates])](undefined, sent, { invalid: undefined }), kept)
+    assert.deepStrictEqual(rules.normalized(undefined, sent, findingsFor(always)), kept)
     assert.deepStrictEqual(decodeCommand(JSON.stringify(["Put", { value: sent }]), true), ["Put", { value: kept }])
   })
 
@@ -109,10 +112,10 @@ describe("a union of wrapped structs that overlap", () => {
       }))
   })
 
-  it("needs no capability if its members are distinguishable or have no fields", () => {
+  it("is not ambiguous if its members are distinguishable or have no fields", () => {
     const tagged = Schema.Union([Schema.TaggedStruct("A", Narrow.fields), Schema.TaggedStruct("B", Wide.fields)])
     const lists = Schema.Union([Schema.Array(Schema.Int), Schema.Array(Schema.String), Narrow])
-    for (const schema of [Schema.NullOr(tagged), lists]) assert.isFalse(codecsOf(schema).hasAmbiguousUnion)
+    for (const schema of [Schema.NullOr(tagged), lists]) assert.isFalse(hasAmbiguousUnion(schema.ast))
   })
 })
 
@@ -132,15 +135,21 @@ describe("a union whose tags are not in the JSON", () => {
       const codecs = codecsOf(schema)
       const outcomes = [
         () => Object(codecs.decodeCommand(codecs.encodeCommand("Put", { value }), true)[1]).value,
-        () => restore(codecs, codecs.rules.tagged(undefined, value, { invalid: undefined }))
+        () => restore(codecs, codecs.rules.normalized(undefined, value, { invalid: undefined }))
       ].map((deliver) => Result.getOrElse(Result.try(deliver), () => "rejected"))
       assert.deepStrictEqual(outcomes, isKept ? [value, value] : ["rejected", "rejected"])
     }
   )
 
-  it("replays older entries as before", () => {
-    const rule = codecsOf(Same).rules[ruleFor([normalizedStates, unionFields])]
-    assert.deepStrictEqual(rule(undefined, b, { invalid: undefined }), b)
+  it("is rejected without encoded-tags if exact-types checks the union for its Void member", () => {
+    const members = ["A", "B"].map((tag) => Schema.Struct({ _tag: Schema.tagDefaultOmit(tag), ...Narrow.fields }))
+    const { rules } = codecsOf(Schema.Array(Schema.Union([...members, Schema.Void])))
+    assert.throws(() => rules.normalized(undefined, b, findingsFor([...always, "effect-raft/exact-types"])), /_tag/)
+  })
+
+  it("stores the restored member until encoded-tags is enabled", () => {
+    const kept = codecsOf(Same).rules.normalized(undefined, b, findingsFor([...always, "effect-raft/union-fields"]))
+    assert.deepStrictEqual(kept, [{ _tag: "A", a: 1 }])
   })
 
   it.effect("fails the command in a cluster", () => {
@@ -196,18 +205,17 @@ describe("a union whose tags are not in the JSON", () => {
   const withTag = (_tag: Codec, value: Codec) =>
     Schema.Union([Schema.TaggedStruct("Off", {}), Schema.Struct({ _tag, value })])
 
-  it("is normalized by parts and needs no capability if the JSON still identifies each member", () => {
+  it("is normalized by parts if the JSON still identifies each member", () => {
     for (const tag of [Schema.tagDefaultOmit("On"), Schema.Literal("on").transform("On")]) {
-      assert.isFalse(codecsOf(withTag(tag, Schema.Array(Schema.NullOr(Schema.Int)))).hasEncodedTag)
+      assert.isFalse(Object(shapeOf(withTag(tag, Schema.Array(Schema.NullOr(Schema.Int))).ast)).hasEncodedTag)
     }
-    assert.isTrue(codecsOf(withTag(Schema.Literal("Off").transform("On"), Schema.Int)).hasEncodedTag)
+    assert.isTrue(Object(shapeOf(withTag(Schema.Literal("Off").transform("On"), Schema.Int).ast)).hasEncodedTag)
   })
 
   it("rejects an invalid member whose snapshot would select another member of a nested union", () => {
     const limit = Schema.Union([Schema.FiniteFromString, Schema.Literal("auto")])
-    const { hasEncodedTag, rules } = codecsOf(withTag(Schema.tagDefaultOmit("On"), Schema.Tuple([Schema.Int, limit])))
-    assert.isTrue(hasEncodedTag)
-    assert.throws(() => rules.tagged(undefined, { _tag: "On", value: [1.5, "auto"] }, { invalid: undefined }))
+    const { rules } = codecsOf(withTag(Schema.tagDefaultOmit("On"), Schema.Tuple([Schema.Int, limit])))
+    assert.throws(() => rules.normalized(undefined, { _tag: "On", value: [1.5, "auto"] }, { invalid: undefined }))
   })
 })
 
@@ -253,7 +261,7 @@ describe("a state that fails a check", () => {
         const row = Schema.Struct({ count: Schema.Int, union: inside.schema(union) })
         const codecs = codecsOf(Schema.Struct({ row: around.schema(row) }))
         const state = { row: around.value({ count: 1.5, union: inside.value(member) }) }
-        const outcome = Result.try(() => codecs.rules.normalize(undefined, state, { invalid: undefined }))
+        const outcome = Result.try(() => codecs.rules.normalized(undefined, state, { invalid: undefined }))
         if (Result.isFailure(outcome)) continue
         kept++
         const restored = restore(codecs, outcome.success)

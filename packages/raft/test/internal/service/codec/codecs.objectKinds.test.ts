@@ -68,7 +68,7 @@ const send = (schema: Codec, value: unknown) => {
   return decode(encode(value))
 }
 const store = ({ ast }: Codec, value: unknown, before?: unknown) =>
-  Normalize.make(ast)(before, value, { invalid: undefined, checksTypes: true, keepsFields: true })
+  Normalize.make(ast)(before, value, { invalid: undefined })
 const withNote = (value: object) => Object.assign(value, { note: undefined })
 
 const paths: ReadonlyArray<readonly [string, (schema: Codec, value: object) => unknown]> = [

@@ -32,7 +32,7 @@ type Codec = Schema.Codec<unknown, unknown>
 
 const [Narrow, Wide] = [Schema.Struct({ a: Schema.Int }), Schema.Struct({ a: Schema.Int, b: Schema.Int })]
 const Lists = Schema.Union([Schema.Array(Narrow), Schema.Array(Wide)])
-const [normalizedStates, unionFields] = ["effect-raft/normalized-states", "effect-raft/union-fields"]
+
 const quiet = Effect.provide(Logger.layer([]))
 const inSteps = <A, E, R>(effect: Effect.Effect<A, E, R>) => settle(effect, 500)
 
@@ -385,22 +385,15 @@ describe("an overlapping union", () => {
       const state = yield* Effect.delay(Context.get(context, Cell).Get(), 1000)
       assert.deepStrictEqual(state, { a: 1 })
       assert.notInstanceOf(state, Point)
-      assert.match(logged.join(), /initial state of test\/Cell would lose the type/)
+      assert.match(logged.join(), /initial state of test\/Cell .*would lose the type/)
     }).pipe(inSteps))
 
-  it.effect("is normalized as by the version that agreed on the entry", () =>
+  it.effect("keeps its fields beside a collection when normalization starts", () =>
     Effect.gen(function*() {
       const state = Schema.Struct({ list: Schema.Array(Schema.Int), union: Schema.Union([Narrow, Wide]) })
       const { layer } = cellOf(state, { list: [], union: { a: 1, b: 2 } })
-      for (
-        const [agreed, union] of [
-          [[normalizedStates], { a: 1 }],
-          [[normalizedStates, unionFields], { a: 1, b: 2 }]
-        ] as const
-      ) {
-        const machine = yield* layer.machine
-        yield* agree(machine, agreed)
-        assert.deepStrictEqual(yield* get(machine), { list: [], union })
-      }
+      const machine = yield* layer.machine
+      yield* agree(machine, machine.abilities ?? [])
+      assert.deepStrictEqual(yield* get(machine), { list: [], union: { a: 1, b: 2 } })
     }))
 })

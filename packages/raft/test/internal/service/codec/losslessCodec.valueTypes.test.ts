@@ -45,13 +45,13 @@ const machineOf = (schema: Codec, value?: unknown) =>
     { Store: () => [{ all: [value] }, undefined], Send: (state) => [state, undefined] }
   ).machine
 
-/** Whether a command can store the value, before and after the cluster enables `exact-types` and `exact-fields`. */
+/** Whether a command can store the value, before and after the cluster enables `exact-types`. */
 const isStored = (schema: Codec, value: unknown) =>
   Effect.forEach(
     [false, true],
     Effect.fnUntraced(function*(isEnabled) {
       const { abilities = [], agree, apply } = yield* machineOf(schema, value)
-      yield* agree?.(abilities.filter((name) => isEnabled || !name.startsWith("effect-raft/exact-"))) ?? Effect.void
+      yield* agree?.(abilities.filter((name) => isEnabled || name !== "effect-raft/exact-types")) ?? Effect.void
       const payload = serviceOf(schema).encodeCommand("Store", {})
       const [reply] = yield* apply([{ position: { term: 1, index: 1 }, payload }])
       return !(reply instanceof CommandFailed)
@@ -64,16 +64,16 @@ describe("a value that a union would convert to another member", () => {
     ["a nested class", Schema.Array(Deposit), Schema.Array(Withdrawal), [new Withdrawal({ a: 1 })], false],
     ["an array after a set", Schema.HashSet(Schema.Int), Schema.Array(Schema.Int), [1, 1], false],
     ["a struct after Void", Schema.Void, Narrow, { a: 1 }, true],
-    ["a class after a struct", Narrow, Deposit, new Deposit({ a: 1 }), true],
+    ["a class after a struct", Narrow, Deposit, new Deposit({ a: 1 }), false],
     ["a date after optional fields", Optional, Schema.Date, new Date(1), true],
     [
       "a Map after a record",
       Schema.Record(Schema.String, Schema.Int),
       Schema.ReadonlyMap(Schema.Int, Schema.Int),
       new Map([[1, 2]]),
-      true
+      false
     ],
-    ["a redacted class", Schema.Redacted(Narrow), Schema.Redacted(Deposit), Redacted.make(new Deposit({ a: 1 })), true]
+    ["a redacted class", Schema.Redacted(Narrow), Schema.Redacted(Deposit), Redacted.make(new Deposit({ a: 1 })), false]
   ]
 
   it.effect.each(cases)("is rejected: %s", ([, first, own, value, wasStored]) =>
@@ -91,7 +91,7 @@ describe("a value that a union would convert to another member", () => {
       const schema = Schema.Exit(Schema.Int, Schema.Union([Schema.Array(Narrow), Schema.Array(Wide)]), Schema.Null)
       const value = Exit.fail([{ a: 1, b: 2 }])
       assert.throws(() => serviceOf(schema).encodeCommand("Send", { value }), /would lose/)
-      assert.deepStrictEqual(yield* isStored(schema, value), [true, false])
+      assert.deepStrictEqual(yield* isStored(schema, value), [false, false])
     }))
 })
 
@@ -245,11 +245,11 @@ describe("a snapshot that older versions restored", () => {
     }))
 })
 
-it.effect("a snapshot taken under exact-types is rejected if a struct of collections has an unknown field", () =>
+it.effect("a normalized snapshot is rejected if a struct of collections has an unknown field", () =>
   Effect.gen(function*() {
     const [machine, table] = [yield* machineOf(Schema.Int), new SessionTable()]
     const written = new SessionTable()
-    written.restore({ ...written.save(), now: 1, agreed: ["effect-raft/exact-types"] })
+    written.restore({ ...written.save(), now: 1, agreed: ["effect-raft/normalized-states"] })
     const { head } = yield* SessionTableSnapshot.take(machine, written)
     const snapshot = Stream.concat(Stream.make(head), bytesOf(`{"all":[1],"removed":[1]}`))
     const defect = yield* Effect.catchDefect(SessionTableSnapshot.restore(machine, table, snapshot), Effect.succeed)
@@ -258,12 +258,12 @@ it.effect("a snapshot taken under exact-types is rejected if a struct of collect
     assert.strictEqual(yield* Stream.mkString(Stream.decodeText(yield* machine.snapshot)), `{"all":[]}`)
   }))
 
-it.effect("enabling exact-types replaces an accepted state with what its snapshot restores", () =>
+it.effect("a state that was accepted without exact-types equals what its snapshot restores", () =>
   Effect.gen(function*() {
     const schema = Schema.Union([Schema.Void, Narrow])
     const [live, restarted] = [yield* machineOf(schema, { a: 1 }), yield* machineOf(schema)]
     const { abilities = [] } = live
-    yield* live.agree?.(abilities.filter((name) => !name.startsWith("effect-raft/exact-"))) ?? Effect.void
+    yield* live.agree?.(abilities.filter((name) => name !== "effect-raft/exact-types")) ?? Effect.void
     yield* live.apply([{ position: { term: 1, index: 1 }, payload: serviceOf(schema).encodeCommand("Store", {}) }])
     yield* live.agree?.(abilities) ?? Effect.void
     yield* restarted.restore(yield* live.snapshot)
@@ -272,12 +272,11 @@ it.effect("enabling exact-types replaces an accepted state with what its snapsho
     assert.strictEqual(one, other)
   }))
 
-it.effect("exact-types does not rebuild a restored state without Void, which would block the event loop", () =>
+it.effect("a state that is restored from a normalized snapshot is not rebuilt", () =>
   Effect.gen(function*() {
     let checks = 0
     const Counted = Schema.Struct({ b: Schema.Int.check(Schema.makeFilter(() => ++checks > 0)) })
     const { abilities = [], agree, restore } = yield* machineOf(Schema.Union([Counted, Deposit]))
-    assert.include(abilities, "effect-raft/exact-types")
     yield* restore(bytesOf(`{"all":[{"b":1}]}`))
     checks = 0
     yield* agree?.(abilities) ?? Effect.void

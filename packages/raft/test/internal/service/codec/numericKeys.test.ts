@@ -19,17 +19,18 @@ import { Raft, Replicated } from "effect-raft"
 import * as PayloadCodecs from "../../../../src/internal/remote/protocol/payloadCodecs.ts"
 import * as Codecs from "../../../../src/internal/service/codec/codecs.ts"
 import * as LosslessCodec from "../../../../src/internal/service/codec/losslessCodec.ts"
-import { capability, fieldCapability, findingsFor } from "../../../../src/internal/service/determinism/stateRule.ts"
+import { capability } from "../../../../src/internal/service/determinism/stateRule.ts"
+import { findingsFor } from "../../../../src/internal/service/legacy/capabilities.ts"
 import * as Registry from "../../../../src/internal/service/registry.ts"
 import * as TypedCluster from "../../../TypedCluster.ts"
 
 const { Int, Record, String: Text, Struct } = Schema
 const ById = Record(Int, Text)
-const previous = [capability, fieldCapability]
+const previous = [capability, "effect-raft/exact-fields"]
 const current = [...previous, "effect-raft/numeric-keys"]
 
 const normalize = (state: Schema.Codec<unknown, unknown>, value: unknown, agreed = current) =>
-  Codecs.make({ commands: {}, state }).rules.normalize(undefined, value, findingsFor(agreed))
+  Codecs.make({ commands: {}, state }).rules.normalized(undefined, value, findingsFor(agreed))
 
 class Custom {
   readonly value: unknown
@@ -137,15 +138,6 @@ it("a struct in a union with such a record still drops an undeclared field", () 
 
 it("entries from before the capability replay as they did", () =>
   assert.deepStrictEqual(normalize(ById, { 7: "ann", "007": "bob", abc: "cay" }, previous), { 7: "bob" }))
-
-it("only a schema with numeric keys requests the capability, because it prevents a rollback", () => {
-  const schemas = [Record(Text, Int), Schema.HashMap(Int, Int), Schema.Array(Box)]
-  assert.deepStrictEqual(schemas.map((state) => Codecs.make({ commands: {}, state }).hasNumericKeys), [
-    false,
-    false,
-    true
-  ])
-})
 
 class Owners extends Replicated.Service<Owners>()("test/Owners", {
   state: ById,

@@ -31,8 +31,6 @@ interface Case {
   /** Whether an undeclared property makes legacy snapshots drop `phone`, as they do in older versions. */
   readonly dropsPhone?: true
   readonly isDerived?: true
-  /** Whether the value is stable only with `exact-values`. */
-  readonly needsValues?: true
 }
 
 const id = { id: "kept" }
@@ -54,15 +52,14 @@ const cases: Record<string, Case> = {
   "a record": { schema: Schema.Record(Text, Id), value: { a: extra } },
   "an empty struct": { schema: Struct({}), value: extra },
   void: { schema: Struct({ id: Text, none: Union([Schema.Void, Id]) }), value: { ...id, none: undefined } },
-  "an error class": { schema: Failed, value: new Failed({ message: "kept" }), needsValues: true },
-  "an error without a message": { schema: Failed, value: new Failed({ cause: "kept" }), needsValues: true },
+  "an error class": { schema: Failed, value: new Failed({ message: "kept" }) },
+  "an error without a message": { schema: Failed, value: new Failed({ cause: "kept" }) },
   "an error with a required message": { schema: Refused, value: new Refused({ message: "kept" }) },
   "an error in a struct": { schema: Details, value: new Error("kept") },
   "an inherited field": { schema: Struct({ id: optionalKey(Text) }), value: Object.create(id) },
   "a bigint tag": {
     schema: Union([Struct({ tag: Literal(1n), id: Text }), Struct({ tag: Literal("1"), id: Text })]),
-    value: { tag: 1n, ...id },
-    needsValues: true
+    value: { tag: 1n, ...id }
   }
 }
 
@@ -154,9 +151,7 @@ for (const [name, valid] of Object.entries(cases)) {
         )
         for (const origin of origins) {
           const service = serviceOf(each, origin)
-          // Without `exact-values`, such an initial or invalid state must replay with the faults of older versions.
-          const isFrozen = each.needsValues && (origin !== "command" || each !== valid)
-          for (const log of logs) if (!(isFrozen && log.includes("previous"))) yield* check(each, origin, service, log)
+          for (const log of logs) yield* check(each, origin, service, log)
           yield* check(each, origin, service, ["current", "legacy", "Copy", "Set", "current", "Copy"])
         }
       }).pipe(Effect.provide(Logger.layer([]))))
@@ -211,15 +206,6 @@ it.effect("a command warns if the legacy rule drops a union's field", () =>
     assert.match(messages.join(), /Set dropped a field in entry 1: .* extra/)
   }))
 
-it.effect("entries without declared-data replay with the initial state that older versions derived", () =>
-  Effect.gen(function*() {
-    const { apply, machine } = serviceOf(cases["an inherited field"] ?? assert.fail(), "second service")
-    const member = yield* machine
-    yield* member.agree?.(["effect-raft/normalized-states", "effect-raft/exact-fields"]) ?? Effect.void
-    yield* apply(member, "legacy")
-    assert.isUndefined(Object(yield* apply(member, "Copy")).value.id)
-  }).pipe(Effect.provide(Logger.layer([]))))
-
 it.effect("a capability change that needs no new check does not visit a state", () =>
   Effect.gen(function*() {
     let visits = 0
@@ -235,7 +221,7 @@ it.effect("a capability change that needs no new check does not visit a state", 
     }
   }).pipe(Effect.provide(Logger.layer([]))))
 
-it.effect("a snapshot for a rollback drops a field, with a warning, only if older versions would reject it", () =>
+it.effect("a snapshot for a rollback keeps a union's field beside a derived property", () =>
   Effect.gen(function*() {
     const valid = {
       schema: Schema.Result(Struct({ own: Derived, line: Line }), Text),
@@ -247,8 +233,8 @@ it.effect("a snapshot for a rollback drops a field, with a warning, only if olde
       for (const entry of ["current", "Set", "legacy"] as const) yield* apply(member, entry)
       const lines: Array<unknown> = []
       const logger = Logger.layer([Logger.make(({ message }) => lines.push(message))])
-      assert.strictEqual((yield* Effect.provide(textOf(member), logger)).includes("discount"), each === valid)
-      assert.strictEqual(lines.join().includes("a snapshot dropped a field"), each !== valid)
+      assert.include(yield* Effect.provide(textOf(member), logger), "discount")
+      assert.notInclude(lines.join(), "a snapshot dropped a field")
     }
   }).pipe(Effect.provide(Logger.layer([]))))
 

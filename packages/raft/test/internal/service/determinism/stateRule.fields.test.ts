@@ -19,16 +19,13 @@ const serviceOf = (state: Codec) =>
 const machineOf = (state: Codec, initial: unknown, next = initial) =>
   serviceOf(state).toLayer(initial, { Store: () => [next, undefined] }).machine
 
-const capabilitiesOf = ({ abilities = [] }: Machine, isEnabled: boolean) =>
-  abilities.filter((name) => isEnabled || name !== "effect-raft/exact-fields")
-
 const hashOf = ({ keep }: Machine) => [...keep?.()?.bytes() ?? assert.fail()].join("")
 
 /** Stores a value with a command. Returns the value's JSON in a snapshot, or "rejected". */
-const store = Effect.fnUntraced(function*(schema: Codec, value: unknown, isEnabled: boolean) {
+const store = Effect.fnUntraced(function*(schema: Codec, value: unknown) {
   const state = Schema.Array(schema)
   const [live, restored] = [yield* machineOf(state, [], [value]), yield* machineOf(state, [])]
-  const agreed = capabilitiesOf(live, isEnabled)
+  const agreed = live.abilities ?? []
   yield* live.agree?.(agreed) ?? Effect.void
   const payload = serviceOf(state).encodeCommand("Store", {})
   const [reply] = yield* live.apply([{ position: { term: 1, index: 1 }, payload }])
@@ -58,23 +55,23 @@ const Users = Schema.Record(Schema.TemplateLiteral(["u", Int]), Int)
 const Pair = Schema.Tuple([Int, Schema.OptionFromOptionalKey(Int)])
 const Lists = Schema.Tuple([Schema.Array(Int), Schema.OptionFromOptional(Int)])
 
-it.effect.each<readonly [string, Codec, unknown, string, string]>([
-  ["an optional getter", Struct({ b: optionalKey(Int) }), derived, `{}`, `{"b":2}`],
-  ["a required getter", Struct({ b: Int }), derived, "rejected", `{"b":2}`],
-  ["an encoded getter", Struct({ b: optionalKey(Schema.FiniteFromString) }), derived, `{}`, `{"b":"2"}`],
-  ["a property of every object", Struct({ toString: optionalKey(Int) }), {}, `{}`, `{}`],
-  ["an invalid template key", Users, { u1: 1, "u1.5": 2 }, `{"u1":1}`, "rejected"],
-  ["an invalid value under a template key", Users, { u1: 0.5 }, `{"u1":0.5}`, `{"u1":0.5}`],
-  ["a field that a constructor changes", Doubled, new Doubled({ a: 1 }), `{"a":4}`, "rejected"],
-  ["a field that a constructor keeps", Doubled, new Doubled({ a: 2 }), `{"a":4}`, `{"a":4}`],
-  ["colliding keys under suspend", Keys, HashSet.make({ a: 1, b: 1 }, { a: 1, b: 2 }), `[{"a":1}]`, "rejected"],
-  ["an undeclared field in a nested union", Untagged, Chunk.of({ a: 1, b: 2, c: 3 }), "rejected", `[{"a":1,"b":2}]`],
-  ["an omitted tuple element", Pair, [1, Option.none()], "rejected", "[1]"],
-  ["an omitted element after an array", Lists, [[1], Option.none()], "rejected", "[[1]]"],
-  ["a present tuple element", Pair, [1, Option.some(2)], "[1,2]", "[1,2]"]
-])("a state, before and after exact-fields is enabled: %s", ([, schema, value, ...expected]) =>
+it.effect.each<readonly [string, Codec, unknown, string]>([
+  ["an optional getter", Struct({ b: optionalKey(Int) }), derived, `{"b":2}`],
+  ["a required getter", Struct({ b: Int }), derived, `{"b":2}`],
+  ["an encoded getter", Struct({ b: optionalKey(Schema.FiniteFromString) }), derived, `{"b":"2"}`],
+  ["a property of every object", Struct({ toString: optionalKey(Int) }), {}, `{}`],
+  ["an invalid template key", Users, { u1: 1, "u1.5": 2 }, "rejected"],
+  ["an invalid value under a template key", Users, { u1: 0.5 }, `{"u1":0.5}`],
+  ["a field that a constructor changes", Doubled, new Doubled({ a: 1 }), "rejected"],
+  ["a field that a constructor keeps", Doubled, new Doubled({ a: 2 }), `{"a":4}`],
+  ["colliding keys under suspend", Keys, HashSet.make({ a: 1, b: 1 }, { a: 1, b: 2 }), "rejected"],
+  ["an undeclared field in a nested union", Untagged, Chunk.of({ a: 1, b: 2, c: 3 }), `[{"a":1,"b":2}]`],
+  ["an omitted tuple element", Pair, [1, Option.none()], "[1]"],
+  ["an omitted element after an array", Lists, [[1], Option.none()], "[[1]]"],
+  ["a present tuple element", Pair, [1, Option.some(2)], "[1,2]"]
+])("a state: %s", ([, schema, value, expected]) =>
   Effect.gen(function*() {
-    assert.deepStrictEqual([yield* store(schema, value, false), yield* store(schema, value, true)], expected)
+    assert.deepStrictEqual(yield* store(schema, value), expected)
   }))
 
 it.effect("a struct of collections does not drop a field that a newer version of the service has stored", () =>
@@ -82,7 +79,7 @@ it.effect("a struct of collections does not drop a field that a newer version of
     const all = Schema.Array(Int)
     const newer = yield* machineOf(Struct({ all, added: optionalKey(Int) }), { all: [], added: 1 })
     const [older, table] = [yield* machineOf(Struct({ all }), { all: [] }), new SessionTable()]
-    table.restore({ ...table.save(), now: 1, agreed: capabilitiesOf(newer, true) })
+    table.restore({ ...table.save(), now: 1, agreed: newer.abilities ?? [] })
     const { head, state } = yield* SessionTableSnapshot.take(newer, table)
     const restore = SessionTableSnapshot.restore(older, table, Stream.concat(Stream.make(head), state))
     assert.match(Object(yield* Effect.catchDefect(restore, Effect.succeed)).detail, /unknown to this version.*"added"/)
@@ -123,7 +120,7 @@ it.effect("escaped keys in a JSON string arrive as sent", () =>
     for (const key of ["\\", "\\", "\n", "\""]) {
       const tags = { first: 1, [key]: 2 }
       for (const send of roundTrips) assert.deepStrictEqual(send({ tags }), { tags })
-      assert.strictEqual(yield* store(schema, { tags }, true), JSON.stringify({ tags: JSON.stringify(tags) }))
+      assert.strictEqual(yield* store(schema, { tags }), JSON.stringify({ tags: JSON.stringify(tags) }))
       // The schema compiler loads asynchronously.
       yield* Effect.promise(() => import("effect/schema/SchemaJITCompiler"))
     }

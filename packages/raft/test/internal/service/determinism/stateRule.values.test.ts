@@ -19,7 +19,7 @@ const Tagged = Schema.Union([Struct({ tag: Literal(1n) }), Struct({ tag: Literal
 const deep: unknown = JSON.parse(`${"[".repeat(1001)}${"]".repeat(1001)}`)
 
 /** Each version lacks the capabilities that match its pattern. */
-const versions = { legacy: /effect-raft/, older: /exact-(fields|values)/, previous: /exact-values/, current: /^-/ }
+const versions = { legacy: /effect-raft/, previous: /exact-values/, current: /^-/ }
 type Version = keyof typeof versions
 
 const enable = ({ abilities = [], agree }: Machine, version: Version) =>
@@ -61,7 +61,7 @@ const start = Effect.fnUntraced(function*(
   return { add, live, machine, restart }
 })
 
-for (const version of ["legacy", "older", "previous", "current"] as const) {
+for (const version of ["legacy", "previous", "current"] as const) {
   it.effect(`an error beside an invalid field survives a restart and an upgrade from the ${version} rule`, () =>
     Effect.gen(function*() {
       const added = [{ error: new Failed({ message: "a", cause: "b" }), count: 0.5 }]
@@ -95,12 +95,6 @@ class User extends Schema.Class<User>("User")({ id: Schema.String, name: Schema.
 const Contact = Schema.Union([Struct({ email: Int }), Struct({ email: Int, phone: Int })])
 const Row = Struct({ user: User, contact: Contact, tagged: Tagged })
 const row = { user: new User({ id: "a" }), contact: { email: 1, phone: 2 }, tagged: { tag: 1n } }
-
-it("an optional error field needs the capability only in an error class", () => {
-  class Note extends Schema.Class<Note>("Note")(Failed.fields) {}
-  const needs = (state: Codec) => Codecs.make({ commands: {}, state }).needsExactValues
-  assert.deepStrictEqual([Failed, Note, User, Struct(Failed.fields)].map(needs), [true, false, false, false])
-})
 
 it.effect("a union beside a derived property keeps its fields in an upgrade and in the snapshot for a rollback", () =>
   Effect.gen(function*() {
@@ -185,6 +179,6 @@ it("an unchanged field is not encoded when a method has a variable of the same n
     }
   }
   const [cart, { rules }] = [new Cart({ total: 1 }), Codecs.make({ commands: {}, state: Cart })]
-  rules.normalize(cart, cart.capped(), { invalid: undefined, keepsFields: true })
+  rules.normalized(cart, cart.capped(), { invalid: undefined })
   assert.strictEqual(encoded, 0)
 })

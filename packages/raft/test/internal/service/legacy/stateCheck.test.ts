@@ -113,7 +113,8 @@ describe.each([["normalization", Normalize.make], ["the legacy check", legacyChe
 
     const kept = accept(before, after, noFindings())
     assert.isAtLeast(written, 1)
-    assert.isAtMost(written, 3)
+    // An item is encoded twice, and a non-empty array also has a new first item.
+    assert.isAtMost(written, 4)
     assert.isTrue(Equal.equals(kept, after))
   })
 
