@@ -84,7 +84,7 @@ const logging: Scenario = Effect.fnUntraced(function*(folder, text) {
 const scenarios: ReadonlyArray<readonly [string, Scenario]> = [
   ["process.argv[2]", threeCounters],
   ["NodeClusterSocket.layer", threeRunners],
-  ["PrometheusMetrics.layerHttp", metrics],
+  ["Layer.merge(node, metrics)", metrics],
   [`logInfo("your application")`, logging]
 ]
 
