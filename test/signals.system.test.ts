@@ -45,16 +45,14 @@ const startClients = (port: string, isBusy: boolean) => {
 
 describe("a process with a node", () => {
   for (const isBusy of [true, false]) {
-    it.live(`exits promptly on SIGTERM while clients ${isBusy ? "keep sending requests" : "keep their connections open"}`, () =>
+    it.live(`exits on SIGTERM while clients ${isBusy ? "keep sending requests" : "keep their connections open"}`, () =>
       Effect.gen(function*() {
         const { child, exited, awaitOutput, log } = yield* start()
         const responses = startClients(yield* awaitOutput(/port (\d+)/), isBusy)
-        yield* Effect.sleep(isBusy ? 500 : 20)
-        const startedAt = performance.now()
+        yield* awaitOutput(isBusy ? /request 50\n/ : /request 10\n/)
         child.kill("SIGTERM")
+        // The server never gives up on a connection, so the test times out if the process waits for one.
         assert.strictEqual(yield* exited, 0, log())
-        // Waiting for the connections would take 20 seconds, or 6 if they are idle.
-        assert.isBelow(performance.now() - startedAt, 4000)
         assert.include(log(), "shut down gracefully")
         if (isBusy) assert.isAtLeast(responses.complete, 10)
         assert.strictEqual(responses.truncated, 0)

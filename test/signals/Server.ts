@@ -35,10 +35,13 @@ const nodeOn = (disk: typeof MemoryStorage.layer) =>
     Layer.provide(MemoryNetwork.layer())
   )
 
+let requests = 0
+
 const route = HttpRouter.add(
   "GET",
   "/",
   Effect.gen(function*() {
+    process.stdout.write(`request ${++requests}\n`)
     yield* Effect.sleep(50)
     return HttpServerResponse.text(`${yield* (yield* Counter).Total()}`.padEnd(100_000))
   })
@@ -48,7 +51,7 @@ const logShutdown = Layer.effectDiscard(
   Effect.addFinalizer(() => Effect.sync(() => void process.stdout.write("shut down gracefully\n")))
 )
 
-const http = createServer()
+const http = createServer({ keepAliveTimeout: 3_600_000 })
 http.on("listening", () => {
   const address = http.address()
   process.stdout.write(`port ${typeof address === "object" ? address?.port : address}\n`)
@@ -57,7 +60,7 @@ http.on("listening", () => {
 const server = HttpRouter.serve(Layer.merge(route, logShutdown), { disableLogger: true, disableListenLog: true }).pipe(
   Layer.provide([
     nodeOn(MemoryStorage.layer),
-    NodeHttpServer.layer(() => http, { host: "127.0.0.1", port: 0 })
+    NodeHttpServer.layer(() => http, { host: "127.0.0.1", port: 0, gracefulShutdownTimeout: "1 hour" })
   ])
 )
 

@@ -162,13 +162,11 @@ describe("the environment", () => {
 
 describe("a member list", () => {
   it("is parsed in linear time", () => {
-    const startedAt = performance.now()
-    for (const blanks of [" ", "\t", ", ", "\n"]) {
-      MemberList.parse(`n1=a:1,${blanks.repeat(500_000)}n2=b:2`)
-      MemberList.parse(`n1${blanks.repeat(500_000)}n2`)
+    // A quadratic parser would take an hour, and exceed the test's timeout.
+    for (const blanks of [" ", "\t", ", ", "\n"].map((blank) => blank.repeat(500_000))) {
+      assert.strictEqual(MemberList.parse(`n1=a:1,${blanks}n2=b:2`)._tag, "Success")
+      assert.strictEqual(MemberList.parse(`n1${blanks}n2`)._tag, "Failure")
     }
-    // A quadratic parser would take an hour.
-    assert.isBelow(performance.now() - startedAt, 20_000)
   })
 
   const members = [{ id: "n1", address: "a:1" }, { id: "n 2", address: "[::1]:2" }]
