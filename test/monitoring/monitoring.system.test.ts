@@ -13,6 +13,7 @@ import { join } from "node:path"
 import * as MixedCluster from "../../packages/raft/test/internal/parts/MixedCluster.ts"
 import * as TestNodes from "../../packages/raft/test/TestNodes.ts"
 import { startMember } from "../../packages/sql/test/singleMember.ts"
+import { busyMachine } from "../busyMachine.ts"
 import { freePorts } from "../freePorts.ts"
 import { KvCluster } from "../KvCluster.ts"
 
@@ -132,7 +133,7 @@ describe.runIf(isInstalled)(`Prometheus${unless}`, () => {
       const cluster = yield* KvCluster.make
       const directory = yield* temporary
       const [port = 0] = yield* freePorts(1)
-      yield* cluster.startAll()
+      yield* cluster.startAll({ shell: `export RAFT_electionTimeout=${busyMachine.electionTimeout}` })
       const { id: leader } = yield* cluster.leader
 
       const targets = JSON.stringify(cluster.nodes.map(({ http }) => http))

@@ -1,5 +1,5 @@
 /** In-process nodes with real HTTP servers, but in-memory storage and network. */
-import { Effect, Layer, References } from "effect"
+import { ConfigProvider, Effect, Layer, References } from "effect"
 import * as MemoryNetwork from "effect-raft/MemoryNetwork"
 import * as MemoryStorage from "effect-raft/MemoryStorage"
 import { Storage } from "effect-raft/Storage"
@@ -9,6 +9,8 @@ import { request, until } from "./Client.ts"
 export interface Options {
   /** Nodes that are not initial members, and wait to be added. */
   readonly joining?: ReadonlyArray<string>
+  /** In milliseconds. The default keeps the first leader in office on a busy machine. */
+  readonly electionTimeout?: number
   /** Wraps each node's storage. */
   readonly storage?: (storage: Storage["Service"]) => Storage["Service"]
 }
@@ -19,8 +21,9 @@ const http = { host: "127.0.0.1", port: 0 }
 export const start = Effect.fnUntraced(function*(ids: ReadonlyArray<string>, options: Options = {}) {
   const network = MemoryNetwork.make()
   const members = ids.map((id) => ({ id, address: id }))
-  const { joining = [], storage = (storage: Storage["Service"]) => storage } = options
+  const { electionTimeout = 3000, joining = [], storage = (storage: Storage["Service"]) => storage } = options
   const backend = Layer.mergeAll(
+    ConfigProvider.layer(ConfigProvider.fromEnvRecord({ RAFT_electionTimeout: `${electionTimeout}` })),
     Layer.effect(Storage, Effect.suspend(() => Effect.map(MemoryStorage.make(MemoryStorage.makeDisk()), storage))),
     Layer.provide(MemoryNetwork.layerTransport, Layer.succeed(MemoryNetwork.MemoryNetwork, network))
   )

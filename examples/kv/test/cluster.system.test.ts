@@ -14,8 +14,8 @@ interface Status {
 const statusOf = (http: string) => Effect.map(request(http, "GET", "/status"), ({ text }): Status => JSON.parse(text))
 
 /** Three nodes with an elected leader. */
-const start = Effect.gen(function*() {
-  const { network, nodes } = yield* Cluster.start(["n1", "n2", "n3"])
+const start = Effect.fnUntraced(function*(options?: Cluster.Options) {
+  const { network, nodes } = yield* Cluster.start(["n1", "n2", "n3"], options)
   const all = Effect.forEach(nodes, ({ http }) => statusOf(http))
   const statuses = yield* until(
     all,
@@ -26,6 +26,9 @@ const start = Effect.gen(function*() {
   if (leader === undefined) return yield* Effect.die("there is no leader")
   return { network, leader, followers }
 })
+
+/** For tests in which an election must end within `requestTimeout`. */
+const quickElections = { electionTimeout: 500 }
 
 const requests = [
   ["PUT", "/kv/a", "1"],
@@ -38,7 +41,7 @@ const requests = [
 describe.concurrent("three nodes", () => {
   it.live("every node accepts every request, even right after startup", () =>
     Effect.gen(function*() {
-      const { nodes } = yield* Cluster.start(["n1", "n2", "n3"])
+      const { nodes } = yield* Cluster.start(["n1", "n2", "n3"], quickElections)
       for (const { http, id } of nodes) {
         const statuses = yield* Effect.forEach(
           requests,
@@ -51,7 +54,7 @@ describe.concurrent("three nodes", () => {
 
   it.live("requests to the other nodes succeed without a retry during a leader change", () =>
     Effect.gen(function*() {
-      const { followers, leader, network } = yield* start
+      const { followers, leader, network } = yield* start(quickElections)
       yield* network.isolate(leader.id)
       for (const { http, id } of followers) {
         const [status, body] = yield* requestJson(http, "PUT", `/kv/${id}`, id)
@@ -62,7 +65,7 @@ describe.concurrent("three nodes", () => {
 
   it.live("a write on the leader becomes visible to stale reads on every node", () =>
     Effect.gen(function*() {
-      const { followers, leader } = yield* start
+      const { followers, leader } = yield* start()
       const { index }: { readonly index: number } = JSON.parse(
         (yield* request(leader.http, "PUT", "/kv/a", { body: "1" })).text
       )
@@ -78,7 +81,7 @@ describe.concurrent("three nodes", () => {
 
   it.live("a write on the leader is visible on every node at the requested consistency", () =>
     Effect.gen(function*() {
-      const { followers, leader } = yield* start
+      const { followers, leader } = yield* start()
       for (const freshness of ["linearizable", "lease"]) {
         for (const { http } of [leader, ...followers]) {
           const { text } = yield* request(leader.http, "PUT", "/kv/a", { body: freshness })
@@ -95,7 +98,7 @@ describe.concurrent("three nodes", () => {
 
   it.live("a bounded stale read succeeds on a connected follower, and is rejected on a partitioned one", () =>
     Effect.gen(function*() {
-      const { followers: [follower], leader, network } = yield* start
+      const { followers: [follower], leader, network } = yield* start()
       if (follower === undefined) return yield* Effect.die("there is no follower")
       yield* request(leader.http, "PUT", "/kv/a", { body: "1" })
       const stale = (maxAge: number) => requestJson(follower.http, "GET", `/kv/a?consistency=stale&max-age=${maxAge}`)
@@ -109,7 +112,7 @@ describe.concurrent("three nodes", () => {
 
   it.live("every node streams the addresses of all other nodes", () =>
     Effect.gen(function*() {
-      const { followers, leader } = yield* start
+      const { followers, leader } = yield* start()
       const nodes = [leader, ...followers]
       for (const { http } of nodes) {
         const { text } = yield* events(http, (text) => nodes.every((node) => text.includes(node.http)))
@@ -119,7 +122,7 @@ describe.concurrent("three nodes", () => {
 
   it.live("a partitioned leader returns Unknown for a command, and then NotLeader", () =>
     Effect.gen(function*() {
-      const { leader, network } = yield* start
+      const { leader, network } = yield* start(quickElections)
       yield* network.isolate(leader.id)
       const first = yield* Effect.forkChild(requestJson(leader.http, "PUT", "/kv/a", "1"), { startImmediately: true })
       yield* until(request(leader.http, "GET", "/health"), ({ status }) => status === 503)

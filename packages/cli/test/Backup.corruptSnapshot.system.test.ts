@@ -4,6 +4,7 @@ import { assert, it } from "@effect/vitest"
 import { Context, Effect, Layer, Logger, Schedule, Schema } from "effect"
 import { Raft, RaftConfig, Replicated } from "effect-raft"
 import { readFileSync, writeFileSync } from "node:fs"
+import { busyMachine } from "../../../test/busyMachine.ts"
 import { filesOf } from "./Directory.ts"
 import * as SqlNodes from "./SqlNodes.ts"
 
@@ -23,7 +24,7 @@ it.live.each(["a new member", "a backup"])(
       const start = (options: Raft.Options) =>
         Cell.layer({ ...options, cluster: "app" }).pipe(
           Layer.provide([FileStorage.layer({ directory: path(options.id) }), transport, Logger.layer([])]),
-          Layer.provide(RaftConfig.layer({ entriesKept: 1, requestTimeout: 60_000, maxDiskStall: 60_000 })),
+          Layer.provide(RaftConfig.layer({ ...busyMachine, entriesKept: 1 })),
           Layer.fresh,
           Layer.build
         )

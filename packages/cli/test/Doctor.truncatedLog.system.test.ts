@@ -6,6 +6,7 @@ import { Context, Effect, Layer, Logger } from "effect"
 import { RaftConfig } from "effect-raft"
 import { SqlClient } from "effect/sql"
 import { cpSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs"
+import { busyMachine } from "../../../test/busyMachine.ts"
 import * as SqlNodes from "./SqlNodes.ts"
 
 /** Creates a stopped cluster whose last write is missing from the logs of n1 and n3. */
@@ -16,7 +17,7 @@ const setUp = Effect.fnUntraced(function*(voters: ReadonlyArray<string> = ["n1",
   const start = (id: string) =>
     Sql.layer({ id, file: path(`${id}.db`), bootstrap: { members } }).pipe(
       Layer.provide([FileStorage.layer({ directory: path(id) }), transport, Logger.layer([])]),
-      Layer.provide(RaftConfig.layer({ requestTimeout: 60_000, maxDiskStall: 60_000 })),
+      Layer.provide(RaftConfig.layer(busyMachine)),
       Layer.fresh,
       Layer.build,
       Effect.map(Context.get(SqlClient.SqlClient))

@@ -9,6 +9,7 @@ import { Transport } from "effect-raft/Transport"
 import { SqlClient } from "effect/sql"
 import { TestConsole } from "effect/testing"
 import { join } from "node:path"
+import { busyMachine } from "../../../test/busyMachine.ts"
 import * as Connect from "../src/internal/connection/connect.ts"
 import { effectRaft, temporary } from "./Directory.ts"
 
@@ -20,6 +21,10 @@ export interface Options {
   readonly snapshotsKept?: number
   readonly storage?: "file" | "sqlite"
 }
+
+/** Runs a command that reaches the nodes through this transport. */
+export const runOver = (transport: Layer.Layer<Transport>, ...args: ReadonlyArray<string>) =>
+  effectRaft(...args).pipe(Effect.provideService(Connect.Network, transport), Effect.provide(TestConsole.layer))
 
 export const make = Effect.gen(function*() {
   const root = yield* temporary
@@ -38,7 +43,7 @@ export const make = Effect.gen(function*() {
         ? SqliteStorage.layer({ file: join(directory, "node.db") })
         : FileStorage.layer({ directory, snapshotsKept }),
       transport,
-      RaftConfig.layer({ requestTimeout: 60_000, ...config })
+      RaftConfig.layer({ ...busyMachine, ...config })
     ]))
     const scope = yield* Scope.fork(yield* Effect.scope)
     const services = yield* Layer.buildWithScope(Layer.fresh(node), scope).pipe(Effect.provide(Logger.layer([])))
@@ -47,8 +52,7 @@ export const make = Effect.gen(function*() {
     return { sql, raft, directory, file, flags, stop: Scope.close(scope, Exit.void) }
   })
 
-  const run = (...args: ReadonlyArray<string>) =>
-    effectRaft(...args).pipe(Effect.provideService(Connect.Network, transport), Effect.provide(TestConsole.layer))
+  const run = (...args: ReadonlyArray<string>) => runOver(transport, ...args)
 
   /** Runs a command that must succeed, and returns its output. */
   const succeed = (...args: ReadonlyArray<string>) =>

@@ -5,6 +5,7 @@ import { Context, Effect, Exit, Layer, Scope } from "effect"
 import { MemoryNetwork, Raft, RaftConfig } from "effect-raft"
 import { SqlClient } from "effect/sql"
 import { join } from "node:path"
+import { busyMachine } from "../../../test/busyMachine.ts"
 import { memberLayer } from "./memberLayer.ts"
 
 export const members = ["n1", "n2", "n3"].map((id) => ({ id, address: id }))
@@ -27,8 +28,7 @@ export const start = Effect.fnUntraced(
       Layer.provide(logs[log](join(directory, id))),
       Layer.provide(MemoryNetwork.layerTransport),
       Layer.provide(network),
-      // These tests can be slow on a busy machine.
-      Layer.provide(RaftConfig.layer({ requestTimeout: 60_000 }))
+      Layer.provide(RaftConfig.layer(busyMachine))
     )
     const services = yield* Scope.provide(Layer.build(Layer.fresh(node)), scope)
     const stop = Scope.close(scope, Exit.void)

@@ -5,6 +5,7 @@ import { Context, Effect, Exit, Layer, Scope } from "effect"
 import { MemoryNetwork, Raft, RaftConfig } from "effect-raft"
 import { SqlClient, type SqlError } from "effect/sql"
 import { join } from "node:path"
+import { busyMachine } from "../../../test/busyMachine.ts"
 import { memberLayer } from "./memberLayer.ts"
 import { temporaryDirectory } from "./temporaryDirectory.ts"
 
@@ -38,7 +39,7 @@ export const cluster = Effect.fnUntraced(function*(
     const scope = yield* Scope.fork(yield* Effect.scope)
     const node = memberLayer({ ...options, id, bootstrap: { members }, file: join(directory, `${id}.db`) }).pipe(
       Layer.provide([FileStorage.layer({ directory: join(directory, id) }), MemoryNetwork.layerTransport]),
-      Layer.provide([network, RaftConfig.layer({ requestTimeout: 60_000, maxDiskStall: 60_000, ...config })])
+      Layer.provide([network, RaftConfig.layer({ ...busyMachine, ...config })])
     )
     const services = yield* Scope.provide(Layer.build(Layer.fresh(node)), scope)
     const [sql, raft] = [Context.get(services, SqlClient.SqlClient), Context.get(services, Raft.Raft)]

@@ -11,6 +11,7 @@ import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { PassThrough, Readable, Writable } from "node:stream"
 import { Counter } from "../../../../../examples/counter/src/Counter.ts"
+import { busyMachine } from "../../../../../test/busyMachine.ts"
 import * as Connect from "../../../src/internal/connection/connect.ts"
 import { Streams } from "../../../src/internal/console/streams.ts"
 import { effectRaft, temporary } from "../../Directory.ts"
@@ -27,7 +28,7 @@ const start = Effect.fnUntraced(
     const startMember = Effect.fnUntraced(function*(id: string) {
       const file = inFiles.includes(id) ? join(root, `${id}.db`) : ":memory:"
       const node = layer({ id, bootstrap: { members }, file }).pipe(
-        Layer.provide([MemoryStorage.layer, transport, RaftConfig.layer({ requestTimeout: 60_000 })])
+        Layer.provide([MemoryStorage.layer, transport, RaftConfig.layer(busyMachine)])
       )
       const scope = yield* Scope.fork(yield* Effect.scope)
       const services = yield* Layer.buildWithScope(Layer.fresh(node), scope).pipe(Effect.provide(Logger.layer([])))

@@ -1,6 +1,7 @@
 /** `backup --keep`, `status` and `explain` on a cluster whose members have damaged database files. */
 import { assert, it } from "@effect/vitest"
-import { Effect } from "effect"
+import { Effect, Layer } from "effect"
+import { type Notes, Transport } from "effect-raft/Transport"
 import { copyFileSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { corruptLeaf, createDocs } from "../../../../sql/test/internal/files/corruption.ts"
 import * as SqlNodes from "../../SqlNodes.ts"
@@ -49,15 +50,34 @@ it.live.each([
   120_000
 )
 
+/**
+ * Makes n1 start every comparison. The command would choose the fastest member. If that is the corrupt one, the
+ * command retries, and compares the rebuilt database.
+ */
+const startingAtN1 = Layer.effect(
+  Transport,
+  Effect.map(Transport, ({ join }) => {
+    const redirect = (notes: Notes): Notes => ({
+      ...notes,
+      send: (to, note) => notes.send(Buffer.from(note).includes(`"verify"`) ? "n1" : to, note)
+    })
+    return Transport.of({
+      join: (self, receive) =>
+        Effect.map(join(self, receive), (all) => ({ ...all, ...all.notes && { notes: redirect(all.notes) } }))
+    })
+  })
+)
+
 it.live("a member that a comparison finds corrupt reports that it has no hash", () =>
   Effect.gen(function*() {
-    const { flags, nodes: [, , third], path, run, start, succeed } = yield* makeCluster()
+    const { flags, nodes: [, , third], path, start, succeed, transport } = yield* makeCluster()
     yield* succeed("backup", path("sound"), "--from", "n3", ...flags)
     yield* third.stop
     corruptLeaf(third.file)
     yield* (yield* start("n3")).sql`PRAGMA user_version = 1`
+    const network = Layer.provide(startingAtN1, transport)
     // The test times out if the command waits for the hash.
-    const { code, out } = yield* run("compare", "--timeout", "600s", ...flags)
+    const { code, out } = yield* SqlNodes.runOver(network, "compare", "--timeout", "600s", ...flags)
     assert.strictEqual(code, 1, out)
   }), 120_000)
 

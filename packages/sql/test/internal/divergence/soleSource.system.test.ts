@@ -7,6 +7,7 @@ import { SqlClient } from "effect/sql"
 import { readdirSync, renameSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
+import { busyMachine } from "../../../../../test/busyMachine.ts"
 import { memberLayer } from "../../memberLayer.ts"
 import { temporaryDirectory } from "../../temporaryDirectory.ts"
 
@@ -19,7 +20,7 @@ const cluster = Effect.fnUntraced(function*(...ids: ReadonlyArray<string>) {
     const [scope, file] = [yield* Scope.fork(yield* Effect.scope), join(directory, `${id}.db`)]
     const node = memberLayer({ id, file, ...ids.includes(id) && { bootstrap: { members } } }).pipe(
       Layer.provide([FileStorage.layer({ directory: join(directory, id) }), MemoryNetwork.layerTransport]),
-      Layer.provide([network, RaftConfig.layer({ requestTimeout: 60_000, maxDiskStall: 60_000, entriesKept: 1 })])
+      Layer.provide([network, RaftConfig.layer({ ...busyMachine, entriesKept: 1 })])
     )
     const services = yield* Scope.provide(Layer.build(Layer.fresh(node)), scope)
     const [sql, raft] = [Context.get(services, SqlClient.SqlClient), Context.get(services, Raft.Raft)]

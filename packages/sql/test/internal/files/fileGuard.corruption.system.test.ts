@@ -7,6 +7,7 @@ import { Locks, MemoryNetwork, Raft, RaftConfig, Replicated } from "effect-raft"
 import { SqlClient } from "effect/sql"
 import * as fs from "node:fs"
 import { join } from "node:path"
+import { busyMachine } from "../../../../../test/busyMachine.ts"
 import { temporaryDirectory } from "../../temporaryDirectory.ts"
 import { corruptLeaf, createDocs, hideRow } from "./corruption.ts"
 
@@ -21,7 +22,7 @@ const makeCluster = Effect.fnUntraced(function*(ids: ReadonlyArray<string>, isMi
       : Sql.layer({ id, bootstrap, file })
     const node = layer.pipe(
       Layer.provide([FileStorage.layer({ directory: join(directory, id) }), MemoryNetwork.layerTransport]),
-      Layer.provide([network, RaftConfig.layer({ requestTimeout: 60_000 }), Logger.layer([])])
+      Layer.provide([network, RaftConfig.layer(busyMachine), Logger.layer([])])
     )
     const services = yield* Layer.buildWithScope(Layer.fresh(node), scope)
     const [sql, raft] = [Context.get(services, SqlClient.SqlClient), Context.get(services, Raft.Raft)]

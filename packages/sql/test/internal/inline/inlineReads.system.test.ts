@@ -5,6 +5,7 @@ import { Effect, Fiber } from "effect"
 import { existsSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
+import { busyMachine } from "../../../../../test/busyMachine.ts"
 import { judge, maxRowBytes } from "../../../src/internal/inline/admission.ts"
 import { InlineConnection } from "../../../src/internal/inline/inlineConnection.ts"
 import { WorkerClient } from "../../../src/internal/workers/workerClient.ts"
@@ -92,6 +93,12 @@ describe("admission", () => {
   })
 })
 
+/** This thread's CPU time in milliseconds. Unlike elapsed time, it does not grow while other processes run. */
+const cpuTime = (): number => {
+  const { system, user } = process.threadCpuUsage()
+  return (system + user) / 1000
+}
+
 it.live("the most expensive admitted queries take a few milliseconds", () =>
   Effect.gen(function*() {
     const file = join(yield* temporaryDirectory, "app.db")
@@ -110,13 +117,13 @@ it.live("the most expensive admitted queries take a few milliseconds", () =>
       ]
     ) {
       assert.isTrue(judge(database, sql, new Map()).isAdmitted, sql)
-      const millis = Array.from({ length: 10 }, () => {
-        const start = performance.now()
-        connection.run({ sql, params: [], form: "rows", bigints: false, at: 0, seed: "" }, start + 1)
-        return performance.now() - start
-      })
-      // The best run counts, because the machine may deschedule the process.
-      assert.isBelow(Math.min(...millis), 8, sql)
+      const run = () =>
+        connection.run({ sql, params: [], form: "rows", bigints: false, at: 0, seed: "" }, performance.now() + 1)
+      // The first run prepares the statement.
+      run()
+      const [runs, start] = [20, cpuTime()]
+      for (let count = 0; count < runs; count++) run()
+      assert.isBelow((cpuTime() - start) / runs, 8, sql)
     }
     connection.close()
     database.close()
@@ -127,7 +134,7 @@ describe("a member", () => {
 
   const start = Effect.gen(function*() {
     const file = join(yield* temporaryDirectory, "app.db")
-    const sql = yield* startMember({ file })
+    const sql = yield* startMember({ file }, busyMachine)
     yield* sql.unsafe(schema)
     const { run } = InlineConnection.prototype
     /** The number of inline runs, and of those that returned rows. */
@@ -251,7 +258,10 @@ describe("a member", () => {
       const { warm } = yield* start
       const file = join(yield* temporaryDirectory, "other.db")
       yield* Effect.scoped(
-        Effect.flatMap(startMember({ file }), (sql) => Effect.andThen(sql.unsafe(schema), warm(sql`SELECT * FROM t`)))
+        Effect.flatMap(
+          startMember({ file }, busyMachine),
+          (sql) => Effect.andThen(sql.unsafe(schema), warm(sql`SELECT * FROM t`))
+        )
       )
       assert.isFalse(existsSync(`${file}-wal`))
     }))

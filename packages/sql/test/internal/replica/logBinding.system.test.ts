@@ -6,6 +6,7 @@ import { MemoryNetwork, Raft, RaftConfig } from "effect-raft"
 import { SqlClient } from "effect/sql"
 import { cpSync, renameSync, rmSync } from "node:fs"
 import { join } from "node:path"
+import { busyMachine } from "../../../../../test/busyMachine.ts"
 import { memberLayer } from "../../memberLayer.ts"
 import { temporaryDirectory } from "../../temporaryDirectory.ts"
 
@@ -19,7 +20,7 @@ it.live("it does not help to elect a leader that lacks the rows", () =>
       const scope = yield* Scope.fork(yield* Effect.scope)
       const node = memberLayer({ id, file: join(directory, `${id}.db`), bootstrap: { members } }).pipe(
         Layer.provide([FileStorage.layer({ directory: join(directory, id) }), MemoryNetwork.layerTransport]),
-        Layer.provide([network, RaftConfig.layer({ requestTimeout: 60_000, maxDiskStall: 60_000 })])
+        Layer.provide([network, RaftConfig.layer(busyMachine)])
       )
       const services = yield* Scope.provide(Layer.build(Layer.fresh(node)), scope)
       const [sql, raft] = [Context.get(services, SqlClient.SqlClient), Context.get(services, Raft.Raft)]
