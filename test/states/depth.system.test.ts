@@ -11,4 +11,4 @@ it("values at the depth limit do not overflow the stack, or take exponential tim
   const args = ["--no-opt", "--no-maglev", "--stack-size=800", join(import.meta.dirname, "Deep.ts")]
   const { stdout } = await promisify(execFile)(process.execPath, args, { timeout: 110_000 })
   assert.lengthOf(stdout.trim().split("\n"), 10)
-}, 120_000)
+})

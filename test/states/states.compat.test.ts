@@ -36,8 +36,7 @@ it.each(Seeds.several(1, 5))(
     }
     const share = live.flat().filter(({ isKept }) => isKept).length / live.flat().length
     assert.isTrue(share > 0.8 && share < 1, `${share} of the commands succeeded`)
-  },
-  120_000
+  }
 )
 
 it.each(Seeds.several(1, 5))(
@@ -47,6 +46,5 @@ it.each(Seeds.several(1, 5))(
     for (const [round, steps] of live.entries()) {
       for (const other of restarted) assert.deepStrictEqual(other[round], steps, `schema ${round}`)
     }
-  },
-  120_000
+  }
 )

@@ -49,6 +49,5 @@ it.live(
       })
       assert.strictEqual(code, 0)
       assert.notInclude(events, "failure")
-    }).pipe(Effect.provide(FetchHttpClient.layer)),
-  180_000
+    }).pipe(Effect.provide(FetchHttpClient.layer))
 )

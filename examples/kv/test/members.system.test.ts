@@ -111,7 +111,6 @@ describe("processes", () => {
         const { entries }: { readonly entries: Readonly<Record<string, string>> } = Object(listed)
         assert.deepStrictEqual(acknowledged.filter((key) => entries[key] !== key.slice(4)), [])
         assert.strictEqual(yield* membersOf(last), rest.map(({ id }) => id).sort().join(" "))
-      }),
-    90_000
+      })
   )
 })

@@ -48,6 +48,5 @@ it.live.each(["a new member", "a backup"])(
       }
       assert.deepStrictEqual((yield* raft.status).alarms?.map(({ kind }) => kind), ["disk"])
       assert.strictEqual((yield* run("doctor", path("n1"))).code, 0)
-    }),
-  120_000
+    })
 )

@@ -66,8 +66,7 @@ it.live.each(["files", "sqlite"])(
         const { snapshots } = yield* RetainedLog.open(join(root, id))
         assert.deepStrictEqual(snapshots.map(({ isSuspect }) => isSuspect), [id === "n2"])
       }
-    }).pipe(Effect.provide(TestConsole.layer)),
-  30_000
+    }).pipe(Effect.provide(TestConsole.layer))
 )
 
 it.live.each(["files", "sqlite"])(
@@ -82,8 +81,7 @@ it.live.each(["files", "sqlite"])(
         assert.strictEqual(code, 0)
         assert.notInclude((yield* effectRaft(...command, join(root, "n1"))).out, "diverge")
       }
-    }).pipe(Effect.provide(TestConsole.layer)),
-  30_000
+    }).pipe(Effect.provide(TestConsole.layer))
 )
 
 it.live("the directory of an outvoted node is still suspect after its alarm is cleared", () =>
@@ -94,7 +92,7 @@ it.live("the directory of an outvoted node is still suspect after its alarm is c
     writeFileSync(record, JSON.stringify({ ...JSON.parse(readFileSync(record, "utf8")), alarms: [] }))
     assert.include((yield* effectRaft("backup", directory, join(root, "n2.backup"))).err, "n2 has diverged")
     assert.include((yield* effectRaft("doctor", directory)).out, "n2 has diverged")
-  }).pipe(Effect.provide(TestConsole.layer)), 30_000)
+  }).pipe(Effect.provide(TestConsole.layer)))
 
 it.live("a snapshot from before a rebuild is backed up only on request, although the alarm is cleared", () =>
   Effect.gen(function*() {

@@ -26,7 +26,7 @@ for (const [remedy, options] of cases) {
     Effect.gen(function*() {
       const result = yield* RecoveryDrill.run({ service: "typed", voters: 1, isRunning: false, faults: [], ...options })
       assert.deepStrictEqual(result, { remedy, lost: 0 })
-    }), 120_000)
+    }))
 }
 
 it.live("doctor reports no missing entries while the node writes and takes snapshots", () =>
@@ -36,4 +36,4 @@ it.live("doctor reports no missing entries while the node writes and takes snaps
     yield* sql`CREATE TABLE t (x)`
     yield* Effect.forkScoped(Effect.forever(Effect.andThen(sql`INSERT INTO t VALUES (1)`, Effect.sleep(10))))
     for (const _ of Array(3)) yield* Effect.all([succeed("doctor", directory), raft.snapshot], { concurrency: 2 })
-  }), 120_000)
+  }))

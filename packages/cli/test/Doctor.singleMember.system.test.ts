@@ -24,8 +24,7 @@ it.live(
       yield* (yield* start("app", options)).sql`PRAGMA user_version = 1`
       yield* succeed("snapshot", ...flags)
       yield* succeed("doctor", directory)
-    }),
-  120_000
+    })
 )
 
 it.live.each([
@@ -70,6 +69,5 @@ it.live.each([
       }
       yield* succeed("sql", "export", path("saved.db"), "--backup", saved)
       assert.lengthOf(contentOf(path("saved.db")).rows["t"], 4)
-    }),
-  120_000
+    })
 )

@@ -22,7 +22,7 @@ it.live("every source shows its term, even after the log is lost", () =>
     }
     yield* succeed("backup", join(directory, ...filesOf(directory, ".snapshot")), path("saved"))
     assert.include(yield* succeed("verify", path("saved")), `entry ${index}, term ${term} `)
-  }), 120_000)
+  }))
 
 it.live("an estimated term is shown as unknown", () =>
   Effect.gen(function*() {
@@ -59,8 +59,7 @@ it.live(
       const { code, out } = yield* run("doctor", directory)
       assert.match(out, /INCOMPLETE log.*Only then start or restart this node/s)
       assert.strictEqual(code, 1)
-    }),
-  120_000
+    })
 )
 
 it.live("the log of a sole voter is not a source if a snapshot is ahead of it", () =>
@@ -76,7 +75,7 @@ it.live("the log of a sole voter is not a source if a snapshot is ahead of it", 
     const { out } = yield* run("doctor", directory)
     assert.match(out, /snapshot .* all services/)
     assert.notMatch(out, /log +\d+ .* all services/)
-  }), 120_000)
+  }))
 
 it.live("a corrupt database shows its last entry if the log cannot rebuild it", () =>
   Effect.gen(function*() {
@@ -89,7 +88,7 @@ it.live("a corrupt database shows its last entry if the log cannot rebuild it", 
     for (const name of filesOf(directory, ".wal")) rmSync(join(directory, name))
 
     assert.include((yield* run("doctor", directory)).out, `has applied up to entry ${index}.`)
-  }), 120_000)
+  }))
 
 it.live("doctor reports that it cannot locate the database if the alarm file is corrupt", () =>
   Effect.gen(function*() {

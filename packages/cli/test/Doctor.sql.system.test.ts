@@ -44,8 +44,7 @@ it.live.each(["file", "sqlite"] as const)(
       assert.include(yield* succeed("doctor", directory), "is missing")
       const restarted = yield* start("app", { storage })
       assert.deepStrictEqual(yield* restarted.sql`SELECT count(body) AS n FROM docs`, [{ n: 1200 }])
-    }),
-  60_000
+    })
 )
 
 it.live(
@@ -71,8 +70,7 @@ it.live(
       const recovery = yield* run("sql", "recover", directory, path("before.db"), "--before", `${base + 1}`)
       assert.strictEqual(recovery.code, 1)
       assert.match(recovery.err, /is damaged.*another node.*--backup/)
-    }),
-  60_000
+    })
 )
 
 it.live(
@@ -112,6 +110,5 @@ it.live(
       assert.deepStrictEqual(readdirSync(root).filter((name) => /backup|verify/.test(name)), [
         "2020-01-01T000000Z.backup"
       ])
-    }),
-  60_000
+    })
 )

@@ -46,7 +46,7 @@ describe.each(["file", "sqlite"] as const)("a corrupt snapshot in %s storage", (
       yield* succeed(...printed(out, "sql import recovered", path))
       yield* succeed("restore", path("saved.backup"), path("new"), "--cluster", "new", "--members", "n1=n1:1")
       assert.deepStrictEqual(yield* (yield* start("new")).sql`SELECT x FROM t`, [{ x: 1 }, { x: 2 }])
-    }), 120_000)
+    }))
 
   it.live("is repaired without replacing a running member", () =>
     Effect.gen(function*() {
@@ -64,5 +64,5 @@ describe.each(["file", "sqlite"] as const)("a corrupt snapshot in %s storage", (
       yield* sql`INSERT INTO t VALUES (1)`
       yield* succeed(...printed(out, "snapshot", path), ...flags)
       yield* succeed("doctor", directory)
-    }), 120_000)
+    }))
 })

@@ -45,7 +45,7 @@ it.live("doctor warns about the log even if the database is corrupt", () =>
     const { out } = yield* run("doctor", path("n1"))
     assert.include(out, "CORRUPT database")
     assert.include(out, "WARNING: the log ends before the last entry")
-  }), 120_000)
+  }))
 
 it.live("last-resort recovers a quorum that cannot elect a leader", () =>
   Effect.gen(function*() {
@@ -58,7 +58,7 @@ it.live("last-resort recovers a quorum that cannot elect a leader", () =>
     assert.include((yield* run("doctor", path("n3"))).out, "n3.db is intact")
     assert.deepStrictEqual(yield* write(["n3", "n1"], "INSERT INTO t VALUES (2)"), [[[2]], [[2]]])
     assert.isTrue(readFileSync(path("n1.db-raft-orphaned-1")).includes("last row"))
-  }), 120_000)
+  }))
 
 it.live("disaster recovery is neither applied nor recommended for a sole voter", () =>
   Effect.gen(function*() {
@@ -67,11 +67,11 @@ it.live("disaster recovery is neither applied nor recommended for a sole voter",
     assert.include((yield* run("last-resort", path("n1"), "--carry-out")).err, "effect-raft doctor")
     assert.deepStrictEqual((yield* run("doctor", path("n1"))).out, before.out)
     assert.notMatch(before.out, /^ {2}log .* effect-raft recover$/m)
-  }), 120_000)
+  }))
 
 it.live("doctor accepts a short log once last-resort has accepted the loss", () =>
   Effect.gen(function*() {
     const { path, succeed } = yield* setUp()
     yield* succeed("last-resort", path("n1"), "--carry-out")
     yield* succeed("doctor", path("n1"))
-  }), 120_000)
+  }))

@@ -48,4 +48,4 @@ it.each([false, true])("a run fails only if a query fills a public cache, nested
   const seeds = [1, 2, 3, 4, 5, 6, 7, 8]
   assert.match(seeds.map((seed) => run(isNested, true, seed).why).join(), /diverged|cannot be encoded/)
   for (const seed of seeds) assert.strictEqual(run(isNested, false, seed).verdict, "good")
-}, 60_000)
+})

@@ -46,8 +46,7 @@ it.live.each([
       const result = yield* rotate(...from, ...flags)
       assert.deepStrictEqual(result.outcome, outcome, result.err)
       assert.include(result.err, "the rows of n2 differ")
-    }),
-  120_000
+    })
 )
 
 /**
@@ -79,7 +78,7 @@ it.live("a member that a comparison finds corrupt reports that it has no hash", 
     // The test times out if the command waits for the hash.
     const { code, out } = yield* SqlNodes.runOver(network, "compare", "--timeout", "600s", ...flags)
     assert.strictEqual(code, 1, out)
-  }), 120_000)
+  }))
 
 it.live("--keep prunes with a member down, and keeps the oldest backup of a directory", () =>
   Effect.gen(function*() {
@@ -89,7 +88,7 @@ it.live("--keep prunes with a member down, and keeps the oldest backup of a dire
     yield* Effect.andThen(third.stop, first.sql`SELECT 1`)
     const { err, outcome } = yield* rotate(...flags)
     assert.deepStrictEqual([err, outcome], ["", [0, "CORRECT", false, false]])
-  }), 120_000)
+  }))
 
 it.live(
   "a backup that no other member can confirm replaces older backups only on request",
@@ -102,8 +101,7 @@ it.live(
       assert.deepStrictEqual(outcome, [0, "CORRECT", true, true], err)
       assert.include(err, "No older backup was deleted")
       assert.deepStrictEqual((yield* rotate("--skip-compare", ...flags)).outcome, [0, "CORRECT", false, false])
-    }),
-  120_000
+    })
 )
 
 it.live(
@@ -127,8 +125,7 @@ it.live(
       yield* succeed("status", ...flags)
       // The settings may still list a removed member.
       assert.include(yield* succeed("alarms", "clear", ...flags.with(1, "n1=n1:1,n0=n0:1")), "Cleared")
-    }),
-  120_000
+    })
 )
 
 it.live("a backup exits with code 1 if the node withholds its snapshot in a tie", () =>
@@ -147,4 +144,4 @@ it.live("a backup exits with code 1 if the node withholds its snapshot in a tie"
       until: ({ err }) => err.includes("may have diverged")
     })
     assert.strictEqual(code, 1)
-  }), 120_000)
+  }))

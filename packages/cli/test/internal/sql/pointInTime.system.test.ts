@@ -78,8 +78,7 @@ it.live(
         assert.strictEqual(err.includes("from the log alone"), at === 1)
         assert.deepStrictEqual(namesIn(path(`${at}.db`)), ["first", "second"])
       }
-    }),
-  60_000
+    })
 )
 
 it.live(
@@ -105,8 +104,7 @@ it.live(
         assert.strictEqual(code, 0, err)
         assert.deepStrictEqual(namesIn(path(`${at}.db`)), ["first", "second"])
       }
-    }),
-  60_000
+    })
 )
 
 it.live("a backup replaces the snapshot that a SqliteStorage no longer has, if the log continues it", () =>

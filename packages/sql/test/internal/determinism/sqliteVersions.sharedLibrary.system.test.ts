@@ -9,4 +9,4 @@ it("a member announces the SQLite version that it runs, not the version that Nod
   using database = new DatabaseSync(":memory:")
   const running = database.prepare("SELECT sqlite_version() AS version").get()?.["version"]
   assert.strictEqual(execFileSync(process.execPath, ["--eval", program], { encoding: "utf8" }), running)
-}, 60_000)
+})

@@ -71,8 +71,7 @@ it.live(
       modify(join(directory, "n3.db"), "ANALYZE sqlite_schema; DROP TABLE sqlite_stat1")
       yield* sql`INSERT INTO t VALUES (4, 4)`
       assert.deepStrictEqual(yield* sql`SELECT n FROM t`.values, [[1], [2], [3], [4]])
-    }).pipe(Effect.scoped),
-  60_000
+    }).pipe(Effect.scoped)
 )
 
 it.live("a lone member continues to write after its file was modified", () =>
@@ -83,7 +82,7 @@ it.live("a lone member continues to write after its file was modified", () =>
     yield* sql`SELECT * FROM t`
     modify(join(directory, "n1.db"))
     assert.deepStrictEqual(yield* sql`UPDATE t SET n = n + 1 RETURNING n`, [{ n: 4 }])
-  }).pipe(Effect.scoped), 60_000)
+  }).pipe(Effect.scoped))
 
 it.live.each(["files", "SQLite"] as const)(
   "a modification made while the node was down is repaired without any writes: log in %s",
@@ -128,4 +127,4 @@ it.live("a rebuild detects wrong rows in its source that no sample covers", () =
       Effect.map(nodes[2]!.raft.status, ({ alarms = [] }) => alarms.some(({ kind }) => kind === "state"))
     )
     assert.strictEqual(valueIn(fileOf("n3")), 2)
-  }).pipe(Effect.scoped), 60_000)
+  }).pipe(Effect.scoped))

@@ -78,8 +78,7 @@ it.live(
         yield* third.sql`UPDATE docs SET body = body WHERE id = 7`
       }
       assert.deepStrictEqual(third.setAside(), ["n3.db-raft-replaced-2", "n3.db-raft-replaced-3"])
-    }).pipe(Effect.scoped),
-  120_000
+    }).pipe(Effect.scoped)
 )
 
 it.live("an idle member with other services rebuilds a deleted file without a restart", () =>
@@ -92,7 +91,7 @@ it.live("an idle member with other services rebuilds a deleted file without a re
     assert.strictEqual(yield* eventually(second.report), 1200)
     yield* second.sql`INSERT INTO docs VALUES (0, '')`
     assert.strictEqual(yield* second.count, 1201)
-  }).pipe(Effect.scoped), 60_000)
+  }).pipe(Effect.scoped))
 
 it.live("an idle member finds a changed byte in its WAL, and rebuilds its file", () =>
   Effect.gen(function*() {
@@ -103,7 +102,7 @@ it.live("an idle member finds a changed byte in its WAL, and rebuilds its file",
     fs.writeFileSync(wal, fs.readFileSync(wal).subarray(0, 1000).fill(1, 999), { flag: "r+" })
     yield* Effect.repeat(Effect.delay(second.alarms, 50), { until: (alarms) => alarms.includes("lost frames") })
     assert.strictEqual(yield* eventually(second.count), 1200)
-  }).pipe(Effect.scoped), 60_000)
+  }).pipe(Effect.scoped))
 
 const changes: Record<string, (file: string, older: string) => void> = {
   "replaced by an older copy": (file, older) => fs.renameSync(older, file),
@@ -135,8 +134,7 @@ it.live.each(Object.keys(changes))(
       assert.strictEqual(yield* next.report, 1202)
       assert.match(yield* next.alarms, /^disk .*while the node was running/)
       assert.deepStrictEqual(next.setAside(), ["n1.db-raft-orphaned-1"])
-    }).pipe(Effect.scoped),
-  60_000
+    }).pipe(Effect.scoped)
 )
 
 it.live(
@@ -162,8 +160,7 @@ it.live(
       assert.deepStrictEqual(fourth.setAside(), ["n1.db-raft-orphaned-1", "n1.db-raft-replaced-1"])
       const hasDatabase = ({ dataBytes = 0 }: { readonly dataBytes?: number }) => dataBytes > 3 * 1_200_000
       yield* Effect.repeat(Effect.delay(fourth.raft.status, 100), { until: hasDatabase })
-    }).pipe(Effect.scoped),
-  60_000
+    }).pipe(Effect.scoped)
 )
 
 it.live(
@@ -181,8 +178,7 @@ it.live(
       const third = yield* start("n1")
       assert.strictEqual(yield* third.count, 1200)
       assert.match(yield* third.alarms, /^disk .*was corrupt when the node started/)
-    }).pipe(Effect.scoped),
-  60_000
+    }).pipe(Effect.scoped)
 )
 
 it.live("VACUUM does not turn a corrupt file into an intact one that lacks rows", () =>
@@ -198,4 +194,4 @@ it.live("VACUUM does not turn a corrupt file into an intact one that lacks rows"
     const third = yield* start("n1")
     assert.strictEqual(yield* third.count, 1200)
     assert.match(yield* third.alarms, /^disk .*is corrupt/)
-  }).pipe(Effect.scoped), 60_000)
+  }).pipe(Effect.scoped))

@@ -13,4 +13,4 @@ it.live("an FTS5 index that has changed since the last search passes the check",
       yield* sql`INSERT INTO s VALUES ('a')`
       assert.deepStrictEqual(yield* sql.unsafe(check).values, [["ok"]])
     }
-  }).pipe(Effect.scoped), 60_000)
+  }).pipe(Effect.scoped))

@@ -111,6 +111,5 @@ it.effect.each(modes)(
         if (step % 3 === 0) assert.isTrue(guard.wal.isIntact(0, guard.wal.readIndex()))
         assert.isUndefined(findTruncation(reader))
       }
-    }),
-  60_000
+    })
 )

@@ -152,7 +152,7 @@ for (const [moment, run] of Object.entries(moments)) {
       scenario.one.database.close()
       if (kind === "none" || !isRejected(file)) return assertConsistent(file)
       assert.throws(() => withSource(setAside(file, file, "orphaned"), () => {}), /damaged|another copy|malformed/)
-    }), 60_000)
+    }))
 }
 
 it.effect(
@@ -177,8 +177,7 @@ it.effect(
       if (below(2) === 0) fs.writeFileSync(`${copy}-shm`, staleIndex)
       one.database.close()
       assertConsistent(copy)
-    }),
-  60_000
+    })
 )
 
 it.effect("a crash may leave only the header of the WAL", () =>
@@ -267,4 +266,4 @@ it.effect.each(Object.entries(indexDamages))("damage to the WAL index: %s", ([, 
     one.database.close()
     if (!isRejected(file)) assertConsistent(file)
   })
-}, 60_000)
+})

@@ -39,6 +39,5 @@ it.live.each(Object.keys(changes))(
       assert.ok(connection instanceof InlineConnection)
       changes[change]?.(file, connection)
       assert.isTrue(Exit.isFailure(yield* Effect.exit(query)))
-    }),
-  30_000
+    })
 )

@@ -31,8 +31,7 @@ it.live(
       yield* writer.call("describe")
       assert.include(String(yield* Effect.exit(Stream.runDrain(bytes))), "is corrupt")
       assert.isUndefined(writer.damage)
-    }),
-  60_000
+    })
 )
 
 const withStuckWriter = Effect.fnUntraced(function*(check: Effect.Effect<undefined>) {

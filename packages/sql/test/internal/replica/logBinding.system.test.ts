@@ -44,4 +44,4 @@ it.live("it does not help to elect a leader that lacks the rows", () =>
     assert.strictEqual((yield* Effect.timeoutOption(n3.rows, "3 seconds"))._tag, "None")
     assert.include((yield* n1.raft.explain()).reasons.join(), "n1 is missing committed entry")
     for (const { rows } of [yield* start("n2"), n1, n3]) assert.deepStrictEqual(yield* rows, [[1]])
-  }).pipe(Effect.scoped), 120_000)
+  }).pipe(Effect.scoped))

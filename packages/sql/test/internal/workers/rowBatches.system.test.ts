@@ -27,4 +27,4 @@ it.live("a large result arrives whole and in order, and is decoded in small step
     const sizes = decoded.mock.results.flatMap(({ value }) => value)
       .map(({ rows, value }) => (rows ?? value?.rows ?? value?.outcome?.rows ?? []).length)
     assert.isBelow(Math.max(...sizes), count / 10)
-  }).pipe(Effect.scoped), 60_000)
+  }).pipe(Effect.scoped))

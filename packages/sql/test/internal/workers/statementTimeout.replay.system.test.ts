@@ -31,7 +31,7 @@ it.live("each replayed statement has its own timeout", () =>
     }
     yield* checkWith(Array.from({ length: 500 }, () => insert(30_000)))
     assert.include((yield* Effect.flip(checkWith([`INSERT INTO t ${endless}`]))).message, "cancelled after")
-  }).pipe(Effect.scoped), 60_000)
+  }).pipe(Effect.scoped))
 
 it.live("a statement that had a longer timeout can be replayed under a shorter one", () =>
   Effect.gen(function*() {
@@ -39,4 +39,4 @@ it.live("a statement that had a longer timeout can be replayed under a shorter o
     yield* execution.execute(transaction, request(insert(6e6)))
     yield* execution.forget(transaction)
     yield* Effect.provideService(execution.check(transaction), StatementTimeout, 400)
-  }).pipe(Effect.scoped), 60_000)
+  }).pipe(Effect.scoped))

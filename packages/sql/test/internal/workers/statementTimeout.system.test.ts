@@ -31,8 +31,7 @@ it.live(
         }
       }
       assert.lengthOf(yield* member.sql`SELECT n FROM t`, 2)
-    }).pipe(Effect.scoped),
-  60_000
+    }).pipe(Effect.scoped)
 )
 
 it.live("over HTTP, a query runs until its own timeout, even past requestTimeout", () =>
@@ -43,7 +42,7 @@ it.live("over HTTP, a query runs until its own timeout, even past requestTimeout
     const error = yield* Effect.flip(within(2000)(sql.unsafe(endless)))
     assert.strictEqual(error.reason._tag, "StatementTimeoutError")
     assert.include(error.message, "after 2000 ms")
-  }).pipe(Effect.scoped), 60_000)
+  }).pipe(Effect.scoped))
 
 it.live("a route limits the timeout that a client can request", () =>
   Effect.gen(function*() {
@@ -60,7 +59,7 @@ it.live("a route limits the timeout that a client can request", () =>
       const error = yield* Effect.flip(Effect.provideService(sql.unsafe(endless), Sql.StatementTimeout, requested))
       assert.include(error.message, `after ${effective} ms`)
     }
-  }).pipe(Effect.scoped), 60_000)
+  }).pipe(Effect.scoped))
 
 it.live(
   "a write that got stuck is not reported as committed, and its SQL is tried from then on",
@@ -88,6 +87,5 @@ it.live(
       yield* prove
       assert.strictEqual(yield* reasonOf(search(2e6)), "StatementTimeoutError")
       assert.lengthOf(yield* sql`SELECT n FROM t`, 6)
-    }).pipe(Effect.scoped),
-  60_000
+    }).pipe(Effect.scoped)
 )

@@ -59,8 +59,7 @@ it.live(
       }
       for (const { sql } of after) assert.deepStrictEqual((yield* sql`SELECT n FROM t`.values).flat(), ids)
       assert.strictEqual((yield* Effect.flip(skip))._tag, "Busy")
-    }).pipe(Effect.scoped),
-  90_000
+    }).pipe(Effect.scoped)
 )
 
 it.live(
@@ -75,8 +74,7 @@ it.live(
       assert.strictEqual(yield* reasonOf(node.sql`INSERT INTO t VALUES (1)`), "LockTimeoutError")
       yield* (yield* connect(nodes)).node("n1").skipEntry!(index)
       assert.deepStrictEqual(yield* node.sql`SELECT n FROM t`, [])
-    }).pipe(Effect.scoped),
-  60_000
+    }).pipe(Effect.scoped)
 )
 
 it.live("a member that has finished a skipped entry rebuilds its database", () =>
@@ -102,7 +100,7 @@ it.live("a member that has finished a skipped entry rebuilds its database", () =
     yield* (yield* connect(nodes)).node(leader!).skipEntry!(index)
     yield* stuck[0]!.sql`INSERT INTO t VALUES ('later')`
     yield* until(rows, (found) => JSON.stringify(found) === `[["later"]]`)
-  }).pipe(Effect.scoped), 90_000)
+  }).pipe(Effect.scoped))
 
 it.live("the writes of a remote client fail while an entry is stuck", () =>
   Effect.gen(function*() {
@@ -117,7 +115,7 @@ it.live("the writes of a remote client fail while an entry is stuck", () =>
       concurrency: 2
     })
     assert.notInclude(yield* Effect.timeout(writes, "20 seconds"), "no error")
-  }).pipe(Effect.scoped), 60_000)
+  }).pipe(Effect.scoped))
 
 it.live(
   "a stuck member that gets a snapshot instead of the skip command abandons the entry and restores the snapshot",
@@ -146,8 +144,7 @@ it.live(
       yield* away.sql`INSERT INTO t VALUES (2)`
       assert.lengthOf(yield* away.sql`SELECT n FROM t`, 3)
       assert.isEmpty((yield* away.raft.status).alarms ?? [])
-    }).pipe(Effect.scoped),
-  90_000
+    }).pipe(Effect.scoped)
 )
 
 /** Makes an index on `key` lack the only row of `t`, by creating it as a partial index and dropping the condition. */
@@ -191,8 +188,7 @@ it.live.each([{ ids: ["n1"] }, { ids: ["n1", "n2", "n3"] }])(
       assert.lengthOf(yield* sql.unsafe(`${deleteRow} RETURNING n`), 1)
       for (const { sql } of all) assert.isEmpty(yield* sql`SELECT n FROM t`)
       assert.isEmpty(setAside())
-    }).pipe(Effect.scoped),
-  90_000
+    }).pipe(Effect.scoped)
 )
 
 it.live.each(["n1", "n2"])(
@@ -205,8 +201,7 @@ it.live.each(["n1", "n2"])(
       yield* until(Effect.sync(setAside), ({ length }) => length > 0)
       for (const { sql } of all) assert.isEmpty(yield* Effect.retry(sql`SELECT n FROM t`, Schedule.spaced(200)))
       assert.deepStrictEqual(setAside(), ["n1.db-raft-replaced-1"])
-    }).pipe(Effect.scoped),
-  90_000
+    }).pipe(Effect.scoped)
 )
 
 it.live(
@@ -227,8 +222,7 @@ it.live(
       yield* (yield* connect(nodes)).node("n1").skipEntry!(Number(alarm!.about.split(" ")[1]))
       yield* node.sql`DROP INDEX i`
       assert.lengthOf(yield* node.sql.unsafe(`${deleteRow} RETURNING n`), 1)
-    }).pipe(Effect.scoped),
-  60_000
+    }).pipe(Effect.scoped)
 )
 
 it.live("a rebuild from the log skips an entry again if the log itself breaks the index", () =>
@@ -247,7 +241,7 @@ it.live("a rebuild from the log skips an entry again if the log itself breaks th
     const { sql } = yield* nodes.start("n1")
     assert.deepStrictEqual(yield* Effect.retry(sql`SELECT n FROM t`, Schedule.spaced(200)), [{ n: 2 }])
     assert.lengthOf(yield* sql.unsafe(`${deleteRow} RETURNING n`), 1)
-  }).pipe(Effect.scoped), 60_000)
+  }).pipe(Effect.scoped))
 
 it.live("a skip keeps format version 1 if the upgrade would change a row", () =>
   Effect.gen(function*() {
@@ -262,7 +256,7 @@ it.live("a skip keeps format version 1 if the upgrade would change a row", () =>
     const [alarm] = yield* until(stuckAlarms(node), ({ length }) => length > 0)
     yield* (yield* connect(nodes)).node("n1").skipEntry!(Number(alarm!.about.split(" ")[1]))
     assert.deepStrictEqual(yield* Effect.retry(node.sql`SELECT h FROM t`, Schedule.spaced(200)), [{ h: 0.5 }])
-  }).pipe(Effect.scoped), 60_000)
+  }).pipe(Effect.scoped))
 
 it("a format upgrade counts as part of its own entry", () => {
   const versions: Array<number> = []

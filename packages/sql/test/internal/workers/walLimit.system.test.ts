@@ -98,7 +98,7 @@ it.live("the WAL of a large transaction is truncated only after its commit", () 
       assert.isAbove(walBytes(), maxWalBytes)
     }))
     while (walBytes() > maxWalBytes) yield* Effect.sleep(50)
-  }), 60_000)
+  }))
 
 it.effect("a truncation that a reader prevents rolls back an open transaction only once per commit", () =>
   Effect.map(temporaryDirectory, (directory) => {

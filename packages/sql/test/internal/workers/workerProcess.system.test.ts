@@ -55,8 +55,7 @@ it.live(
       assert.strictEqual(yield* run("INSERT INTO t VALUES (2) RETURNING n"), "[[2]]")
       assert.strictEqual(yield* run(gigabyte), "UnknownError")
       assert.strictEqual(yield* run("SELECT n FROM t"), "[[2]]")
-    }).pipe(Effect.scoped),
-  90_000
+    }).pipe(Effect.scoped)
 )
 
 it.live(
@@ -77,8 +76,7 @@ it.live(
       member.stdin.end()
       assert.deepStrictEqual(yield* Effect.promise(() => once(member, "exit")), [0, null])
       assert.deepStrictEqual(yield* pids, [])
-    }).pipe(Effect.scoped),
-  90_000
+    }).pipe(Effect.scoped)
 )
 
 it.live("no worker outlives a SIGKILL of its node, even inside an endless statement", () =>
@@ -94,7 +92,7 @@ it.live("no worker outlives a SIGKILL of its node, even inside an endless statem
     yield* Effect.replicateEffect(until((all) => all.filter(({ isBusy }) => isBusy).length === 2), 3)
     member.kill("SIGKILL")
     assert.isEmpty(yield* Effect.timeout(until(({ length }) => length === 0), "20 seconds"))
-  }).pipe(Effect.scoped), 90_000)
+  }).pipe(Effect.scoped))
 
 it("a worker gets no debugger flags, and keeps temporary files next to the database", () => {
   const parent = { NODE_OPTIONS: "--inspect-brk=9229 --require ./pnp.cjs --inspect-port 9230 --inspect" }

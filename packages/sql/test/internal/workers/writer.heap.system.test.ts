@@ -43,7 +43,7 @@ it.live.each([
     assert.include(applied, "10000")
     assert.include(String(trial), "out of memory")
     assert.include(next, "10001")
-  }).pipe(Effect.scoped), 60_000)
+  }).pipe(Effect.scoped))
 
 it.live("point-in-time recovery replays an entry that needs a larger heap", () =>
   Effect.gen(function*() {
@@ -65,4 +65,4 @@ it.live("point-in-time recovery replays an entry that needs a larger heap", () =
     const file = join(directory, "before.db")
     yield* PointInTime.recover(yield* RetainedLog.open(join(directory, "n1")), { file, before: { index } })
     assert.lengthOf(contentOf(file).rows["t"], 1)
-  }).pipe(Effect.scoped), 60_000)
+  }).pipe(Effect.scoped))

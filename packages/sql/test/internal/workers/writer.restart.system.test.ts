@@ -29,7 +29,7 @@ it.live("a new writer does not continue from a database that has lost commands",
     const restarted = yield* nodes.start("n1")
     assert.deepStrictEqual(yield* restarted.sql`SELECT n FROM t`.values, [[1]])
     assert.isTrue(Exit.isFailure(later))
-  }).pipe(Effect.scoped), 60_000)
+  }).pipe(Effect.scoped))
 
 it.live("a restore starts after the statement ahead of it is cancelled", () =>
   Effect.gen(function*() {
@@ -38,7 +38,7 @@ it.live("a restore starts after the statement ahead of it is cancelled", () =>
     const running = yield* Effect.forkChild(trial, { startImmediately: true })
     assert.isTrue(yield* call("beginRestore", 1))
     assert.include(String(yield* Fiber.await(running)), "cancelled after 100 ms")
-  }).pipe(Effect.scoped), 60_000)
+  }).pipe(Effect.scoped))
 
 it("a batch that is sent again reports its changes, because the first response was lost", () => {
   const { database } = new OneDatabase()
@@ -78,6 +78,5 @@ it.live.each(["position = position + 2, log = 7", "term = 1 << 62", "position = 
       yield* first.sql`INSERT INTO t VALUES (2)`
       assert.deepStrictEqual(yield* sql`SELECT n FROM t`.values, [[1], [2]])
       assert.strictEqual(yield* run("SELECT log FROM effect_raft"), diskId)
-    }).pipe(Effect.scoped),
-  60_000
+    }).pipe(Effect.scoped)
 )

@@ -40,8 +40,7 @@ it.effect.each([{ knows: "only the sender", uptime: 1000 }, { knows: "each side"
       yield* wait(8000)
       assert.strictEqual(correct.disk.restores, 1)
       assert.isEmpty(yield* cluster.alarms)
-    })),
-  60_000
+    }))
 )
 
 /** The counters of `leader` and `tied` have just diverged, and the third voter is down. The correct total is 5. */
@@ -77,8 +76,7 @@ it.effect.each(["this version", "an older version"])(
       }
       yield* Effect.all([start(leader), start(third), wait(8000), add(12), compact, start(tied), wait(15_000)])
       assert.strictEqual(yield* totalOf(tied), 5)
-    })),
-  60_000
+    }))
 )
 
 it.effect(
@@ -101,8 +99,7 @@ it.effect(
       const voters = [leader, third, "n4"]
       yield* run(raft.changeMembership({ _tag: "Replace", members: voters.map(member), voters }))
       assert.strictEqual(yield* totalOf("n4"), 12)
-    })),
-  60_000
+    }))
 )
 
 it.effect.each(["the third voter returns", "its alarm is cleared"])(
@@ -116,8 +113,7 @@ it.effect.each(["the third voter returns", "its alarm is cleared"])(
       else yield* start(third)
       yield* Effect.all([wait(15_000), add(1)])
       assert.strictEqual(yield* totalOf(tied), 18)
-    })),
-  60_000
+    }))
 )
 
 it.effect.each(["the receiver", "the leader"])(
@@ -135,8 +131,7 @@ it.effect.each(["the receiver", "the leader"])(
       chunks = 0
       yield* run(Effect.replicateEffect(Effect.delay(get(leader).counter.Total(), 4), 100))
       assert.isAtMost(chunks, 1)
-    })),
-  60_000
+    }))
 )
 
 it.effect.each([3, 5])(
@@ -164,6 +159,5 @@ it.effect.each([3, 5])(
       // With five members, a wrong member is still running, so the leader's alarm returns.
       assert.strictEqual(((yield* leader.raft.status).alarms ?? []).length > 0, size === 5)
       yield* run(leader.words.propose("e"))
-    })),
-  60_000
+    }))
 )

@@ -193,8 +193,7 @@ const laggingSeeds = [1014, 1152]
 
 it.effect.each([...new Set([...seeds, ...laggingSeeds])])(
   "a wrong state is repaired, and survives in no snapshot (seed %i)",
-  (seed) => simulate(seed, { isSampled: seed % 2 === 0 }, oneWrongState),
-  60_000
+  (seed) => simulate(seed, { isSampled: seed % 2 === 0 }, oneWrongState)
 )
 
 /** A multiple of 7 would select five members. */
@@ -207,12 +206,10 @@ const ties = seeds.filter((seed) => seed % 7 !== 0).map((seed, i) => ({
 
 it.effect.each(ties)(
   "a tied voter keeps its state until the tie ends (seed $seed, wrong: $wrong, missed: $isMissed)",
-  ({ idSuffix, isMissed, seed, wrong }) => simulate(seed, {}, (cluster) => oneTie(cluster, wrong, isMissed), idSuffix),
-  60_000
+  ({ idSuffix, isMissed, seed, wrong }) => simulate(seed, {}, (cluster) => oneTie(cluster, wrong, isMissed), idSuffix)
 )
 
 it.effect.each(seeds)(
   "a node that is added again after a disaster recovery serves no dropped command (seed %i)",
-  (seed) => simulate(seed, { cannotCompare: seed % 4 !== 0, isVolatile: seed % 11 === 0 }, oneRecovery),
-  60_000
+  (seed) => simulate(seed, { cannotCompare: seed % 4 !== 0, isVolatile: seed % 11 === 0 }, oneRecovery)
 )

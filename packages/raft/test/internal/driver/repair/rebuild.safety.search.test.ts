@@ -219,6 +219,5 @@ it.effect.each(seeds)(
       if ((yield* alarms).join().includes("no majority agrees")) return
       for (const items of states) assert.deepStrictEqual(items, states[0])
       assert.includeMembers(states[0]!, [...acknowledged, "end"])
-    }).pipe(Random.withSeed(seed), Effect.provide(Logger.layer([]))),
-  60_000
+    }).pipe(Random.withSeed(seed), Effect.provide(Logger.layer([])))
 )

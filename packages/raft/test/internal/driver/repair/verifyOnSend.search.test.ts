@@ -113,8 +113,7 @@ it.effect.each([3000, 30_000])(
       assert.isEmpty(yield* alarms)
       yield* Effect.andThen(run(leader.words.propose("g")), TestClock.adjust(1000))
       assert.deepStrictEqual(other.disk.content.items, leader.disk.content.items)
-    })),
-  60_000
+    }))
 )
 
 it.effect.each([0, 2000])(
@@ -137,8 +136,7 @@ it.effect.each([0, 2000])(
       yield* Effect.all([TestClock.adjust(delay), restart(other.id), TestClock.adjust(25_000)])
       assert.isEmpty(yield* alarms)
       assert.deepStrictEqual(other.disk.content.items, leader.disk.content.items)
-    })),
-  60_000
+    }))
 )
 
 it.effect.each(["on all members", "on the leader and the voter", "while the source is down"] as const)(
@@ -168,8 +166,7 @@ it.effect.each(["on all members", "on the leader and the voter", "while the sour
       yield* Effect.andThen(TestClock.adjust(5000), run(words.propose("o")))
       assert.strictEqual(other.disk.restores, 1)
       assert.isEmpty((yield* raft.status).alarms ?? [])
-    })),
-  60_000
+    }))
 )
 
 /** A tie between the counters of the wrong leader and `tied`. All members have a snapshot from before the tie. */
@@ -225,8 +222,7 @@ it.effect.each(["the leader", "the receiver"])(
       yield* TestClock.adjust(8000)
       assert.include((yield* alarms).join(), "no majority agrees")
       assert.strictEqual(other.disk.content.items[0], "a")
-    })),
-  60_000
+    }))
 )
 
 it.effect.each(["skip", "wait"] as const)(

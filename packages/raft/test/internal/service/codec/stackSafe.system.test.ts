@@ -22,4 +22,4 @@ it("a recursive parser keeps a leaf at any depth", async () => {
   const args = ["--input-type=module", "--eval", program]
   const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: import.meta.dirname, timeout: 50_000 })
   assert.strictEqual(stdout.trim(), "1 leaf,32 leaf,33 leaf,8192 leaf")
-}, 60_000)
+})
