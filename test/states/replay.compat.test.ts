@@ -123,6 +123,5 @@ it.effect.each(Seeds.several(1, 5))(
       const events: Array<string> = []
       for (let round = 0; round < 360; round++) events.push(...yield* replay(seed, round))
       assert.includeMembers(events, ["kept", "failed", "swapped", "ahead"])
-    }).pipe(Effect.provide(Logger.layer([]))),
-  300_000
+    }).pipe(Effect.provide(Logger.layer([])))
 )

@@ -50,5 +50,5 @@ describe.each(Object.entries(backends))("%s", (_, backend) => {
       const programs = yield* generate(seed, Seeds.amount(60, 150))
       const expected = yield* trace(yield* plainSqlite, programs)
       assert.isUndefined(firstDifference(programs, expected, yield* trace(yield* backend, programs)))
-    }).pipe(Effect.scoped), 120_000)
+    }).pipe(Effect.scoped))
 })

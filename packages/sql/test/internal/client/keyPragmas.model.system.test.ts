@@ -203,4 +203,4 @@ it.live.each(["member", "HTTP", "batch"])("random programs match the model: %s",
       assert.deepStrictEqual(wrong, [], label)
       if (!model.hasTurnedOff && !catchesErrors) assert.deepStrictEqual(onPlainSqlite(strings), expected, label)
     }
-  }).pipe(Effect.scoped), 300_000)
+  }).pipe(Effect.scoped))

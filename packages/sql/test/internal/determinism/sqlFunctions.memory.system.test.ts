@@ -21,4 +21,4 @@ it.each([
   const args = ["--max-old-space-size=40", "--max-semi-space-size=2", "--input-type=module", "--eval", program]
   const { stderr, stdout } = spawnSync(process.execPath, args, { encoding: "utf8" })
   assert.strictEqual(Number(stdout), rows, stderr)
-}, 60_000)
+})

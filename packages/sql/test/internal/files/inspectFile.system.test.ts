@@ -40,8 +40,7 @@ it.live(
       }
       // SQLite would open this file read-only.
       assert.propertyVal(afterFlip(18, 2), "isUnreadable", true)
-    }),
-  60_000
+    })
 )
 
 it.live.each([
@@ -64,7 +63,7 @@ it.live.each([
     exec(file, `UPDATE effect_raft SET ${change}`)
     assert.throws(restartWriter, /is corrupt/)
     assert.propertyVal(inspectFile(file), "isUnreadable", true)
-  }), 60_000)
+  }))
 
 it.live("a node rejects a database of format version 3, and leaves it unchanged", () =>
   Effect.gen(function*() {
@@ -75,4 +74,4 @@ it.live("a node rejects a database of format version 3, and leaves it unchanged"
     const error = yield* Effect.flip(Effect.scoped(startMember({ file })))
     assert.match(error.message, /format version 3.*Run 0\.5\.0/)
     assert.isTrue(before.equals(readFileSync(file)))
-  }), 60_000)
+  }))

@@ -48,8 +48,7 @@ it.live(
         })
         assert.deepStrictEqual(alarms, [])
       }
-    }).pipe(Effect.scoped),
-  60_000
+    }).pipe(Effect.scoped)
 )
 
 it.live("a remote client vacuums an in-memory database, but not in a transaction or into a file", () =>
@@ -114,7 +113,7 @@ it.live("a snapshot in flight completes with the state from before the command",
     using copy = new DatabaseSync(join(directory, "copy.db"))
     assert.strictEqual(copy.prepare("SELECT count(body) AS n FROM docs").get()?.["n"], 1200)
     assert.isBelow(statSync(join(directory, "app.db")).size, 100_000)
-  }).pipe(Effect.scoped), 60_000)
+  }).pipe(Effect.scoped))
 
 it.effect.each([["EIO", false], ["EINVAL", true]] as const)(
   "if the directory's fsync fails with %s, the copy remains only if the command succeeds",
@@ -157,4 +156,4 @@ it.live("the command is not proposed while a member has not announced support", 
     })
     yield* sql`CREATE TABLE t (n)`
     assert.include((yield* Effect.flip(sql`VACUUM`)).message, "n3 has not connected, or runs an older version")
-  }).pipe(Effect.scoped), 60_000)
+  }).pipe(Effect.scoped))

@@ -29,7 +29,7 @@ it.live.each(["fts4", "fts5"])("the counters match SQLite after a write to %s", 
         assert.deepStrictEqual(yield* sql`SELECT * FROM seen`.values, expected.at(-1))
       }
     }
-  }).pipe(Effect.scoped), 60_000)
+  }).pipe(Effect.scoped))
 
 it.each([[2, "1/0"], [4, "2/41"]] as const)("format version %i stores %s", (version, stored) => {
   const one = new OneDatabase(undefined, version)
