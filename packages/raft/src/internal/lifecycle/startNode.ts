@@ -23,6 +23,7 @@ import { crc32 } from "../../shared/Checksum.ts"
 import { StateMachine, type StuckEntries } from "../../StateMachine.ts"
 import { Storage } from "../../Storage.ts"
 import { type Connection, type Envelope, type Past, Transport } from "../../Transport.ts"
+import type { Proposals } from "../commands/proposals.ts"
 import * as Deduplicate from "../commands/sessions/deduplicate.ts"
 import { EngineClock } from "../driver/engineClock.ts"
 import { Alarms } from "../driver/health/alarms.ts"
@@ -212,6 +213,13 @@ const monitorsOf = Effect.fnUntraced(function*(context: NodeContext, { parts }: 
   ]
 })
 
+/** Proposes commands that are known to be valid. */
+const proposeKnown = (proposals: Proposals) =>
+  Object.assign((command: string, applied?: CallSpans.Applied) => proposals.propose(command, true, applied), {
+    submit: (command: string, resume: Resume, applied?: CallSpans.Applied) =>
+      proposals.submit(command, true, resume, applied)
+  })
+
 export const make = Effect.fnUntraced(function*(options: Options) {
   const config = yield* RaftConfig
   const clock = new EngineClock(yield* Clock.Clock)
@@ -259,13 +267,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
 
   return {
     propose: (command: Uint8Array | string) => proposals.propose(command),
-    proposeKnown: Object.assign(
-      (command: string, applied?: CallSpans.Applied) => proposals.propose(command, true, applied),
-      {
-        submit: (command: string, resume: Resume, applied?: CallSpans.Applied) =>
-          proposals.submit(command, true, resume, applied)
-      }
-    ),
+    proposeKnown: proposeKnown(proposals),
     read: (query: unknown, options: ReadOptions) => reads.read(query, options),
     ...AdminActions.make(context, parts, connection, machine.stuck),
     finalize: Finalization.make(context, parts.events, stopped),
