@@ -1,4 +1,5 @@
 /** Upgrades three processes from 0.5.0, rolls them back, upgrades them again and finalizes, all under writes. */
+import { Backup, Restoration } from "@effect-raft/storage"
 import { assert, it } from "@effect/vitest"
 import { Effect, Schedule } from "effect"
 import { execFile, spawn } from "node:child_process"
@@ -95,7 +96,14 @@ const makeCluster = Effect.gen(function*() {
 it.live("a cluster rolls back to 0.5.0 until it is finalized, and loses no write", () =>
   Effect.gen(function*() {
     const { cli, clients, deploy, launch, nodes, old, root, verify, writes } = yield* makeCluster
-    const oldCli = join(unpack(release), "node_modules/@effect-raft/cli/dist/main.js")
+    const OldBackup: typeof Backup = yield* Effect.promise(() =>
+      import(join(unpack(release), "node_modules/@effect-raft/storage/dist/Backup.js"))
+    )
+    const backUp = Effect.fnUntraced(function*(name: string) {
+      const { code, text } = yield* cli("backup", join(root, name))
+      assert.strictEqual(code, 0, text)
+      return join(root, name)
+    })
 
     yield* deploy(current, [0, 1])
     assert.include((yield* cli("status")).text, "Level 2 needs n3 (not upgraded).")
@@ -107,8 +115,7 @@ it.live("a cluster rolls back to 0.5.0 until it is finalized, and loses no write
     assert.match((yield* cli("status")).text, /can roll back to effect-raft 0\.5\.0.*run `effect-raft finalize`/s)
     for (const { seen } of nodes) assert.lengthOf(seen.log.match(/can roll back to effect-raft 0\.5\.0/g) ?? [], 1)
     for (const { settings } of nodes) assert.strictEqual((yield* cli("snapshot", settings.id)).code, 0)
-    yield* cli("backup", join(root, "before.backup"))
-    assert.strictEqual((yield* run(oldCli, "verify", join(root, "before.backup"))).code, 0)
+    yield* OldBackup.open(yield* backUp("before.backup"))
     yield* verify
 
     yield* deploy(old)
@@ -120,8 +127,11 @@ it.live("a cluster rolls back to 0.5.0 until it is finalized, and loses no write
     const { alarms, featureLevel } = JSON.parse((yield* cli("status", "--json")).text)
     assert.deepStrictEqual([alarms, featureLevel.current], [[], 2])
     assert.deepStrictEqual([...nodes, ...clients].flatMap(({ seen }) => seen.failed), [])
-    yield* cli("backup", join(root, "after.backup"))
-    assert.include((yield* run(oldCli, "verify", join(root, "after.backup"))).text, "format version 3")
+    const file = yield* backUp("after.backup")
+    assert.include((yield* Effect.flip(OldBackup.open(file))).message, "format version 3")
+    const restored = { name: "restored", members: [{ id: "r1", address: "127.0.0.1:1" }], restoration: 1 }
+    const plan = yield* Restoration.plan((yield* Backup.open(file)).description, restored, "r1")
+    assert.strictEqual(plan.snapshot.membership.format, 2)
 
     for (const at of [0, 2]) {
       const { settings: { directory, id }, stop } = nodes[at]!
