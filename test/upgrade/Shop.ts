@@ -50,7 +50,7 @@ const member = (listen: string) =>
     ]),
     // A restarted member usually needs a snapshot, which a leader of the other version may have taken.
     Layer.provide(
-      RaftConfig.layer({ snapshotEntries: 150, entriesKept: 10, electionTimeout: 2000, requestTimeout: 60_000 })
+      RaftConfig.layer({ snapshotEntries: 200, entriesKept: 10, electionTimeout: 2000, requestTimeout: 60_000 })
     )
   )
 
@@ -88,7 +88,7 @@ const main = Effect.gen(function*() {
       onSuccess: () => print("acknowledged", key),
       onFailure: (error) => print("failed", `${key}: ${error}`)
     })
-    yield* Effect.sleep(100)
+    yield* Effect.sleep(200)
   }
 })
 
@@ -97,7 +97,7 @@ const program: Effect.Effect<void, unknown> = address === undefined
   : Effect.provide(Effect.andThen(Raft.ready, main), member(address))
 
 program.pipe(
-  Effect.tapError(Effect.logError),
+  Effect.tapError((error) => Effect.logError(String(error))),
   Effect.provideService(Logger.LogToStderr, true),
   NodeRuntime.runMain({ teardown: Raft.teardown, disableErrorReporting: true })
 )
