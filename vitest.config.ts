@@ -8,6 +8,9 @@ import { sampledSearches, type Tier, tierOf, tiers } from "./scripts/tiers.ts"
 /** Only a run of the whole unit tier samples the searches. A run by name would otherwise find them twice. */
 const isUnitRun = process.env["TEST_TIER"] === "unit"
 
+/** With a seed, as in `pnpm torture`, randomized tests run many more iterations. */
+const isSeeded = process.env["SEED"] !== undefined
+
 const files = globSync(["{packages,examples}/*/test/**/*.test.ts", "{scripts,test}/**/*.test.ts"], {
   cwd: import.meta.dirname,
   exclude: ["**/node_modules"]
@@ -31,8 +34,8 @@ export default defineConfig({
     maxWorkers: availableParallelism() + (isUnitRun ? 0 : 1),
     silent: "passed-only",
     // These timeouts only catch hangs, and allow for a slow or busy machine.
-    testTimeout: 300_000,
-    hookTimeout: 60_000,
+    testTimeout: isSeeded ? 1_800_000 : 300_000,
+    hookTimeout: isSeeded ? 1_800_000 : 60_000,
     env: {
       // Tests start hundreds of Node.js processes from mostly the same sources. The cache halves their startup time.
       NODE_COMPILE_CACHE: fileURLToPath(new URL("node_modules/.cache/node", import.meta.url)),
