@@ -8,7 +8,7 @@ export const parts: ReadonlyArray<Row> = [
     find: "return this.isSettled || this.#enabled.includes(id) || this.isUsed(id)",
     replace: "return this.ids.includes(id)",
     removes: "delays the commands of a new state machine until all members run it",
-    test: "packages/raft/test/internal/parts/partNode.upgrade.test.ts"
+    test: "packages/raft/test/internal/parts/partNode.upgrade.search.test.ts"
   },
   {
     name: "restart-restores-every-part",
