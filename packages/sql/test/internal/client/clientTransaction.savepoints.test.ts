@@ -77,4 +77,4 @@ it.effect("a nested rollback undoes the statements that are still queued, and no
       if (Array.isArray(fibers)) yield* Fiber.joinAll(fibers)
     }))
     assert.deepStrictEqual(yield* sql`SELECT n FROM t`.values, [["later"]])
-  }).pipe(Effect.scoped).pipe(Effect.provide(RunningClock.layer)))
+  }).pipe(Effect.scoped, Effect.provide(RunningClock.layer)))

@@ -156,7 +156,7 @@ it.effect("a transaction that fails on stale reads is retried", () =>
     one.run("CREATE TABLE u (n UNIQUE)", "INSERT INTO u VALUES (1)")
     yield* Effect.flip(sql.withTransaction(sql`INSERT OR ROLLBACK INTO u VALUES (1)`))
     assert.deepStrictEqual(reads, ["lease", "linearizable"])
-  }).pipe(Effect.provide(Reactivity.layer)).pipe(Effect.provide(RunningClock.layer)))
+  }).pipe(Effect.provide([Reactivity.layer, RunningClock.layer])))
 
 const migrate = Migrator.make({})({
   loader: Migrator.fromRecord({
@@ -195,7 +195,7 @@ it.effect.each(Object.keys(OneFault.ways) as ReadonlyArray<OneFault.Way>)(
         assert.strictEqual(one.value("SELECT count(*) FROM items"), 1)
         assert.strictEqual(one.value("SELECT count(*) FROM effect_sql_migrations"), 2)
       }
-    }).pipe(Effect.provide(Reactivity.layer)).pipe(Effect.provide(RunningClock.layer))
+    }).pipe(Effect.provide([Reactivity.layer, RunningClock.layer]))
 )
 
 it.effect("a reactive query is retried after a node-local error, and fails with an error of its statement", () =>
@@ -205,4 +205,4 @@ it.effect("a reactive query is retried after a node-local error, and fails with 
     assert.isTrue(hasFaulted())
     const invalid = Stream.runHead(sql.reactive(["t"], sql`SELECT * FROM missing`))
     assert.isTrue(Exit.isFailure(yield* observe(invalid)))
-  }).pipe(Effect.provide(Reactivity.layer)).pipe(Effect.provide(RunningClock.layer)))
+  }).pipe(Effect.provide([Reactivity.layer, RunningClock.layer])))

@@ -94,7 +94,7 @@ it.effect.each(
     }
     assert.strictEqual(session.totals.changes, 3 * changes)
     yield* Effect.flip(session.run(orphan, noRows))
-  }).pipe(Effect.scoped).pipe(Effect.provide(RunningClock.layer)))
+  }).pipe(Effect.scoped, Effect.provide(RunningClock.layer)))
 
 it.effect("a session hides the foreign key check, and never ignores foreign_keys = ON outside a transaction", () =>
   Effect.gen(function*() {
@@ -108,7 +108,7 @@ it.effect("a session hides the foreign key check, and never ignores foreign_keys
     yield* run(off)
     assert.include((yield* Effect.flip(run(`${on}; ${orphan}`))).message, "separately")
     yield* run(orphan)
-  }).pipe(Effect.scoped).pipe(Effect.provide(RunningClock.layer)))
+  }).pipe(Effect.scoped, Effect.provide(RunningClock.layer)))
 
 it.effect.each([
   on,
@@ -132,7 +132,7 @@ it.effect.each([
     yield* Effect.flip(session.run(text, () => Effect.void))
     yield* Effect.flip(session.runAtomically([text], () => Effect.void))
     yield* Effect.flip(session.run(orphan, noRows))
-  }).pipe(Effect.scoped).pipe(Effect.provide(RunningClock.layer)))
+  }).pipe(Effect.scoped, Effect.provide(RunningClock.layer)))
 
 it.effect("a session reports its own foreign_keys setting, which a string's transaction cannot change", () =>
   Effect.gen(function*() {
@@ -143,4 +143,4 @@ it.effect("a session reports its own foreign_keys setting, which a string's tran
       yield* session.run("PRAGMA foreign_keys", ({ rows }) => Effect.sync(() => void values.push(...rows.flat())))
     }
     assert.deepStrictEqual(values, [0n, 0n, 1n])
-  }).pipe(Effect.scoped).pipe(Effect.provide(RunningClock.layer)))
+  }).pipe(Effect.scoped, Effect.provide(RunningClock.layer)))

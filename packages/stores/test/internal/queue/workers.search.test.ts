@@ -148,7 +148,7 @@ it.effect("an interrupted worker returns the element that it never received, alt
       ...queues,
       Next: (request) => Effect.andThen(queues.Next(request), Effect.never),
       Leave: (request) => Effect.suspend(() => attempts++ === 0 ? busy : queues.Leave(request))
-    })
+    }, 90_000)
     yield* Effect.timeoutOption(take({ name: "mails", maxAttempts: 1, retryDelay: () => Effect.never }), 500)
     assert.strictEqual(yield* Effect.timeout(mails.take(Effect.succeed), 1000), "a")
   }).pipe(Effect.scoped, run))
