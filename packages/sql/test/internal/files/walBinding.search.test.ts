@@ -28,7 +28,7 @@ const install = (file: string, files: Files): void =>
 const query = "SELECT group_concat(id || ':' || n) AS rows FROM t"
 
 /** Runs a member. Returns its files at several moments, and its rows at each applied index. */
-const runMember = (file: string, diskId: number, version: 1 | 2 | 3 = 3) => {
+const runMember = (file: string, diskId: number, version: 1 | 2 | 4 = 4) => {
   const [moments, rows] = [new Map<string, Files>(), new Map<number, unknown>()]
   let one = new OneDatabase(new FileStore(file), version)
   let { database } = one
@@ -106,7 +106,7 @@ it.effect(
     })
 )
 
-it.effect.each([[1, 4096], [2, 65536], [3, 512]] as const)(
+it.effect.each([[1, 4096], [2, 65536], [4, 512]] as const)(
   "a restarted writer and an import reject only a mismatched WAL, with format version %i and page size %i",
   ([version, pageSize]) =>
     Effect.map(temporaryDirectory, (directory) => {
