@@ -27,14 +27,15 @@ const isNormalized = (agreed: ReadonlyArray<string>) => agreed.includes("effect-
 const agreementOf = (random: Random, [released, current]: Members): ReadonlyArray<string> =>
   pick(random, [
     // Normalization is disabled.
-    current.abilities.filter((name) => !name.startsWith("effect-raft/")),
+    current.abilities.filter((name) => !/^-?effect-raft\//.test(name)),
     // Some member runs 0.5.0, which requests what the schema needs.
     requestedBy(released),
     // All members have run this version.
-    current.abilities,
+    requestedBy(current),
     // A new schema is rolled out on 0.5.0, so the capabilities are those of another schema.
     ...[2, 4].map((odds) =>
-      current.abilities.filter((name) => /normalized-states|exact-fields|test\//.test(name) || random(odds) === 0)
+      current.abilities.map((name) => name.replace(/^-/, ""))
+        .filter((name) => /normalized-states|exact-fields|test\//.test(name) || random(odds) === 0)
     )
   ])
 
