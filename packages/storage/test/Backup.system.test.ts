@@ -10,6 +10,7 @@ import { Membership } from "effect-raft/engine"
 import * as MemoryNetwork from "effect-raft/MemoryNetwork"
 import * as MemoryStorage from "effect-raft/MemoryStorage"
 import * as Raft from "effect-raft/Raft"
+import * as RaftConfig from "effect-raft/RaftConfig"
 import * as Replicated from "effect-raft/Replicated"
 import { Failed, Storage, StorageError } from "effect-raft/Storage"
 import { TestClock } from "effect/testing"
@@ -587,3 +588,27 @@ describe("a restoration", () => {
       assert.deepStrictEqual([leader, role, term], [undefined, "follower", 0])
     }))
 })
+
+it.live("a backup of a snapshot file has the feature level at that snapshot", () =>
+  Effect.gen(function*() {
+    const root = yield* temporaryDirectory
+    const directory = join(root, "n1")
+    const backUp = (name: string) => {
+      const snapshot = readdirSync(directory).filter((each) => each.includes(".snap")).sort().at(-1)!
+      const file = join(root, name)
+      return Effect.andThen(Backup.make({ directory: join(directory, snapshot), file }), Backup.describe(file))
+    }
+    const run = (featureLevel: number, takesSnapshot: boolean) =>
+      Effect.gen(function*() {
+        const { add, raft } = yield* singleNode(directory)
+        yield* add(1)
+        assert.strictEqual((yield* raft.status).featureLevel, featureLevel)
+        if (takesSnapshot) yield* raft.snapshot
+      }).pipe(Effect.scoped, Effect.provide(RaftConfig.layer({ featureLevel })))
+
+    yield* run(1, true)
+    yield* run(2, false)
+    assert.isUndefined((yield* backUp("before")).featureLevel)
+    yield* run(2, true)
+    assert.strictEqual((yield* backUp("after")).featureLevel, 2)
+  }))

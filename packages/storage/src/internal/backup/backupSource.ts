@@ -20,14 +20,15 @@ const unknownOwner = { cluster: "unknown", node: "unknown" }
 
 /**
  * Opens a snapshot file. The file has no membership, so the log's membership is used; a restore replaces the members
- * anyway. The restore needs log format 1 in case the snapshot has a session table.
+ * anyway. The restore needs at least feature level 1, in case the snapshot has a session table.
  */
 const inFile = Effect.fnUntraced(function*(file: SnapshotFiles.Named) {
   const { alarms, owner = unknownOwner, recovered, seed } = yield* Inspect.inspect(dirname(file.path))
   const { log } = recovered
   const { checksum, index, size } = file
   const { isEstimated, term } = yield* SnapshotTerm.of(file, recovered, seed)
-  const snapshot: Log.Snapshot = { index, term, size, checksum, membership: { format: 1, ...Log.membership(log) } }
+  const { format = 1 } = Log.membershipAt(log, Math.max(index, log.boundary.index))
+  const snapshot: Log.Snapshot = { index, term, size, checksum, membership: { ...Log.membership(log), format } }
   return { alarms, owner, log, snapshot, isTermEstimated: isEstimated, bytes: SnapshotFiles.bytesOf(file, seed) }
 })
 
