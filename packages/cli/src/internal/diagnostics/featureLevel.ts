@@ -31,7 +31,8 @@ export const print = (report: FeatureLevelReport | null): ReadonlyArray<string> 
   if (report === null || report.current === report.newest) return []
   const { current, newest, outdated, unknown } = report
   const version = current < FeatureLevel.newest ? ` to effect-raft ${FeatureLevel.rollbackVersion}` : ""
-  const awaited = [...outdated.map((id) => `${id} (not upgraded)`), ...unknown.map((id) => `${id} (unreachable)`)]
+  const reason = current === 0 ? "not upgraded, or `maxLogFormat: 0`" : "not upgraded"
+  const awaited = [...outdated.map((id) => `${id} (${reason})`), ...unknown.map((id) => `${id} (unreachable)`)]
   const next = awaited.length === 0
     ? `All members support level ${newest}: run \`effect-raft finalize\` (ends rollback).`
     : `Level ${newest} needs ${awaited.join(", ")}.`
