@@ -17,11 +17,13 @@ export interface Settings {
   /** A process that is not in `members` is a remote client. */
   readonly id: string
   readonly members: ReadonlyArray<{ readonly id: string; readonly address: string }>
+  /** Whether the node waits to be added to a cluster. */
+  readonly joins?: boolean
   readonly directory: string
   readonly storage: "files" | "sqlite"
 }
 
-const { directory, id, members, storage }: Settings = JSON.parse(process.argv[2]!)
+const { directory, id, joins, members, storage }: Settings = JSON.parse(process.argv[2]!)
 const address = members.find((each) => each.id === id)?.address
 
 class Order extends Schema.Class<Order>("Order")({ key: Schema.String }) {}
@@ -40,7 +42,7 @@ class Orders extends Replicated.Service<Orders>()("shop/Orders", {
 const member = (listen: string) =>
   Replicated.node(
     [Orders.layer, Locks.layer, Sql.service({ file: join(directory, "app.db"), allows: ["read", "change"] })],
-    { id, bootstrap: { members } }
+    { id, bootstrap: joins === true ? undefined : { members } }
   ).pipe(
     Layer.provide([
       storage === "files"

@@ -144,4 +144,15 @@ it.live("a cluster rolls back to 0.5.0 until it is finalized, and loses no write
       yield* deploy(current, [at])
     }
     yield* verify
+
+    const joining = { id: "n4", address: `127.0.0.1:${(yield* freePorts(1))[0]}` }
+    yield* start(old, { id: "n4", members: [joining], joins: true, directory: join(root, "n4"), storage: "files" })
+    const advice = "n4 does not support feature level 2. Upgrade effect-raft on n4"
+    // The first attempts may end before the node listens.
+    const added = yield* Effect.repeat(cli("add", "n4", joining.address, "--timeout", "4s"), {
+      until: ({ text }) => text.includes(advice),
+      times: 10
+    })
+    assert.include(added.text, advice)
+    assert.include((yield* cli("status")).text, advice)
   }).pipe(Effect.scoped), 600_000)

@@ -1,5 +1,6 @@
 /** The feature level in `effect-raft status`: whether the cluster can roll back, and what finalization waits for. */
 import { FeatureLevel } from "effect-raft/engine"
+import type { RaftStatus } from "effect-raft/Raft"
 import type { PollNodes } from "../connection/pollNodes.ts"
 
 export interface FeatureLevelReport {
@@ -12,6 +13,12 @@ export interface FeatureLevelReport {
   readonly unknown: ReadonlyArray<string>
 }
 
+/** Versions before 0.6.0 report no level. */
+export const supportedBy = ({ supportedFeatureLevel = 1 }: RaftStatus): number => supportedFeatureLevel
+
+export const tooOld = (id: string, level: number): string =>
+  `${id} does not support feature level ${level}. Upgrade effect-raft on ${id}, and remove any \`maxLogFormat: 0\`.`
+
 /** Returns null if no member reports a level, as before 0.6.0. */
 export const of = ({ members, responses }: PollNodes): FeatureLevelReport | null => {
   const statuses = members.flatMap(({ id }) => responses.get(id) ?? [])
@@ -21,15 +28,15 @@ export const of = ({ members, responses }: PollNodes): FeatureLevelReport | null
   return {
     current: Math.max(...levels),
     newest,
-    outdated: statuses.filter(({ supportedFeatureLevel = 1 }) => supportedFeatureLevel < newest).map(({ id }) => id),
+    outdated: statuses.filter((status) => supportedBy(status) < newest).map(({ id }) => id),
     unknown: members.filter(({ id }) => !responses.has(id)).map(({ id }) => id)
   }
 }
 
-/** Prints nothing unless an upgrade is unfinished. */
 export const print = (report: FeatureLevelReport | null): ReadonlyArray<string> => {
-  if (report === null || report.current === report.newest) return []
+  if (report === null) return []
   const { current, newest, outdated, unknown } = report
+  if (current === newest) return ["", `Feature level ${current}.`, ...outdated.map((id) => tooOld(id, current))]
   const version = current < FeatureLevel.newest ? ` to effect-raft ${FeatureLevel.rollbackVersion}` : ""
   const reason = current === 0 ? "not upgraded, or `maxLogFormat: 0`" : "not upgraded"
   const awaited = [...outdated.map((id) => `${id} (${reason})`), ...unknown.map((id) => `${id} (unreachable)`)]

@@ -5,6 +5,7 @@ import * as Effect from "effect/Effect"
 import type { Cluster } from "../connection/connect.ts"
 import * as FindLeader from "../connection/findLeader.ts"
 import * as UnreachableHints from "../connection/unreachableHints.ts"
+import * as FeatureLevel from "../diagnostics/featureLevel.ts"
 import * as Timeout from "../flags/timeout.ts"
 import { Failure } from "../terminal/failure.ts"
 import * as Progress from "../terminal/progress.ts"
@@ -38,6 +39,13 @@ export const print = (
 const isUnresponsive = ({ heardAgo, mode }: Explain.MemberView): boolean =>
   mode === "probe" && heardAgo > unresponsiveAfter
 
+/** Reports a node that the members reject, because it lacks their feature level. */
+const checkLevel = ({ operator }: Cluster, id: LogPosition.NodeId, level = 0): Effect.Effect<string | undefined> =>
+  Effect.match(operator.node(id).status, {
+    onFailure: () => undefined,
+    onSuccess: (status) => FeatureLevel.supportedBy(status) < level ? FeatureLevel.tooOld(id, level) : undefined
+  })
+
 export const progressOf = (cluster: Cluster, id: LogPosition.NodeId): Effect.Effect<string | undefined> =>
   FindLeader.find(cluster).pipe(
     Effect.flatMap(({ node, status }) =>
@@ -48,10 +56,10 @@ export const progressOf = (cluster: Cluster, id: LogPosition.NodeId): Effect.Eff
           return Effect.succeed(progress)
         }
         // The leader does not report a reason, so probe the node from this machine.
-        return Effect.map(
-          cluster.probe(id, address),
-          (reason) => reason === undefined ? progress : `${progress} ${UnreachableHints.atAddress(reason)}`
-        )
+        return Effect.flatMap(cluster.probe(id, address), (reason) =>
+          reason === undefined
+            ? Effect.map(checkLevel(cluster, id, status.featureLevel), (problem) => problem ?? progress)
+            : Effect.succeed(`${progress} ${UnreachableHints.atAddress(reason)}`))
       })
     ),
     Effect.catch(() => Effect.succeed("waiting for a leader"))

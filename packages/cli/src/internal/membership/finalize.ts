@@ -38,7 +38,8 @@ export const command = Command.make(
       Effect.fnUntraced(function*(cluster) {
         const levels = yield* Progress.during(finalize(cluster), Effect.succeed("waiting for all members"))
         const when = levels.previous === levels.featureLevel ? "already" : "now"
-        yield* Output.print(json, `Cluster ${cluster.name} is ${when} at feature level ${levels.featureLevel}.`, levels)
+        const result = `Cluster ${cluster.name} is ${when} at feature level ${levels.featureLevel}.`
+        yield* Output.print(json, `${result}\nAn older CLI cannot back it up, so upgrade your backup jobs.`, levels)
       })
     )
 ).pipe(

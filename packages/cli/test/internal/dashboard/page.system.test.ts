@@ -36,6 +36,7 @@ const reportOf = (overrides: Partial<StatusReport> = {}): StatusReport => ({
   commit: 7,
   members: ["n1", "n2", "n3"].map((id) => member(id)),
   alarms: [],
+  featureLevel: null,
   backup: null,
   unreachable: {},
   absentLeader: null,

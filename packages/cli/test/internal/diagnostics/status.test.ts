@@ -100,6 +100,7 @@ it("status shows optional columns when a member reports them, empty for older ve
     commit: 2,
     unreachable: {},
     alarms: [],
+    featureLevel: null,
     backup: null,
     reasons: {}
   }

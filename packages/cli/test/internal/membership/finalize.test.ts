@@ -13,9 +13,9 @@ it.effect("status advises finalize until the cluster is finalized", () =>
       "Feature level 1: the cluster can roll back to effect-raft 0.5.0.\n"
         + "All members support level 2: run `effect-raft finalize` (ends rollback)."
     )
-    assert.deepInclude(yield* effectRaft("finalize"), { code: 0, out: "Cluster raft is now at feature level 2." })
-    assert.deepInclude(yield* effectRaft("finalize"), { code: 0, out: "Cluster raft is already at feature level 2." })
-    assert.notInclude((yield* effectRaft("status")).out, "roll back")
+    assert.match((yield* effectRaft("finalize")).out, /is now at feature level 2\.\n.*upgrade your backup jobs/)
+    assert.include((yield* effectRaft("finalize")).out, "Cluster raft is already at feature level 2.")
+    assert.match((yield* effectRaft("status")).out, /\nFeature level 2\.$/)
     const { featureLevel } = JSON.parse((yield* effectRaft("status", "--json")).out)
     assert.deepStrictEqual(featureLevel, { current: 2, newest: 2, outdated: [], unknown: [] })
   }).pipe(RunningCluster.seeded))

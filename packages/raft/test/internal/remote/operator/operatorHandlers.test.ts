@@ -24,6 +24,7 @@ const make = Effect.fnUntraced(function*(allowsChanges: boolean) {
     explain: note("explain", { state: "", log, reasons: [], members: [] }),
     summary: note("summary", { id: "n1", term: 1, last, commit: 1, membership: Membership.none })(),
     changeMembership: note("changeMembership", 2),
+    finalize: note("finalize", 2),
     leaders: note("leaders", [])(),
     history: note("history", [])(),
     particulars: note("particulars", { settings: { id: "n1" }, metrics: { term: 1 } })(),
