@@ -34,8 +34,8 @@ describe("effect-raft status --watch", () => {
       yield* effectRaft("add", "n4", "n4:1", "--learner")
       yield* TestClock.adjust(5000)
 
-      // Cursor up six lines, then clear below.
-      assert.include(yield* text, "\n\u001b[6F\u001b[J")
+      // Cursor up eight lines, then clear below.
+      assert.include(yield* text, "\n\u001b[8F\u001b[J")
     })))
 
   it.effect("replaces control characters in names", () =>

@@ -12,10 +12,10 @@
 import type { Membership } from "./Membership.ts"
 
 /** The newest level that this version supports. */
-export const newest: number = 2
+export const newest = 2
 
 /** The version to which a cluster can roll back while it is below the newest level. */
-export const rollbackVersion: string = "0.5.0"
+export const rollbackVersion = "0.5.0"
 
 /** The level of a cluster with this membership. */
 export const of = ({ format = 0 }: Membership): number => format
