@@ -75,6 +75,8 @@ describe("a runner on a follower", () => {
         entityId: EntityId.make(entity),
         shardId: Context.get(follower, Sharding.Sharding).getShardId(EntityId.make(entity), "default")
       })
+      // The leader holds a lease only after a recent lease read.
+      yield* messages.requestIdForPrimaryKey({ address, tag: "run", id: "" })
       const start = yield* Clock.currentTimeMillis
       yield* messages.requestIdForPrimaryKey({ address, tag: "deferred", id: "interrupt" })
       yield* messages.requestsForAddress({ address, tag: "parent" })
