@@ -35,9 +35,9 @@ export const print = (
   return `${id} has ${view.match} of ${log.last} entries`
 }
 
-/** Whether the member is not responding to the leader. */
-const isUnresponsive = ({ heardAgo, mode }: Explain.MemberView): boolean =>
-  mode === "probe" && heardAgo > unresponsiveAfter
+/** Whether the member is not responding to the leader, which may already be trying to send it a snapshot. */
+const isUnresponsive = ({ heardAgo, mode, snapshot }: Explain.MemberView): boolean =>
+  (mode === "probe" || snapshot?.stored === 0) && heardAgo > unresponsiveAfter
 
 /** Reports a node that the members reject, because it lacks their feature level. */
 const checkLevel = ({ operator }: Cluster, id: LogPosition.NodeId, level = 0): Effect.Effect<string | undefined> =>
