@@ -83,7 +83,8 @@ it("a node that is rolled back after normalization started rejects queries and l
       assert.match(lines.join("\n"), /effect-raft\/normalized-states/)
       yield* restart("n3", "current")
       assert.strictEqual(yield* show("n3"), yield* show("n1"))
-    })
+    }),
+    { config: { featureLevel: 1 } }
   ))
 })
 

@@ -36,7 +36,7 @@ const scenario = <Services, E>(
       yield* Effect.sleep("3 seconds")
     })
     return Effect.delay(body(cluster, restart), "3 seconds")
-  }, { config: { electionTimeout: 500, heartbeatInterval: 75 }, members: { n1: { priority: 2 } } })
+  }, { config: { electionTimeout: 500, heartbeatInterval: 75, featureLevel: 1 }, members: { n1: { priority: 2 } } })
 }
 
 const connect = (

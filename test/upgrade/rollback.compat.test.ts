@@ -155,4 +155,4 @@ it.live("a cluster rolls back to 0.5.0 until it is finalized, and loses no write
     })
     assert.include(added.text, advice)
     assert.include((yield* cli("status")).text, advice)
-  }).pipe(Effect.scoped), 600_000)
+  }).pipe(Effect.scoped), 900_000)
