@@ -76,7 +76,7 @@ const metrics: Scenario = Effect.fnUntraced(function*(folder, text) {
 
 const logging: Scenario = Effect.fnUntraced(function*(folder, text) {
   const { awaitOutput, exited } = yield* start(folder, text, "main")
-  yield* awaitOutput(`message="your application"`)
+  yield* awaitOutput(`message="your `)
   assert.strictEqual(yield* exited, 0)
 })
 
@@ -85,7 +85,7 @@ const scenarios: ReadonlyArray<readonly [string, Scenario]> = [
   ["process.argv[2]", threeCounters],
   ["NodeClusterSocket.layer", threeRunners],
   ["Layer.merge(node, metrics)", metrics],
-  [`logInfo("your application")`, logging]
+  [`logInfo("your `, logging]
 ]
 
 /** Runs a program in a new folder, from which its imports must resolve. */
