@@ -86,7 +86,8 @@ const putHeader = (head: Uint8Array, kind: number, size: number): void => {
 export const seal = (kind: number, head: Buffer, tail?: Uint8Array): ReadonlyArray<Uint8Array> => {
   const start = checksumOf(head, headerBytes, head.length)
   putHeader(head, kind, head.length - headerBytes + (tail?.length ?? 0))
-  putU32(head, 8, tail === undefined ? start : crc32(tail, start))
+  // Before Node 24.15, `crc32` can return 0 for an empty array.
+  putU32(head, 8, tail === undefined || tail.length === 0 ? start : crc32(tail, start))
   return tail === undefined ? [head] : [head, tail]
 }
 

@@ -12,7 +12,7 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
-import { crc32 } from "node:zlib"
+import { crc32 } from "../disk/crc32.ts"
 import { type File, readAll } from "../disk/file.ts"
 import * as FileVersions from "../fileVersions.ts"
 

@@ -11,8 +11,8 @@
 import type { LogPosition } from "effect-raft/engine"
 import type { SnapshotTaken, StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
-import { crc32 } from "node:zlib"
 import { Writer } from "../disk/bytes.ts"
+import { crc32 } from "../disk/crc32.ts"
 import { type File, readAll, writeAll } from "../disk/file.ts"
 import { corrupt } from "../wal/logScan.ts"
 

@@ -8,8 +8,8 @@
  */
 import * as Entries from "effect-raft/Entries"
 import * as Text from "effect-raft/shared/Text"
-import { crc32 } from "node:zlib"
 import { Reader, Writer } from "../disk/bytes.ts"
+import { crc32 } from "../disk/crc32.ts"
 import * as FileVersions from "../fileVersions.ts"
 import type { Statement } from "./database.ts"
 import type { Row } from "./statements.ts"

@@ -7,8 +7,8 @@
  * file. The header is padded to whole blocks, so that records never share a sector with it.
  */
 import type { Identity } from "effect-raft/Storage"
-import { crc32 } from "node:zlib"
 import { Reader, stringSize, Writer } from "../disk/bytes.ts"
+import { crc32 } from "../disk/crc32.ts"
 import * as FileVersions from "../fileVersions.ts"
 
 /** The magic number: a byte with the high bit set, a name, and line endings that a text-mode transfer would change. */

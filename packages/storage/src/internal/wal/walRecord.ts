@@ -23,8 +23,8 @@ import * as MembershipCodec from "effect-raft/MembershipCodec"
 import { type Reach, reachOf } from "effect-raft/Recovery"
 import * as Checksum from "effect-raft/shared/Checksum"
 import type { StorageWrite } from "effect-raft/Storage"
-import { crc32 } from "node:zlib"
 import { Reader, stringSize, Writer } from "../disk/bytes.ts"
+import { crc32 } from "../disk/crc32.ts"
 
 export const magic = Buffer.from([0xef, 0x52, 0x45, 0x43])
 const magicNumber = magic.readUInt32LE(0)
