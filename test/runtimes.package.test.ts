@@ -1,27 +1,16 @@
-/** Tests a cluster with one node each on Node.js, Bun and Deno. Skipped if npm cannot install Bun and Deno. */
+/** Tests a cluster with one node each on Node.js, Bun and Deno. */
 import { describe, it } from "@effect/vitest"
 import { Effect, Logger } from "effect"
-import { execFileSync } from "node:child_process"
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { Authority } from "../packages/transport/test/Certificates.ts"
 import { KvCluster } from "./KvCluster.ts"
 import * as Leadership from "./Leadership.ts"
+import * as Binaries from "./runtimes/binaries.ts"
 import * as Mixed from "./upgrade/MixedClients.ts"
 
-/** Returns the path of a runtime's executable. The npx wrapper does not forward all signals. */
-const pathOf = (runtime: string, ...args: ReadonlyArray<string>): string | undefined => {
-  try {
-    return execFileSync("npx", ["-y", runtime, ...args], { encoding: "utf8", timeout: 120_000 }).trim()
-  } catch (error) {
-    console.log(`${runtime} is unavailable: ${String(error).slice(0, 300)}`)
-    return undefined
-  }
-}
-
-const bun = pathOf("bun@1.5.0", "-e", "console.log(process.execPath)")
-const deno = pathOf("deno@2.9.6", "eval", "console.log(Deno.execPath())")
+const [bun, deno] = [Binaries.bun(), Binaries.deno()]
 
 /** Launch options that start the node with another runtime. */
 const launchBy = (runtime: string) => ({ ...Mixed.current.launch, shell: `shift; set -- ${runtime} "$@"` })
@@ -88,9 +77,6 @@ describe("nodes on Node, Bun and Deno", () => {
       ["accept each other's certificates", connectWithTls]
     ] as const
   ) {
-    it.live(what, ({ skip }) =>
-      bun === undefined || deno === undefined
-        ? Effect.sync(() => skip("npm cannot install Bun or Deno"))
-        : run({ n1: Mixed.current.launch, n2: launchBy(bun), n3: launchBy(`${deno} run -A`) }))
+    it.live(what, () => run({ n1: Mixed.current.launch, n2: launchBy(bun), n3: launchBy(`${deno} run -A`) }))
   }
 })

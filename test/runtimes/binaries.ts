@@ -1,0 +1,16 @@
+/** The executables of other runtimes and Node releases, which npx fetches and caches. */
+import { execFileSync } from "node:child_process"
+import { tmpdir } from "node:os"
+
+/** Returns the path of the executable itself, because the npx wrapper does not forward all signals. */
+const pathOf = (name: string, ...args: ReadonlyArray<string>): string =>
+  execFileSync("npx", ["-y", name, ...args], { cwd: tmpdir(), encoding: "utf8", timeout: 120_000 }).trim()
+
+/** Each of these releases has another SQLite. `oldest` is the first that `@effect-raft/sql` supports. */
+export const nodeVersions = { oldest: "24.10.0", earlier: "24.14.0" } as const
+
+export const node = (version: string): string => pathOf(`node@${version}`, "-p", "process.execPath")
+
+export const bun = (): string => pathOf("bun@1.5.0", "-e", "console.log(process.execPath)")
+
+export const deno = (): string => pathOf("deno@2.9.6", "eval", "console.log(Deno.execPath())")
