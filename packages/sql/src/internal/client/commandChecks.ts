@@ -58,18 +58,26 @@ const standaloneCounter = (steps: ReadonlyArray<Step>): string | undefined => {
 
 /**
  * Rejects two kinds of schema change that could make a later apply fail on every member: using a reserved name (as in a
- * foreign key to an internal table), and adding a default that corrupts indexes. Also rejects a misread pragma,
- * and a standalone statement that calls `last_insert_rowid()` or `changes()` in a CTE.
+ * foreign key to an internal table), and adding a default that corrupts indexes.
+ */
+export const definitionRejectionOf = (step: Step): Rejection | undefined => {
+  if (usesReservedName(step)) return { errcode: forbidden, message: reservedDenial }
+  const isInexact = kindOf(step.sql) === "schema" && addsInexactColumn(step.sql)
+  return isInexact ? { errcode: forbidden, message: inexactDefaultDenial } : undefined
+}
+
+/**
+ * Applies the checks above to a command. Also rejects a misread pragma, and a standalone statement that calls
+ * `last_insert_rowid()` or `changes()` in a CTE.
  */
 export const rejectionOf = ({ steps }: Command): Rejection | undefined => {
   const rejected = steps.find(statementRejectionOf)
   if (rejected !== undefined) return statementRejectionOf(rejected)
   const counter = standaloneCounter(steps)
   if (counter !== undefined) return { errcode: 1, message: counterDenial(counter) }
-  if (steps.some(usesReservedName)) return { errcode: forbidden, message: reservedDenial }
   if (steps.some(isMisread)) return { errcode: forbidden, message: "unsupported syntax: use PRAGMA foreign_keys = ON" }
-  const isInexact = steps.some(({ sql }) => kindOf(sql) === "schema" && addsInexactColumn(sql))
-  return isInexact ? { errcode: forbidden, message: inexactDefaultDenial } : undefined
+  const definition = steps.find(definitionRejectionOf)
+  return definition && definitionRejectionOf(definition)
 }
 
 /** The comments that identify the assertions in a conflict. */

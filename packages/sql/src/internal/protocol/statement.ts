@@ -28,6 +28,8 @@ export interface Request {
 export interface Step extends Request {
   /** The digest of the result that the client saw. Absent if the statement runs only when the command is applied. */
   readonly resultDigest?: string | undefined
+  /** What the client sent, if the member has replaced it. It is not logged, but determines the commit ID. */
+  readonly original?: Request
 }
 
 /** A deterministic statement error: every node gets the same one. */

@@ -7,6 +7,7 @@ import { Busy, Unknown } from "effect-raft/RaftError"
 import * as Effect from "effect/Effect"
 import type { Backend, Failure, Transaction } from "../client/backend.ts"
 import { explain } from "../client/commandChecks.ts"
+import { explainProbe } from "../client/existingDefinitions.ts"
 import type { Database } from "../database/database.ts"
 import type { FormatUpgrade } from "../legacy/formatUpgrade.ts"
 import { commitCodes, commitIdOf } from "../protocol/commitId.ts"
@@ -35,7 +36,7 @@ export const memberOf = (
   format,
   hasLeader: Effect.map(raft.status, ({ leader }) => leader !== undefined),
   sequence: Effect.suspend(() => orBusy(call("commitSequence"))),
-  firstReply: (id) => Effect.map(orBusy(call("firstReply", id)), (reply) => reply && explain(reply))
+  firstReply: (id) => Effect.map(orBusy(call("firstReply", id)), (reply) => reply && explainProbe(explain(reply)))
 })
 
 const hasCode = (reply: Reply, code: number): boolean => "rejection" in reply && reply.rejection.errcode === code
@@ -68,7 +69,7 @@ export const commitOnce: (
   const last = transaction.steps.at(-1)
   if (format.version === 1 && sequence !== undefined) return yield* notUpgraded
   if (format.version === 1 || last === undefined) return yield* backend.commit(transaction)
-  const id = commitIdOf(last, sequence)
+  const id = commitIdOf(last.original ?? last, sequence)
   transaction.id = id
   // The commit may be a duplicate, so its reply must come from the commit table and cannot be predicted.
   transaction.isFinal = false

@@ -1,6 +1,7 @@
 /** A member's cache of remote clients' open transactions, which avoids resending their earlier statements. */
 import * as Effect from "effect/Effect"
 import { type Backend, type Contention, Transaction } from "../client/backend.ts"
+import { orProbe } from "../client/existingDefinitions.ts"
 import type { Step } from "../protocol/statement.ts"
 import { sizeOf } from "../transactions/optimisticExecution.ts"
 
@@ -37,7 +38,7 @@ export class TransactionCache {
   take({ ignoresForeignKeys, known }: TransactionRef, steps: ReadonlyArray<Step>): Transaction | undefined {
     if (known !== undefined) return this.#remove(known)
     const transaction = new Transaction(ignoresForeignKeys)
-    for (const step of steps) transaction.steps.push(step)
+    for (const step of steps) transaction.steps.push(orProbe(step))
     transaction.size = steps.reduce((sum, step) => sum + sizeOf(step), 0)
     return transaction
   }

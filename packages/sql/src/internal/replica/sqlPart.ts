@@ -10,6 +10,7 @@ import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import { Reactivity } from "effect/reactivity"
 import { SqlClient } from "effect/sql"
+import { withProbes } from "../client/existingDefinitions.ts"
 import * as LocalBackend from "../client/localBackend.ts"
 import * as Client from "../client/sqlClient.ts"
 import * as SqliteVersions from "../determinism/sqliteVersions.ts"
@@ -104,7 +105,7 @@ const open = Effect.fnUntraced(function*(options: Options) {
     const vacuuming = Vacuum.extend(replica.guard?.(local) ?? local, { ...raft, propose }, format)
     yield* Effect.forkScoped(vacuums.run(raft))
     yield* Effect.forkScoped(monitor.run)
-    const backend = statements.wrap(monitor.wrap(yield* reservations.wrap(vacuuming, raft, format)))
+    const backend = statements.wrap(monitor.wrap(yield* reservations.wrap(withProbes(vacuuming), raft, format)))
     const client = yield* Effect.provideService(Client.make(backend, options), Reactivity.Reactivity, reactivity)
     const member = MixedVersions.checkRepeats(Deduplication.memberOf(raft, call, backend, format), mixed)
     Route.members.set(client, member)
