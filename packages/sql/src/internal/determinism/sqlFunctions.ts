@@ -4,6 +4,7 @@
  */
 import { DatabaseSync, type SQLInputValue, type SQLOutputValue, type StatementSync } from "node:sqlite"
 import { clockSwitch } from "./authorizer.ts"
+import { type MathLibrary, portableMath } from "./portableMath.ts"
 import type { TimeAndSeed } from "./timeAndSeed.ts"
 
 /** The maximum size of a `randomblob`, in bytes. */
@@ -65,36 +66,38 @@ const callDate = (name: string, args: ReadonlyArray<SQLOutputValue>, statement: 
   return builtIn.call(name, explicit, true)
 }
 
-/**
- * Unary math functions. Each platform's math library may round the last digit differently, whereas Node bundles the
- * same implementation on all platforms.
- */
-const unaryMath: Readonly<Record<string, (value: number) => number>> = {
-  acos: Math.acos,
-  acosh: Math.acosh,
-  asin: Math.asin,
-  asinh: Math.asinh,
-  atan: Math.atan,
-  atanh: Math.atanh,
-  cos: Math.cos,
-  cosh: Math.cosh,
-  exp: Math.exp,
-  ln: (value) => value > 0 ? Math.log(value) : Number.NaN,
-  log10: (value) => value > 0 ? Math.log10(value) : Number.NaN,
-  log2: (value) => value > 0 ? Math.log2(value) : Number.NaN,
-  sin: Math.sin,
-  sinh: Math.sinh,
-  tan: Math.tan,
-  tanh: Math.tanh
-}
+type Binary = (first: number, second: number) => number
+
+const unaryMath = (math: MathLibrary): Readonly<Record<string, (value: number) => number>> => ({
+  acos: math.acos,
+  acosh: math.acosh,
+  asin: math.asin,
+  asinh: math.asinh,
+  atan: math.atan,
+  atanh: math.atanh,
+  cos: math.cos,
+  cosh: math.cosh,
+  exp: math.exp,
+  ln: (value) => value > 0 ? math.log(value) : Number.NaN,
+  log: (value) => value > 0 ? math.log10(value) : Number.NaN,
+  log10: (value) => value > 0 ? math.log10(value) : Number.NaN,
+  log2: (value) => value > 0 ? math.log2(value) : Number.NaN,
+  sin: math.sin,
+  sinh: math.sinh,
+  tan: math.tan,
+  tanh: math.tanh
+})
 
 /** Binary math functions. A logarithm needs a base above 1. */
-export const binaryMath: Readonly<Record<string, (first: number, second: number) => number>> = {
-  atan2: Math.atan2,
-  log: (base, value) => base > 1 && value > 0 ? Math.log(value) / Math.log(base) : Number.NaN,
-  pow: Math.pow,
-  power: Math.pow
-}
+const binaryMath = (math: MathLibrary): Readonly<Record<string, Binary>> => ({
+  atan2: math.atan2,
+  log: (base, value) => base > 1 && value > 0 ? math.log(value) / math.log(base) : Number.NaN,
+  pow: math.pow,
+  power: math.pow
+})
+
+export const binaryFunctions: ReadonlyArray<string> = Object.keys(binaryMath(Math))
+export const mathFunctions: ReadonlyArray<string> = Object.keys({ ...unaryMath(Math), ...binaryMath(Math) })
 
 const isNumber = /^\s*[+-]?(?:\d+\.?\d*|\.\d+)(?:e[+-]?\d+)?\s*$/i
 
@@ -111,11 +114,11 @@ const realOf = (value: SQLOutputValue): number => {
 }
 
 /** Calls a binary function, and handles edge cases as SQLite and C do. */
-const callBinary = (name: string, first: SQLOutputValue, second: SQLOutputValue): number => {
+const callBinary = (name: string, compute: Binary, first: SQLOutputValue, second: SQLOutputValue): number => {
   const [x, y] = [numberOf(first), name === "log" ? realOf(second) : numberOf(second)]
   if (Number.isNaN(x) || Number.isNaN(y)) return Number.NaN
   if (name.startsWith("pow") && Math.abs(x) === 1 && !Number.isFinite(y)) return 1
-  return binaryMath[name]?.(x, y) ?? Number.NaN
+  return compute(x, y)
 }
 
 const exact = {
@@ -128,14 +131,16 @@ const exact = {
 /** How the functions convert their arguments and results. Only format version 1 differs from SQLite. */
 export type Conversions = typeof exact
 
-const installMath = (database: DatabaseSync, conversions: Conversions): void => {
+const installMath = (database: DatabaseSync, portable: ReadonlyArray<string>, conversions: Conversions): void => {
   const options = { deterministic: true, useBigIntArguments: conversions.useBigIntArguments }
   const orNull = (value: number) => Number.isNaN(value) ? null : value
-  for (const [name, compute] of Object.entries({ ...unaryMath, log: unaryMath["log10"] ?? Math.log10 })) {
-    database.function(name, options, (value) => orNull(compute(numberOf(value))))
-  }
-  for (const name of Object.keys(binaryMath)) {
-    database.function(name, options, (first, second) => orNull(conversions.callBinary(name, first, second)))
+  for (const name of mathFunctions) {
+    const math = portable.includes(name) ? portableMath : Math
+    const [unary, binary] = [unaryMath(math)[name], binaryMath(math)[name]]
+    if (unary !== undefined) database.function(name, options, (value) => orNull(unary(numberOf(value))))
+    if (binary !== undefined) {
+      database.function(name, options, (x, y) => orNull(conversions.callBinary(name, binary, x, y)))
+    }
   }
 }
 
@@ -144,14 +149,19 @@ const installMath = (database: DatabaseSync, conversions: Conversions): void => 
  * of a JavaScript function until the statement returns a row or ends.
  */
 export const retainingFunctions: ReadonlySet<string> = new Set(
-  [...dateFunctions, ...Object.keys({ ...unaryMath, ...binaryMath }), "random", "randomblob"]
+  [...dateFunctions, ...mathFunctions, "random", "randomblob"]
 )
 
 /**
  * Installs the replacements on a connection, overriding those of any other format version. `current` returns the time
- * and seed of the running statement.
+ * and seed of the running statement. Math functions that `portable` does not name use the runtime's `Math`.
  */
-export const install = (database: DatabaseSync, current: () => TimeAndSeed, conversions: Conversions = exact): void => {
+export const install = (
+  database: DatabaseSync,
+  current: () => TimeAndSeed,
+  portable: ReadonlyArray<string>,
+  conversions: Conversions = exact
+): void => {
   const { sizeOf, useBigIntArguments } = conversions
   database.function("random", () => current().bytes(8).readBigInt64LE())
   database.function("randomblob", { useBigIntArguments }, (size) => {
@@ -166,7 +176,7 @@ export const install = (database: DatabaseSync, current: () => TimeAndSeed, conv
     const options = { varargs: true, deterministic: true, useBigIntArguments }
     database.function(name, options, (...args) => conversions.callDate(name, args, current()))
   }
-  installMath(database, conversions)
+  installMath(database, portable, conversions)
   if (conversions !== exact) return
   database.function(clockSwitch, (isAllowed) => {
     current().barredFunctions = isAllowed === 1 ? [] : dateFunctions

@@ -5,6 +5,7 @@ import { quote } from "../database/catalog.ts"
 import { SqliteConnection } from "../database/connection/sqliteConnection.ts"
 import { ownTable } from "../determinism/authorizer.ts"
 import { foldCase } from "../parsing/scanner.ts"
+import { switchMath } from "../semantics/mathSwitch.ts"
 import { Rejection } from "./rejection.ts"
 
 export const isInternal = (name: string): boolean => foldCase(name).startsWith(ownTable)
@@ -34,6 +35,8 @@ export const removeInternalTables = (database: DatabaseSync): void => {
 export const addInternalTables = (database: DatabaseSync, position: Position): void => {
   const connection = new SqliteConnection(database)
   const appliedIndex = new AppliedIndex(connection)
+  // Keep no math function of the runtime, because the import rebuilds the indexes.
+  switchMath(database, [])
   // A direct upgrade would reject definitions that depend on the functions of version 1, which never ran on this file.
   const rejected = connection.upgrade(2) ?? connection.upgrade(4)
   if (rejected !== undefined) {

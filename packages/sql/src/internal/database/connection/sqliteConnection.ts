@@ -23,6 +23,7 @@ import { kindOf, type StatementKind } from "../../parsing/statementKind.ts"
 import type { FormatVersion, Outcome, Rejection, Request, Row, Value } from "../../protocol/statement.ts"
 import { keepingCounters } from "../../semantics/counters.ts"
 import { LoggedStatements } from "../../semantics/loggedStatements.ts"
+import { portableFunctions } from "../../semantics/mathSwitch.ts"
 import { SchemaCache } from "../../semantics/schemaCache.ts"
 import { counterDenial, isExplain, rejectText } from "../../semantics/textRules.ts"
 import { definitions, hasContentOption, hasStatistics, quote, virtualTables } from "../catalog.ts"
@@ -111,7 +112,12 @@ export class SqliteConnection {
   }
 
   #installFunctions(version: FormatVersion): void {
-    install(this.database, () => this.#timeAndSeed, version === 1 ? conversions : undefined)
+    install(
+      this.database,
+      () => this.#timeAndSeed,
+      portableFunctions(this.database),
+      version === 1 ? conversions : undefined
+    )
     if (this.#version >= 4) {
       this.database.function(rowIdObserver, this.#logged.rowIds.observe)
     }

@@ -1,13 +1,6 @@
 /** The SQL functions of format version 1 pass every integer as a real, and differ from SQLite in some edge cases. */
 import type { SQLInputValue, SQLOutputValue } from "node:sqlite"
-import {
-  binaryMath,
-  builtIn,
-  type Conversions,
-  isWord,
-  numberOf,
-  timeZoneDenial
-} from "../../determinism/sqlFunctions.ts"
+import { builtIn, type Conversions, isWord, numberOf, timeZoneDenial } from "../../determinism/sqlFunctions.ts"
 
 /** Replaces `now` with the statement's time. It also does so in the format argument of `strftime`. */
 const withTime = (
@@ -39,5 +32,5 @@ export const conversions: Conversions = {
   useBigIntArguments: false,
   sizeOf: Number,
   callDate,
-  callBinary: (name, first, second) => binaryMath[name]?.(numberOf(first), numberOf(second)) ?? Number.NaN
+  callBinary: (_, compute, first, second) => compute(numberOf(first), numberOf(second))
 }

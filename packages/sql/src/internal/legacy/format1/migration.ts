@@ -1,11 +1,11 @@
 /** Converts an application's indexes and temporary objects when its database leaves format version 1. */
 import type { DatabaseSync } from "node:sqlite"
 import { quote } from "../../database/catalog.ts"
-import { binaryMath, dateFunctions } from "../../determinism/sqlFunctions.ts"
+import { binaryFunctions, dateFunctions } from "../../determinism/sqlFunctions.ts"
 import { type Token, tokensOf, unquoted } from "../../parsing/scanner.ts"
 
 /** The functions whose results differ between the format versions, so that indexes on them must be rebuilt. */
-const changedFunctions: ReadonlyArray<string> = [...dateFunctions, ...Object.keys(binaryMath)]
+const changedFunctions: ReadonlyArray<string> = [...dateFunctions, ...binaryFunctions]
 
 export const callsChangedFunction = (tokens: ReadonlyArray<Token>): boolean =>
   tokens.some((token, at) => tokens[at + 1]?.word === "(" && changedFunctions.includes(unquoted(token)))
