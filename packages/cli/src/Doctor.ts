@@ -220,6 +220,10 @@ const fileRow = ({ bytes, entries, format, name }: Inspection.LogFile): Row => [
 
 const numbered = (steps: ReadonlyArray<string>) => steps.map((step, index) => `  ${index + 1}. ${step}`)
 
+const wrongChecksum = "WARNING: the log and every snapshot block are intact, but the checksum of the whole snapshot is "
+  + "wrong. Version 0.5.0 wrote such snapshots before Node 24.15. Upgrade the node, send one write, and run "
+  + "`effect-raft snapshot`."
+
 const verdict = (report: Inspection.Report, ahead: ReadonlyArray<AheadOfLog.Ahead>): ReadonlyArray<string> => {
   const { damage, isUnfinished, olderSnapshotDamage = [] } = report
   const tornWrite = "The log ends with a torn write. This is normal after a crash, and no data is lost; "
@@ -230,7 +234,9 @@ const verdict = (report: Inspection.Report, ahead: ReadonlyArray<AheadOfLog.Ahea
   if (report.isRestorationInterrupted) {
     return ["INCOMPLETE: the restore of this node was interrupted. Run `effect-raft restore` again."]
   }
-  if (advice === undefined) return ["OK: all checksums are valid.", ...warnings]
+  if (advice === undefined) {
+    return [report.hasWrongSnapshotChecksum ? wrongChecksum : "OK: all checksums are valid.", ...warnings]
+  }
   const { meaning, steps } = advice
   return [
     ...warnings,

@@ -9,6 +9,7 @@
  * @since 0.1.0
  */
 import type { Log } from "effect-raft/engine"
+import * as Checksum from "effect-raft/shared/Checksum"
 import type { Identity, StorageError } from "effect-raft/Storage"
 import * as DateTime from "effect/DateTime"
 import * as Effect from "effect/Effect"
@@ -133,11 +134,16 @@ export const read = Effect.fnUntraced(
       const detail = `its latest snapshot ends at entry ${snapshot.index}, but the backup must include entry ${atLeast}`
       return yield* backupError("TooOld", path, detail)
     }
-    const { bytes, description } = yield* withHeader(path, owner, snapshot, source.bytes, source.isTermEstimated)
+    const checksum = Checksum.isMissing(snapshot) ? yield* checksumOf(source.bytes) : snapshot.checksum
+    const stated = { ...snapshot, checksum }
+    const { bytes, description } = yield* withHeader(path, owner, stated, source.bytes, source.isTermEstimated)
     const backup: Reading = { description, entriesBehind: Math.max(0, log.last - snapshot.index), bytes }
     return backup
   }
 )
+
+const checksumOf = <E>(bytes: Stream.Stream<Uint8Array, E>) =>
+  Stream.runFold(bytes, () => 0, (sum, chunk) => crc32(chunk, sum))
 
 type Owner = Pick<Identity, "cluster" | "node">
 
@@ -172,10 +178,12 @@ export const receive = Effect.fnUntraced(function*<E>(
   { bytes, cluster, node, snapshot }: RemoteSnapshot<E>
 ) {
   const checked = Stream.suspend(() => {
-    let checksum = 0
-    const hashed = Stream.tap(bytes, (chunk) => Effect.sync(() => void (checksum = crc32(chunk, checksum))))
+    let measured = { size: 0, checksum: 0 }
+    const hashed = Stream.tap(bytes, (chunk) => Effect.sync(() => {
+      measured = { size: measured.size + chunk.length, checksum: crc32(chunk, measured.checksum) }
+    }))
     const end = Stream.suspend(() =>
-      checksum === snapshot.checksum
+      Checksum.matches(measured, snapshot)
         ? Stream.empty
         : Stream.fail(backupError("Damaged", node, "the received snapshot has a checksum mismatch"))
     )
@@ -300,6 +308,11 @@ export const targetOfTemporary: (name: string) => string | undefined = Temporary
 export interface Backup {
   readonly description: Description
   readonly bytes: Stream.Stream<Uint8Array, StorageError>
+  /**
+   * Set if only the size could be verified, because 0.5.0 took the snapshot without a checksum. `description` then has
+   * the checksum of `bytes`.
+   */
+  readonly isChecksumMissing?: true
 }
 
 const openHeader = Effect.fnUntraced(function*(path: string) {
@@ -331,8 +344,14 @@ export const open = Effect.fnUntraced(function*(path: string) {
     return yield* backupError("Damaged", file.path, `it contains ${size} bytes of state instead of ${description.size}`)
   }
   const bytes = BackupFormat.stream(file, start)
-  const checksum = yield* Stream.runFold(bytes, () => 0, (sum, chunk) => crc32(chunk, sum))
-  if (checksum !== description.checksum) return yield* backupError("Damaged", file.path, "checksum mismatch")
-  const backup: Backup = { description, bytes }
+  const checksum = yield* checksumOf(bytes)
+  if (!Checksum.matches({ size, checksum }, description)) {
+    return yield* backupError("Damaged", file.path, "checksum mismatch")
+  }
+  const backup: Backup = {
+    description: { ...description, checksum },
+    bytes,
+    ...checksum !== description.checksum && { isChecksumMissing: true }
+  }
   return backup
 })

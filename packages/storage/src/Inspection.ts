@@ -19,6 +19,7 @@ import * as Result from "effect/Result"
 import { resolve } from "node:path"
 import * as Divergence from "./internal/backup/divergence.ts"
 import * as InterruptedRestore from "./internal/backup/interruptedRestore.ts"
+import { crc32 } from "./internal/disk/crc32.ts"
 import * as Inspect from "./internal/inspection/inspect.ts"
 import { type InspectionResult, isDamage, type NotAStorage } from "./internal/inspection/inspectionResult.ts"
 import * as SnapshotFiles from "./internal/inspection/snapshotFiles.ts"
@@ -98,6 +99,8 @@ export interface Report {
   readonly snapshot: Log.Snapshot | undefined
   /** Whether every block of the snapshot is intact, so that it can be backed up. */
   readonly isSnapshotWhole: boolean
+  /** Set if every block is intact, but the checksum of the whole snapshot does not match. The node still starts. */
+  readonly hasWrongSnapshotChecksum?: true
   /**
    * Whether the log ends in a torn write, from a crash or a write in flight. This is not corruption, because the write
    * was never acknowledged. Always false for a database, because SQLite ignores incomplete transactions.
@@ -156,7 +159,7 @@ export const inspect = (directory: string): Effect.Effect<Report, NotAStorage | 
     const found = yield* Inspect.inspect(path)
     const { files, hidden, isUnfinished, owner, recovered, snapshots } = found
     const { log, snapshot } = recovered
-    const inSnapshot = yield* snapshotDamage(found)
+    const { checksum, found: inSnapshot } = yield* scanSnapshot(found)
     const olderSnapshotDamage = (yield* found.verifyOlderSnapshots).map(locationOf)
     const stateFiles = StateFiles.pathsIn(found.alarms)
     const isSnapshotWhole = snapshot !== undefined && snapshots !== undefined && inSnapshot.length === 0
@@ -175,6 +178,7 @@ export const inspect = (directory: string): Effect.Effect<Report, NotAStorage | 
       membership: Log.membership(log),
       snapshot,
       isSnapshotWhole,
+      ...isSnapshotWhole && checksum !== snapshot.checksum && { hasWrongSnapshotChecksum: true },
       isUnfinished,
       isRestorationInterrupted: InterruptedRestore.matches(recovered),
       ...found.isTrimmed === true && { isTrimmed: true },
@@ -237,17 +241,18 @@ const locationOf = ({ reason }: StorageError) => ({
 const maxReported = 10
 
 /** Reads every block of the current snapshot. */
-const snapshotDamage = Effect.fnUntraced(
+const scanSnapshot = Effect.fnUntraced(
   function*({ blockSize, recovered: { snapshot }, snapshots }: InspectionResult) {
     const found: Array<Damage> = []
-    if (snapshot === undefined || snapshots === undefined) return found
+    let checksum = 0
+    if (snapshot === undefined || snapshots === undefined) return { checksum, found }
     for (let offset = 0; offset < snapshot.size && found.length < maxReported; offset += blockSize) {
       const length = Math.min(blockSize, snapshot.size - offset)
       const result = yield* Effect.result(snapshots.readSnapshot(snapshot, offset, length))
-      if (result._tag === "Success") continue
-      if (!isDamage(result.failure)) return yield* result.failure
-      found.push({ _tag: "Snapshot", ...locationOf(result.failure) })
+      if (result._tag === "Success") checksum = crc32(result.success, checksum)
+      else if (!isDamage(result.failure)) return yield* result.failure
+      else found.push({ _tag: "Snapshot", ...locationOf(result.failure) })
     }
-    return found
+    return { checksum, found }
   }
 )

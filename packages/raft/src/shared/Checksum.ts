@@ -24,3 +24,29 @@ export const crc32 = (bytes: Uint8Array, before = 0, start = 0, end: number = by
   }
   return ~value >>> 0
 }
+
+interface Measured {
+  readonly size: number
+  readonly checksum: number
+}
+
+const ofSectionEnd = crc32(new Uint8Array(4))
+
+/**
+ * Whether a snapshot's checksum covers none of its state. Before Node 24.15, version 0.5.0 restarted the checksum at
+ * the end of a SQL database. The result covers no bytes, or only the four zero bytes that end a section.
+ *
+ * @category predicates
+ * @since 0.6.0
+ */
+export const isMissing = ({ checksum, size }: Measured): boolean =>
+  size > 0 && (checksum === 0 || checksum === ofSectionEnd)
+
+/**
+ * Whether the measured bytes match a snapshot. If its checksum is missing, only the sizes are compared.
+ *
+ * @category predicates
+ * @since 0.6.0
+ */
+export const matches = (measured: Measured, snapshot: Measured): boolean =>
+  measured.size === snapshot.size && (measured.checksum === snapshot.checksum || isMissing(snapshot))

@@ -56,13 +56,23 @@ export const checkDatabase = (backup: Backup.Backup, directory: string): Effect.
     return problem === undefined ? { database: "intact" } : { database: "corrupt", reason: problem }
   }).pipe(Effect.catch(({ message }) => unchecked(message)))
 
+const withoutChecksum = (verdict: Verdict): string =>
+  verdict.database === "corrupt"
+    ? `CORRUPT: ${verdict.reason}. Use another backup.`
+    : "WARNING: no corruption was found, but changed values cannot be detected, because the backup has no checksum. "
+      + "Version 0.5.0 wrote such snapshots before Node 24.15. You can restore this backup."
+
 export const command = Command.make(
   "verify",
   { file: Paths.argument("file").pipe(Argument.withDescription("Backup file")), json: Output.flag },
   Effect.fnUntraced(function*({ file, json }) {
     const verifying = Effect.flatMap(
       Backup.open(file),
-      (backup) => Effect.map(checkDatabase(backup, tmpdir()), (verdict) => ({ ...backup.description, ...verdict }))
+      (backup) => Effect.map(checkDatabase(backup, tmpdir()), (verdict) => ({
+        ...backup.description,
+        ...backup.isChecksumMissing && { isChecksumMissing: true },
+        ...verdict
+      }))
     )
     const result = yield* Progress.onTerminal(Effect.scoped(verifying), Effect.succeed(`verifying ${file}`))
     if (result.database === "unchecked") {
@@ -71,7 +81,7 @@ export const command = Command.make(
     const { cluster, index, madeAt, size } = result
     const position = `entry ${index}, term ${result.isTermEstimated ? "unknown" : result.term}`
     const summary = `Backup of cluster ${cluster} at ${position} (${FormatUnits.bytes(size)}, made at ${madeAt})`
-    const verdict = result.database === "corrupt"
+    const verdict = result.isChecksumMissing ? withoutChecksum(result) : result.database === "corrupt"
       ? `CORRUPT: the checksum is valid, but the database is not: ${result.reason}. Use another backup.`
       : `OK: the checksum is valid${result.database === "intact" ? ", and the database is intact" : ""}.`
     yield* Output.print(json, `${summary}\n${verdict}`, result)

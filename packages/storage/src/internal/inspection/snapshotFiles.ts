@@ -2,6 +2,7 @@
  * Reads snapshot files without the log, which may have lost the records that reference them. A file's name has the
  * snapshot's index, size and checksum.
  */
+import * as Checksum from "effect-raft/shared/Checksum"
 import type { SnapshotTaken } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
@@ -38,12 +39,15 @@ export const list = Effect.fnUntraced(function*(directory: string) {
 
 /**
  * Streams a snapshot, and fails at the end if the checksum differs from the file name. `seed` is the log's checksum
- * seed, if the log is readable. The seed rules out the files of other nodes.
+ * seed, if the log is readable. The seed rules out the files of other nodes. If the snapshot has no checksum, its
+ * blocks are verified even without the log.
  */
-export const bytesOf = ({ checksum, path, size }: Named, seed: number | undefined) =>
+export const bytesOf = ({ checksum, path, size }: Named, logSeed: number | undefined) =>
   Stream.unwrap(Effect.gen(function*() {
     const { blockSize, read } = SnapshotFile
     const file = yield* (yield* Disk).open(path, "read")
+    const isMissing = Checksum.isMissing({ checksum, size })
+    const seed = logSeed ?? (isMissing ? yield* SnapshotFile.seedOf(file) : undefined)
     let sum = 0
     return Stream.range(0, Math.ceil(size / blockSize) - 1).pipe(
       Stream.map((block) => block * blockSize),
@@ -51,7 +55,9 @@ export const bytesOf = ({ checksum, path, size }: Named, seed: number | undefine
       Stream.tap((bytes) => Effect.sync(() => void (sum = crc32(bytes, sum)))),
       Stream.concat(
         Stream.suspend(() =>
-          sum === checksum ? Stream.empty : Stream.fail(corrupt(path, 0, "the snapshot has a checksum mismatch"))
+          sum === checksum || isMissing
+            ? Stream.empty
+            : Stream.fail(corrupt(path, 0, "the snapshot has a checksum mismatch"))
         )
       )
     )

@@ -1,5 +1,6 @@
 /** A snapshot that is being received from another node, chunk by chunk. */
 import { Log } from "effect-raft/engine"
+import * as Checksum from "effect-raft/shared/Checksum"
 import type { SnapshotChunk, SnapshotTaken, StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -49,12 +50,12 @@ export class ReceivedSnapshot {
   complete(): Effect.Effect<SnapshotTaken, StorageError> {
     return Effect.gen({ self: this }, function*() {
       const { snapshot } = this
-      const taken = yield* this.#writer.complete(snapshot.index)
+      const taken = yield* this.#writer.complete(snapshot.index, snapshot)
       yield* this.close()
-      if (taken.size !== snapshot.size || taken.checksum !== snapshot.checksum) {
+      if (!Checksum.matches(taken, snapshot)) {
         return yield* corrupt(this.#path, 0, `the received bytes do not match the snapshot at ${snapshot.index}`)
       }
-      return taken
+      return snapshot
     })
   }
 

@@ -61,10 +61,13 @@ export class SnapshotWriter {
     return this.#append(bytes)
   }
 
-  /** Writes the last block and the header. The snapshot is durable when this succeeds. */
-  complete(index: LogPosition.Index): Effect.Effect<SnapshotTaken, StorageError> {
+  /**
+   * Writes the last block, and a header with the size and checksum of `stated`. The snapshot is durable when this
+   * succeeds.
+   */
+  complete(index: LogPosition.Index, stated = this.taken): Effect.Effect<SnapshotTaken, StorageError> {
     const rest = this.#filled > 0 ? this.#flush() : Effect.void
-    const header = encodeHeader(this.#seed, index, this.taken)
+    const header = encodeHeader(this.#seed, index, stated)
     return rest.pipe(
       Effect.andThen(Effect.suspend(() => writeAll(this.#file, [header], 0))),
       Effect.andThen(this.#file.sync),
@@ -107,6 +110,18 @@ const encodeHeader = (seed: number, index: LogPosition.Index, { checksum, size }
   writer.uint32(crc32(writer.bytes.subarray(0, fieldsSize), seed))
   return writer.bytes
 }
+
+/** Recovers the seed by computing the header's checksum backwards. A corrupt header yields a seed that no block has. */
+export const seedOf = Effect.fnUntraced(function*(file: File) {
+  const header = Buffer.alloc(fieldsSize + 4)
+  yield* readAll(file, header, 0)
+  let value = ~header.readUInt32LE(fieldsSize)
+  for (const byte of header.subarray(0, fieldsSize).toReversed()) {
+    for (let bit = 0; bit < 8; bit++) value = value < 0 ? (value ^ 0xedb88320) << 1 | 1 : value << 1
+    value ^= byte
+  }
+  return ~value >>> 0
+})
 
 /** Fails with `Corrupt` if the file's header or size does not match this snapshot. */
 export const verify = Effect.fnUntraced(function*(

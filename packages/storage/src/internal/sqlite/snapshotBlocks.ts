@@ -6,6 +6,7 @@
  * arrives. Blocks of other snapshots are deleted in the background.
  */
 import { Log, type LogPosition } from "effect-raft/engine"
+import { matches } from "effect-raft/shared/Checksum"
 import type { SnapshotChunk, SnapshotTaken, StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
@@ -76,9 +77,6 @@ interface Complete extends SnapshotTaken {
 /** The number of blocks written per transaction. */
 const batch = 4
 
-const matches = (taken: SnapshotTaken, { checksum, size }: Log.Snapshot): boolean =>
-  taken.size === size && taken.checksum === checksum
-
 export class SnapshotBlocks {
   readonly #database: Database
   #newest: number
@@ -148,7 +146,7 @@ export class SnapshotBlocks {
   prepareCurrent(snapshot: Log.Snapshot): (Current & { readonly rest: ReadonlyArray<Statement> }) | undefined {
     const [current, taken, receiving] = [this.#current, this.#taken, this.#receiving]
     if (snapshot.size === 0 && snapshot.checksum === 0) return { snapshot, number: 0, rest: [] }
-    if (taken?.index === snapshot.index && matches(taken, snapshot)) {
+    if (taken?.index === snapshot.index && taken.size === snapshot.size && taken.checksum === snapshot.checksum) {
       this.#taken = undefined
       this.#reserved.push(taken.number)
       return { snapshot, number: taken.number, rest: [] }

@@ -13,7 +13,7 @@ import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import type { Index, LogPosition, NodeId } from "../../../engine/data/LogPosition.ts"
-import { crc32 } from "../../../shared/Checksum.ts"
+import { crc32, matches } from "../../../shared/Checksum.ts"
 import type { Notes } from "../../../Transport.ts"
 import * as JsonChannel from "../peers/jsonChannel.ts"
 import type { SnapshotExport } from "../snapshots/snapshotExport.ts"
@@ -136,7 +136,8 @@ export class PeerSnapshots {
           Effect.flatMap(offset === 0 ? Effect.succeed(first) : this.chunkAt(from, wanted, offset), (chunk) => {
             const [end, sum] = [offset + chunk.bytes.length, crc32(chunk.bytes, before)]
             const isLast = end >= first.size
-            const isIntact = chunk.index === first.index && (isLast ? sum === first.checksum : end > offset)
+            const isIntact = chunk.index === first.index &&
+              (isLast ? matches({ size: end, checksum: sum }, first) : end > offset)
             return isIntact
               ? Effect.succeed([[chunk.bytes], isLast ? Option.none() : Option.some({ offset: end, sum })] as const)
               : Effect.fail(new FetchFailed({ message: `the snapshot of ${from} was replaced or is corrupt` }))

@@ -2,6 +2,8 @@
  * Replaces the current snapshot if the node fails to read it for a member or for a backup.
  *
  * The node keeps running, because its live state is intact and a restart from that snapshot would fail.
+ *
+ * A snapshot without a checksum is replaced at startup, because members and CLIs on 0.5.0 reject it.
  */
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
@@ -9,6 +11,7 @@ import { isSameSnapshot, type Snapshot } from "../../../engine/data/Log.ts"
 import type { Index } from "../../../engine/data/LogPosition.ts"
 import type { State } from "../../../engine/data/State.ts"
 import { Unknown } from "../../../RaftError.ts"
+import * as Checksum from "../../../shared/Checksum.ts"
 import type { Storage, StorageError } from "../../../Storage.ts"
 import type { Alarms } from "../health/alarms.ts"
 import type { Parts as RebuildParts } from "../repair/rebuild.ts"
@@ -68,12 +71,14 @@ export class SnapshotRepair {
   }
 
   run({ requestEntry, takeSnapshot }: Pick<RebuildParts, "requestEntry" | "takeSnapshot">): Effect.Effect<never> {
+    const initial = this.#options.current.state.snapshot
+    if (Checksum.isMissing(initial)) this.#isWanted.openUnsafe()
     const attempt = Effect.suspend(() => {
-      if (!this.#needsRepair) {
+      const { applied, snapshot } = this.#options.current.state
+      if (!this.#needsRepair && !(Checksum.isMissing(initial) && isSameSnapshot(snapshot, initial))) {
         this.#isWanted.closeUnsafe()
         return Effect.void
       }
-      const { applied, snapshot } = this.#options.current.state
       // A new snapshot needs a new index, so an idle leader appends an entry.
       return applied > snapshot.index ? takeSnapshot : Effect.sync(requestEntry)
     })

@@ -1,0 +1,96 @@
+/** Before Node 24.15, version 0.5.0 stored SQL snapshots with a checksum that covers none of their state. */
+import * as Backup from "@effect-raft/storage/Backup"
+import * as Inspection from "@effect-raft/storage/Inspection"
+import { assert, it } from "@effect/vitest"
+import { Effect, Logger } from "effect"
+import { TestConsole } from "effect/testing"
+import { spawn } from "node:child_process"
+import { once } from "node:events"
+import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { join } from "node:path"
+import { effectRaft } from "../../packages/cli/test/Directory.ts"
+import { temporaryDirectory } from "../../packages/sql/test/temporaryDirectory.ts"
+import { freePorts } from "../freePorts.ts"
+import { copyPrograms } from "../released/Release.ts"
+import { node, nodeVersions } from "../runtimes/binaries.ts"
+import { type Settings, start } from "./ChecksumNode.ts"
+
+const program = join(copyPrograms("159a3f6", [join(import.meta.dirname, "ChecksumNode.ts")]), "ChecksumNode.ts")
+const earlierNode = node(nodeVersions.earlier)
+const quiet = Effect.provide([Logger.layer([]), TestConsole.layer])
+
+const succeed = (...args: ReadonlyArray<string>) =>
+  Effect.map(effectRaft(...args), ({ code, err, out }) => {
+    assert.strictEqual(code, 0, out + err)
+    return out
+  })
+
+const startReleased = Effect.fnUntraced(function*(storage: Settings["storage"], hasLocks: boolean) {
+  const [root, ports] = [yield* temporaryDirectory, yield* freePorts(2)]
+  const member = (n: number): Settings => ({
+    id: `n${n}`,
+    address: `127.0.0.1:${ports[n - 1]}`,
+    path: join(root, `n${n}`),
+    storage,
+    hasLocks
+  })
+  const child = spawn(earlierNode, ["--no-warnings", program, JSON.stringify(member(1))], {
+    stdio: ["ignore", "pipe", "inherit"]
+  })
+  const exited = once(child, "exit")
+  const stop = Effect.andThen(Effect.sync(() => child.kill("SIGKILL")), Effect.promise(() => exited))
+  yield* Effect.addFinalizer(() => stop)
+  yield* Effect.promise(() => Promise.race([once(child.stdout, "data"), exited]))
+  assert.strictEqual((yield* Inspection.inspect(member(1).path)).snapshot?.checksum, hasLocks ? 0x2144df1c : 0)
+  return { root, n1: member(1), n2: member(2), stop }
+})
+
+it.live.each([["files", false], ["sqlite", true]] as const)(
+  "a sole node's snapshot is reported, backed up, restored and replaced (%s, with locks: %s)",
+  ([storage, hasLocks]) =>
+    Effect.gen(function*() {
+      const { n1, root, stop } = yield* startReleased(storage, hasLocks)
+      const [local, remote, members] = [join(root, "local"), join(root, "remote"), `n1=${n1.address}`]
+      yield* succeed("backup", remote, "--from", "n1", "--nodes", members)
+      yield* stop
+      assert.include(yield* succeed("verify", remote), "the backup has no checksum")
+      yield* succeed("restore", remote, join(root, "restored"), "--cluster", "new", "--members", members)
+      assert.include(yield* succeed("doctor", join(root, "restored", "n1")), "all checksums are valid")
+      assert.include(yield* succeed("doctor", n1.path), "the checksum of the whole snapshot is wrong")
+      yield* succeed("backup", n1.path, local)
+      assert.include(yield* succeed("verify", local), "the checksum is valid, and the database is intact")
+
+      for (const name of readdirSync(root)) if (name.startsWith("n1.db")) rmSync(join(root, name))
+      const { sql } = yield* start(n1)
+      assert.deepStrictEqual(yield* sql`SELECT n FROM t`, [{ n: 7 }])
+      const { isSnapshotWhole } = yield* Effect.repeat(Effect.delay(Inspection.inspect(n1.path), 100), {
+        until: ({ hasWrongSnapshotChecksum }) => hasWrongSnapshotChecksum === undefined
+      })
+      assert.isTrue(isSnapshotWhole)
+    }).pipe(quiet)
+)
+
+it.live.each([["files", true], ["sqlite", false]] as const)(
+  "a new member installs the snapshot of a leader on 0.5.0 (%s, with locks: %s)",
+  ([storage, hasLocks]) =>
+    Effect.gen(function*() {
+      const { n1, n2 } = yield* startReleased(storage, hasLocks)
+      const add = succeed("add", "n2", n2.address, "--nodes", `n1=${n1.address}`)
+      const [{ raft, sql }] = yield* Effect.all([start(n2), add], { concurrency: 2 })
+      assert.deepStrictEqual(yield* sql`SELECT n FROM t`, [{ n: 7 }])
+      assert.isAbove((yield* raft.status).snapshot, 0)
+    }).pipe(quiet)
+)
+
+it.live("a snapshot file that has lost its log is backed up, unless a block is corrupt", () =>
+  Effect.gen(function*() {
+    const { n1, root } = yield* startReleased("files", false)
+    const name = readdirSync(n1.path).find((each) => each.endsWith(".snapshot"))!
+    const copy = join(root, "rest", name)
+    cpSync(join(n1.path, name), copy)
+    yield* Backup.make({ directory: copy, file: join(root, "intact") })
+    assert.include(yield* succeed("verify", join(root, "intact")), "the checksum is valid, and the database is intact")
+    writeFileSync(copy, readFileSync(copy).map((byte, at) => at === 6000 ? byte ^ 1 : byte))
+    const { message } = yield* Effect.flip(Backup.make({ directory: copy, file: join(root, "corrupt") }))
+    assert.include(message, "a snapshot block is corrupt")
+  }).pipe(quiet))
