@@ -437,8 +437,10 @@ export class Database {
     const database = this.#opened?.database
     this.#opened = undefined
     // Close a corrupt file before moving it, and a replaced file afterwards. SQLite checkpoints at close only if the
-    // file has not moved.
-    if (damage === "corrupt") database?.close()
+    // file has not moved. Windows cannot move an open database, so there a reader prevents the checkpoint.
+    const needsReader = damage === "replaced" && process.platform === "win32"
+    if (needsReader) this.#preventFinalCheckpoint()
+    if (damage === "corrupt" || needsReader) database?.close()
     const found = damage === "corrupt" ? this.#store.inspect().found : undefined
     // Keep the file as `orphaned` unless it was built entirely from the log: it may be the only copy of some data.
     const category = found?.kind === "replica" && !found.isAdopted ? "replaced" : "orphaned"

@@ -137,6 +137,8 @@ export class FileStore implements Store {
   }
 
   setAside(category: Category): ReadonlyArray<string> {
+    // Windows cannot rename a file that a connection has open.
+    for (const id of this.#pinned.keys()) this.unpin(id)
     const sources = [this.#file, this.#complete].filter((path) => existsSync(path) || existsSync(`${path}-wal`))
     const paths = sources.map((source) => setAside(source, this.#file, category))
     syncDirectory(dirname(this.#file))

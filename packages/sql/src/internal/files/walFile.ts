@@ -175,7 +175,10 @@ export class WalFile {
       const position = headerEntries + skipped + at
       const [blockNumber, entry] = [Math.floor(position / blockEntries), position % blockEntries]
       if (at === 0 || entry === 0) {
-        if (readSync(this.#index, block, 0, blockBytes, blockNumber * blockBytes) < blockBytes) return false
+        // Skip the header. SQLite locks its bytes 120 to 128, and on Windows a read of a locked byte fails.
+        const start = blockNumber === 0 ? 4 * headerEntries : 0
+        const length = blockBytes - start
+        if (readSync(this.#index, block, start, length, blockNumber * blockBytes + start) < length) return false
         hasSlot.fill(0)
         for (const frame of slots) hasSlot[frame] = 1
       }

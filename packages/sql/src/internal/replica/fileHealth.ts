@@ -13,6 +13,7 @@ import { CommandUnsupported, type FileControl, type RepairControl, type StateMac
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import { identity } from "effect/Function"
 import * as Latch from "effect/Latch"
 import type { Scope } from "effect/Scope"
 import type { View } from "../client/backend.ts"
@@ -21,6 +22,7 @@ import { diskUsage, lackOfSpace } from "../files/diskUsage.ts"
 import { type Damage, type Files, hasStamp, type Stamp } from "../files/fileGuard.ts"
 import { StatementStopped } from "../workers/statementTimeout.ts"
 import type { Writer } from "../workers/writer.ts"
+import type { Exclusively } from "./exclusiveAccess.ts"
 import { logSetAside } from "./logSetAside.ts"
 
 export interface Options {
@@ -30,6 +32,7 @@ export interface Options {
   readonly stuck?: Pick<Writer["stuck"], "retryAsLocal" | "suspended">
   /** Runs the integrity check, and returns its finding. */
   readonly check: Effect.Effect<string | undefined>
+  readonly exclusively?: Exclusively
   /** Called when the node itself has replaced the file. */
   readonly onReplaced: () => void
   /** Called once per `pollInterval`. */
@@ -232,10 +235,10 @@ export class FileHealth {
   )
 
   readonly #setAside: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
-    const [found, { writer }] = [this.#found, this.#options]
+    const [found, { exclusively = identity, writer }] = [this.#found, this.#options]
     if (found === undefined || found.isSetAside) return
     found.isSetAside = true
-    const moved = yield* writer.call("discardDamaged", found.kind, writer.diskId)
+    const moved = yield* exclusively(writer.call("discardDamaged", found.kind, writer.diskId))
     writer.pipeline.reset()
     const reason = found.kind === "corrupt" ? "it is corrupt" : "another process has changed it"
     for (const { category, path } of moved) yield* logSetAside(path, category, reason)

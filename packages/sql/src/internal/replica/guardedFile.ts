@@ -1,12 +1,15 @@
 /** Protects a database file with verified snapshots, corruption handling and the WAL limit. */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
+import * as Latch from "effect/Latch"
+import type { Scope } from "effect/Scope"
 import type { Readers } from "../client/localBackend.ts"
 import { sizeOfFile } from "../files/inspectFile.ts"
 import { SnapshotProcesses } from "../workers/snapshotProcess.ts"
 import { maxWalBytes, WalLimit } from "../workers/walLimit.ts"
 import * as WorkerProcess from "../workers/workerProcess.ts"
 import type { Writer } from "../workers/writer.ts"
+import * as ExclusiveAccess from "./exclusiveAccess.ts"
 import { FileHealth } from "./fileHealth.ts"
 
 export interface Options {
@@ -16,9 +19,11 @@ export interface Options {
   readonly readers: Readers
   /** Makes the readers open the file again. */
   readonly onReplaced: () => void
+  /** Stops the reader processes until the scope closes. */
+  readonly suspendReaders: Effect.Effect<void, never, Scope>
 }
 
-export const make = Effect.fnUntraced(function*({ file, onReplaced, readers, writer }: Options) {
+export const make = Effect.fnUntraced(function*({ file, onReplaced, readers, suspendReaders, writer }: Options) {
   const snapshots = new SnapshotProcesses({
     start: (events) => WorkerProcess.start({ file, writes: false, scans: true }, events),
     writer: writer.call,
@@ -26,6 +31,13 @@ export const make = Effect.fnUntraced(function*({ file, onReplaced, readers, wri
     onFailure: (cause) => health.onFailure(cause)
   })
   yield* Effect.addFinalizer(() => snapshots.end)
+  const mayCheck = yield* Latch.make(true)
+  const exclusively = yield* ExclusiveAccess.make(Effect.gen(function*() {
+    yield* Effect.acquireRelease(mayCheck.close, () => mayCheck.open)
+    yield* suspendReaders
+    yield* snapshots.end
+    onReplaced()
+  }))
   const wal = new WalLimit({
     clock: yield* Clock.Clock,
     walBytes: () => sizeOfFile(`${file}-wal`),
@@ -38,7 +50,8 @@ export const make = Effect.fnUntraced(function*({ file, onReplaced, readers, wri
     file,
     writer,
     stuck: writer.stuck,
-    check: snapshots.check,
+    check: mayCheck.whenOpen(snapshots.check),
+    exclusively,
     onReplaced,
     onPoll: wal.check
   })
@@ -47,5 +60,5 @@ export const make = Effect.fnUntraced(function*({ file, onReplaced, readers, wri
     read: (request) => wal.admitQuery(health.guard(Effect.suspend(() => readers.read(request)))),
     view: Effect.andThen(wal.admitView, health.guardView(readers.view))
   }
-  return { readers: guarded, image: snapshots.take, untilImageOpen: snapshots.untilOpen, health }
+  return { readers: guarded, image: snapshots.take, untilImageOpen: snapshots.untilOpen, exclusively, health }
 })

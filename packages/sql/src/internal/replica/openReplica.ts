@@ -88,7 +88,7 @@ const openInFile = Effect.fnUntraced(
       pool.onReplaced()
       inline.close()
     }
-    const guarded = yield* GuardedFile.make({ file, writer, readers, onReplaced })
+    const guarded = yield* GuardedFile.make({ file, writer, readers, onReplaced, suspendReaders: pool.suspend })
     // Inline queries bypass `guarded`. Each checks the file itself, and is too short to delay a WAL reset.
     const inline = yield* InlineReads.open(guarded.health, writer, { read: guarded.readers.read, judge: pool.judge })
     return {

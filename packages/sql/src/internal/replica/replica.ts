@@ -7,6 +7,7 @@ import type { ApplyPipeline } from "../workers/applyPipeline.ts"
 import type { Call } from "../workers/calls.ts"
 import type { Image } from "../workers/snapshotProcess.ts"
 import type { StuckApply } from "../workers/stuckApply.ts"
+import type { Exclusively } from "./exclusiveAccess.ts"
 import type { FileHealth } from "./fileHealth.ts"
 
 export interface Replica {
@@ -26,6 +27,7 @@ export interface Replica {
   readonly image?: Effect.Effect<Image>
   /** Waits until the last `image` has opened the file. The file may then be replaced. */
   readonly untilImageOpen?: Effect.Effect<void>
+  readonly exclusively?: Exclusively
   readonly health?: FileHealth
   /** The number of queries that reader processes are running. Absent if the database is in this thread. */
   readonly runningQueries?: () => number

@@ -1,7 +1,14 @@
 /** Adapts a database to Raft's `StateMachine`. */
 import * as Text from "effect-raft/shared/Text"
-import { CommandFailed, CommandUnsupported, SnapshotUnsupported, type StateMachine } from "effect-raft/StateMachine"
+import {
+  type Command,
+  CommandFailed,
+  CommandUnsupported,
+  SnapshotUnsupported,
+  type StateMachine
+} from "effect-raft/StateMachine"
 import * as Effect from "effect/Effect"
+import { identity } from "effect/Function"
 import * as Stream from "effect/Stream"
 import { type Position, type Sampled, secondOf } from "../database/appliedIndex.ts"
 import { type Applied, batchOf, type Result } from "../database/database.ts"
@@ -66,7 +73,12 @@ const receive = Effect.fnUntraced(function*<E>(call: Replica["call"], snapshot: 
   return isNeeded && head.length === headBytes
 })
 
-type Parts = Pick<Replica, "call" | "image" | "onReplaced" | "pipeline" | "stuck" | "untilImageOpen">
+const replacesFile = ({ payload }: Command): boolean => isVacuum(payload)
+
+/** The node must stop at an unsupported command, and must know when a `VACUUM` has replaced the file. */
+const mayBePipelined = (command: Command): boolean => isSupported(command.payload) && !replacesFile(command)
+
+type Parts = Pick<Replica, "call" | "exclusively" | "image" | "onReplaced" | "pipeline" | "stuck" | "untilImageOpen">
 
 /**
  * Reads the stored content sample by sending the entry at `position` again. The database skips that entry as already
@@ -88,7 +100,7 @@ type Machine = StateMachine["Service"] & {
 
 /** Creates the state machine. `onChange` receives the names of the changed tables. */
 export const make = (
-  { call, image, onReplaced, pipeline, stuck, untilImageOpen = Effect.void }: Parts,
+  { call, exclusively = identity, image, onReplaced, pipeline, stuck, untilImageOpen = Effect.void }: Parts,
   onChange: (tables: ReadonlyArray<string>) => void
 ): Machine => {
   /** The latest sample. Pipelined commands never take a new one. */
@@ -113,9 +125,9 @@ export const make = (
         const batch = batchOf(commands)
         const before = lastIndex
         lastIndex = batch.indexes.at(-1)
-        // Bypass the pipeline if the node needs the result now: for an unsupported command, or a new sample.
+        // Bypass the pipeline if the node needs the result now, as it does for a new sample.
         const isSampled = last === undefined || secondOf(batch.times.at(-1) ?? 0) > last.second
-        if (pipeline === undefined || isSampled || !commands.every(({ payload }) => isSupported(payload))) {
+        if (pipeline === undefined || isSampled || !commands.every(mayBePipelined)) {
           return Effect.map(call("apply", batch), (applied) => {
             onApplied(applied)
             return applied.results.map(replyOf)
@@ -132,7 +144,7 @@ export const make = (
       }).pipe(
         Effect.catchDefect(orRestored(commands.length)),
         // Delay a `VACUUM`, which replaces the file, until any snapshot in flight has opened the file.
-        (apply) => commands.some(({ payload }) => isVacuum(payload)) ? Effect.andThen(untilImageOpen, apply) : apply
+        (apply) => commands.some(replacesFile) ? Effect.andThen(untilImageOpen, exclusively(apply)) : apply
       ),
     // The divergence check compares the members' latest samples.
     keep: () => {
@@ -149,7 +161,7 @@ export const make = (
     restore: (snapshot) =>
       Effect.flatMap(receive(call, snapshot), (isNeeded) => {
         if (!isNeeded) return Effect.void
-        return Effect.map(call("finishRestore"), (tables) => {
+        return Effect.map(exclusively(call("finishRestore")), (tables) => {
           last = stored = undefined
           onReplaced()
           onChange(tables)

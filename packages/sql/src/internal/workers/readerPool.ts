@@ -7,6 +7,7 @@
  */
 import { Busy } from "effect-raft/RaftError"
 import * as Effect from "effect/Effect"
+import * as Latch from "effect/Latch"
 import type { Scope } from "effect/Scope"
 import type { View } from "../client/backend.ts"
 import type { Chunk } from "../database/connection/rowChunks.ts"
@@ -77,6 +78,7 @@ class Pool {
   #waiting: Array<Query> = []
   #isDispatchScheduled = false
   #isClosed = false
+  readonly #mayRead = Latch.makeUnsafe(true)
   #lastViewId = 0
   /** The number of times that the node has replaced the database. */
   generation = 0
@@ -123,7 +125,7 @@ class Pool {
   /** Runs `ReadConnections.judge` in a dedicated reader, because the call may scan a large table and time out. */
   readonly judge = (sql: string, known: Verdict["measured"]): Effect.Effect<Verdict> =>
     Effect.callback<Verdict>((resume) => {
-      if (this.#isClosed) return resume(Effect.succeed(failed))
+      if (this.#isClosed || !this.#mayRead.isOpen()) return resume(Effect.succeed(failed))
       if (this.#judgeReader === undefined || !isRunning(this.#judgeReader)) {
         const worker = new WorkerClient(this.#options.start)
         this.#judgeReader = { worker, queries: new Set(), views: new Set(), wasUsed: true }
@@ -137,6 +139,7 @@ class Pool {
     })
 
   readonly view: Effect.Effect<View, never, Scope> = Effect.gen({ self: this }, function*() {
+    while (!this.#mayRead.isOpen()) yield* this.#mayRead.await
     if (this.#isClosed) return yield* Effect.die(new Error("the database is closed"))
     const view = ++this.#lastViewId
     let isReleased = false
@@ -193,6 +196,19 @@ class Pool {
     return endAll(this.#readers)
   })
 
+  /** Stops all readers until the scope closes. Running queries are queued again, and open views end. */
+  readonly suspend: Effect.Effect<void, never, Scope> = Effect.acquireRelease(
+    Effect.suspend(() => {
+      this.#mayRead.closeUnsafe()
+      const readers = this.#readers
+      const running = this.#queryReaders.splice(0).flatMap(({ queries }) => [...queries])
+      for (const query of running) this.#recall(query)
+      this.#waiting.unshift(...running)
+      return endAll(readers)
+    }),
+    () => Effect.map(this.#mayRead.open, () => this.#scheduleDispatch())
+  )
+
   #placeView(view: number): Reader {
     this.#viewReaders = this.#viewReaders.filter(isRunning)
     const loadOf = ({ views, worker }: Reader) => views.size + worker.load
@@ -246,6 +262,7 @@ class Pool {
   }
 
   #dispatch(): void {
+    if (!this.#mayRead.isOpen()) return
     const failure = this.#isClosed
       ? "the database is closed"
       : this.#queryReaders.find((reader) => !isRunning(reader))?.worker.failure?.thrown

@@ -24,7 +24,13 @@ it.live(
       hideRow(file)
       const writer = yield* Writer.open(file, 60_000)
       const readers = { read: () => Effect.never, view: Effect.never }
-      const { image } = yield* GuardedFile.make({ file, writer, readers, onReplaced: ignore })
+      const { image } = yield* GuardedFile.make({
+        file,
+        writer,
+        readers,
+        onReplaced: ignore,
+        suspendReaders: Effect.void
+      })
       // After an unfinished snapshot, the next one does not freeze the file.
       const { bytes } = yield* Effect.andThen(image, image)
       yield* writer.call("discardDamaged", "corrupt", 0)
