@@ -199,8 +199,8 @@ export const durability: ReadonlyArray<Row> = [
   {
     name: "corrupt-backup-is-restored",
     file: "storage/Backup.ts",
-    find: "if (checksum !== description.checksum) return",
-    replace: "if (checksum < 0) return",
+    find: "if (!Checksum.matches({ size, checksum }, description))",
+    replace: "if (checksum < 0)",
     removes: "verifies the checksum of a backup"
   },
   {

@@ -30,7 +30,7 @@ interface Measured {
   readonly checksum: number
 }
 
-const ofSectionEnd = crc32(new Uint8Array(4))
+const sectionEnd = new Uint8Array(4)
 
 /**
  * Whether a snapshot's checksum covers none of its state. Before Node 24.15, version 0.5.0 restarted the checksum at
@@ -40,7 +40,7 @@ const ofSectionEnd = crc32(new Uint8Array(4))
  * @since 0.6.0
  */
 export const isMissing = ({ checksum, size }: Measured): boolean =>
-  size > 0 && (checksum === 0 || checksum === ofSectionEnd)
+  size > sectionEnd.length && (checksum === 0 || checksum === crc32(sectionEnd))
 
 /**
  * Whether the measured bytes match a snapshot. If its checksum is missing, only the sizes are compared.
