@@ -205,10 +205,34 @@ export const sql: ReadonlyArray<Row> = [
   {
     name: "write-needs-no-quorum-of-outcomes",
     file: "sql/mixedVersions.ts",
-    find: "(yield* isAgreed(options)) ? reply : yield* unconfirmed",
-    replace: "reply",
+    find: "2 * others.length > voters.length",
+    replace: "false",
     removes: "acknowledges a write only if a quorum has its outcome, while SQLite versions differ",
-    test: "packages/sql/test/internal/divergence/mixedVersions.search.test.ts"
+    test: "packages/sql/test/internal/legacy/format4/mixedVersions.search.test.ts"
+  },
+  {
+    name: "write-needs-no-verdict",
+    file: "sql/confirmedWrites.ts",
+    find: "if (needsVerdict(gate))",
+    replace: "if (false)",
+    removes: "acknowledges a write during a change of SQLite version only once its result has won",
+    test: "packages/sql/test/internal/runtimes/transition.test.ts"
+  },
+  {
+    name: "rebuild-replays-another-sqlite",
+    file: "sql/versionRecord.ts",
+    find: "&& !record.isNative ?",
+    replace: "&& false ?",
+    removes: "a rebuild refuses the writes of another SQLite version",
+    test: "packages/sql/test/internal/runtimes/transition.test.ts"
+  },
+  {
+    name: "unchecked-member-votes",
+    file: "sql/voting.ts",
+    find: "unchecked > accepted ||",
+    replace: "",
+    removes: "a member that has replayed another version's writes abstains",
+    test: "packages/sql/test/internal/runtimes/transition.test.ts"
   },
   {
     name: "changed-file-is-trusted-until-a-write",

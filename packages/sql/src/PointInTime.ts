@@ -59,7 +59,7 @@ export interface Recovered extends Created {
 
 /**
  * Writes the database as it was before an entry or a time, as a plain SQLite file. Fails with the reason `OutOfRange`
- * if no snapshot is old enough.
+ * if no snapshot is old enough, and with `Source` if the entries need another SQLite version.
  *
  * @category constructors
  * @since 0.1.0
@@ -72,9 +72,8 @@ export const recover = Effect.fnUntraced(function*(retained: RetainedLog, option
   const before = yield* workspace.step("reading the log", RecoveryBase.indexOf(retained, bases, options.before))
   const file = workspace.path("replica")
   const { base, replay, warnings: ofBase } = yield* RecoveryBase.restoreBase(workspace, retained, bases, before, file)
-  const skipped = yield* replayLog(workspace, { retained, replay, base, last: before - 1, file })
+  const ofReplay = yield* replayLog(workspace, { retained, replay, base, last: before - 1, file })
   const { size, warnings } = yield* exportFile(workspace, file)
-  const notApplied = skipped.map((index) => `entry ${index} was not applied, because an operator skipped it`)
-  const recovered: Recovered = { size, warnings: [...ofBase, ...notApplied, ...warnings], before, base }
+  const recovered: Recovered = { size, warnings: [...ofBase, ...ofReplay, ...warnings], before, base }
   return recovered
 }, Effect.scoped)

@@ -158,6 +158,7 @@ export class Applier {
 
   private readonly controlOf = (machine: string): RepairControl => ({
     rebuild: (reason) => this.onDiverged(reason, undefined, machine),
+    retryRebuild: this.rebuild?.retry,
     verifyOnLeader: this.rebuild?.verifyOnLeader,
     pollPeers: (index) => this.divergenceCheck.pollPeers(index, this.options.rebuild?.current.state.commit, machine),
     awaitAgreement: Effect.suspend(() =>

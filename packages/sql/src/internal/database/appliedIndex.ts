@@ -3,6 +3,9 @@
  * updated in the same SQLite transaction as the data.
  */
 import { ownTable } from "../determinism/authorizer.ts"
+import type { LogCommand } from "../protocol/statement.ts"
+import { version as loadedVersion } from "../runtimes/runtime.ts"
+import * as Versions from "../runtimes/versionRecord.ts"
 import type { SqliteConnection } from "./connection/sqliteConnection.ts"
 
 export interface Position {
@@ -33,7 +36,8 @@ const checksumOf = ({ index, term }: Position): number => 2 + term % checksumMod
  * columns, which can make the checksum appear absent.
  */
 export const isIntact = (position: Position, row: Readonly<Record<string, unknown>> = {}): boolean => {
-  const { format = 2, unverified } = row
+  const { format = 2, runtimes = null, unverified } = row
+  if (runtimes !== null && !Versions.isStored(runtimes)) return false
   return position.index >= 0 && format === 2 && [0, 1, checksumOf(position)].includes(Number(unverified ?? 0))
 }
 
@@ -41,7 +45,8 @@ const into = `INSERT OR REPLACE INTO ${ownTable} (id, term, position, log, secon
 const insertInVersion1 = `${into}) VALUES (0, ?, ?, ?, ?, ?)`
 const insertByVersion = {
   2: `${into}, outcomes, unverified) VALUES (0, ?, ?, ?, ?, ?, ?, ?)`,
-  4: `${into}, outcomes, unverified, version) VALUES (0, ?, ?, ?, ?, ?, ?, ?, 4)`
+  4: `${into}, outcomes, unverified, version) VALUES (0, ?, ?, ?, ?, ?, ?, ?, 4)`,
+  5: `${into}, outcomes, unverified, runtimes, version) VALUES (0, ?, ?, ?, ?, ?, ?, ?, ?, 4)`
 }
 
 export class AppliedIndex {
@@ -52,12 +57,17 @@ export class AppliedIndex {
   #sampled: Sampled
   /** See `divergence/outcomeHash.ts`. Format version 1 stores neither `outcomes` nor `isUnverified`. */
   outcomes: string
-  /** Whether a checked command has been applied since the last `verify`. See `divergence/mixedVersions.ts`. */
+  /** Whether a checked command has been applied since the last `verify`. See `legacy/format4`. */
   isUnverified: boolean
   /** Whether the stored position passed `isIntact` when the database was opened. */
   readonly wasIntact: boolean
+  /** This process's SQLite version. */
+  readonly #sqlite: string
+  /** The record of SQLite versions, and its stored form. */
+  #versions: { readonly record: Versions.VersionRecord; readonly text: string } | undefined
 
-  constructor(connection: SqliteConnection) {
+  constructor(connection: SqliteConnection, sqlite = loadedVersion) {
+    this.#sqlite = sqlite
     this.#connection = connection
     connection.control(`CREATE TABLE IF NOT EXISTS ${ownTable}
       (id INTEGER PRIMARY KEY, term INTEGER, position INTEGER, log INTEGER, second INTEGER, sample TEXT)`)
@@ -68,14 +78,35 @@ export class AppliedIndex {
     this.outcomes = String(row?.["outcomes"] ?? "")
     this.isUnverified = row?.["unverified"] === 1
     this.wasIntact = isIntact(this.#now, row)
+    this.#setVersions(Versions.load(row?.["runtimes"], sqlite))
   }
 
-  /** Returns a function that restores the position and the sample, for use after a rollback. */
+  /** The record of SQLite versions. Undefined below format version 5. */
+  get versions(): Versions.VersionRecord | undefined {
+    return this.#versions && Versions.withBallot(this.#versions.record, this.outcomes)
+  }
+
+  #setVersions(record: Versions.VersionRecord | undefined): void {
+    if (record !== this.#versions?.record) this.#versions = record && { record, text: Versions.store(record) }
+  }
+
+  /** Whether a command may bypass `advance`. */
+  get isSteady(): boolean {
+    return Versions.isSteady(this.#versions?.record, this.#sqlite)
+  }
+
+  /** Marks the file as restored from a snapshot. Takes effect in the file with the next `persist`. */
+  markAsCopy(): void {
+    this.#setVersions(this.#versions && Versions.ofCopy(this.#versions.record, this.#sqlite))
+  }
+
+  /** Returns a function that restores the state that a command changes, for use after a rollback. */
   mark(): () => void {
-    const [now, sampled] = [this.#now, this.#sampled]
+    const [now, sampled, versions] = [this.#now, this.#sampled, this.#versions]
     return () => {
       this.#now = now
       this.#sampled = sampled
+      this.#versions = versions
     }
   }
 
@@ -110,6 +141,12 @@ export class AppliedIndex {
     this.persist()
   }
 
+  /** Moves to the entry that is about to be applied. */
+  advance(position: Position, command: LogCommand): void {
+    this.#setVersions(Versions.after(this.versions, command, position.index, this.#sqlite))
+    this.move(position)
+  }
+
   move(position: Position): void {
     this.#now = position
     this.persist()
@@ -122,7 +159,8 @@ export class AppliedIndex {
     const values = [term, index, this.#log, second, hash]
     const { version } = this.#connection
     if (version === 1) return this.#connection.control(insertInVersion1, ...values)
-    const insert = insertByVersion[version]
-    this.#connection.control(insert, ...values, this.outcomes, this.isUnverified ? 1 : checksumOf(this.#now))
+    values.push(this.outcomes, this.isUnverified ? 1 : checksumOf(this.#now))
+    if (version === 5) values.push(this.#versions?.text ?? null)
+    this.#connection.control(insertByVersion[version], ...values)
   }
 }

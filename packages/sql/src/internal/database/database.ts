@@ -16,6 +16,7 @@ import type { FailedUpgrade } from "../legacy/upgradeAttempts.ts"
 import { decode } from "../protocol/commandCodec.ts"
 import { pack, type PackedCommands, unpack } from "../protocol/packedCommands.ts"
 import type { Command, FormatVersion, LogCommand, Outcome, Reply, Request } from "../protocol/statement.ts"
+import type { VersionRecord } from "../runtimes/versionRecord.ts"
 import { type Position, type Sampled, secondOf } from "./appliedIndex.ts"
 import { changesSchema } from "./batching.ts"
 import { allNames } from "./catalog.ts"
@@ -97,6 +98,8 @@ export interface Supervision {
   readonly skipped?: ReadonlyArray<number>
   /** A monotonic clock in milliseconds, for measuring statements. By default, all durations are 0. */
   readonly now?: () => number
+  /** Overrides the SQLite version that the database assumes to run on. */
+  readonly sqlite?: string
 }
 
 export class Database {
@@ -183,6 +186,17 @@ export class Database {
   /** See `divergence/outcomeHash.ts`. */
   outcomeHash(): string {
     return this.#executor.outcomes.value
+  }
+
+  versions(): VersionRecord | undefined {
+    return this.#executor.appliedIndex.versions
+  }
+
+  /** Whether a command would conflict if it were the next entry. */
+  conflicts(command: LogCommand): boolean {
+    if ("kind" in command) return false
+    const steps = command.steps.filter(({ resultDigest }) => resultDigest !== undefined)
+    return this.#validate(new OpenTransaction({ ...command, steps })) !== undefined
   }
 
   /** What a comparison of all rows has to scan. */
@@ -355,8 +369,12 @@ export class Database {
 
   /** Validates a transaction. On a conflict, returns the statement whose result changed. */
   check(id: number, state: TransactionState | undefined): { readonly conflict: string } | undefined {
+    return this.#validate(this.#transactionOf(id, state))
+  }
+
+  #validate(transaction: OpenTransaction): { readonly conflict: string } | undefined {
     try {
-      this.#executor.resume(this.#transactionOf(id, state))
+      this.#executor.resume(transaction)
       return undefined
     } catch (error) {
       return conflictOf(error)
@@ -480,6 +498,7 @@ export class Database {
     }
     this.#replacement = undefined
     replacement?.finish(log)
+    this.#executor.appliedIndex.markAsCopy()
     if (log !== null) this.#saveDiskId(log)
     return allNames(this.#database)
   }
@@ -505,7 +524,7 @@ export class Database {
   #open(): { readonly database: DatabaseSync; readonly executor: Executor } {
     if (this.#opened !== undefined) return this.#opened
     const database = this.#store.open()
-    const executor = new Executor(database, this.#supervision.now)
+    const executor = new Executor(database, this.#supervision.now, this.#supervision.sqlite)
     executor.onStatement = this.#supervision.onStatement
     return this.#opened = { database, executor }
   }

@@ -16,13 +16,14 @@ import { denied, isConstraintError, isFull, noRowIdLeft } from "../determinism/e
 import { ContentSample } from "../divergence/contentSample.ts"
 import { OutcomeHash } from "../divergence/outcomeHash.ts"
 import { RowHash } from "../divergence/rowHash.ts"
+import { WrittenRows } from "../divergence/writtenRows.ts"
+import { runChecked } from "../legacy/format4/writtenRows.ts"
 import { UpgradeAttempts } from "../legacy/upgradeAttempts.ts"
 import { versionOf } from "../protocol/commandCodec.ts"
 import { digest } from "../protocol/resultDigest.ts"
 import type {
   Command,
   ControlCommand,
-  ControlKind,
   FormatVersion,
   LogCommand,
   Outcome,
@@ -32,6 +33,7 @@ import type {
   ResultSet,
   Step
 } from "../protocol/statement.ts"
+import { isInTransition } from "../runtimes/versionRecord.ts"
 import { explainsWrite } from "../semantics/textRules.ts"
 import { AppliedIndex, secondOf } from "./appliedIndex.ts"
 import { needsOwnTransaction } from "./batching.ts"
@@ -39,6 +41,7 @@ import { defersWork } from "./catalog.ts"
 import { cancelled, CommitTable } from "./commitTable.ts"
 import { maxResultBytes, memoryOfRows, ResultTooLarge } from "./connection/rowChunks.ts"
 import { rolledBack, SqliteConnection } from "./connection/sqliteConnection.ts"
+import * as ControlCommands from "./controlCommands.ts"
 import { Conflict, describeStatement, type Executed, type OpenTransaction } from "./openTransaction.ts"
 import { type KeptReply, ReplyBudget } from "./replyBudget.ts"
 import { reachesRowIdLimit } from "./rowIdProbe.ts"
@@ -76,10 +79,6 @@ const needsTransaction: Reply = {
   rejection: { errcode: 1, message: "a savepoint can only be used inside a transaction" }
 }
 
-const skipped: Reply = {
-  rejection: { errcode: 1, message: "an operator skipped this command because it did not finish; it changed nothing" }
-}
-
 /** A write that takes at least this many milliseconds may have stored a large row. */
 const slowWrite = 1
 
@@ -107,43 +106,13 @@ export class Executor {
   /** Initially true, because an earlier process may have committed a batch without reporting it. */
   #mayHaveChangedCosts = true
 
-  /** Applies each kind of control command, inside a SQLite transaction. `index` is the command's log index. */
-  readonly #controls: { readonly [Kind in ControlKind]: (command: ControlCommand<Kind>, index: number) => Reply } = {
-    // The skip command has no effect at its own index. It takes effect when `Database` runs it in place of the skipped
-    // entry.
-    skip: ({ id, index: target }, index) => {
-      if (target !== index) return { resultSets: [] }
-      const firstReply = id === undefined ? undefined : this.#commits.find(id)
-      if (firstReply !== undefined) return firstReply
-      // Record the skipped commit, so that a retry is rejected instead of getting stuck too.
-      this.#record({ steps: [], base: 0, ignoresForeignKeys: false, id }, skipped)
-      return skipped
-    },
-    // `#applyAlone` has already upgraded the database, possibly before a restart.
-    upgrade: (_, index) => {
-      this.#changed = index
-      return { resultSets: [] }
-    },
-    verify: () => {
-      this.appliedIndex.isUnverified = false
-      return { resultSets: [{ rows: [{ hash: this.#rows.ofDatabase() }] }] }
-    },
-    verifyRange: (range) => ({ resultSets: [{ rows: this.#rows.ofRange(range) }] }),
-    // `Database` has already rewritten the file, or failed to.
-    vacuum: ({ failure }, index) => {
-      this.#changed = index
-      return failure === undefined
-        ? { resultSets: [] }
-        : { rejection: { errcode: 1, message: `VACUUM failed and changed nothing on this member: ${failure}` } }
-    },
-    // `transactions/reservations.ts` applies reservation commands before they reach the database.
-    reservation: () => ({ resultSets: [] })
-  }
+  /** Set while a command runs during a transition between SQLite versions. */
+  #written: WrittenRows | undefined
 
-  constructor(database: DatabaseSync, now: () => number = () => 0) {
+  constructor(database: DatabaseSync, now: () => number = () => 0, sqlite?: string) {
     this.#now = now
     this.#connection = new SqliteConnection(database)
-    this.appliedIndex = new AppliedIndex(this.#connection)
+    this.appliedIndex = new AppliedIndex(this.#connection, sqlite)
     this.#sample = new ContentSample(this.#connection)
     this.#rows = new RowHash(this.#connection)
     this.outcomes = new OutcomeHash(this.#connection, this.appliedIndex)
@@ -232,7 +201,8 @@ export class Executor {
 
   #run(request: Request, isAlone = false): Outcome {
     const start = this.#now()
-    const outcome = this.#connection.run(request, "log", isAlone)
+    const run = () => this.#connection.run(request, "log", isAlone)
+    const outcome = this.#written?.during(request.sql, run) ?? run()
     const isSlowWrite = this.#now() - start >= slowWrite && this.#connection.kindOf(request.sql) !== "read"
     this.#mayHaveChangedCosts ||= isSlowWrite || this.#connection.hasChangedPlans
     this.outcomes.afterStatement(request, outcome)
@@ -313,7 +283,7 @@ export class Executor {
   }
 
   get #isFinal(): boolean {
-    return this.#isPlain && !this.#defersWork
+    return this.#isPlain && !this.#defersWork && this.appliedIndex.isSteady
   }
 
   /**
@@ -322,6 +292,7 @@ export class Executor {
    */
   speculate(commands: ReadonlyArray<EncodedCommand>, budget = new ReplyBudget()): ReadonlyArray<Reply> | undefined {
     const { index } = this.appliedIndex
+    if (!this.appliedIndex.isSteady) return undefined
     // Do not speculate if a client has seen entries that this node has not applied yet.
     if (commands.some(({ command }) => "base" in command && command.base > index)) return undefined
     this.rollBack()
@@ -416,9 +387,9 @@ export class Executor {
     budget: ReplyBudget,
     executeCommand: (each: A) => Reply
   ): ReadonlyArray<KeptReply> | undefined {
-    if (this.#defersWork || all.some((each) => needsOwnTransaction(each.command) || this.#upgrades(each))) {
-      return undefined
-    }
+    // A ballot needs the outcome hash, which is computed at commit.
+    if (this.#defersWork || isInTransition(this.appliedIndex.versions)) return undefined
+    if (all.some((each) => needsOwnTransaction(each.command) || this.#upgrades(each))) return undefined
     const [before, rewind] = [this.#changed, this.appliedIndex.mark()]
     this.#connection.control("BEGIN IMMEDIATE")
     const { used } = budget
@@ -524,34 +495,48 @@ export class Executor {
       this.outcomes.addSample(this.appliedIndex.sampled.hash)
     }
     // Writing the applied index also resets last_insert_rowid() and changes() to the same values on every member.
-    this.appliedIndex.move({ term, index })
+    this.appliedIndex.advance({ term, index }, command)
     return this.#executeAt(index, command)
   }
 
   /** Executes a command and adds its outcome to the outcome hash. */
   #executeAt(index: number, command: LogCommand): Reply {
     this.outcomes.beginCommand()
-    const isChecked = "steps" in command && command.isChecked === true
-    if (isChecked) this.appliedIndex.isUnverified = true
-    const [reply, written] = isChecked
-      ? this.#rows.ofCommand(command, () => this.#executeOnce(index, command))
-      : [this.#executeOnce(index, command)]
+    const [reply, written] = "kind" in command
+      ? [this.#executeControl(command, index)]
+      : this.#executeHashed(index, command)
     this.outcomes.endCommand(reply, written)
     return reply
   }
 
-  #executeOnce(index: number, command: LogCommand): Reply {
-    if ("kind" in command) return this.#executeControl(command, index)
+  #executeControl(command: ControlCommand, index: number): Reply {
+    if (ControlCommands.changesData(command)) this.#changed = index
+    const target = { appliedIndex: this.appliedIndex, commits: this.#commits, rows: this.#rows }
+    return ControlCommands.apply(target, command, index)
+  }
+
+  /** Executes a command. While members run different SQLite versions, also returns the hash of the written rows. */
+  #executeHashed(index: number, command: Command): readonly [Reply, string?] {
+    if (isInTransition(this.appliedIndex.versions)) {
+      const written = this.#written = new WrittenRows(this.#connection, this.#rows)
+      try {
+        return [this.#executeOnce(index, { ...command, base: 0 }), written.finish()]
+      } finally {
+        this.#written = undefined
+      }
+    }
+    if (command.isChecked !== true) return [this.#executeOnce(index, command)]
+    this.appliedIndex.isUnverified = true
+    return runChecked(this.#connection, this.#rows, command, () => this.#executeOnce(index, command))
+  }
+
+  #executeOnce(index: number, command: Command): Reply {
     const first = command.id === undefined ? undefined : this.#commits.find(command.id)
     if (first !== undefined) return first
     const reply = this.#executeCommand(command)
     if (this.#isTransaction) this.#record(command, reply)
     if (!("conflict" in reply)) this.#changed = index
     return reply
-  }
-
-  #executeControl<Kind extends ControlKind>(command: ControlCommand<Kind>, index: number): Reply {
-    return this.#controls[command.kind](command, index)
   }
 
   #executeCommand({ base, id, steps }: Command): Reply {
@@ -577,6 +562,7 @@ export class Executor {
         if (step.resultDigest === undefined) resultSets.push(reply)
         continue
       }
+      this.#written?.pause()
       if (this.#isTransaction) {
         this.#connection.control(`ROLLBACK TO ${ownTable}`)
         this.#connection.control(`RELEASE ${ownTable}`)

@@ -3,12 +3,13 @@
  *
  * The version belongs to the replicated state and not to a command, because indexes depend on the SQL functions.
  *
- * - 4 is the current version.
+ * - 5 is the current version. It needs feature level 2, and adds `runtimes/versionRecord.ts`.
+ * - 4 is the version of 0.5.0.
  * - 1 is the version of 0.4.0, and of an empty database until its first command upgrades it.
  * - 2 is the version of a database that 0.5.0 has imported, until all members have connected. A version 1 database also
  *   reaches it by applying a command that is encoded in version 2, as after a forced skip of its upgrade.
  *
- * The rules of versions 1 and 2 are in `legacy/`.
+ * The rules of older versions are in `legacy/`.
  *
  * The version is stored as columns of the internal table. Applications can read that table's definition, so the
  * statements below must not change.
@@ -25,6 +26,7 @@ const unreleased = "the database has format version 3, which no release of @effe
 /** Throws if the version is unsupported. */
 export const storedVersion = (database: DatabaseSync): FormatVersion => {
   const columns = database.prepare(`PRAGMA table_info(${ownTable})`).all().map(({ name }) => name)
+  if (columns.includes("runtimes")) return 5
   if (columns.includes("version4")) return 4
   if (columns.includes("version")) throw new Error(unreleased)
   return columns.includes("format") ? 2 : 1
@@ -57,6 +59,8 @@ const upgradeTo4 = (database: DatabaseSync): void => {
 
 /** Upgrades an older database. The caller provides the SQLite transaction and the functions of the new version. */
 export const upgradeContent = (database: DatabaseSync, version: FormatVersion): void => {
-  if (storedVersion(database) === 1) upgradeTo2(database)
-  if (version === 4) upgradeTo4(database)
+  const stored = storedVersion(database)
+  if (stored === 1) upgradeTo2(database)
+  if (stored < 4 && version >= 4) upgradeTo4(database)
+  if (version === 5) database.exec(`ALTER TABLE ${ownTable} ADD COLUMN runtimes TEXT`)
 }

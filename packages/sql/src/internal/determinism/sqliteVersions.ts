@@ -1,10 +1,10 @@
-/** Warns about order-dependent writes while members run different SQLite versions. */
+/** The members' SQLite versions, and a warning about order-dependent writes while they differ. */
 import type { Raft } from "effect-raft/Raft"
 import * as Effect from "effect/Effect"
-import { DatabaseSync } from "node:sqlite"
 import { kindOf, memoize } from "../parsing/statementKind.ts"
 import { tokenize } from "../parsing/tokenizer.ts"
 import type { Command } from "../protocol/statement.ts"
+import { version } from "../runtimes/runtime.ts"
 import { WarnOnce } from "./warnOnce.ts"
 
 /**
@@ -18,19 +18,31 @@ const dependsOnOrder = memoize((sql) => {
   return ["insert", "replace", "create", "limit"].some((word) => words.has(word))
 })
 
-/** If Node uses a shared SQLite library, `process.versions` has only the version that Node was compiled with. */
-const loadedVersion = (): string => {
-  const database = new DatabaseSync(":memory:")
-  try {
-    return String(database.prepare("SELECT sqlite_version() AS version").get()?.["version"])
-  } finally {
-    database.close()
-  }
-}
-
-/** This node's SQLite version. Members exchange it as peer metadata under `attribute`. */
-export const version = loadedVersion()
+/** The peer metadata in which members exchange their SQLite versions. */
 export const attribute = "sql"
+
+type Node = Pick<Raft["Service"], "peers" | "status">
+
+/** The SQLite version of each other member that applies commands; undefined if it has not connected yet. */
+export const versionsOf = ({ peers, status }: Node): Effect.Effect<ReadonlyArray<string | undefined>> =>
+  Effect.zipWith(
+    status,
+    peers,
+    ({ id, members }, peers) =>
+      members.filter((member) => member.id !== id && member.isWitness !== true).map((member) =>
+        peers.find((peer) => peer.id === member.id)?.attributes[attribute]
+      )
+  )
+
+/** Whether a member that applies commands has announced another version than `own`. */
+export const isMixed = (raft: Node, own: string): Effect.Effect<boolean> => {
+  const isOther = (each: string | undefined) => each !== undefined && each !== own
+  // Optimization: check the membership only if a peer has another version.
+  return Effect.flatMap(raft.peers, (peers) =>
+    peers.some(({ attributes }) => isOther(attributes[attribute]))
+      ? Effect.map(versionsOf(raft), (versions) => versions.some(isOther))
+      : Effect.succeed(false))
+}
 
 export const make = ({ peers }: Pick<Raft["Service"], "peers">) => {
   const warned = new WarnOnce()

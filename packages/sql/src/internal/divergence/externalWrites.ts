@@ -9,7 +9,8 @@
 import type { Raft } from "effect-raft/Raft"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
-import { type Options, verify } from "./mixedVersions.ts"
+import type { Options } from "./confirmedWrites.ts"
+import { verifyAtOnce } from "./rangeVerify.ts"
 
 /** The delay before each comparison of all rows, in milliseconds. It doubles while the file keeps changing. */
 const [firstDelay, maxDelay] = [100, 60_000] as const
@@ -35,7 +36,7 @@ export class ExternalWrites {
    */
   run(raft: Pick<Raft["Service"], "propose">, { awaitAgreement, format }: Options): Effect.Effect<never> {
     const compare = Effect.orElseSucceed(
-      Effect.andThen(Effect.suspend(() => verify(raft)), awaitAgreement),
+      Effect.andThen(Effect.suspend(() => verifyAtOnce(raft)), awaitAgreement),
       () => false
     )
     return Effect.forever(Effect.gen({ self: this }, function*() {

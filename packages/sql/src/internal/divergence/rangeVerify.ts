@@ -17,7 +17,6 @@ import { lacking, type Members } from "../legacy/memberSupport.ts"
 import { encodeV2 } from "../protocol/commandCodec.ts"
 import type { ControlFields, Value } from "../protocol/statement.ts"
 import type { Call } from "../workers/calls.ts"
-import * as MixedVersions from "./mixedVersions.ts"
 
 export interface Options {
   readonly raft: Members & Pick<Raft["Service"], "propose">
@@ -71,6 +70,9 @@ export const logPostponed = (planning: Effect.Effect<VerifyPlan>): Effect.Effect
   )
 }
 
+/** Makes every member hash all its rows in one entry, which delays later commands. Needs format version 2. */
+export const verifyAtOnce = ({ propose }: Pick<Raft["Service"], "propose">) => propose(encodeV2({ kind: "verify" }))
+
 /** Commits one range. Returns the next cursor, which is empty at the end of the table. */
 const commitRange = Effect.fnUntraced(function*({ awaitTurn, raft }: Options, range: ControlFields["verifyRange"]) {
   yield* awaitTurn
@@ -84,7 +86,8 @@ const commitRange = Effect.fnUntraced(function*({ awaitTurn, raft }: Options, ra
   return Object.values<Value>(cursor)
 })
 
-const scan = Effect.fnUntraced(function*(options: Options) {
+/** Makes every member hash all its rows, in ranges of `size` bytes. */
+export const scan = Effect.fnUntraced(function*(options: Options, size: number = rangeBytes) {
   // Hex digits double the size of a key.
   const maxKeyBytes = Math.floor(Math.min(options.maxCommandBytes, rangeBytes) / 4)
   const scanned = new Set<string>()
@@ -96,7 +99,8 @@ const scan = Effect.fnUntraced(function*(options: Options) {
       let after: ReadonlyArray<Value> = []
       for (let count = 0; count === 0 || after.length > 0; count++) {
         // If inserts ahead of the cursor outpace the scan, the ranges grow until the scan ends.
-        const maxBytes = rangeBytes * 2 ** Math.floor(count * minFileBytes / Math.max(bytes, maxRoutineBytes))
+        const maxBytes = size *
+          2 ** Math.floor(count * minFileBytes * size / rangeBytes / Math.max(bytes, maxRoutineBytes))
         const range: ControlFields["verifyRange"] = { table, after, maxBytes, maxKeyBytes }
         after = yield* Effect.retry(commitRange(options, range), { times, schedule: retrySchedule })
         times = maxRetries
@@ -115,7 +119,7 @@ export const verify = Effect.fnUntraced(function*(options: Options) {
   // Do not wait for reservations yet. Until the start is logged, an operator cannot see that a comparison is pending.
   const { bytes, tables } = yield* call("contents")
   if (bytes <= maxRoutineBytes || tables.length === 0 || (yield* lacking(raft)).length > 0) {
-    return yield* Effect.isSuccess(MixedVersions.verify(raft))
+    return yield* Effect.isSuccess(verifyAtOnce(raft))
   }
   yield* Effect.logInfo("a background comparison of all rows has started")
   const isComplete = yield* Effect.isSuccess(scan(options))

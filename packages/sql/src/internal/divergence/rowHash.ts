@@ -9,7 +9,7 @@ import { quote } from "../database/catalog.ts"
 import type { SqliteConnection } from "../database/connection/sqliteConnection.ts"
 import { rowHasher } from "../determinism/authorizer.ts"
 import { isDeterministic } from "../determinism/errorClassification.ts"
-import type { Command, ControlFields, Value } from "../protocol/statement.ts"
+import type { ControlFields, Value } from "../protocol/statement.ts"
 import { written } from "../protocol/valueCodec.ts"
 import { storedColumns, tablesOf } from "./contentSample.ts"
 import { cursorColumns, type KeyColumn, keyOf, queriesAfter, rowIdName } from "./keyRange.ts"
@@ -41,7 +41,7 @@ const bufferColumns = (width: number): string => Array.from({ length: width }, (
 
 const events = [["INSERT", "new."], ["UPDATE", "new."], ["DELETE", "old."]] as const
 
-type Table = Readonly<Record<string, Value>>
+export type Table = Readonly<Record<string, Value>>
 
 /** Converts an empty blob to NULL, as some Node versions do. The column's type is hashed separately. */
 const normalized = (value: Value): Value => value instanceof Uint8Array && value.length === 0 ? null : value
@@ -105,7 +105,7 @@ export class RowHash {
   /** The hash of all rows of all application tables. */
   ofDatabase(): string {
     this.#emptyCache()
-    return this.#ofTables(comparedTables(this.#connection))
+    return this.ofTables(comparedTables(this.#connection))
   }
 
   /**
@@ -152,14 +152,9 @@ export class RowHash {
     this.#connection.database.exec("PRAGMA shrink_memory")
   }
 
-  /** Runs a command inside a SQLite transaction. Returns its result and the hash of the rows that it wrote. */
-  ofCommand<A>(command: Command, run: () => A): readonly [A, string] {
+  /** Captures the rows that are written to these tables. The returned function stops that, and returns their hash. */
+  capture(tables: ReadonlyArray<Table>): () => string {
     const { database } = this.#connection
-    // A temporary trigger would make some schema changes fail, so the affected tables are hashed in full instead.
-    // Schema changes are rare.
-    if (command.steps.some(({ sql }) => this.#connection.kindOf(sql) === "schema")) {
-      return [run(), this.#ofTables(this.#namedIn(command))]
-    }
     // Node retains the arguments of `add` until a write ends, so format version 4 buffers them in temporary tables.
     const widths = new Set<number>()
     const bodyOf = (calls: ReadonlyArray<ReadonlyArray<string>>): string => {
@@ -167,7 +162,7 @@ export class RowHash {
       for (const { length } of calls) widths.add(length)
       return calls.map((args) => `INSERT INTO ${bufferOf(args.length)} VALUES (${args.join()})`).join(";")
     }
-    const triggers = this.#namedIn(command).flatMap((table) =>
+    const triggers = tables.flatMap((table) =>
       events.map(([event, row]) => `AFTER ${event} ON main.${quote(String(table["name"]))}
         BEGIN ${bodyOf(this.#calls(table, event, row))}; END`)
     )
@@ -176,30 +171,19 @@ export class RowHash {
     this.#sum = 0n
     // Clear the cache of the FTS5 check, because the triggers change the bytecode that it has analyzed.
     this.#connection.searchState.clear()
-    const result = run()
-    this.#connection.searchState.clear()
-    triggers.forEach((_, at) => database.exec(`DROP TRIGGER IF EXISTS temp.${add}_${at}`))
-    // If the command has rolled back the transaction, the buffers no longer exist.
-    for (const width of database.isTransaction ? widths : []) {
-      this.#scan(`SELECT ${add}(${bufferColumns(width)}) AS x FROM temp.${bufferOf(width)}`)
-      database.exec(`DROP TABLE temp.${bufferOf(width)}`)
+    return () => {
+      this.#connection.searchState.clear()
+      triggers.forEach((_, at) => database.exec(`DROP TRIGGER IF EXISTS temp.${add}_${at}`))
+      // If the command has rolled back the transaction, the buffers no longer exist.
+      for (const width of database.isTransaction ? widths : []) {
+        this.#scan(`SELECT ${add}(${bufferColumns(width)}) AS x FROM temp.${bufferOf(width)}`)
+        database.exec(`DROP TABLE temp.${bufferOf(width)}`)
+      }
+      return this.#sum.toString(16)
     }
-    return [result, this.#sum.toString(16)]
   }
 
-  /**
-   * The tables that the command or any trigger mentions. They include every table to which the command can write a
-   * computed value.
-   */
-  #namedIn({ steps }: Command): ReadonlyArray<Table> {
-    const triggers = this.#connection.rowsOf("SELECT sql FROM sqlite_schema WHERE type = 'trigger'")
-    const sql = [...steps, ...triggers].map((each) => String(each.sql)).join(" ").toLowerCase()
-    // A name that contains a quotation mark always matches, because the mark may be doubled in the SQL.
-    const isNamed = (name: string) => /["'`]/.test(name) || sql.includes(name.toLowerCase())
-    return this.#connection.rowsOf(tablesOf).filter(({ name }) => isNamed(String(name)))
-  }
-
-  #ofTables(tables: ReadonlyArray<Table>): string {
+  ofTables(tables: ReadonlyArray<Table>): string {
     this.#sum = 0n
     for (const table of tables) {
       unlessMalformed(table, () => this.#scan(`SELECT ${this.#selectList(table)} FROM ${this.#source(table)}`))

@@ -33,7 +33,7 @@ export class SelfRepair {
   readonly #needsSample = Latch.makeUnsafe()
   readonly #node = Deferred.makeUnsafe<RangeVerify.Options>()
   #restores = 0
-  #control: RepairControl | undefined
+  control: RepairControl | undefined
 
   constructor(call: Replica["call"]) {
     this.#call = call
@@ -41,7 +41,7 @@ export class SelfRepair {
 
   /** See `RepairControl`. */
   readonly awaitAgreement: Effect.Effect<boolean> = Effect.suspend(() =>
-    this.#control?.awaitAgreement ?? Effect.succeed(false)
+    this.control?.awaitAgreement ?? Effect.succeed(false)
   )
 
   /**
@@ -82,7 +82,7 @@ export class SelfRepair {
     return {
       propose: (command) =>
         Effect.catchTag(propose(command), "NotLeader", (error) => {
-          const verify = isAffordable() ? this.#control?.verifyOnLeader : undefined
+          const verify = isAffordable() ? this.control?.verifyOnLeader : undefined
           return Effect.flatMap(
             verify ?? Effect.succeed(false),
             (isApplied) => isApplied ? Effect.void : Effect.fail(error)
@@ -118,7 +118,7 @@ export class SelfRepair {
           hasDiverged = true
           return call("markForDiscard")
         }),
-        attach: (control) => void (this.#control = control),
+        attach: (control) => void (this.control = control),
         onRebuilt: () => void this.#needsSample.openUnsafe()
       }
     }

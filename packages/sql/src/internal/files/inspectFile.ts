@@ -94,7 +94,8 @@ const read = (file: string, isCorrupt: boolean): Found => {
     const format = isVersion1 ? "2" : "format"
     // The casts keep a corrupt integer from exceeding JavaScript's range.
     const row = database.prepare(`SELECT CAST(term AS REAL) AS term, CAST(position AS REAL) AS position,
-      CAST(log AS REAL) AS log, CAST(${unverified} AS REAL) AS unverified, CAST(${format} AS REAL) AS format
+      CAST(log AS REAL) AS log, CAST(${unverified} AS REAL) AS unverified, CAST(${format} AS REAL) AS format,
+      ${columns.includes("runtimes") ? "runtimes" : "NULL"} AS runtimes
       FROM ${ownTable} WHERE id = 0`).get()
     const position = { term: Number(row?.["term"] ?? 0), index: Number(row?.["position"] ?? 0) }
     if (!isIntact(position, row)) return unknownOwner

@@ -1,5 +1,6 @@
 /**
- * Upgrades the database to format version 4 once no member runs 0.4.0. See `database/formatVersion.ts`.
+ * Upgrades the database to format version 4 once no member runs 0.4.0, and to 5 at feature level 2. See
+ * `database/formatVersion.ts`.
  *
  * An older member stops applying at the first command of a newer version, so it never diverges. To avoid that stall, a
  * node proposes the upgrade only if every member has announced support in its peer metadata. There is one exception: if
@@ -12,15 +13,16 @@ import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import type { Scope } from "effect/Scope"
 import type { Database } from "../database/database.ts"
-import { encodeV4 } from "../protocol/commandCodec.ts"
-import type { FormatVersion } from "../protocol/statement.ts"
+import { encodeV4, encodeV5 } from "../protocol/commandCodec.ts"
+import type { FormatVersion, Runtime } from "../protocol/statement.ts"
+import { runtime } from "../runtimes/runtime.ts"
 import { orBusy } from "../transactions/optimisticExecution.ts"
 import { Pending } from "../workers/applyPipeline.ts"
 import type { Call } from "../workers/calls.ts"
 import { lacking } from "./memberSupport.ts"
 import type { FailedUpgrade } from "./upgradeAttempts.ts"
 
-const newest = 4
+const newest = 5
 
 /** The interval at which the node checks the members' versions, in milliseconds. */
 const pollInterval = 1000
@@ -67,6 +69,7 @@ class Upgrader implements FormatUpgrade {
   readonly #raft: Node
   readonly #call: Call<Database>
   readonly #scope: Scope
+  readonly #runtime: Runtime
   /** The log index of the last failed upgrade, from any member. After a failure, only `run` retries. */
   #failedIndex = 0
   /** The time left until the next attempt, in milliseconds. */
@@ -74,7 +77,8 @@ class Upgrader implements FormatUpgrade {
   /** The last proposal. Concurrent statements share it, because each upgrade entry could rebuild the indexes again. */
   #attempt: Fiber.Fiber<void, NotLeader | Busy | Fatal | Unknown> | undefined
 
-  constructor(raft: Node, call: Call<Database>, scope: Scope) {
+  constructor(raft: Node, call: Call<Database>, scope: Scope, runtime: Runtime) {
+    this.#runtime = runtime
     this.#scope = scope
     this.#raft = raft
     this.#call = call
@@ -85,7 +89,7 @@ class Upgrader implements FormatUpgrade {
   }
 
   readonly ensure = Effect.suspend(() =>
-    this.#stored === newest || this.#failedIndex > 0
+    this.#stored >= 4 || this.#failedIndex > 0
       ? Effect.void
       : Effect.catchTag(this.#beforeStatement, "Unknown", unknownAsBusy)
   )
@@ -130,8 +134,15 @@ class Upgrader implements FormatUpgrade {
     if ((yield* this.#refresh).isEmpty && (yield* supportOf(this.#raft)).isSupported) yield* this.#upgrade
   })
 
+  /** The newest version that the cluster allows. An existing database waits until the feature level is committed. */
+  readonly #target = Effect.map(
+    Effect.suspend(() => this.#raft.status),
+    ({ commit, featureLevel = 0, membershipIndex }) =>
+      featureLevel >= 2 && (this.#stored === 1 || membershipIndex <= commit) ? newest : 4
+  )
+
   readonly #upgrade = Effect.gen({ self: this }, function*() {
-    if (this.#stored === newest || this.#delay > 0) return
+    if (this.#stored >= (yield* this.#target) || this.#delay > 0) return
     if (this.#attempt === undefined || this.#attempt.pollUnsafe() !== undefined) {
       this.#attempt = yield* Effect.forkIn(this.#propose, this.#scope)
     }
@@ -141,15 +152,16 @@ class Upgrader implements FormatUpgrade {
   })
 
   readonly #propose = Effect.gen({ self: this }, function*() {
-    const sent = yield* this.#raft.propose(encodeV4({ kind: "upgrade" }))
+    const command = (yield* this.#target) === newest ? encodeV5(this.#runtime) : encodeV4({ kind: "upgrade" })
+    const sent = yield* this.#raft.propose(command)
     if (sent instanceof Pending) yield* orBusy(sent.reply)
     yield* this.#refresh
   })
 }
 
 /** Starts checking for the upgrade in the background. */
-export const make = Effect.fnUntraced(function*(raft: Node, call: Call<Database>) {
-  const upgrader = new Upgrader(raft, call, yield* Effect.scope)
+export const make = Effect.fnUntraced(function*(raft: Node, call: Call<Database>, own: Runtime = runtime) {
+  const upgrader = new Upgrader(raft, call, yield* Effect.scope, own)
   yield* Effect.forkScoped(upgrader.run)
   const upgrade: FormatUpgrade = upgrader
   return upgrade

@@ -24,7 +24,7 @@ export class UpgradeAttempts {
   ): Reply | undefined {
     const start = now()
     // A skipped entry of version 2 still upgrades, because old log entries must keep their outcome.
-    const isSkipped = version === 4 && "kind" in command && command.kind === "skip"
+    const isSkipped = version >= 4 && "kind" in command && command.kind === "skip"
     const rejected = isSkipped ? skipped : connection.upgrade(version)
     const millis = isSkipped ? undefined : now() - start
     this.failed = rejected && { index, message: rejected.rejection.message, millis }

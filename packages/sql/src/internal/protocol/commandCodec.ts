@@ -4,11 +4,23 @@
  *     version 1: 0xDB · 1 · flags · statements
  *     version 2: 0xDB · 2 · flags · kind · ID · statements, or the fields of a control command
  *     version 4: as version 2, and only for the upgrade and skip commands
+ *     version 5: as version 2, and only for the upgrade command, which then has a runtime
  *     statements: base · count · per statement: flags · SQL · parameters · time · seed · digest
  *
  * The first two bytes are never the start of valid UTF-8. An empty ID means none.
  */
-import type { Command, ControlCommand, ControlKind, Form, FormatVersion, LogCommand, Step, Value } from "./statement.ts"
+import type {
+  Command,
+  ControlCommand,
+  ControlKind,
+  Form,
+  FormatVersion,
+  LogCommand,
+  Runtime,
+  Step,
+  Value
+} from "./statement.ts"
+import { phases } from "./statement.ts"
 import { Reader, type Writer, written } from "./valueCodec.ts"
 
 const magic = 0xdb
@@ -35,13 +47,51 @@ interface ControlCodec<Kind extends ControlKind> {
 
 const reservationActions = ["reserve", "renew", "release", "drained", "alive"] as const
 
+const writeRuntime = (writer: Writer, { name, sqlite }: Runtime): void =>
+  [sqlite, name].forEach((each) => writer.text(each))
+
+const readRuntime = (reader: Reader): Runtime => ({ sqlite: reader.text(), name: reader.text() })
+
 const controls: { readonly [Kind in ControlKind]: ControlCodec<Kind> } = {
   skip: {
     code: 9,
     write: (writer, { index, term }) => [term, index].forEach((each) => writer.natural(each)),
     read: (reader) => ({ kind: "skip", term: reader.natural(), index: reader.natural() })
   },
-  upgrade: { code: 1, write: () => {}, read: () => ({ kind: "upgrade" }) },
+  upgrade: {
+    code: 1,
+    write: (writer, { runtime }) => runtime && writeRuntime(writer, runtime),
+    read: (reader) => reader.isAtEnd ? { kind: "upgrade" } : { kind: "upgrade", runtime: readRuntime(reader) }
+  },
+  phase: {
+    code: 40,
+    write: (writer, { phase, runtime, since }) => {
+      for (const each of [phases.indexOf(phase), since]) writer.natural(each)
+      writeRuntime(writer, runtime)
+    },
+    read: (reader) => ({
+      kind: "phase",
+      phase: phases[reader.natural()] ?? "opened",
+      since: reader.natural(),
+      runtime: readRuntime(reader)
+    })
+  },
+  vote: {
+    code: 41,
+    write: (writer, { hash, index, member, needed, runtime }) => {
+      for (const each of [index, needed]) writer.natural(each)
+      for (const each of [hash, member]) writer.text(each)
+      writeRuntime(writer, runtime)
+    },
+    read: (reader) => ({
+      kind: "vote",
+      index: reader.natural(),
+      needed: reader.natural(),
+      hash: reader.text(),
+      member: reader.text(),
+      runtime: readRuntime(reader)
+    })
+  },
   verify: { code: 25, write: () => {}, read: () => ({ kind: "verify" }) },
   verifyRange: {
     code: 26,
@@ -114,6 +164,11 @@ export const encodeV2 = (command: LogCommand): Uint8Array<ArrayBuffer> =>
 export const encodeV4 = (command: ControlCommand<"upgrade" | "skip">): Uint8Array<ArrayBuffer> =>
   encodeV2(command).with(1, 4)
 
+/** Encodes the upgrade to version 5, which needs feature level 2. */
+export const encodeV5 = (runtime: Runtime): Uint8Array<ArrayBuffer> => encodeV2({ kind: "upgrade", runtime }).with(1, 5)
+
+const isV5 = (bytes: Uint8Array): boolean => bytes[1] === 5 && bytes[3] === controls.upgrade.code
+
 const isV4 = (bytes: Uint8Array): boolean =>
   bytes[1] === 4 && (bytes[3] === controls.upgrade.code || bytes[3] === controls.skip.code)
 
@@ -129,6 +184,7 @@ export const writeStep = (writer: Writer, { at, bigints, form, params, resultDig
 
 /** The format version that a supported command requires of the database. */
 export const versionOf = (bytes: Uint8Array): FormatVersion => {
+  if (isV5(bytes)) return 5
   if (bytes[1] === 4 && bytes[3] === controls.upgrade.code) return 4
   return bytes[1] === 2 ? 2 : 1
 }
@@ -139,7 +195,7 @@ export const hasMagic = (bytes: Uint8Array): boolean => bytes[0] === magic
 /** Whether the header is that of a command that this version supports. */
 export const isSupported = (bytes: Uint8Array): boolean => {
   if (bytes[0] !== magic || (bytes[2] ?? 255) > ignoresKeys) return false
-  return bytes[1] === 1 || isV4(bytes) ||
+  return bytes[1] === 1 || isV4(bytes) || isV5(bytes) ||
     bytes[1] === 2 && (hasStatements(bytes[3]) || controlsByCode.has(bytes[3] ?? 255))
 }
 
@@ -148,7 +204,7 @@ export const decode = (bytes: Uint8Array): LogCommand | undefined => {
   const reader = new Reader(bytes)
   if (reader.byte() !== magic) throw new RangeError("the bytes are not an @effect-raft/sql command")
   const version = reader.byte()
-  if (version !== 1 && version !== 2 && !isV4(bytes)) return undefined
+  if (version !== 1 && version !== 2 && !isV4(bytes) && !isV5(bytes)) return undefined
   const flags = reader.byte()
   if (flags > ignoresKeys) return undefined
   if (version === 1) return readStatements(reader, flags)
@@ -161,6 +217,19 @@ export const decode = (bytes: Uint8Array): LogCommand | undefined => {
   return id === "" ? command : { ...command, id }
 }
 
+/** Like `decode`, but also returns undefined for malformed bytes, which the database reports. */
+export const tryDecode = (bytes: Uint8Array): LogCommand | undefined => {
+  try {
+    return decode(bytes)
+  } catch {
+    return undefined
+  }
+}
+
+/** Whether the command starts the record of SQLite versions, changes its phase, or votes. */
+export const isAboutVersions = (bytes: Uint8Array): boolean =>
+  isV5(bytes) || bytes[1] === 2 && (bytes[3] === controls.phase.code || bytes[3] === controls.vote.code)
+
 export const isVacuum = (bytes: Uint8Array): boolean => bytes[3] === controls.vacuum.code && versionOf(bytes) === 2
 
 export const isVerify = (bytes: Uint8Array): boolean => bytes[3] === controls.verify.code && versionOf(bytes) === 2
@@ -168,13 +237,8 @@ export const isVerify = (bytes: Uint8Array): boolean => bytes[3] === controls.ve
 /** Decodes a reservation command. Returns undefined for any other bytes, without decoding them. */
 export const decodeReservation = (bytes: Uint8Array): ControlCommand<"reservation"> | undefined => {
   if (bytes[3] !== controls.reservation.code || versionOf(bytes) !== 2 || !isSupported(bytes)) return undefined
-  try {
-    const command = decode(bytes)
-    return command !== undefined && "kind" in command && command.kind === "reservation" ? command : undefined
-  } catch {
-    // Leave a malformed command to the database, which reports it.
-    return undefined
-  }
+  const command = tryDecode(bytes)
+  return command !== undefined && "kind" in command && command.kind === "reservation" ? command : undefined
 }
 
 const readStatements = (reader: Reader, flags: number): Command => {

@@ -28,6 +28,6 @@ export const isHead = (head: Uint8Array): boolean => head.length === headBytes &
 
 /** Returns the index in a snapshot header, or undefined if the format is unsupported. */
 export const indexIn = (head: Uint8Array): number | undefined => {
-  if (!isHead(head) || ![1, 2, 4].includes(head[magic.length] ?? 0)) return undefined
+  if (!isHead(head) || ![1, 2, 4, 5].includes(head[magic.length] ?? 0)) return undefined
   return new DataView(head.buffer, head.byteOffset).getFloat64(16)
 }

@@ -65,17 +65,38 @@ export interface Command {
   readonly ignoresForeignKeys: boolean
   /** Identifies the command for deduplication. Format version 1 does not store it. */
   readonly id?: string | undefined
-  /** Whether members also compare the rows that the command writes. Needs format version 2. */
+  /** Whether members also compare the rows that the command writes. See `legacy/format4`. */
   readonly isChecked?: boolean | undefined
 }
 
-/** The fields of each kind of control command. A new kind also needs a row in `commandCodec.ts` and `executor.ts`. */
+/** A SQLite version, and a runtime that bundles it, such as `Node 24.14.0`. */
+export interface Runtime {
+  readonly sqlite: string
+  readonly name: string
+}
+
+export const phases = ["settled", "opened", "verified"] as const
+
+/**
+ * The fields of each kind of control command. A new kind also needs a row in `commandCodec.ts` and
+ * `controlCommands.ts`.
+ */
 export interface ControlFields {
   /**
    * Upgrades the database and does nothing else. Any command with a newer format version in its header also upgrades
-   * the database.
+   * the database. With `runtime`, the upgrade is to format version 5.
    */
-  readonly upgrade: unknown
+  readonly upgrade: { readonly runtime?: Runtime }
+  /** Enters a phase, unless `since` is outdated. See `runtimes/versionRecord.ts`. */
+  readonly phase: { readonly phase: typeof phases[number]; readonly since: number; readonly runtime: Runtime }
+  /** A member's outcome hash in the ballot `index`. It wins if `needed` members have voted for it. */
+  readonly vote: {
+    readonly index: number
+    readonly hash: string
+    readonly needed: number
+    readonly member: string
+    readonly runtime: Runtime
+  }
   /** Hashes all rows, for the divergence check. The reply is one row with the column `hash`. */
   readonly verify: unknown
   /** Hashes the rows of one table that follow the cursor `after`. See `RowHash.ofRange`. */
@@ -111,7 +132,7 @@ export type ControlCommand<Kind extends ControlKind = ControlKind> = {
 export type LogCommand = Command | ControlCommand
 
 /** The format version of a database, a command or a snapshot. See `database/formatVersion.ts`. */
-export type FormatVersion = 1 | 2 | 4
+export type FormatVersion = 1 | 2 | 4 | 5
 
 /** The outcome of a command. */
 export type Reply =

@@ -14,6 +14,7 @@ import { targetOf } from "../database/fileStore.ts"
 import { MemoryStore } from "../database/memoryStore.ts"
 import * as InlineReads from "../inline/inlineReads.ts"
 import type { Request } from "../protocol/statement.ts"
+import { version } from "../runtimes/runtime.ts"
 import { orBusy } from "../transactions/optimisticExecution.ts"
 import { inThread } from "../workers/calls.ts"
 import * as ReaderPool from "../workers/readerPool.ts"
@@ -31,11 +32,11 @@ const openCopy = (bytes: Uint8Array) => (): DatabaseSync => {
   return database
 }
 
-const openInMemory: Effect.Effect<Replica, never, Scope> = Effect.gen(function*() {
+const openInMemory = Effect.fnUntraced(function*(sqlite: string): Effect.fn.Return<Replica, never, Scope> {
   const clock = yield* Clock.Clock
   const call = inThread(
     yield* Effect.acquireRelease(
-      Effect.sync(() => new Database(new MemoryStore(), { now: () => Monotonic.nowOf(clock) })),
+      Effect.sync(() => new Database(new MemoryStore(), { now: () => Monotonic.nowOf(clock), sqlite })),
       (database) => Effect.sync(() => database.close())
     )
   )
@@ -109,13 +110,13 @@ const reject = (path: string, message: string) =>
   Effect.fail(new StorageError({ reason: new Failed({ operation: "open", path, cause: new Error(message) }) }))
 
 /** `timeout` is the default statement timeout, in milliseconds. */
-export const open = (file: string, timeout: number): Effect.Effect<Replica, StorageError, Scope> => {
+export const open = (file: string, timeout: number, sqlite = version): Effect.Effect<Replica, StorageError, Scope> => {
   if (!("setAuthorizer" in DatabaseSync.prototype)) {
     return reject(
       file,
       `@effect-raft/sql needs Node 24.10 or later: this one, ${process.version}, has no DatabaseSync.setAuthorizer`
     )
   }
-  if (file === ":memory:") return openInMemory
+  if (file === ":memory:") return openInMemory(sqlite)
   return file === "" ? reject(file, "the option `file` is empty") : openInFile(file, timeout)
 }

@@ -14,8 +14,9 @@ import { withProbes } from "../client/existingDefinitions.ts"
 import * as LocalBackend from "../client/localBackend.ts"
 import * as Client from "../client/sqlClient.ts"
 import * as SqliteVersions from "../determinism/sqliteVersions.ts"
-import * as MixedVersions from "../divergence/mixedVersions.ts"
+import * as ConfirmedWrites from "../divergence/confirmedWrites.ts"
 import { SelfRepair } from "../divergence/selfRepair.ts"
+import * as Format4 from "../legacy/format4/mixedVersions.ts"
 import * as FormatUpgrade from "../legacy/formatUpgrade.ts"
 import { attributes } from "../legacy/memberSupport.ts"
 import * as Monitor from "../observability/monitor.ts"
@@ -23,11 +24,15 @@ import { partId } from "../operator/operations.ts"
 import * as OperatorServer from "../operator/operatorServer.ts"
 import { RecentHashes } from "../operator/recentHashes.ts"
 import { RunningStatements } from "../operator/runningStatements.ts"
+import type { Runtime } from "../protocol/statement.ts"
 import type { Allowed } from "../remote/authorization.ts"
 import * as ChangeFeed from "../remote/changeFeed.ts"
 import * as ClientConnection from "../remote/clientConnection.ts"
 import * as Deduplication from "../remote/deduplication.ts"
 import * as Route from "../remote/route.ts"
+import { runtime as loaded } from "../runtimes/runtime.ts"
+import * as Transition from "../runtimes/transition.ts"
+import { VersionGate } from "../runtimes/versionGate.ts"
 import * as Reservations from "../transactions/reservations.ts"
 import * as Timeout from "../workers/statementTimeout.ts"
 import { LogBinding } from "./logBinding.ts"
@@ -55,9 +60,9 @@ const sharedReactivity = Effect.gen(function*() {
   return Context.get(services, Reactivity.Reactivity)
 })
 
-const open = Effect.fnUntraced(function*(options: Options) {
-  const replica = yield* Replica.open(options.file, yield* Timeout.fromOption(options.statementTimeout))
-  const { call, readers } = replica
+const openMachine = Effect.fnUntraced(function*(options: Options, runtime: Runtime) {
+  const replica = yield* Replica.open(options.file, yield* Timeout.fromOption(options.statementTimeout), runtime.sqlite)
+  const { call, health } = replica
   const reactivity = yield* sharedReactivity
   const reservations = yield* Reservations.make(options)
   const slowApply = new SlowApply(yield* Clock.Clock)
@@ -66,25 +71,35 @@ const open = Effect.fnUntraced(function*(options: Options) {
     feed.record(tables)
     reactivity.invalidateUnsafe(tables)
   })
-  const statements = new RunningStatements(yield* Clock.Clock)
-  const { health, runningQueries } = replica
-  const monitor = yield* Monitor.make({ statements, file: health?.file, runningQueries }, options)
   const hashes = new RecentHashes()
   const vacuums = new Vacuum.SnapshotAfterVacuum()
   const binding = new LogBinding(options.file, replica)
+  const gate = new VersionGate(call, runtime)
   // Reload the content sample each time the node reads the position. That read happens whenever the database may have
   // changed without a command: at startup, and after a restore or a reset.
-  const disk = { bind: binding.bind, reset: binding.reset, position: Effect.tap(binding.position, database.loadSample) }
+  const position = Effect.tap(binding.position, database.loadSample)
+  const disk = gate.extendDisk({ bind: binding.bind, reset: binding.reset, position })
   const repair = new SelfRepair(call)
   const repaired = repair.extend(reservations.intercept(slowApply.observe(vacuums.observe(hashes.observe(database)))))
-  const guarded = health?.extend(repaired) ?? repaired
+  const gated = gate.extend(repaired)
+  const guarded = health?.extend(gated) ?? gated
   // Omit `verify` for an in-memory database, which cannot change without a command.
   const hooks = health && { verify: repair.verify, planVerify: repair.planVerify }
   const machine: Part.Machine = { ...guarded, disk, repair: guarded.repair && { ...guarded.repair, ...hooks } }
+  return { binding, feed, gate, hashes, machine, reactivity, repair, replica, reservations, slowApply, vacuums }
+})
+
+const open = Effect.fnUntraced(function*(options: Options, runtime: Runtime) {
+  const isFromOtherVersion = yield* Format4.isFromOtherVersion(options.file)
+  const { binding, feed, gate, hashes, machine, reactivity, repair, replica, reservations, slowApply, vacuums } =
+    yield* openMachine(options, runtime)
+  const { call, health, readers, runningQueries } = replica
+  const statements = new RunningStatements(yield* Clock.Clock)
+  const monitor = yield* Monitor.make({ statements, file: health?.file, runningQueries }, options)
 
   const connect = Effect.fnUntraced(function*(access: Part.Access) {
     const raft = { ...yield* Raft, ...access }
-    const format = yield* FormatUpgrade.make(raft, call)
+    const format = yield* FormatUpgrade.make(raft, call, runtime)
     const config = yield* RaftConfig
     const propose = statements.trackProposals(slowApply.extend(raft.propose, config.requestTimeout, replica.isOverdue))
     // Repair commands ignore the statement timeout. A scan of all rows may outlast it, and a retry would scan again.
@@ -95,19 +110,22 @@ const open = Effect.fnUntraced(function*(options: Options) {
     yield* Effect.forkScoped(repair.run(node, binding.hadContent, () => health?.diskBytes ?? Infinity))
     const { awaitAgreement } = repair
     const isSuspect = health?.externalWrites.isSuspect
-    const mixed = { raft, format, awaitAgreement, isSuspect, timeout: config.requestTimeout }
+    const transition = { raft: untimed, gate, scans: node, control: () => repair.control }
+    yield* Effect.forkScoped(Transition.run(transition))
+    if (isFromOtherVersion && gate.record === undefined) yield* Effect.forkScoped(Format4.snapshotAfterChange(raft))
+    const mixed = { ...transition, format, awaitAgreement, isSuspect, timeout: config.requestTimeout }
     if (health !== undefined) {
       yield* Effect.forkScoped(health.externalWrites.run(repair.orVerifyOnLeader({ propose: inTurn }), mixed))
     }
     const unchecked = LocalBackend.make({ ...raft, propose }, call, readers, config, format)
-    const local = MixedVersions.checkWrites(unchecked, mixed)
-    yield* Effect.forkScoped(MixedVersions.verifyWhenEqual({ ...raft, propose: inTurn }, call))
+    const local = ConfirmedWrites.of(unchecked, mixed)
+    yield* Effect.forkScoped(Format4.verifyWhenEqual({ ...raft, propose: inTurn }, call))
     const vacuuming = Vacuum.extend(replica.guard?.(local) ?? local, { ...raft, propose }, format)
     yield* Effect.forkScoped(vacuums.run(raft))
     yield* Effect.forkScoped(monitor.run)
     const backend = statements.wrap(monitor.wrap(yield* reservations.wrap(withProbes(vacuuming), raft, format)))
     const client = yield* Effect.provideService(Client.make(backend, options), Reactivity.Reactivity, reactivity)
-    const member = MixedVersions.checkRepeats(Deduplication.memberOf(raft, call, backend, format), mixed)
+    const member = ConfirmedWrites.ofRepeats(Deduplication.memberOf(raft, call, backend, format), mixed)
     Route.members.set(client, member)
     const { allows, maxStatementTimeout: max } = options
     const limit = max === undefined ? "statementTimeout" : Timeout.toMillis(max, "maxStatementTimeout")
@@ -119,10 +137,14 @@ const open = Effect.fnUntraced(function*(options: Options) {
   return { machine, connect, report, metrics: monitor.metrics }
 })
 
-export const definitionOf = (options: Options): Part.Definition<SqlClient.SqlClient, SqlClient.SqlClient> => ({
+/** Tests pass another `runtime` for an in-memory database. */
+export const definitionOf = (
+  options: Options,
+  runtime = loaded
+): Part.Definition<SqlClient.SqlClient, SqlClient.SqlClient> => ({
   id,
   provides: SqlClient.SqlClient,
-  attributes: { ...attributes, [SqliteVersions.attribute]: SqliteVersions.version },
+  attributes: { ...attributes, [SqliteVersions.attribute]: runtime.sqlite },
   recognizes: Machine.recognizes,
-  open: open(options)
+  open: open(options, runtime)
 })

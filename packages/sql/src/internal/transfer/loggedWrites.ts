@@ -8,7 +8,7 @@ import type { StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { kindOf } from "../parsing/statementKind.ts"
-import { decode } from "../protocol/commandCodec.ts"
+import { tryDecode } from "../protocol/commandCodec.ts"
 import type { LogCommand, Value } from "../protocol/statement.ts"
 import { failed, SqlFileError } from "./sqlFileError.ts"
 
@@ -31,13 +31,7 @@ export interface Write {
 }
 
 /** Returns undefined for the command of another service, and for one of a newer version. */
-export const sqlCommandOf = ({ payload }: Command): LogCommand | undefined => {
-  try {
-    return decode(payload)
-  } catch {
-    return undefined
-  }
-}
+export const sqlCommandOf = ({ payload }: Command): LogCommand | undefined => tryDecode(payload)
 
 const writesOf = (command: Command, previousTime: number): ReadonlyArray<Write> => {
   const decoded = sqlCommandOf(command)

@@ -7,6 +7,9 @@ import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { batchOf, type Database } from "../database/database.ts"
+import { runtime } from "../runtimes/runtime.ts"
+import { refusalIn, runsOf } from "../runtimes/versionGate.ts"
+import { ofCopy } from "../runtimes/versionRecord.ts"
 import { largeHeapFor } from "../workers/largeHeap.ts"
 import { commandsBetween, sqlCommandOf } from "./loggedWrites.ts"
 import { newerVersion, SqlFileError } from "./sqlFileError.ts"
@@ -39,10 +42,19 @@ const skippedIn = ({ base, last, retained }: Options) =>
     Stream.runCollect
   )
 
+const hasStatements = (command: Command): boolean => "steps" in (sqlCommandOf(command) ?? {})
+
+const unrecordedWarning = (index: number) =>
+  `the log does not record the SQLite version of the entries up to ${index}. Unless the members ran ${runtime.name} ` +
+  "then, recover with their version, because another one can drop transactions"
+
+const undecidedWarning = (index: number) =>
+  `members ran different SQLite versions, and the results after entry ${index} could not be compared with theirs`
+
 /** The maximum number of commands per call to the SQLite process, which bounds the size of its response. */
 const maxBatch = 256
 
-/** Applies the SQL commands after `base` up to `last`, and returns the indexes that an operator has skipped. */
+/** Applies the SQL commands after `base` up to `last`, and returns warnings about the result. */
 export const replayLog = Effect.fnUntraced(function*({ report }: Workspace, options: Options) {
   const { base, file, last, replay, retained } = options
   const skipped = [...new Set(yield* skippedIn(options))]
@@ -51,22 +63,37 @@ export const replayLog = Effect.fnUntraced(function*({ report }: Workspace, opti
   // starts with the larger heap.
   const role = { file, writes: true, skipped, largeHeap: largeHeapFor() }
   const call = yield* TaskProcess.start<Database>(role, reportEntry)
+  let unrecorded = 0
   const apply = Effect.fnUntraced(function*(commands: ReadonlyArray<Command>) {
     const batch = batchOf(commands)
     reportEntry(batch.indexes[0] ?? 0)
+    const record = yield* call("versions")
+    const refusal = refusalIn(record && ofCopy(record, runtime.sqlite), commands, runtime)
+    if (refusal !== undefined) {
+      const detail = `entry ${
+        batch.indexes[0]
+      } cannot be replayed: ${refusal.reason}. Recover with ${refusal.needs.name}`
+      return yield* new SqlFileError({ reason: "Source", detail })
+    }
+    if (record === undefined) unrecorded = commands.findLast(hasStatements)?.position.index ?? unrecorded
     const { results } = yield* call("apply", batch)
     if (results.some((result) => "unsupported" in result)) {
       return yield* newerVersion(`entry ${batch.indexes[results.length - 1]}`)
     }
   })
   yield* commandsBetween(retained, replay, base + 1, last).pipe(
-    Stream.map((commands) => Arr.chunksOf(commands, maxBatch)),
+    Stream.map((commands) => Arr.chunksOf(commands, maxBatch).flatMap(runsOf)),
     Stream.flattenIterable,
     Stream.runForEach(apply)
   )
   if ((yield* call("format")).isEmpty) {
     return yield* new SqlFileError({ reason: "Source", detail: `the log has no SQL before entry ${last + 1}` })
   }
+  const { decided = 0, last: checked = 0 } = (yield* call("versions")) ?? {}
   yield* call("close")
-  return skipped
+  return [
+    ...skipped.map((index) => `entry ${index} was not applied, because an operator skipped it`),
+    ...unrecorded > 0 ? [unrecordedWarning(unrecorded)] : [],
+    ...checked > decided ? [undecidedWarning(decided)] : []
+  ]
 }, Effect.scoped)

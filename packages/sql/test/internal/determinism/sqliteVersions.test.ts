@@ -5,6 +5,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Logger } from "effect"
 import { Raft } from "effect-raft"
 import * as SqliteVersions from "../../../src/internal/determinism/sqliteVersions.ts"
+import { runtime } from "../../../src/internal/runtimes/runtime.ts"
 import { command, request } from "../../OneDatabase.ts"
 
 /** Sends statements from a node whose peer runs this SQLite version, and returns the warnings. */
@@ -26,14 +27,14 @@ it.effect("an order-dependent write logs one warning while versions differ", () 
   Effect.gen(function*() {
     const warnings = yield* warningsOf("3.50.4", [unordered, unordered, "CREATE TABLE u AS SELECT n FROM s"])
     assert.lengthOf(warnings, 2)
-    const [older, newer] = ["3.50.4", SqliteVersions.version].sort()
+    const [older, newer] = ["3.50.4", runtime.sqlite].sort()
     assert.include(warnings[0], `Warn members run SQLite ${older} and ${newer}`)
     assert.include(warnings[0], `Add ORDER BY to: ${unordered}`)
     assert.include(warnings[1], "CREATE TABLE u")
   }))
 
 it.effect.each<[string, string | undefined, string]>([
-  ["all members have the same version", SqliteVersions.version, unordered],
+  ["all members have the same version", runtime.sqlite, unordered],
   ["the peers report no version", undefined, unordered],
   ["the statement has ORDER BY", "3.50.4", "INSERT INTO t SELECT n FROM s ORDER BY n LIMIT 3"],
   ["the order is irrelevant", "3.50.4", "UPDATE t SET n = (SELECT max(n) FROM s)"],
@@ -51,7 +52,7 @@ it.effect("members exchange their SQLite versions", () =>
         const peers = yield* cluster.leader.run(Effect.flatMap(Raft.Raft, ({ peers }) => peers))
         const attributes = {
           zone: "a",
-          [SqliteVersions.attribute]: SqliteVersions.version,
+          [SqliteVersions.attribute]: runtime.sqlite,
           "sql-format": "4",
           "sql-vacuum": "1",
           "sql-verify-range": "1"

@@ -144,6 +144,13 @@ export class Rebuild {
     this.isWanted.openUnsafe()
   }
 
+  /** See `RepairControl.retryRebuild`. */
+  readonly retry = (): void => {
+    this.backoff.succeeded()
+    if (this.nextAttemptAt > this.options.clock.now()) this.isWanted.openUnsafe()
+    this.nextAttemptAt = Number.NEGATIVE_INFINITY
+  }
+
   /** Must be called when a snapshot from the leader arrives. */
   onInstall({ index }: Snapshot): void {
     this.setInstalledAt(index)

@@ -343,6 +343,16 @@ export class SqliteConnection {
     return { rejection: denied(denial) }
   }
 
+  /** The tables that a row write may change, also through triggers and foreign keys. None if it does not compile. */
+  tablesWrittenBy(sql: string): ReadonlySet<string> {
+    let tables = this.#prepared.log.get(sql)?.access.tables
+    this.#attempt("log", () => {
+      tables ??= this.#compile(sql, "change").access.tables
+      return { rows: [] }
+    })
+    return tables ?? new Set()
+  }
+
   #start(request: Request, source: "log" | "query", isAlone: boolean, isCached = true): PreparedStatement {
     const prepared = this.#prepare(request.sql, source, isCached)
     const { altered, named, previousStatementFunction, tables } = prepared.access

@@ -2,12 +2,12 @@
 import { RunningClock } from "@effect-raft/testing"
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Exit, Layer } from "effect"
-import { MemoryNetwork, MemoryStorage, Raft } from "effect-raft"
+import { MemoryNetwork, MemoryStorage, Raft, RaftConfig } from "effect-raft"
 import { Transport } from "effect-raft/Transport"
 import { SqlClient } from "effect/sql"
 import { DatabaseSync } from "node:sqlite"
-import { memberLayer } from "../../memberLayer.ts"
-import { members } from "../../nodes.ts"
+import { memberLayer } from "../../../memberLayer.ts"
+import { members } from "../../../nodes.ts"
 
 /** Three in-memory members. While `other.isMixed`, each sees its peers on another SQLite version. */
 const start = Effect.gen(function*() {
@@ -34,7 +34,8 @@ const start = Effect.gen(function*() {
         Reflect.apply(define, this, args)
       }
       const node = memberLayer({ id, bootstrap: { members }, file: ":memory:" }).pipe(
-        Layer.provide([MemoryStorage.layerDisk(MemoryStorage.makeDisk()), Layer.succeed(Transport, transport)])
+        Layer.provide([MemoryStorage.layerDisk(MemoryStorage.makeDisk()), Layer.succeed(Transport, transport)]),
+        Layer.provide(RaftConfig.layer({ featureLevel: 1 }))
       )
       const services = yield* Effect.ensuring(
         Layer.build(Layer.fresh(node)),

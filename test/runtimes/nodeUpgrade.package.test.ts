@@ -1,0 +1,53 @@
+/** Transactions whose reads differ between the SQLite versions of two real Node releases. */
+import { assert, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { execFile } from "node:child_process"
+import { rmSync } from "node:fs"
+import { join } from "node:path"
+import { DatabaseSync } from "node:sqlite"
+import { temporaryDirectory } from "../../packages/sql/test/temporaryDirectory.ts"
+import * as Binaries from "./binaries.ts"
+
+const run = (node: string, program: string, ...args: ReadonlyArray<string>) =>
+  Effect.callback<{ isOk: boolean; stdout: string; stderr: string }>((resume, signal) => {
+    execFile(
+      node,
+      [join(import.meta.dirname, program), ...args],
+      { signal },
+      (error, stdout, stderr) => resume(Effect.succeed({ isOk: error === null, stdout, stderr }))
+    )
+  })
+
+it.live.each(["1", "2"])(
+  "recovery and a rebuild lose no order silently after a Node upgrade, at level %s",
+  (level) =>
+    Effect.gen(function*() {
+      const [directory, earlier] = [yield* temporaryDirectory, Binaries.node(Binaries.nodeVersions.earlier)]
+      const assertOrders = (node: string, task: string) =>
+        Effect.map(
+          run(node, "ordersProgram.ts", directory, level, task),
+          ({ stderr, stdout }) => assert.strictEqual(stdout, "40\n", stderr)
+        )
+      const recover = (node: string, name: string) =>
+        run(
+          node,
+          "../../packages/cli/src/main.ts",
+          "sql",
+          "recover",
+          join(directory, "n1"),
+          join(directory, name),
+          "--before",
+          new Date().toISOString()
+        )
+      yield* assertOrders(earlier, "order")
+      const { isOk, stderr, stdout } = yield* recover(process.execPath, "new.db")
+      assert.strictEqual(isOk, level === "1")
+      assert.include(stdout + stderr, isOk ? "does not record the SQLite version" : "Recover with Node 24.14.0")
+      yield* recover(earlier, "old.db")
+      using recovered = new DatabaseSync(join(directory, "old.db"))
+      assert.lengthOf(recovered.prepare("SELECT id FROM orders").all(), 40)
+      yield* assertOrders(process.execPath, "count")
+      for (const suffix of ["", "-wal", "-shm"]) rmSync(join(directory, `n1.db${suffix}`), { force: true })
+      yield* assertOrders(process.execPath, "count")
+    })
+)
