@@ -261,7 +261,7 @@ export const sql: ReadonlyArray<Row> = [
   {
     name: "worker-outlives-its-node",
     file: "sql/watchdog.ts",
-    find: "socket.on(\"error\", kill).on(\"end\", kill)",
+    find: "kills.on(\"error\", kill).on(\"end\", kill)",
     replace: "",
     removes: "kills a worker process when its node has exited",
     test: "packages/sql/test/internal/workers/workerProcess.system.test.ts"

@@ -7,7 +7,7 @@ const pathOf = (name: string, ...args: ReadonlyArray<string>): string =>
   execFileSync("npx", ["-y", name, ...args], { cwd: tmpdir(), encoding: "utf8", timeout: 120_000 }).trim()
 
 /** Each of these releases has another SQLite. `oldest` is the first that `@effect-raft/sql` supports. */
-export const nodeVersions = { oldest: "24.10.0", earlier: "24.14.0" } as const
+export const nodeVersions = { oldest: "24.10.0", earlier: "24.14.0", newest: "26.15.1" } as const
 
 export const node = (version: string): string => pathOf(`node@${version}`, "-p", "process.execPath")
 

@@ -12,6 +12,9 @@ export interface PageSet {
   readonly digest: number
 }
 
+/** Deno's `crc32` accepts only arrays of bytes. */
+const digestOf = (checksums: Uint32Array): number => crc32(new Uint8Array(checksums.buffer))
+
 /** Whether the main file has these pages. `main` is its descriptor. */
 export const hasPages = (main: number, { digest, numbers, pageSize }: PageSet): boolean => {
   const [chunk, checksums] = [Buffer.allocUnsafeSlow(chunkBytes), new Uint32Array(numbers.length)]
@@ -26,7 +29,7 @@ export const hasPages = (main: number, { digest, numbers, pageSize }: PageSet): 
       checksums[at++] = crc32(chunk.subarray(start, start + pageSize))
     }
   }
-  return crc32(checksums) === digest
+  return digestOf(checksums) === digest
 }
 
 /** Summarizes the committed frames of a WAL between two resets, in about 100 bytes per frame. */
@@ -54,7 +57,7 @@ export class WalPages {
     const selected: Array<number> = []
     this.#latest.forEach(({ frame }, page) => isSelected(page, frame) && selected.push(page))
     const numbers = new Uint32Array(selected).toSorted()
-    const digest = crc32(numbers.map((page) => this.#latest.get(page)?.checksum ?? 0))
+    const digest = digestOf(numbers.map((page) => this.#latest.get(page)?.checksum ?? 0))
     return { pageSize: this.#pageSize, numbers, digest }
   }
 }

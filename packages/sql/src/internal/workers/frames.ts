@@ -1,21 +1,42 @@
 /** Length-prefixed, structured-clone messages between a node and its worker processes. */
 import { Buffer } from "node:buffer"
-import { Deserializer, Serializer } from "node:v8"
+import { deserialize, Deserializer, serialize, Serializer } from "node:v8"
 
-/** The file descriptors of a worker process: calls in, responses out, and the watchdog's socket. */
-export const descriptors = { calls: 3, responses: 4, watchdog: 5 } as const
+/**
+ * The file descriptors of a worker process: two for its main thread, and two for its watchdog. Each pipe has one
+ * direction, because on Windows a child's pipes are synchronous, so that a pending read blocks writes.
+ */
+export const descriptors = { calls: 3, responses: 4, kills: 5, progress: 6 } as const
 
 const lengthBytes = 4
 
-/** Encodes a message as a frame. It avoids `v8.serialize`, with which the received blobs would share one buffer. */
-export const encode = (message: unknown): Buffer => {
+/**
+ * With V8's `serialize`, the received blobs would share one buffer. Bun's does not have that flaw, and Bun has no
+ * `Serializer`.
+ */
+const isBun = "bun" in process.versions
+
+/** Leaves room for the length. */
+const frameOf = (message: unknown): Buffer => {
+  if (isBun) return Buffer.concat([new Uint8Array(lengthBytes), serialize(message)])
   const serializer = new Serializer()
   serializer.writeRawBytes(new Uint8Array(lengthBytes))
   serializer.writeHeader()
   serializer.writeValue(message)
-  const frame = serializer.releaseBuffer()
+  return serializer.releaseBuffer()
+}
+
+export const encode = (message: unknown): Buffer => {
+  const frame = frameOf(message)
   frame.writeUInt32LE(frame.length)
   return frame
+}
+
+const decode = <A>(body: Buffer): A => {
+  if (isBun) return deserialize(body)
+  const deserializer = new Deserializer(body)
+  deserializer.readHeader()
+  return deserializer.readValue()
 }
 
 /** Returns a function that takes the chunks of a byte stream, and calls `onMessage` for each complete frame. */
@@ -31,10 +52,9 @@ export const decoder = <A>(onMessage: (message: A) => void): (chunk: Buffer) => 
     for (;;) {
       needed = rest.length < lengthBytes ? lengthBytes : rest.readUInt32LE()
       if (rest.length < needed) break
-      const deserializer = new Deserializer(rest.subarray(lengthBytes, needed))
+      const body = rest.subarray(lengthBytes, needed)
       rest = rest.subarray(needed)
-      deserializer.readHeader()
-      onMessage(deserializer.readValue())
+      onMessage(decode(body))
     }
     chunks = rest.length === 0 ? [] : [rest]
     size = rest.length

@@ -28,19 +28,23 @@ const [idle, killed] = [0n, -1n] as const
 
 /**
  * To request a kill, the node sends a line with a call ID. The process is killed only if it is still in that call. A
- * pause of the whole process adds at most one second to a call's reported duration. The source is a string, so that a
- * bundle needs no further file.
+ * pause of the whole process adds at most one second to a call's reported duration. The source is a string, so that the
+ * thread needs no file.
  */
 const source = `
 const state = require("node:worker_threads").workerData
 const kill = () => process.kill(process.pid, "SIGKILL")
-const socket = new (require("node:net").Socket)({ fd: ${descriptors.watchdog} })
+const { Socket } = require("node:net")
+const kills = new Socket({ fd: ${descriptors.kills}, readable: true, writable: false })
+const reports = new Socket({ fd: ${descriptors.progress}, readable: false, writable: true })
 let last = { id: 0, entry: 0, millis: 0, isKilled: false }
 let statement = { replay: 0n, start: 0 }
 let checkedAt = performance.now()
-const report = (progress, done) => socket.write(JSON.stringify(progress) + "\\n", done)
-socket.on("error", kill).on("end", kill)
-require("node:readline").createInterface({ input: socket }).on("line", (line) => {
+// A failed report means that the node has exited, which also ends the other pipe.
+reports.on("error", () => {})
+const report = (progress, done) => reports.write(JSON.stringify(progress) + "\\n", done)
+kills.on("error", kill).on("end", kill)
+require("node:readline").createInterface({ input: kills }).on("line", (line) => {
   if (Atomics.compareExchange(state, 0, BigInt(line), ${killed}n) !== BigInt(line)) return
   report({ ...last, id: Number(line), isKilled: true }, kill)
 })

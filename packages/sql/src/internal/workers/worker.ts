@@ -16,6 +16,7 @@ import { messageOf } from "../determinism/errorClassification.ts"
 import { CorruptPosition, type Damage, FileReplaced, type Stamp } from "../files/fileGuard.ts"
 import { isCorruption } from "../files/integrity.ts"
 import { SnapshotReader } from "../files/snapshotReader.ts"
+import { version as sqliteVersion } from "../runtimes/runtime.ts"
 import { TransferTasks } from "../transfer/tasks.ts"
 import { callByName } from "./callByName.ts"
 import * as Frames from "./frames.ts"
@@ -90,6 +91,14 @@ export interface Started {
 
 // Ignore the signals that Ctrl-C and systemd send to all processes. The node needs its database during shutdown.
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => {})
+
+const [nodeSqlite, encodedRole = ""] = process.argv.slice(-2)
+
+// Another SQLite could apply entries differently than the version that the node announces.
+if (sqliteVersion !== nodeSqlite) {
+  const problem = `this node runs SQLite ${nodeSqlite}, but ${sqliteVersion} is now installed. Restart the node`
+  throw new Error(problem)
+}
 
 const watchdog = new Watchdog()
 
@@ -286,7 +295,7 @@ class Server {
 }
 
 try {
-  const { serve } = new Server(JSON.parse(process.argv[2] ?? ""))
+  const { serve } = new Server(JSON.parse(encodedRole))
   new Socket({ fd: Frames.descriptors.calls, writable: false }).on("data", Frames.decoder(serve))
   send([{ id: 0, value: undefined }])
 } catch (error) {

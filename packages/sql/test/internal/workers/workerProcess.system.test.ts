@@ -5,7 +5,7 @@ import { execFileSync, spawn } from "node:child_process"
 import { once } from "node:events"
 import { join } from "node:path"
 import { createInterface } from "node:readline"
-import { environmentOf } from "../../../src/internal/workers/workerProcess.ts"
+import { environmentOf } from "../../../src/internal/workers/workerCommand.ts"
 import { endless } from "../../runaway.ts"
 import { temporaryDirectory } from "../../temporaryDirectory.ts"
 
@@ -94,8 +94,8 @@ it.live("no worker outlives a SIGKILL of its node, even inside an endless statem
     assert.isEmpty(yield* Effect.timeout(until(({ length }) => length === 0), "20 seconds"))
   }).pipe(Effect.scoped))
 
-it("a worker gets no debugger flags, and keeps temporary files next to the database", () => {
-  const parent = { NODE_OPTIONS: "--inspect-brk=9229 --require ./pnp.cjs --inspect-port 9230 --inspect" }
+it("a worker gets no debugger flags or preloads, and keeps temporary files next to the database", () => {
+  const parent = { NODE_OPTIONS: "--inspect-brk=9229 --require ./metrics.cjs --inspect-port 9230 --inspect" }
   const { NODE_OPTIONS, SQLITE_TMPDIR } = environmentOf("/data/app.db", parent)
-  assert.deepStrictEqual([NODE_OPTIONS?.trim(), SQLITE_TMPDIR], ["--require ./pnp.cjs", "/data"])
+  assert.deepStrictEqual([NODE_OPTIONS, SQLITE_TMPDIR], [undefined, "/data"])
 })

@@ -1,0 +1,64 @@
+/** The executable, arguments and environment with which Node, Bun or Deno starts a worker process. */
+import { realpathSync, statSync } from "node:fs"
+import { devNull } from "node:os"
+import { dirname } from "node:path"
+import type { Role } from "./worker.ts"
+import { loader } from "./workerCode.ts"
+
+/** On Linux, this link leads to the running executable even after its file was replaced or removed. */
+const running = "/proc/self/exe"
+
+/** Prefers `process.execPath` while it is the running executable, because a process is named after its path. */
+export const executable = (): string => {
+  try {
+    const [own, installed] = [statSync(running), statSync(process.execPath, { throwIfNoEntry: false })]
+    return own.ino === installed?.ino && own.dev === installed.dev ? process.execPath : running
+  } catch {
+    return process.execPath
+  }
+}
+
+/** The node's working directory, unless a deployment has removed it. A runtime may not start without one. */
+export const workingDirectory = (): string | undefined => {
+  try {
+    realpathSync.native(".")
+    return undefined
+  } catch {
+    return "/"
+  }
+}
+
+/** A worker inherits only memory flags. Others can run the application's code, or open a debugger's port. */
+const inheritedFlag = /^--(?:max-(?:old-space|semi-space|heap)-size(?:-percentage)?=|jitless$)/
+
+/** This flag may have its value in the next argument. It overrides `--max-old-space-size` regardless of order. */
+const percentageFlag = "--max-old-space-size-percentage"
+
+const flagsOf = ({ largeHeap }: Role): ReadonlyArray<string> => {
+  const flags = [...process.env["NODE_OPTIONS"]?.replaceAll("\"", "").split(/\s+/) ?? [], ...process.execArgv]
+    .map((flag) => flag.replaceAll("_", "-"))
+    .map((flag, at, all) => flag === percentageFlag ? `${flag}=${all[at + 1]}` : flag)
+    .filter((flag) => inheritedFlag.test(flag))
+  if (largeHeap === undefined) return flags
+  return [...flags.filter((flag) => !flag.startsWith(percentageFlag)), `--max-old-space-size=${largeHeap.megabytes}`]
+}
+
+/** Bun and Deno must ignore the configuration files in the working directory, which can list preloads. */
+export const argumentsOf = (role: Role): ReadonlyArray<string> => {
+  if ("bun" in process.versions) return [`--config=${devNull}`, "--no-env-file", "--no-install", "--eval", loader]
+  const flags = flagsOf(role)
+  return "deno" in process.versions
+    ? ["eval", "--no-config", "--no-lock", ...flags.length > 0 ? [`--v8-flags=${flags.join()}`] : [], loader]
+    : [...flags, "--no-warnings", "--input-type=module", "--eval", loader]
+}
+
+/** The variables that add flags or attach a debugger. Windows ignores the case of their names. */
+const flagVariable = /^(?:NODE_OPTIONS$|BUN_OPTIONS$|BUN_INSPECT)/i
+
+/** SQLite's temporary files go in the database's directory, which is writable. */
+export const environmentOf = (file: string, parent: NodeJS.ProcessEnv): NodeJS.ProcessEnv => ({
+  ...Object.fromEntries(Object.entries(parent).filter(([name]) => !flagVariable.test(name))),
+  NO_COLOR: "1",
+  ELECTRON_RUN_AS_NODE: "1",
+  [process.platform === "win32" ? "TMP" : "SQLITE_TMPDIR"]: parent["SQLITE_TMPDIR"] ?? dirname(file)
+})
