@@ -3,7 +3,8 @@
  *
  * The version belongs to the replicated state and not to a command, because indexes depend on the SQL functions.
  *
- * - 5 is the current version. It needs feature level 2, and adds `runtimes/versionRecord.ts`.
+ * - 5 is the current version. It needs feature level 2, and adds `runtimes/versionRecord.ts` and
+ *   `semantics/mathSwitch.ts`.
  * - 4 is the version of 0.5.0.
  * - 1 is the version of 0.4.0, and of an empty database until its first command upgrades it.
  * - 2 is the version of a database that 0.5.0 has imported, until all members have connected. A version 1 database also
@@ -18,6 +19,7 @@ import type { DatabaseSync } from "node:sqlite"
 import { ownTable } from "../determinism/authorizer.ts"
 import { migrateContent } from "../legacy/format1/migration.ts"
 import type { FormatVersion } from "../protocol/statement.ts"
+import { switchMath } from "../semantics/mathSwitch.ts"
 import { commitSchema } from "./commitTable.ts"
 
 const unreleased = "the database has format version 3, which no release of @effect-raft/sql writes. " +
@@ -62,5 +64,7 @@ export const upgradeContent = (database: DatabaseSync, version: FormatVersion): 
   const stored = storedVersion(database)
   if (stored === 1) upgradeTo2(database)
   if (stored < 4 && version >= 4) upgradeTo4(database)
-  if (version === 5) database.exec(`ALTER TABLE ${ownTable} ADD COLUMN runtimes TEXT`)
+  if (version < 5) return
+  switchMath(database)
+  database.exec(`ALTER TABLE ${ownTable} ADD COLUMN runtimes TEXT`)
 }

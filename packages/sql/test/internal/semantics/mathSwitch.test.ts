@@ -5,7 +5,7 @@ import { AppliedIndex } from "../../../src/internal/database/appliedIndex.ts"
 import { SqliteConnection } from "../../../src/internal/database/connection/sqliteConnection.ts"
 import { portableMath } from "../../../src/internal/determinism/portableMath.ts"
 import { mathFunctions } from "../../../src/internal/determinism/sqlFunctions.ts"
-import { portableFunctions, switchMath } from "../../../src/internal/semantics/mathSwitch.ts"
+import { portableFunctions } from "../../../src/internal/semantics/mathSwitch.ts"
 import { addInternalTables } from "../../../src/internal/transfer/internalTables.ts"
 
 const schema = `CREATE TABLE t (x CHECK ("SIN"(x) < 2), y AS (exp(x)), cos DEFAULT (tan(1)));
@@ -26,7 +26,8 @@ it("keeps the results of indexes, generated columns and CHECKs", () => {
     from.rowsOf(`SELECT ${sql} AS v FROM t`).map(({ v }) => Number(v))
   const stored = column(connection, "x")
   assert.deepStrictEqual(column(connection, "sinh(x)"), stored.map(Math.sinh))
-  switchMath(database)
+  assert.isUndefined(connection.upgrade(5))
+  assert.deepStrictEqual(column(connection, "sinh(x)"), stored.map(portableMath.sinh))
   const reopened = new SqliteConnection(database)
   assert.deepStrictEqual(kept(database), ["exp", "ln", "pow", "power", "sin"])
   assert.deepStrictEqual(column(reopened, "sinh(x)"), stored.map(portableMath.sinh))
@@ -38,6 +39,6 @@ it("an import switches every function, permanently", () => {
   const database = new DatabaseSync(":memory:")
   database.exec(schema)
   addInternalTables(database, { term: 1, index: 1 })
-  switchMath(database)
+  assert.isUndefined(new SqliteConnection(database).upgrade(5))
   assert.deepStrictEqual(kept(database), [])
 })
