@@ -21,8 +21,8 @@ export const sql: ReadonlyArray<Row> = [
   {
     name: "late-foreign-key-fails-other-commands",
     file: "sql/executor.ts",
-    find: "this.#defersWork || all",
-    replace: "all",
+    find: "this.#defersWork || isInTransition",
+    replace: "isInTransition",
     removes: "commits the SQLite transaction after each command if foreign keys are deferred",
     test: "packages/sql/test/internal/database/database.workloads.search.test.ts"
   },
@@ -229,8 +229,8 @@ export const sql: ReadonlyArray<Row> = [
   {
     name: "unchecked-member-votes",
     file: "sql/voting.ts",
-    find: "unchecked > accepted ||",
-    replace: "",
+    find: "isBest ? 1 : 0",
+    replace: "1",
     removes: "a member that has replayed another version's writes abstains",
     test: "packages/sql/test/internal/runtimes/transition.test.ts"
   },

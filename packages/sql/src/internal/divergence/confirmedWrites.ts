@@ -1,5 +1,5 @@
 /** Holds the reply to a write back while another member's result could still replace this member's. */
-import { Unknown } from "effect-raft/RaftError"
+import { Busy, Unknown } from "effect-raft/RaftError"
 import * as Effect from "effect/Effect"
 import type { Backend } from "../client/backend.ts"
 import { isMixed } from "../determinism/sqliteVersions.ts"
@@ -8,7 +8,7 @@ import type { FormatUpgrade } from "../legacy/formatUpgrade.ts"
 import type { Command, Reply } from "../protocol/statement.ts"
 import type { Member } from "../remote/deduplication.ts"
 import * as Transition from "../runtimes/transition.ts"
-import { awaitVerdict, needsVerdict } from "../runtimes/voting.ts"
+import { awaitVerdict, isUnconfirmed, needsVerdict, unconfirmedReason } from "../runtimes/voting.ts"
 
 export interface Options extends Transition.Options {
   readonly format: FormatUpgrade
@@ -46,6 +46,19 @@ const confirm = (options: Options, reply: Reply, isChecked: boolean): Effect.Eff
   if (needsVerdict(gate)) return after(awaitVerdict(gate), unconfirmed)
   if (isSuspect(options)) return after(awaitAgreement, modified)
   return isChecked ? after(Format4.awaitQuorum(raft, awaitAgreement), unconfirmed) : Effect.succeed(reply)
+}
+
+/** `Raft.read`, but a consistent read also waits while the database may lack acknowledged transactions. */
+export const readOf = ({ gate, raft, timeout }: Options): Options["raft"]["read"] => {
+  const busy = new Busy({ kind: "Unavailable", retryAfter: 1000, reason: unconfirmedReason })
+  const wait = Effect.suspend(() => awaitVerdict(gate)).pipe(
+    Effect.filterOrFail((hasWon) => hasWon, () => busy),
+    Effect.timeoutOrElse({ duration: timeout, orElse: () => busy })
+  )
+  return (query, options) =>
+    options?.consistency === "stale"
+      ? raft.read(query, options)
+      : Effect.flatMap(raft.read(query, options), () => isUnconfirmed(gate) ? wait : Effect.void)
 }
 
 /** Withholds the recorded reply to a retried commit until it is final. */

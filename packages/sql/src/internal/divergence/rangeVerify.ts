@@ -76,7 +76,8 @@ export const verifyAtOnce = ({ propose }: Pick<Raft["Service"], "propose">) => p
 /** Commits one range. Returns the next cursor, which is empty at the end of the table. */
 const commitRange = Effect.fnUntraced(function*({ awaitTurn, raft }: Options, range: ControlFields["verifyRange"]) {
   yield* awaitTurn
-  if ((yield* lacking(raft)).length > 0) return yield* Effect.fail("a member lacks the command")
+  const { featureLevel = 0 } = yield* raft.status
+  if (featureLevel < 2 && (yield* lacking(raft)).length > 0) return yield* Effect.fail("a member lacks the command")
   const command = encodeV2({ kind: "verifyRange", ...range })
   const [took, reply] = yield* Effect.timed(Effect.flatMap(raft.propose(command), replyOf))
   const cursor = "resultSets" in reply ? reply.resultSets[0]?.rows[1] : undefined

@@ -11,7 +11,9 @@ interface Member {
 
 /** The fields of `Raft` that describe the members. */
 export interface Members {
-  readonly status: Effect.Effect<{ readonly id: string; readonly members: ReadonlyArray<Member> }>
+  readonly status: Effect.Effect<
+    { readonly id: string; readonly members: ReadonlyArray<Member>; readonly featureLevel?: number }
+  >
   readonly peers: Effect.Effect<ReadonlyArray<Member & { readonly attributes: Readonly<Record<string, string>> }>>
 }
 

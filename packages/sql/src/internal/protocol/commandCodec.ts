@@ -78,8 +78,8 @@ const controls: { readonly [Kind in ControlKind]: ControlCodec<Kind> } = {
   },
   vote: {
     code: 41,
-    write: (writer, { hash, index, member, needed, runtime }) => {
-      for (const each of [index, needed]) writer.natural(each)
+    write: (writer, { hash, index, member, needed, runtime, uncheckedFrom }) => {
+      for (const each of [index, needed, uncheckedFrom]) writer.natural(each)
       for (const each of [hash, member]) writer.text(each)
       writeRuntime(writer, runtime)
     },
@@ -87,6 +87,7 @@ const controls: { readonly [Kind in ControlKind]: ControlCodec<Kind> } = {
       kind: "vote",
       index: reader.natural(),
       needed: reader.natural(),
+      uncheckedFrom: reader.natural(),
       hash: reader.text(),
       member: reader.text(),
       runtime: readRuntime(reader)

@@ -89,11 +89,12 @@ export interface ControlFields {
   readonly upgrade: { readonly runtime?: Runtime }
   /** Enters a phase, unless `since` is outdated. See `runtimes/versionRecord.ts`. */
   readonly phase: { readonly phase: typeof phases[number]; readonly since: number; readonly runtime: Runtime }
-  /** A member's outcome hash in the ballot `index`. It wins if `needed` members have voted for it. */
+  /** A member's outcome hash in the ballot `index`. It wins if `needed` members have voted for it; 0 abstains. */
   readonly vote: {
     readonly index: number
     readonly hash: string
     readonly needed: number
+    readonly uncheckedFrom: number
     readonly member: string
     readonly runtime: Runtime
   }

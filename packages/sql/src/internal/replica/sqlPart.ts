@@ -117,7 +117,8 @@ const open = Effect.fnUntraced(function*(options: Options, runtime: Runtime) {
     if (health !== undefined) {
       yield* Effect.forkScoped(health.externalWrites.run(repair.orVerifyOnLeader({ propose: inTurn }), mixed))
     }
-    const unchecked = LocalBackend.make({ ...raft, propose }, call, readers, config, format)
+    const read = ConfirmedWrites.readOf(mixed)
+    const unchecked = LocalBackend.make({ ...raft, propose, read }, call, readers, config, format)
     const local = ConfirmedWrites.of(unchecked, mixed)
     yield* Effect.forkScoped(Format4.verifyWhenEqual({ ...raft, propose: inTurn }, call))
     const vacuuming = Vacuum.extend(replica.guard?.(local) ?? local, { ...raft, propose }, format)

@@ -46,12 +46,21 @@ const advance = Effect.fnUntraced(function*(options: Options) {
   if (record === undefined || record.phase === "settled") return
   const [{ id, leader }, others] = [yield* raft.status, yield* versionsOf(raft)]
   const isUniform = others.every((each) => each === own.sqlite)
-  if (leader !== id || others.includes(undefined) || record.phase === "verified" && !isUniform) return
-  if (others.length > 0) yield* RangeVerify.scan(scans, rangeBytes)
+  if (leader !== id || record.phase === "verified" && !isUniform) return
+  // Unchecked rows must not win the comparison only because the other members are down.
+  const isUnopposed = () =>
+    record.unchecked > 0 && [...gate.standings.values()].filter((each) => each === "silent").length >= others.length
+  const scan = Effect.raceFirst(
+    Effect.as(gate.until(isUnopposed), false),
+    Effect.as(RangeVerify.scan(scans, rangeBytes), true)
+  )
+  if (others.length > 0 && !(yield* scan)) return
   if (!(yield* Voting.awaitVerdict(gate))) return
   yield* enter(options, isUniform ? "settled" : "verified", record.since)
   yield* Effect.logInfo(
-    isUniform ? `all members run ${describe(own)}` : "members run different SQLite versions, so each write is checked"
+    isUniform
+      ? `all members run ${describe(own)}`
+      : "each write is checked until all members are connected and run the same SQLite version"
   )
 })
 

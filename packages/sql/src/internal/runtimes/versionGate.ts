@@ -7,7 +7,7 @@ import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import type { Database } from "../database/database.ts"
 import { isAboutVersions, tryDecode } from "../protocol/commandCodec.ts"
-import type { Runtime } from "../protocol/statement.ts"
+import type { ControlCommand, Runtime } from "../protocol/statement.ts"
 import type { Call } from "../workers/calls.ts"
 import * as Versions from "./versionRecord.ts"
 
@@ -40,8 +40,8 @@ export class VersionGate {
   generation = 0
   /** Whether no other member had a database at startup. */
   #isAlone = false
-  /** The members that have missed a ballot, and have not voted since. */
-  readonly silent = new Set<string>()
+  /** The members without a full vote: `silent` since a ballot timed out, or the `uncheckedFrom` of their last vote. */
+  readonly standings = new Map<string, "silent" | number>()
   readonly #call: Call<Database>
   #changed = Latch.makeUnsafe()
 
@@ -64,7 +64,7 @@ export class VersionGate {
   readonly load: Effect.Effect<void> = Effect.suspend(() => this.#call("versions")).pipe(
     Effect.map((record) => {
       this.record = record
-      this.#notify()
+      return this.#notify()
     }),
     Effect.catchDefect(() => Effect.void)
   )
@@ -109,7 +109,7 @@ export class VersionGate {
     const replies: Array<unknown> = []
     for (const run of this.#hasNoCheck ? all.map((each) => [each]) : runsOf(all)) {
       const first = run[0] && tryDecode(run[0].payload)
-      if (first !== undefined && "member" in first) this.silent.delete(first.member)
+      if (first !== undefined && "kind" in first) this.#observe(first)
       const { own, record } = this
       let refusal = refusalIn(record, run, own)
       // The previous version may have committed and acknowledged a transaction that conflicts now.
@@ -123,6 +123,13 @@ export class VersionGate {
     }
     return replies
   })
+
+  #observe(command: ControlCommand): void {
+    if (command.kind === "phase") this.standings.clear()
+    if (command.kind !== "vote") return
+    if (command.uncheckedFrom === 0) this.standings.delete(command.member)
+    else this.standings.set(command.member, command.uncheckedFrom)
+  }
 
   /** Whether the next write comes from another version, and no other member can check its result. */
   get #hasNoCheck(): boolean {

@@ -31,9 +31,15 @@ export interface VersionRecord {
   readonly ballot?: Ballot | undefined
   /** Local: whether `runtime` has run on this file. If not, the file is being rebuilt by another version. */
   readonly isNative: boolean
-  /** Local: the last write that another version has applied outside a transition; 0 once all rows are compared. */
+  /**
+   * Local: the first and the last write that another version has applied outside a transition; 0 once all rows are
+   * compared.
+   */
+  readonly uncheckedFrom: number
   readonly unchecked: number
 }
+
+const checked = { uncheckedFrom: 0, unchecked: 0 }
 
 // The stored form is a checksum, a space and JSON. It has no `Schema`, because the SQLite processes do not load Effect.
 const withChecksum = (json: string): string => `${crc32(json)} ${json}`
@@ -75,12 +81,12 @@ export const withBallot = (record: VersionRecord, outcomes: string): VersionReco
     : record
 
 const decides = ({ index, votes }: Ballot, vote: ControlFields["vote"]): boolean =>
-  index === vote.index &&
+  index === vote.index && vote.needed > 0 &&
   1 + votes.filter(({ hash, member }) => hash === vote.hash && member !== vote.member).length >= vote.needed
 
 const afterVote = (record: VersionRecord, vote: ControlFields["vote"]): VersionRecord => {
   const [{ ballot }, { hash, index, member }] = [record, vote]
-  if (ballot?.index !== index) return record
+  if (ballot?.index !== index || vote.needed === 0) return record
   if (decides(ballot, vote)) return { ...record, decided: index, ballot: undefined }
   const votes = [...ballot.votes.filter((each) => each.member !== member), { member, hash }]
   return { ...record, ballot: { ...ballot, votes } }
@@ -90,8 +96,8 @@ const afterPhase = (record: VersionRecord, command: ControlFields["phase"], inde
   const { phase, runtime, since } = command
   if (since !== record.since) return record
   if (phase === "opened") return { ...record, phase, since: index, last: index }
-  if (phase === "verified") return { ...record, phase, unchecked: 0 }
-  return ofCopy({ ...record, phase, runtime, since: index, last: index, unchecked: 0 }, own)
+  if (phase === "verified") return { ...record, phase, ...checked }
+  return ofCopy({ ...record, phase, runtime, since: index, last: index, ...checked }, own)
 }
 
 const isWrite = (command: LogCommand): boolean => "steps" in command && command.steps.length > 0
@@ -105,13 +111,15 @@ export const after = (
 ): VersionRecord | undefined => {
   if (record === undefined) {
     const runtime = "kind" in command && command.kind === "upgrade" ? command.runtime : undefined
-    const empty = { phase: "settled", since: 0, last: 0, decided: 0, unchecked: 0 } as const
+    const empty = { phase: "settled", since: 0, last: 0, decided: 0, ...checked } as const
     return runtime && { ...empty, runtime, isNative: runtime.sqlite === own }
   }
   if ("kind" in command && command.kind === "vote") return afterVote(record, command)
   if ("kind" in command && command.kind === "phase") return afterPhase(record, command, index, own)
   if (record.phase !== "settled") return { ...record, last: index }
-  return isForeign(record, own) && isWrite(command) ? { ...record, unchecked: index } : record
+  return isForeign(record, own) && isWrite(command)
+    ? { ...record, uncheckedFrom: record.uncheckedFrom || index, unchecked: index }
+    : record
 }
 
 export const describe = ({ name, sqlite }: Runtime): string => `SQLite version ${sqlite} (${name})`
@@ -136,6 +144,11 @@ export const refusalOf = (record: VersionRecord, command: LogCommand, own: Runti
   const { ballot } = record
   if (!("kind" in command) || command.kind !== "vote" || ballot === undefined) return undefined
   if (command.hash === ballot.hash || !decides(ballot, command)) return undefined
+  if (command.runtime.sqlite === own.sqlite) {
+    const reason = `the cluster keeps the result of ${command.member} by entry ${ballot.index}, which differs from ` +
+      `this database's. Earlier entries were written with ${describe(record.runtime)}`
+    return { reason, needs: record.runtime }
+  }
   const reason = `the cluster keeps the result of ${command.member} with ${describe(command.runtime)}, and ` +
     `${describe(own)} has computed another result by entry ${ballot.index}`
   return { reason, needs: command.runtime }

@@ -9,16 +9,20 @@ import { encodeV2 } from "../protocol/commandCodec.ts"
 import type { VersionGate } from "./versionGate.ts"
 import type { Ballot } from "./versionRecord.ts"
 
-/**
- * How long a member waits for a majority before its vote decides alone, in milliseconds. A member with `unchecked`
- * writes abstains, and waits longer, because the other members may have acknowledged other results for those writes.
- */
+/** How long a member waits for the others before it counts them as silent, in milliseconds. */
 const [ballotTimeout, uncheckedTimeout] = [500, 2000] as const
 
 const retryDelay = 100
 
-const uncheckedWarning = "this node has applied entries that another SQLite version wrote, and no other member has " +
-  "confirmed the results. Computed values, such as the digits of a real number, may differ from those acknowledged"
+const uncheckedWarning = "this node has recomputed writes of another SQLite version, and no member can confirm them. " +
+  "Values may differ from those acknowledged. If all members were killed, their last transactions may be missing"
+
+export const unconfirmedReason = "this node has recomputed writes of another SQLite version, and waits until the " +
+  "other members confirm them. Start or remove every member that is down"
+
+/** Whether no verdict has covered the outcomes of the `unchecked` writes yet. Transactions may then be missing. */
+export const isUnconfirmed = ({ record }: VersionGate): boolean =>
+  record !== undefined && record.unchecked > record.decided
 
 /** Whether a result that the database computes now needs a verdict. */
 export const needsVerdict = ({ record }: VersionGate): boolean =>
@@ -32,29 +36,40 @@ export const awaitVerdict = (gate: VersionGate): Effect.Effect<boolean> => {
   return Effect.map(gate.until(() => !isValid() || (gate.record?.decided ?? 0) >= index), isValid)
 }
 
-export const run = (gate: VersionGate, raft: Pick<Raft["Service"], "propose" | "read" | "status">) => {
-  /** The `unchecked` index for which this member has stopped abstaining. */
-  let accepted = 0
-  const takePart = Effect.fnUntraced(function*({ hash, index }: Ballot, unchecked: number) {
+/**
+ * How many equal votes this member requires, or 0 if it must abstain. A member with `unchecked` writes yields to every
+ * member whose own results reach further, because that member may have acknowledged them.
+ */
+const neededBy = (gate: VersionGate, others: ReadonlyArray<string>): number => {
+  const [uncheckedFrom, standings] = [gate.record?.uncheckedFrom ?? 0, others.map((each) => gate.standings.get(each))]
+  const voting = standings.filter((each) => each === undefined).length
+  if (uncheckedFrom === 0) return 1 + Math.min(voting, Math.floor((others.length + 1) / 2))
+  const isBest = standings.every((each = Infinity) => each === "silent" ? !isUnconfirmed(gate) : each <= uncheckedFrom)
+  return isBest ? 1 : 0
+}
+
+export const run = (gate: VersionGate, raft: Pick<Raft["Service"], "propose" | "status">) => {
+  let warned = ""
+  const warn = (line: string) => line === warned ? Effect.void : Effect.logWarning(warned = line)
+  const takePart = Effect.fnUntraced(function*({ hash, index }: Ballot, uncheckedFrom: number) {
     const { id, members } = yield* raft.status
     const voters = members.filter(({ isWitness, role }) => isWitness !== true && role !== "learner").map(({ id }) => id)
-    const isOver = () => gate.refusal !== undefined || gate.record?.ballot?.hash !== hash
-    const vote = (needed: number) =>
-      raft.propose(encodeV2({ kind: "vote", index, hash, needed, member: id, runtime: gate.own }))
-    const abstains = unchecked > accepted || !voters.includes(id)
-    const present = voters.filter((each) => !gate.silent.has(each)).length
-    // Either request returns once this member has caught up, so the timeout covers neither a replay nor an election.
-    yield* abstains ? raft.read(undefined, {}) : vote(Math.min(present, Math.floor(voters.length / 2) + 1))
-    const timeout = voters.every((each) => each === id) ? 0 : abstains ? uncheckedTimeout : ballotTimeout
-    if (Option.isSome(yield* Effect.timeoutOption(gate.until(isOver), timeout)) || !voters.includes(id)) return
-    if (abstains) yield* Effect.logWarning(uncheckedWarning)
-    accepted = unchecked
-    for (const each of voters) if (each !== id) gate.silent.add(each)
-    yield* vote(1)
+    if (!voters.includes(id)) return yield* Effect.sleep(ballotTimeout)
+    const others = voters.filter((each) => each !== id)
+    const needed = neededBy(gate, others)
+    if (needed > 0 && uncheckedFrom > 0) yield* warn(uncheckedWarning)
+    // The proposal returns once this member has caught up, so the timeout covers neither a replay nor an election.
+    yield* raft.propose(encodeV2({ kind: "vote", index, hash, needed, uncheckedFrom, member: id, runtime: gate.own }))
+    const changed = gate.until(() =>
+      gate.refusal !== undefined || gate.record?.ballot?.hash !== hash || neededBy(gate, others) !== needed
+    )
+    if (Option.isSome(yield* Effect.timeoutOption(changed, needed > 0 ? ballotTimeout : uncheckedTimeout))) return
+    if (isUnconfirmed(gate)) return yield* warn(unconfirmedReason)
+    for (const each of others) gate.standings.set(each, "silent")
   })
   return Effect.forever(Effect.gen(function*() {
     yield* gate.until(() => gate.refusal === undefined && gate.record?.ballot !== undefined)
-    const { ballot, unchecked = 0 } = gate.record ?? {}
-    if (ballot !== undefined) yield* Effect.catch(takePart(ballot, unchecked), () => Effect.sleep(retryDelay))
+    const { ballot, uncheckedFrom = 0 } = gate.record ?? {}
+    if (ballot !== undefined) yield* Effect.catch(takePart(ballot, uncheckedFrom), () => Effect.sleep(retryDelay))
   }))
 }

@@ -22,7 +22,7 @@ export const makeCluster = Effect.fnUntraced(
   function*(versions: Record<string, number>, { featureLevel = 2, isShared = false } = {}) {
     const members = Object.keys(versions).map((id) => ({ id, address: id, isWitness: id.startsWith("w") }))
     const [network, outer] = [MemoryNetwork.make(), yield* Effect.scope]
-    const disks: Record<string, MemoryStorage.Disk> = {}
+    const disks: Record<string, ReturnType<typeof MemoryStorage.makeDisk>> = {}
     const files = new Map<string, Uint8Array>()
     const nodes: Record<string, Member> = {}
     const logs: Array<string> = []

@@ -114,3 +114,43 @@ it.effect.each([
     assert.include((yield* Effect.flip(node("n3").sql.unsafe(script))).message, "different SQLite versions")
     assert.deepStrictEqual(yield* everywhere("SELECT n FROM u"), [[15], [15], [15]])
   })))
+
+it.effect("a member that has recomputed transactions waits for the member that acknowledged them", () =>
+  inVirtualTime(Effect.gen(function*() {
+    const { everywhere, files, node, start } = yield* makeCluster({ n1: 15, n2: 15, w: 15 })
+    yield* Effect.delay(node("n2").stop, 1000)
+    const [before, { sql }] = [files.get("n2")!, node("n1")]
+    yield* start("n2", 15)
+    const order = sql.withTransaction(Effect.all([sql`SELECT digits()`, sql.unsafe(insert)]))
+    yield* Effect.all([order, order], { concurrency: 2 })
+    yield* Effect.delay(Effect.andThen(node("n1").stop, node("n2").stop), 1000)
+    files.set("n2", before)
+    const { message } = yield* Effect.flip((yield* start("n2", 17)).sql.unsafe(values))
+    assert.include(message, "Start or remove every member that is down")
+    yield* start("n1", 17)
+    assert.deepStrictEqual(yield* everywhere(values), [[15, 15], [15, 15]])
+  })))
+
+it.effect.each([
+  { name: "a member stays down", lags: { n1: 0, n2: 2 }, sum: 30 },
+  { name: "all members have missed writes", lags: { n1: 2, n2: 2, n3: 1 }, sum: 32 }
+])("the member that has recomputed least wins if $name", ({ lags, sum }) =>
+  inVirtualTime(Effect.gen(function*() {
+    const { files, node, start } = yield* makeCluster({ n1: 15, n2: 15, n3: 15 })
+    const [ids, history] = [["n1", "n2", "n3"], new Array<typeof files>()]
+    const fill = "INSERT INTO t WITH c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c LIMIT 5000) SELECT i, 0 FROM c"
+    for (const statement of [fill, ...[2000, 3000].map((id) => `UPDATE t SET n = digits() WHERE id = ${id}`)]) {
+      for (const id of history.length > 0 ? ids : []) yield* start(id, 15)
+      yield* Effect.andThen(node("n1").sql.unsafe(statement), Effect.sleep(1000))
+      for (const id of ids) yield* node(id).stop
+      history.unshift(new Map(files))
+    }
+    for (const [id, lag] of Object.entries(lags)) {
+      files.set(id, history[lag]!.get(id)!)
+      yield* start(id, 17)
+    }
+    yield* Effect.sleep("20 seconds")
+    for (const id of Object.keys(lags)) {
+      assert.deepStrictEqual(yield* node(id).sql`SELECT sum(n) FROM t`.values, [[sum]])
+    }
+  })))
