@@ -95,6 +95,11 @@ export class AppliedIndex {
     return Versions.isSteady(this.#versions?.record, this.#sqlite)
   }
 
+  /** Sets `VersionRecord.changed` to the current entry. Takes effect in the file with the next `persist`. */
+  markAsChanged(): void {
+    this.#setVersions(this.#versions && { ...this.#versions.record, changed: this.index })
+  }
+
   /** Marks the file as restored from a snapshot. Takes effect in the file with the next `persist`. */
   markAsCopy(): void {
     this.#setVersions(this.#versions && Versions.ofCopy(this.#versions.record, this.#sqlite))

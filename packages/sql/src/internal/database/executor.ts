@@ -33,6 +33,7 @@ import type {
   ResultSet,
   Step
 } from "../protocol/statement.ts"
+import * as FormattedReads from "../runtimes/formattedReads.ts"
 import { isInTransition } from "../runtimes/versionRecord.ts"
 import { explainsWrite } from "../semantics/textRules.ts"
 import { AppliedIndex, secondOf } from "./appliedIndex.ts"
@@ -520,7 +521,7 @@ export class Executor {
     if (isInTransition(this.appliedIndex.versions)) {
       const written = this.#written = new WrittenRows(this.#connection, this.#rows)
       try {
-        return [this.#executeOnce(index, { ...command, base: 0 }), written.finish()]
+        return [this.#executeOnce(index, command), written.finish()]
       } finally {
         this.#written = undefined
       }
@@ -533,9 +534,17 @@ export class Executor {
   #executeOnce(index: number, command: Command): Reply {
     const first = command.id === undefined ? undefined : this.#commits.find(command.id)
     if (first !== undefined) return first
-    const reply = this.#executeCommand(command)
+    const reply = this.#written === undefined ? this.#executeCommand(command) : this.#executeInTransition(command)
     if (this.#isTransaction) this.#record(command, reply)
     if (!("conflict" in reply)) this.#changed = index
+    return reply
+  }
+
+  #executeInTransition(command: Command): Reply {
+    const changed = this.appliedIndex.versions?.changed ?? 0
+    const validated = FormattedReads.validate(command, changed, (sql) => this.#connection.isSkippable(sql))
+    const reply = "steps" in validated ? this.#executeCommand(validated) : validated
+    if (!("conflict" in reply)) this.appliedIndex.markAsChanged()
     return reply
   }
 

@@ -144,7 +144,10 @@ export class VersionGate {
   }
 
   explain({ needs, reason }: Versions.Refusal): string {
-    const start = this.#isAlone ? "Start" : "The node copies another member's database. If no member is healthy, start"
+    const start = this.#isAlone ?
+      "Start" :
+      "The node copies another member's database. If that keeps repeating, upgrade the remaining members " +
+      "without waiting for this one. If no member is healthy, start"
     return `${reason}. ${start} this node with ${needs.name}, run \`effect-raft snapshot\`, and then upgrade again`
   }
 }

@@ -28,6 +28,8 @@ export interface VersionRecord {
   /** The last entry that needs a verdict, and the last entry that has one. */
   readonly last: number
   readonly decided: number
+  /** During a transition, the last entry that may have changed rows. */
+  readonly changed: number
   readonly ballot?: Ballot | undefined
   /** Local: whether `runtime` has run on this file. If not, the file is being rebuilt by another version. */
   readonly isNative: boolean
@@ -95,7 +97,7 @@ const afterVote = (record: VersionRecord, vote: ControlFields["vote"]): VersionR
 const afterPhase = (record: VersionRecord, command: ControlFields["phase"], index: number, own: string) => {
   const { phase, runtime, since } = command
   if (since !== record.since) return record
-  if (phase === "opened") return { ...record, phase, since: index, last: index }
+  if (phase === "opened") return { ...record, phase, since: index, last: index, changed: index }
   if (phase === "verified") return { ...record, phase, ...checked }
   return ofCopy({ ...record, phase, runtime, since: index, last: index, ...checked }, own)
 }
@@ -111,7 +113,7 @@ export const after = (
 ): VersionRecord | undefined => {
   if (record === undefined) {
     const runtime = "kind" in command && command.kind === "upgrade" ? command.runtime : undefined
-    const empty = { phase: "settled", since: 0, last: 0, decided: 0, ...checked } as const
+    const empty = { phase: "settled", since: 0, last: 0, decided: 0, changed: 0, ...checked } as const
     return runtime && { ...empty, runtime, isNative: runtime.sqlite === own }
   }
   if ("kind" in command && command.kind === "vote") return afterVote(record, command)

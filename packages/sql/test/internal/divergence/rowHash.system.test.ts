@@ -7,6 +7,7 @@ import { DatabaseSync } from "node:sqlite"
 import { SqliteConnection } from "../../../src/internal/database/connection/sqliteConnection.ts"
 import { Executor } from "../../../src/internal/database/executor.ts"
 import { RowHash } from "../../../src/internal/divergence/rowHash.ts"
+import { runChecked } from "../../../src/internal/legacy/format4/writtenRows.ts"
 import { command, OneDatabase, request } from "../../OneDatabase.ts"
 
 const source = (path: string) => JSON.stringify(new URL(`../../../src/internal/${path}`, import.meta.url).href)
@@ -69,7 +70,7 @@ it("buffering the rows of a checked command does not change their hash", () => {
     connection.upgrade(version)
     database.exec(`BEGIN; CREATE TABLE t (a REAL, b, ${Array.from({ length: 70 }, (_, at) => `c${at}`).join()})`)
     const insert = request("INSERT INTO t (a, b, c69) VALUES (1, 'x', x''), (0.1, 1 << 62, '1')")
-    return new RowHash(connection).ofCommand(command(insert), () => connection.run(insert, "log"))[1]
+    return runChecked(connection, new RowHash(connection), command(insert), () => connection.run(insert, "log"))[1]
   })
   assert.notStrictEqual(hashes[0], "0")
   assert.strictEqual(hashes[1], hashes[0])

@@ -154,3 +154,19 @@ it.effect.each([
       assert.deepStrictEqual(yield* node(id).sql`SELECT sum(n) FROM t`.values, [[sum]])
     }
   })))
+
+it.effect("transactions that only read differently formatted text commit on all members, and stay serializable", () =>
+  inVirtualTime(Effect.gen(function*() {
+    const { everywhere, logged, node } = yield* makeCluster({ n1: 15, n2: 15, n3: 17 })
+    const count = Effect.fnUntraced(function*(id: string) {
+      const { sql } = node(id)
+      yield* sql.withTransaction(Effect.flatMap(
+        sql`SELECT json_array(count(*), digits()) FROM t`.values,
+        (rows) => sql`INSERT INTO t VALUES (NULL, ${JSON.parse(String(rows[0]![0]))[0]})`
+      ))
+    })
+    const numbers = Array.from({ length: 24 }, (_, at) => at)
+    yield* Effect.forEach(numbers, (at) => count(`n${1 + at % 3}`), { concurrency: 8 })
+    assert.deepStrictEqual(yield* everywhere(values), [numbers, numbers, numbers])
+    assert.isEmpty(logged(/rebuilt/))
+  })))
