@@ -97,7 +97,7 @@ export class AppliedIndex {
 
   /** Sets `VersionRecord.changed` to the current entry. Takes effect in the file with the next `persist`. */
   markAsChanged(): void {
-    this.#setVersions(this.#versions && { ...this.#versions.record, changed: this.index })
+    this.#setVersions(this.#versions && { ...this.#versions.record, changed: this.index, changeDecidedAt: undefined })
   }
 
   /** Marks the file as restored from a snapshot. Takes effect in the file with the next `persist`. */

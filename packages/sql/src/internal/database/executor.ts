@@ -541,8 +541,8 @@ export class Executor {
   }
 
   #executeInTransition(command: Command): Reply {
-    const changed = this.appliedIndex.versions?.changed ?? 0
-    const validated = FormattedReads.validate(command, changed, (sql) => this.#connection.isSkippable(sql))
+    const validFrom = this.appliedIndex.versions?.changeDecidedAt ?? Infinity
+    const validated = FormattedReads.validate(command, validFrom, (sql) => this.#connection.isSkippable(sql))
     const reply = "steps" in validated ? this.#executeCommand(validated) : validated
     if (!("conflict" in reply)) this.appliedIndex.markAsChanged()
     return reply

@@ -44,12 +44,12 @@ const advance = Effect.fnUntraced(function*(options: Options) {
   const { gate, raft, scans } = options
   const { own, record } = gate
   if (record === undefined || record.phase === "settled") return
-  const [{ id, leader }, others] = [yield* raft.status, yield* versionsOf(raft)]
+  const [{ id, leader, members }, others] = [yield* raft.status, yield* versionsOf(raft)]
   const isUniform = others.every((each) => each === own.sqlite)
   if (leader !== id || record.phase === "verified" && !isUniform) return
   // Unchecked rows must not win the comparison only because the other members are down.
-  const isUnopposed = () =>
-    record.unchecked > 0 && [...gate.standings.values()].filter((each) => each === "silent").length >= others.length
+  const rivals = record.unchecked > 0 ? Voting.votersIn(members).filter((each) => each !== id) : []
+  const isUnopposed = () => rivals.length > 0 && rivals.every((each) => gate.standings.get(each) === "silent")
   const scan = Effect.raceFirst(
     Effect.as(gate.until(isUnopposed), false),
     Effect.as(RangeVerify.scan(scans, rangeBytes), true)

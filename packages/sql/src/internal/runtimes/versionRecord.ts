@@ -28,8 +28,9 @@ export interface VersionRecord {
   /** The last entry that needs a verdict, and the last entry that has one. */
   readonly last: number
   readonly decided: number
-  /** During a transition, the last entry that may have changed rows. */
+  /** During a transition, the last entry that may have changed rows, and the entry of the first verdict on it. */
   readonly changed: number
+  readonly changeDecidedAt?: number | undefined
   readonly ballot?: Ballot | undefined
   /** Local: whether `runtime` has run on this file. If not, the file is being rebuilt by another version. */
   readonly isNative: boolean
@@ -86,10 +87,11 @@ const decides = ({ index, votes }: Ballot, vote: ControlFields["vote"]): boolean
   index === vote.index && vote.needed > 0 &&
   1 + votes.filter(({ hash, member }) => hash === vote.hash && member !== vote.member).length >= vote.needed
 
-const afterVote = (record: VersionRecord, vote: ControlFields["vote"]): VersionRecord => {
+const afterVote = (record: VersionRecord, vote: ControlFields["vote"], at: number): VersionRecord => {
   const [{ ballot }, { hash, index, member }] = [record, vote]
   if (ballot?.index !== index || vote.needed === 0) return record
-  if (decides(ballot, vote)) return { ...record, decided: index, ballot: undefined }
+  const changeDecidedAt = record.changeDecidedAt ?? (index >= record.changed ? at : undefined)
+  if (decides(ballot, vote)) return { ...record, decided: index, changeDecidedAt, ballot: undefined }
   const votes = [...ballot.votes.filter((each) => each.member !== member), { member, hash }]
   return { ...record, ballot: { ...ballot, votes } }
 }
@@ -97,7 +99,9 @@ const afterVote = (record: VersionRecord, vote: ControlFields["vote"]): VersionR
 const afterPhase = (record: VersionRecord, command: ControlFields["phase"], index: number, own: string) => {
   const { phase, runtime, since } = command
   if (since !== record.since) return record
-  if (phase === "opened") return { ...record, phase, since: index, last: index, changed: index }
+  if (phase === "opened") {
+    return { ...record, phase, since: index, last: index, changed: index, changeDecidedAt: undefined }
+  }
   if (phase === "verified") return { ...record, phase, ...checked }
   return ofCopy({ ...record, phase, runtime, since: index, last: index, ...checked }, own)
 }
@@ -116,7 +120,7 @@ export const after = (
     const empty = { phase: "settled", since: 0, last: 0, decided: 0, changed: 0, ...checked } as const
     return runtime && { ...empty, runtime, isNative: runtime.sqlite === own }
   }
-  if ("kind" in command && command.kind === "vote") return afterVote(record, command)
+  if ("kind" in command && command.kind === "vote") return afterVote(record, command, index)
   if ("kind" in command && command.kind === "phase") return afterPhase(record, command, index, own)
   if (record.phase !== "settled") return { ...record, last: index }
   return isForeign(record, own) && isWrite(command)

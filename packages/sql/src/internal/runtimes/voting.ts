@@ -2,7 +2,7 @@
  * Votes on results during a transition between SQLite versions, and holds replies back until their verdict. See
  * `versionRecord.ts`. The timeouts only prefer the majority's result: safety does not depend on them.
  */
-import type { Raft } from "effect-raft/Raft"
+import type { Raft, RaftStatus } from "effect-raft/Raft"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { encodeV2 } from "../protocol/commandCodec.ts"
@@ -18,7 +18,7 @@ const uncheckedWarning = "this node has recomputed writes of another SQLite vers
   "Values may differ from those acknowledged. If all members were killed, their last transactions may be missing"
 
 export const unconfirmedReason = "this node has recomputed writes of another SQLite version, and waits until the " +
-  "other members confirm them. Start or remove every member that is down"
+  "other members confirm them. Start or remove every member that is down or blocked"
 
 /** Whether no verdict has covered the outcomes of the `unchecked` writes yet. Transactions may then be missing. */
 export const isUnconfirmed = ({ record }: VersionGate): boolean =>
@@ -48,12 +48,15 @@ const neededBy = (gate: VersionGate, others: ReadonlyArray<string>): number => {
   return isBest ? 1 : 0
 }
 
+export const votersIn = (members: RaftStatus["members"]): ReadonlyArray<string> =>
+  members.filter(({ isWitness, role }) => isWitness !== true && role !== "learner").map(({ id }) => id)
+
 export const run = (gate: VersionGate, raft: Pick<Raft["Service"], "propose" | "status">) => {
   let warned = ""
   const warn = (line: string) => line === warned ? Effect.void : Effect.logWarning(warned = line)
   const takePart = Effect.fnUntraced(function*({ hash, index }: Ballot, uncheckedFrom: number) {
     const { id, members } = yield* raft.status
-    const voters = members.filter(({ isWitness, role }) => isWitness !== true && role !== "learner").map(({ id }) => id)
+    const voters = votersIn(members)
     if (!voters.includes(id)) return yield* Effect.sleep(ballotTimeout)
     const others = voters.filter((each) => each !== id)
     const needed = neededBy(gate, others)

@@ -165,8 +165,11 @@ it.effect("transactions that only read differently formatted text commit on all 
         (rows) => sql`INSERT INTO t VALUES (NULL, ${JSON.parse(String(rows[0]![0]))[0]})`
       ))
     })
+    yield* node("n1").sql`CREATE TABLE visits (n)`
+    const visit = Effect.delay(node("n2").sql`INSERT INTO visits VALUES (0)`, 5)
+    yield* Effect.forkChild(Effect.replicateEffect(visit, 50))
     const numbers = Array.from({ length: 24 }, (_, at) => at)
-    yield* Effect.forEach(numbers, (at) => count(`n${1 + at % 3}`), { concurrency: 8 })
+    yield* Effect.forEach(numbers, (at) => count(`n${1 + at % 3}`), { concurrency: 16 })
     assert.deepStrictEqual(yield* everywhere(values), [numbers, numbers, numbers])
     assert.isEmpty(logged(/rebuilt/))
   })))
