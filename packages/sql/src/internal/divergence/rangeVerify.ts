@@ -82,8 +82,8 @@ const commitRange = Effect.fnUntraced(function*({ awaitTurn, raft }: Options, ra
   const [took, reply] = yield* Effect.timed(Effect.flatMap(raft.propose(command), replyOf))
   const cursor = "resultSets" in reply ? reply.resultSets[0]?.rows[1] : undefined
   if (cursor === undefined) return yield* Effect.fail("an operator has skipped the command")
-  // Leaves half of the time to writes, and lets slower members keep up.
-  yield* Effect.sleep(Math.min(maxDelay, Duration.toMillis(took)))
+  // Leaves at least half of the time to writes, and lets slower members keep up. Smaller ranges leave more.
+  yield* Effect.sleep(Math.min(maxDelay, Duration.toMillis(took) * Math.max(1, rangeBytes / range.maxBytes)))
   return Object.values<Value>(cursor)
 })
 
