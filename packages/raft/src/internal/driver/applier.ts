@@ -33,7 +33,6 @@ import {
   divergedError,
   quarantinedError,
   quarantinedSnapshot,
-  tiedWarning,
   uncheckedWarning
 } from "./health/divergenceAdvice.ts"
 import { DivergenceCheck, type Options as Others } from "./health/divergenceCheck.ts"
@@ -209,7 +208,6 @@ export class Applier {
       applier: {
         lastApplied: () => this.lastApplied,
         isDiverged: () => this.isDiverged,
-        isTied: () => this.isTied,
         isRestorePending: () => this.restoring !== undefined,
         exclusively: (effect) => Effect.ensuring(Effect.andThen(acquire, effect), release),
         onRestored: (position) => this.onRestored(position, Math.min(position.index, this.applyLimit))
@@ -302,11 +300,9 @@ export class Applier {
     return this.divergenceCheck.isDisputed ? "Disputed" : "Trusted"
   }
 
-  /**
-   * Whether a tie (see `disputes.ts`) blocks snapshot installs. Ignores state machines that are damaged or outvoted.
-   */
-  get isTied(): boolean {
-    return this.divergenceCheck.tiedMachines.some((id) => !this.divergences.has(id))
+  /** Whether this node was outvoted, and has not shown since that its snapshot is correct. */
+  get withholdsSnapshot(): boolean {
+    return this.snapshotTrust === "Diverged" || (this.snapshotTrust === "Disputed" && !this.isReleased)
   }
 
   /** Whether the snapshot at `index` must wait for a state comparison; see `DivergenceCheck.awaitsComparison`. */
@@ -330,7 +326,7 @@ export class Applier {
       ? [this.quarantine.phase === "Replaying" ? uncheckedWarning : disputedWarning]
       : []
     const lagging = this.laggingParts.map((id) => `${id} has a backlog of commands to apply on this node`)
-    const warnings = [...starting, ...lagging, ...disputed, ...this.isTied ? [tiedWarning] : [], ...this.log.warnings]
+    const warnings = [...starting, ...lagging, ...disputed, ...this.log.warnings]
     if (!this.isDiverged && this.quarantine.reason !== undefined) warnings.push(this.quarantine.reason)
     return failure === undefined ? warnings : [...warnings, `snapshots are failing, so the log is growing: ${failure}`]
   }
@@ -484,6 +480,8 @@ export class Applier {
   /** Handles divergence: from now on the state must not serve queries or be written to a snapshot. */
   private readonly onDiverged = (reason: string, majority: ReadonlyArray<NodeId> | undefined, id: string): void => {
     const { parts } = this
+    const isPart = parts?.restoresOf(id) !== undefined
+    if (!isPart && majority !== undefined && this.quarantine.covers(id)) return this.tasks.start()
     const wasMarked = parts?.isDiverged(id)
     parts?.markDiverged(id, majority === undefined)
     this.divergences.set(id, { reason, majority })

@@ -48,21 +48,10 @@ export interface Options extends Outputs.Parts {
   readonly onIteration: (before: State, after: State) => Effect.Effect<void> | undefined
 }
 
-/**
- * Removes the payload from a snapshot chunk. The engine treats the chunk as lost, but still follows the leader and
- * responds. An empty snapshot would be installed even without a payload. To prevent that, its chunk gets a nonzero
- * length.
- */
-const withoutChunk = (input: Input): Input => {
-  if (input._tag !== "Receive" || input.message._tag !== "InstallSnapshot") return input
-  const { message } = input
-  return { ...input, batch: undefined, message: message.snapshot.size === 0 ? { ...message, length: 1 } : message }
-}
-
 /** Returns all inputs since the last iteration, in the order in which the engine must process them. */
 const gather = (state: State, now: number, stall: DiskStall, options: Options): ReadonlyArray<Input> => {
   const { applier, commands, inbox, operations, reads } = options
-  const inputs: Array<Input> = applier.isTied ? inbox.drain(now).map(withoutChunk) : inbox.drain(now)
+  const inputs: Array<Input> = inbox.drain(now)
   const isStalled = stall.isStalled(now)
   if (isStalled !== state.isStalled) inputs.push({ _tag: "DiskStalled", now, isStalled })
   const { isBlocked } = applier

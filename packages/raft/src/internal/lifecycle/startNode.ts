@@ -40,7 +40,6 @@ import { serviceKinds } from "../driver/peers/serviceKinds.ts"
 import type { Resume } from "../driver/requests/pendingRequests.ts"
 import { type ReadOptions } from "../driver/requests/reads.ts"
 import type { ChunkRequest, SnapshotExport } from "../driver/snapshots/snapshotExport.ts"
-import { isUntrustedFor } from "../driver/snapshots/withheldSnapshots.ts"
 import * as Timer from "../driver/timer.ts"
 import { Counters } from "../observability/metrics/counters.ts"
 import * as Diagnostics from "../observability/status/diagnostics.ts"
@@ -168,7 +167,7 @@ const explanationOf =
         members: explanation.members.map((view) =>
           view.snapshot === undefined
             ? view
-            : { ...view, isSnapshotWithheld: isUntrustedFor(applier.snapshotTrust, current.state, view.id) }
+            : { ...view, isSnapshotWithheld: applier.withholdsSnapshot }
         ),
         reasons: [...new Set(reasons.concat(misconfiguration ?? []))],
         blocked: applier.blockedReason ?? null,

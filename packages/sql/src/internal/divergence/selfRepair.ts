@@ -68,7 +68,9 @@ export class SelfRepair {
   readonly #keepIfLast: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     if ((yield* this.#call("position")).index === 0) return
     const node = Deferred.isDoneUnsafe(this.#node) ? yield* Deferred.await(this.#node) : undefined
-    if (node === undefined || leaderCommitsAlone((yield* node.raft.status).members)) yield* this.#call("markForDiscard")
+    const status = node && (yield* node.raft.status)
+    const isTied = status?.alarms?.some(({ members }) => members?.includes(status.id)) === true
+    if (status === undefined || isTied || leaderCommitsAlone(status.members)) yield* this.#call("markForDiscard")
   })
 
   /**

@@ -27,20 +27,16 @@ export const damagedError = new Busy({
 
 export const disputedWarning =
   "this node's state differed from another member's, and no majority has confirmed it yet, so " +
-  "its snapshot is withheld from voters and backups. To override this, stop the other member and clear the alarm"
+  "its snapshot is withheld from backups. To override this, stop the other member and clear the alarm"
 
 export const uncheckedWarning = "this node diverged before its restart, and cannot check its state until an entry " +
   "commits, so its snapshot is withheld. Start any stopped members. If you clear the alarm first, this node may " +
   "send a wrong snapshot"
 
-export const tiedWarning =
-  "this node may hold the only correct state, so it installs no snapshot, and can catch up only from the log. " +
-  "Resolve the tie, or clear this node's state alarm to let another member's snapshot overwrite its state"
-
 export const quarantinedError = new Busy({
   kind: "Blocked",
   retryAfter: 1000,
-  reason: "this node's state diverged before its restart, so it rejects queries until it matches a majority again; " +
+  reason: "this node's state has diverged from the majority, so it rejects queries until it matches again; " +
     "run `effect-raft explain` for details"
 })
 

@@ -6,14 +6,13 @@
  *
  *     leader picks an index ─► each member applies it and captures its state ─► hashes it and broadcasts the hash
  *
- * A restarted node replays its log, possibly with another version. If no new entry triggers a check, the node requests
- * a check itself.
+ * A restarted node replays its log, possibly with another version. It therefore requests a check itself.
  */
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as Option from "effect/Option"
 import type { Index, NodeId } from "../../../engine/data/LogPosition.ts"
-import { isVoter, type Membership } from "../../../engine/data/membership/Membership.ts"
+import type { Membership } from "../../../engine/data/membership/Membership.ts"
 import * as Quorum from "../../../engine/data/Quorum.ts"
 import { Backoff } from "../../../shared/Backoff.ts"
 import type { KeptState } from "../../../StateMachine.ts"
@@ -23,7 +22,7 @@ import type { ComparedMachines } from "../partSet.ts"
 import type { Alarms } from "./alarms.ts"
 import { CheckSchedule, maxInterval, responseTimeout, urgentTimeout } from "./checkSchedule.ts"
 import { CopyMarks, type Options as MarkOptions } from "./copyMarks.ts"
-import { Disputes, type Tie } from "./disputes.ts"
+import { Disputes } from "./disputes.ts"
 import { advice, repairAdvice, tieAdvice } from "./divergenceAdvice.ts"
 import { type Message, messages } from "./hashMessages.ts"
 import { hashState, maxStepMillis, sleepFactor } from "./hashState.ts"
@@ -120,11 +119,11 @@ export class DivergenceCheck {
   private ownDivergedAt: Index = 0
   private readonly disputes: Disputes
   readonly quarantine: Quarantine
-  /** The log messages of `joinTie`, which `run` writes. */
-  private readonly pendingLogs: Array<Effect.Effect<void>> = []
   private readonly marks: CopyMarks
   /** The last index at which this node has started to hash its state. */
   private lastHashed: Index = 0
+  /** Whether a check has reached this node since it replayed its log. */
+  private isChecked = false
   /** The highest index at which another member has requested or reported a hash. */
   private lastHeard: Index = 0
   /** The last snapshot whose state has not been compared yet, and the deadline for that comparison. */
@@ -155,16 +154,6 @@ export class DivergenceCheck {
     return this.disputes.isDisputed
   }
 
-  /**
-   * The state machines that no snapshot may overwrite; see `disputes.ts`. A learner's unconfirmed copy is not
-   * protected, because the learner must catch up to replace a tied member.
-   */
-  get tiedMachines(): ReadonlyArray<string> {
-    const { disputes: { tiedMachines }, marks, options: { id, membership } } = this
-    if (tiedMachines.length === 0 || isVoter(membership(), id)) return tiedMachines
-    return tiedMachines.filter((machine) => !marks.copies.includes(machine))
-  }
-
   /** Like `isDisputed`, but ignores `member`, because that member has discarded its state. */
   isDisputedWithout(member: NodeId): boolean {
     if (!this.isDisputed) return false
@@ -184,7 +173,6 @@ export class DivergenceCheck {
   markAsCopy(index: Index, needsVerify = false): void {
     if (this.machines === undefined) return
     this.dropHashes()
-    this.disputes.endTies(() => true)
     this.marks.mark(index, needsVerify)
     // Join a comparison that the other members have already made at this index.
     if (this.hashes.hasQuorum(index, this.options.membership())) this.captureAt = index
@@ -237,11 +225,13 @@ export class DivergenceCheck {
     const { lastApplied: before, isIdle, options: { clock, lastAtStart, leaderLastIndex }, captureAt } = this
     this.lastApplied = lastApplied
     if (this.marks.hasMarkIn(before, lastApplied)) this.wakeup.openUnsafe()
-    if (lastApplied > before && (lastApplied === lastAtStart || isIdle && leaderLastIndex() !== undefined)) {
+    const hasReplayed = lastAtStart > 0 && before <= lastAtStart && lastAtStart <= lastApplied
+    if (lastApplied > before && (hasReplayed || isIdle && leaderLastIndex() !== undefined)) {
       this.wakeup.openUnsafe()
     }
     if (captureAt === 0 || lastApplied < captureAt) return
     this.captureAt = 0
+    this.isChecked ||= lastApplied >= lastAtStart
     const startedAt = clock.now()
     const states = lastApplied === captureAt ? this.machines?.keep() ?? [] : []
     if (states.length === 0) return
@@ -296,12 +286,11 @@ export class DivergenceCheck {
     if (this.rehash.isPending && this.stop === never) this.handleRequest(this.rehash.index)
     this.rehash.isPending = false
     this.confirmCopy()
-    const forWaiters = Math.min(this.reviewQuarantine(), this.serveWaiters())
+    const forWaiters = Math.min(this.reviewQuarantine(), this.serveWaiters(), this.requestAfterRestart())
     const asLeader = this.requestAsLeader()
     this.isIdle = asLeader === never || this.options.leaderLastIndex() === this.schedule.lastRequest.after
     const delay = Math.min(forWaiters, asLeader, this.requestWhileIdle())
     return this.renewAlarm().pipe(
-      Effect.andThen(() => Effect.all(this.pendingLogs.splice(0))),
       Effect.andThen(() => this.reportDivergences()),
       Effect.map(() => this.settleDispute()),
       Effect.andThen(() => this.resolveAlarms()),
@@ -341,18 +330,6 @@ export class DivergenceCheck {
     return Effect.sync(() => this.send({ after: this.lastApplied }))
   }
 
-  /**
-   * Whether to ignore a tie (a mismatch without a majority) whose alarm an operator has cleared. Raising the alarm
-   * again would block the snapshot that a lagging voter needs. The tie is ignored if the log has grown, because that
-   * voter keeps reporting its old hash. The tie is also ignored until a quorum reports again, because the quorum may
-   * need that voter.
-   */
-  private isObsoleteTie(divergence: MachineDivergence): boolean {
-    const latest = Math.max(this.lastApplied, this.lastHeard, this.schedule.lastRequest.after)
-    const isCurrent = divergence.after >= latest && this.hashes.hasQuorum(divergence.after, this.options.membership())
-    return this.disputes.isClearedTie(divergence) && !isCurrent
-  }
-
   /** Resumes the waiters whose state is agreed. Returns the milliseconds until the next urgent request. */
   private serveWaiters(): number {
     if (this.waiters.size === 0) return never
@@ -363,6 +340,13 @@ export class DivergenceCheck {
       waiter.resume(true)
     }
     return this.waiters.size === 0 ? never : this.requestUrgently()
+  }
+
+  /** Under write load, the next scheduled check may be minutes away. Returns the milliseconds until a retry. */
+  private requestAfterRestart(): number {
+    const { isChecked, lastApplied, machines, options: { id, lastAtStart } } = this
+    const isDue = !isChecked && lastAtStart > 0 && lastApplied > lastAtStart && this.stop === never
+    return isDue && machines !== undefined && this.members.includes(id) ? this.requestUrgently() : never
   }
 
   /** Requests an urgent check from the leader. Returns the milliseconds until the request may be repeated. */
@@ -424,16 +408,6 @@ export class DivergenceCheck {
     }
   }
 
-  /**
-   * Handles a peer's request. A lagging peer that requests a disputed index again also receives this node's applied
-   * index; see `isObsoleteTie`.
-   */
-  private handlePeerRequest(after: Index, from: NodeId): void {
-    const { lastApplied, ownDivergedAt } = this
-    if (after <= ownDivergedAt && after < lastApplied) this.send({ after: lastApplied }, [from])
-    this.handleRequest(after)
-  }
-
   private hashStates({ after, states, worked }: Captured): Effect.Effect<void> {
     const { generation, options: { clock } } = this
     this.lastHashed = after
@@ -466,9 +440,9 @@ export class DivergenceCheck {
     this.send({ ...report, ...(state !== undefined && { state }), ...(hasParts && { parts: hashes }) })
   }
 
-  private send(message: Message, to = this.members): void {
-    const { disputes: { tie }, options: { id, notes } } = this
-    for (const member of to) if (member !== id) notes.send(member, messages.write({ ...message, ...(tie && { tie }) }))
+  private send(message: Message): void {
+    const { id, notes } = this.options
+    for (const member of this.members) if (member !== id) notes.send(member, messages.write(message))
   }
 
   private get inUse(): ReadonlyArray<string> {
@@ -483,29 +457,16 @@ export class DivergenceCheck {
     const read = isClient ? Option.none() : messages.read(bytes)
     // Ignore non-members, which could use an unbounded number of IDs.
     if (Option.isNone(read) || !this.members.includes(from)) return
-    const { after, copies = [], isCopy = false, isUrgent = false, outvoted = [], parts, state, tie, took = 0 } =
-      read.value
+    const { after, copies = [], isCopy = false, isUrgent = false, outvoted = [], parts, state, took = 0 } = read.value
     const original = state === undefined ? [] : [[this.machines?.original() ?? sole, state] as const]
     this.lastHeard = Math.max(this.lastHeard, after)
     const isReport = state !== undefined || parts !== undefined
     if (isUrgent) this.schedule.isUrgent = this.options.leaderLastIndex() !== undefined
-    else if (!isReport) this.handlePeerRequest(after, from)
+    else if (!isReport) this.handleRequest(after)
     else if (this.options.machines && parts) this.recordHash(from, { after, hashes: parts, took }, copies)
     else this.recordHash(from, { after, hashes: original, took }, isCopy ? original.map(([machine]) => machine) : [])
     if (isReport) this.recordHash(from, { after, hashes: this.quarantine.admit(from, outvoted) }, copies)
-    if (tie !== undefined) this.joinTie(tie)
     this.wakeup.openUnsafe()
-  }
-
-  /**
-   * Joins a tie that a peer has announced; see `disputes.ts`. Raises the alarm synchronously, because the same message
-   * may release a waiting snapshot.
-   */
-  private joinTie(tie: Tie): void {
-    const joined = this.disputes.toJoin(tie)
-    if (joined === undefined || this.isSettled(joined.after, joined.members)) return
-    const copies = this.marks.copies.filter((machine) => this.inUse.includes(machine))
-    for (const machine of copies) this.pendingLogs.push(this.report({ ...joined, machine }))
   }
 
   private reportDivergences(): Effect.Effect<void> {
@@ -516,25 +477,14 @@ export class DivergenceCheck {
     return Effect.forEach(divergences, (divergence) => this.report(divergence), { discard: true })
   }
 
-  /**
-   * Records the end of a tie or dispute. The result is stored, because old comparisons are discarded and
-   * later comparisons may lack a majority.
-   */
+  /** Ends the dispute if this node matches a majority. If that majority relies on copies, all parties must match. */
   private settleDispute(): void {
-    const { disputes, hashes, inUse, options: { membership }, ownDivergedAt } = this
-    disputes.endTies((machine, tiedAt) => {
-      // Check all state machines if the stored ID is unknown, as after an upgrade from one state machine to several.
-      const machines = this.machines?.ids.includes(machine) === true ? [machine] : inUse
-      return machines.length > 0 && hashes.isDecided(machines, tiedAt, membership())
-    })
-    if (disputes.isUnconfirmed && this.isSettled(Math.max(1, ownDivergedAt), disputes.mustMatch)) disputes.settle()
-  }
-
-  /** Whether this node's state has matched a majority. If that majority relies on copies, `parties` must match too. */
-  private isSettled(since: Index, parties: ReadonlyArray<NodeId>): boolean {
-    const { id, membership } = this.options
-    if (this.lastAgreement([id]) < since) return false
-    return this.hashes.isDecided(this.inUse, since, membership(), id) || this.lastAgreement(parties) >= since
+    const { disputes, hashes, inUse, options: { id, membership } } = this
+    const since = Math.max(1, this.ownDivergedAt)
+    if (!disputes.isUnconfirmed || this.lastAgreement([id]) < since) return
+    if (hashes.isDecided(inUse, since, membership(), id) || this.lastAgreement(disputes.parties) >= since) {
+      disputes.settle()
+    }
   }
 
   /**
@@ -562,7 +512,7 @@ export class DivergenceCheck {
     const repairs = this.machines?.canRepair(machine) === true
     const line = `${message}. ${majority === undefined ? tieAdvice : repairs ? repairAdvice : advice}`
     if (majority !== undefined && members.includes(id)) onDiverged(line, majority, machine)
-    else if (after <= this.resolvedAt || this.isObsoleteTie(divergence)) return Effect.void
+    else if (after <= this.resolvedAt) return Effect.void
     if (members.some((member) => member !== id)) this.options.onPeerDiverged?.(machine)
     this.divergedAt = Math.max(this.divergedAt, after)
     if (members.includes(id)) {

@@ -24,8 +24,6 @@ const Message = Schema.Struct({
   took: Schema.optionalKey(Schema.Natural),
   isCopy: Schema.optionalKey(Schema.Boolean),
   copies: Schema.optionalKey(Schema.Array(Schema.String)),
-  /** The sender's unresolved tie; see `disputes.ts`. */
-  tie: Schema.optionalKey(Schema.Struct({ after: Schema.Natural, members: Schema.Array(Schema.String) })),
   isUrgent: Schema.optionalKey(Schema.Boolean)
 })
 export type Message = typeof Message.Type

@@ -1,5 +1,5 @@
 /**
- * Quarantine: when an outvoted node restarts, its state may still be diverged, so the node must not serve it yet.
+ * Quarantine: an outvoted node that cannot rebuild its state serves nothing until it matches a majority again.
  *
  * An outvoted node stores the majority's hash, called the verdict. After a restart the node is in one of three phases:
  *
@@ -78,7 +78,7 @@ export class Quarantine {
   /** Why this node rejects requests, for operators; undefined if it is not quarantined. */
   get reason(): string | undefined {
     if (this.phase !== "Quarantined") return undefined
-    return `this node is quarantined until its state matches a majority, because before its restart ` +
+    return `this node is quarantined until its state matches a majority, because ` +
       `${this.verdicts[0]?.message}. Run the same version on all nodes, and start any stopped members`
   }
 
@@ -112,6 +112,7 @@ export class Quarantine {
     const [, hash] = majority.flatMap((id) => this.hashes.get(after, id)).find(([each]) => each === machine) ?? []
     if (hash === undefined) return
     this.keep([...this.verdicts.filter((each) => each.machine !== machine), { machine, after, hash, members, message }])
+    this.phase = "Quarantined"
   }
 
   /** Compares the state with the verdicts. `applied` is past `stop` if the node has restored a later snapshot. */

@@ -49,7 +49,6 @@ export interface Options extends Parts {
   readonly applier: {
     readonly lastApplied: () => Index
     readonly isDiverged: () => boolean
-    readonly isTied: () => boolean
     /** Whether a snapshot from the leader waits to be restored. */
     readonly isRestorePending: () => boolean
     /** Runs an effect while the applier does not use the state machine. */
@@ -345,17 +344,9 @@ export class Rebuild {
     )
   })
 
-  /** Fails while another state machine of this node is tied, because a restore would overwrite that state too. */
-  private readonly failIfTied = Effect.suspend(() =>
-    this.options.applier.isTied()
-      ? Effect.fail(new FetchFailed({ message: "it installs no snapshot while no majority agrees on the state" }))
-      : Effect.void
-  )
-
   private readonly restoreFrom = Effect.fnUntraced({ self: this }, function*(source: NodeId) {
     const { applier, current, machine, record } = this.options
     if (!applier.isDiverged() || this.isWanted.isOpen()) return
-    yield* this.failIfTied
     const atLeast = Math.max(1, applier.lastApplied(), this.fetchedUpTo)
     // Skip `verify` unless a diverged part needs it. `verify` appends a command, so the snapshot would be ahead of this
     // node's intact parts, and the restore would replace their files too.
@@ -376,7 +367,6 @@ export class Rebuild {
     // Stop if a snapshot from the leader is pending, because it repairs the state too. If it is older than the fetched
     // snapshot, restoring both would undo entries.
     if (applier.isRestorePending()) return
-    yield* this.failIfTied
     this.fetchedUpTo = position.index
     this.mustVerify ||= !isVerified
     this.markAsCopy(position.index, !isVerified)

@@ -25,28 +25,19 @@ const peersOf = (state: State, to: NodeId): ReadonlyArray<NodeId> => {
     .map(({ id }) => id)
 }
 
-/** Whether the whole snapshot is withheld from a member, because the leader's state is disputed or has diverged. */
-export const isUntrustedFor = (trust: Applier["snapshotTrust"], state: State, to: NodeId): boolean => {
-  const membership = Log.membership(state.log)
-  if (trust === "Trusted" || isWitness(membership, to)) return false
-  return trust === "Diverged" || isVoter(membership, to)
-}
-
 /**
- * Whether a chunk is withheld from a member. A learner receives the snapshot even if the leader's state is disputed
- * (`Applier.snapshotTrust`), so that an operator can choose a state and copy it to replacement members. Normally the
- * members compare their state hashes during the transfer, and only the last chunk waits for the result. Releasing that
- * chunk to a voter triggers `Repair.verify`; see `verifyOnSend.ts`.
+ * Whether a chunk is withheld from a member. The members compare their state hashes during the transfer, and only the
+ * last chunk waits for the result. Releasing that chunk to a voter triggers `Repair.verify`; see `verifyOnSend.ts`.
  */
 export const isWithheld = (
-  applier: Pick<Applier, "awaitsComparison" | "onSnapshotReleased" | "snapshotTrust">,
+  applier: Pick<Applier, "awaitsComparison" | "onSnapshotReleased" | "withholdsSnapshot">,
   state: State,
   to: NodeId,
   { length, offset, snapshot }: InstallSnapshot
 ): boolean => {
-  const [membership, trust] = [Log.membership(state.log), applier.snapshotTrust]
+  const membership = Log.membership(state.log)
   if (isWitness(membership, to)) return false
-  if (trust !== "Trusted") return isUntrustedFor(trust, state, to)
+  if (applier.withholdsSnapshot) return true
   const [peers, isLast] = [peersOf(state, to), offset + length >= snapshot.size]
   if (applier.awaitsComparison(snapshot.index, peers)) return isLast
   if (isLast && peers.length > 0 && isVoter(membership, to)) applier.onSnapshotReleased(snapshot)
