@@ -5,6 +5,7 @@
  * therefore passes the same check, whether it is single, batched or a watch.
  */
 import type { ServedService } from "../remote/server/queryHandler.ts"
+import { tagOf } from "../service/commandVersions.ts"
 import type { Change } from "../service/watch/changeStream.ts"
 
 /** An operation that a browser client requests, as passed to an `Allowed` predicate. */
@@ -75,7 +76,7 @@ const limitOne = (id: string, service: ServedService, check: (use: Use) => void)
   const { codecs, prefix = "" } = described
   const acceptPayload = (logged: string, json: unknown): unknown => {
     const payload = codecs.acceptPayload(logged, json)
-    check({ kind: "command", service: id, name: `${id}.${logged.slice(prefix.length)}`, payload })
+    check({ kind: "command", service: id, name: `${id}.${tagOf(described, logged.slice(prefix.length))}`, payload })
     return payload
   }
   const limited = [...queries].map(([tag, query]) => {

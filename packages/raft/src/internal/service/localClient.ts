@@ -12,6 +12,7 @@ import * as CallSpans from "../observability/tracing/callSpans.ts"
 import { withChangeWarning } from "./codec/changedPayloads.ts"
 import type { Codecs } from "./codec/codecs.ts"
 import { isObject } from "./codec/schema/shape.ts"
+import { callable } from "./commandVersions.ts"
 import { copyOf } from "./determinism/resultCopy.ts"
 import { clients, type Described } from "./registry.ts"
 import { isWithoutEffect, replyOf } from "./stateMachine.ts"
@@ -46,8 +47,8 @@ export const make = <Options>(
 ): Readonly<Record<string, Operate<Options>>> => {
   const { commands, queries } = described
   const client = clients.attach<Record<string, Operate<Options>>>({}, described)
-  for (const [tag, { error, payload: schema }] of Object.entries(commands)) {
-    const name = prefix + tag
+  for (const { name: own, operation: { error, payload: schema }, tag } of callable(commands)) {
+    const name = prefix + own
     const encode = (payload: unknown) => codecs.encodeCommand(name, payload)
     const send = commandOf(node.propose, callOf(tag), encode, error !== undefined)
     client[tag] = withChangeWarning(`${described.id}.${tag}`, schema, send)
@@ -91,8 +92,9 @@ const commandOf = (
  * service. `tagOf` maps a name in the log to the command's tag within its service.
  */
 export const changeOf =
-  (id: string, codecs: Codecs, tagOf: (name: string) => string | undefined) => (event: Event): Change | undefined => {
-    const { at } = event
+  (service: Described, codecs: Codecs, tagOf: (name: string) => string | undefined) =>
+  (event: Event): Change | undefined => {
+    const [{ at }, { id }] = [event, service]
     if (event._tag === "Due") {
       const { now, parts = [id] } = event.due
       return parts.includes(id) ? { _tag: "Due", at, now } : undefined
@@ -103,5 +105,12 @@ export const changeOf =
     const tag = tagOf(name)
     return tag === undefined
       ? undefined
-      : { _tag: "Applied", tag, payload, reply: copyOf(reply), at, now: command.now ?? 0 }
+      : {
+        _tag: "Applied",
+        tag: service.commands[tag]?.tag ?? tag,
+        payload,
+        reply: copyOf(reply),
+        at,
+        now: command.now ?? 0
+      }
   }

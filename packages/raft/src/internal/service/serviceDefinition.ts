@@ -43,6 +43,8 @@ export interface Command<
   readonly _tag: "Command"
   /** The schema of the command's declared errors. The handler fails by returning `Result.fail(error)`. */
   readonly error?: Error
+  /** See `command`. Default: 1. */
+  readonly version?: number | undefined
 }
 
 /**
@@ -72,31 +74,39 @@ const payloadSchema = (payload: Codec | Fields = {}): Codec =>
  * `Schema.Void`. With an `error` schema, the handler may return `Result.fail(error)`: the state is unchanged, and the
  * call fails with that error.
  *
+ * Raise `version` (default: 1) whenever you change what the command does. The log records the version, so the new
+ * handler never runs on old entries.
+ *
  * @category constructors
  * @since 0.1.0
  */
 export function command<S extends Codec, E extends Codec, const P extends Codec | Fields = {}>(options: {
+  readonly version?: number | undefined
   readonly payload?: P
   readonly success: S
   readonly error: E
 }): { readonly _tag: "Command"; readonly payload: PayloadSchema<P>; readonly success: S; readonly error: E }
 export function command<S extends Codec, const P extends Codec | Fields = {}>(options: {
+  readonly version?: number | undefined
   readonly payload?: P
   readonly success: S
 }): { readonly _tag: "Command"; readonly payload: PayloadSchema<P>; readonly success: S }
 export function command<E extends Codec, const P extends Codec | Fields = {}>(options: {
+  readonly version?: number | undefined
   readonly payload?: P
   readonly error: E
 }): { readonly _tag: "Command"; readonly payload: PayloadSchema<P>; readonly success: Schema.Void; readonly error: E }
 export function command<const P extends Codec | Fields = {}>(options: {
+  readonly version?: number | undefined
   readonly payload?: P
 }): { readonly _tag: "Command"; readonly payload: PayloadSchema<P>; readonly success: Schema.Void }
-export function command({ payload, success = Schema.Void, ...error }: {
+export function command({ payload, success = Schema.Void, ...rest }: {
+  readonly version?: number | undefined
   readonly payload?: Codec | Fields
   readonly success?: Codec
   readonly error?: Codec
 }): Command {
-  return { _tag: "Command", ...error, payload: payloadSchema(payload), success }
+  return { _tag: "Command", ...rest, payload: payloadSchema(payload), success }
 }
 
 /**

@@ -67,7 +67,7 @@ export const make = Effect.fnUntraced(function*(endpoints: Failover.Endpoints, r
           call,
           (resume) => command([described.id, tag, operation.payload.encode(payload)], resume, read)
         )
-      const schema = described.commands[tag]?.payload
+      const schema = described.commands[operation.name]?.payload
       client[tag] = schema === undefined ? send : withChangeWarning(`${described.id}.${tag}`, schema, send)
     }
     const requestOf = ({ options = {}, payload = {}, tag }: Watched) => {

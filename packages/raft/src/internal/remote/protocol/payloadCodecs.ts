@@ -5,11 +5,12 @@ import * as NumericKeys from "../../service/codec/numericKeys.ts"
 import * as PayloadEncoder from "../../service/codec/payloadEncoder.ts"
 import * as StrictDecoder from "../../service/codec/strictDecoder.ts"
 import type { Codec } from "../../service/codec/uncheckedCodec.ts"
+import { callable } from "../../service/commandVersions.ts"
 import type { Described } from "../../service/registry.ts"
 
 /** The codecs of one command or query. Each function throws if the value does not match the schema. */
 export interface Operation {
-  /** The operation's name in the log, which differs from its tag if a node runs several services. */
+  /** The operation's name in the log, with the prefix of its service and its version. */
   readonly name: string
   readonly payload: Codec
   /** Removes all fields from a payload. Defined only if the payload's schema has no fields. */
@@ -40,8 +41,8 @@ const resultCodecOf = (success: Schema.Codec<unknown, unknown>): Codec => {
 export const of = ({ commands, prefix = "", queries }: Described) => {
   const all = (operations: Described["commands"]): ReadonlyMap<string, Operation> =>
     new Map(
-      Object.entries(operations).map(([tag, { error, payload, success }]) => [tag, {
-        name: prefix + tag,
+      callable(operations).map(({ name, operation: { error, payload, success }, tag }) => [tag, {
+        name: prefix + name,
         payload: PayloadEncoder.make(payload),
         prune: PayloadEncoder.prunerOf(payload),
         success: resultCodecOf(success),
