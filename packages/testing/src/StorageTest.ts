@@ -25,6 +25,7 @@ import {
 } from "./internal/suites/storage/installSnapshot.ts"
 import { boundaryCases, growthCases, identityCases, truncationCases } from "./internal/suites/storage/log.ts"
 import { membershipRecoveryCases, membershipRemovalCases } from "./internal/suites/storage/memberships.ts"
+import { namedFileCases } from "./internal/suites/storage/namedFiles.ts"
 import { openCases } from "./internal/suites/storage/open.ts"
 import { boundsCases, payloadCases } from "./internal/suites/storage/reads.ts"
 import { growingCases, interruptedCases, stagingCases, takingCases } from "./internal/suites/storage/takeSnapshot.ts"
@@ -49,6 +50,7 @@ export const suite = <E>(name: string, makeDisk: MakeDisk<E>): void => {
   describe(`${name} as Storage`, () => {
     openCases(makeDisk)
     alarmCases(makeDisk)
+    namedFileCases(makeDisk)
     hardStateCases(makeDisk)
     orderCases(makeDisk)
     growthCases(makeDisk)

@@ -3,12 +3,13 @@ import type { Identity, Storage } from "effect-raft/Storage"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
-import { join } from "node:path"
+import { join, sep } from "node:path"
 import { DirectoryLock } from "./disk/directoryLock.ts"
 import { Disk, makeDirectory } from "./disk/disk.ts"
 import * as FileStats from "./disk/fileStats.ts"
 import * as SmallFile from "./disk/smallFile.ts"
 import * as Lifecycle from "./lifecycle.ts"
+import * as NamedFiles from "./namedFiles.ts"
 import { nameOf } from "./snapshots/snapshotNames.ts"
 import * as WriteAheadLog from "./wal/writeAheadLog.ts"
 
@@ -62,5 +63,6 @@ export const make: (
     return opened
   }, Effect.provideService(Disk, disk))
   const maxEntryBytes = Math.floor(Math.max(maxRecordBytes / 2, maxRecordBytes - maxOverheadBytes))
-  return yield* Lifecycle.make(directory, maxEntryBytes, () => FileStats.bytesIn(directory), open)
+  const files = NamedFiles.make(disk, join(directory, sep))
+  return yield* Lifecycle.make(directory, maxEntryBytes, () => FileStats.bytesIn(directory), files, open)
 })

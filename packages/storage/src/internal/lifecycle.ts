@@ -6,6 +6,7 @@ import {
   type Identity,
   type Loaded,
   Locked,
+  type NamedFiles,
   Storage,
   StorageError,
   type StorageWrite,
@@ -15,6 +16,7 @@ import {
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Scope from "effect/Scope"
+import * as Stream from "effect/Stream"
 import * as DiskMonitor from "./disk/diskMonitor.ts"
 import { failed } from "./disk/file.ts"
 import { realPathOf } from "./disk/lockFile.ts"
@@ -22,7 +24,7 @@ import { realPathOf } from "./disk/lockFile.ts"
 type Calls = Storage["Service"]
 
 /** An open storage. */
-export interface Session extends Omit<Calls, "open" | "watch"> {
+export interface Session extends Omit<Calls, "open" | "watch" | "files"> {
   readonly loaded: Loaded
   /** The file currently being written. */
   readonly file: DiskMonitor.Watched["file"]
@@ -65,16 +67,26 @@ const withHolder = (path: string, error: StorageError): StorageError =>
     ? new StorageError({ reason: new Locked({ path: error.reason.path, isOwn: true }) })
     : error
 
+/** Runs a call only while the storage is open. */
+type Guard = <A, E>(call: (session: Session) => Effect.Effect<A, E>) => Effect.Effect<A, E | StorageError>
+
+const guarded = (files: NamedFiles, guard: Guard): NamedFiles => ({
+  write: (name, bytes) => guard(() => files.write(name, bytes)),
+  read: (name) => Stream.unwrap(guard(() => Effect.succeed(files.read(name)))),
+  remove: (name) => guard(() => files.remove(name))
+})
+
 /**
  * Builds a `Storage` for `path` from a backend's `open` function. One write can hold up to `maxEntryBytes` of entries.
- * Closing the scope cancels any snapshot in progress, waits for all other calls, and closes the storage.
+ * Closing the scope cancels any snapshot or named file in progress, waits for all other calls, and closes the storage.
  */
 export const make: (
   path: string,
   maxEntryBytes: number,
   size: () => number,
+  files: NamedFiles,
   open: (identity: Identity) => Effect.Effect<Session, StorageError, Scope.Scope>
-) => Effect.Effect<Calls, never, Scope.Scope> = Effect.fnUntraced(function*(path, maxEntryBytes, size, open) {
+) => Effect.Effect<Calls, never, Scope.Scope> = Effect.fnUntraced(function*(path, maxEntryBytes, size, files, open) {
   const scope = yield* Scope.Scope
   const calls = new InFlightCalls()
   const closing = yield* Deferred.make<never, StorageError>()
@@ -87,9 +99,14 @@ export const make: (
   }
 
   /** Runs a call uninterruptibly, so that its files cannot be closed while it is in flight. */
-  const withSession = <A>(call: (session: Session) => Effect.Effect<A, StorageError>): Effect.Effect<A, StorageError> =>
+  const withSession: Guard = <A, E>(call: (session: Session) => Effect.Effect<A, E>) =>
     Effect.uninterruptible(
-      Effect.suspend(() => (session === undefined ? Effect.fail(unavailable) : calls.track(call(session))))
+      Effect.suspend<A, E | StorageError, never>(() => session ? calls.track(call(session)) : Effect.fail(unavailable))
+    )
+
+  const untilClosed: Guard = (call) =>
+    Effect.uninterruptibleMask((restore) =>
+      withSession((current) => restore(Effect.raceFirst(call(current), Deferred.await(closing))))
     )
 
   const writeNow = (writes: ReadonlyArray<StorageWrite>, options?: WriteOptions): Effect.Effect<void, StorageError> => {
@@ -128,13 +145,8 @@ export const make: (
     open: openSession,
     write: Object.assign(write, { now: writeNow }),
     read: (from, to, maxBytes) => withSession((current) => current.read(from, to, maxBytes)),
-    // The only interruptible call, because a large snapshot can take a long time. Closing the storage interrupts it.
-    takeSnapshot: (index, bytes) =>
-      Effect.uninterruptibleMask((restore) =>
-        session === undefined
-          ? Effect.fail(unavailable)
-          : calls.track(restore(Effect.raceFirst(session.takeSnapshot(index, bytes), Deferred.await(closing))))
-      ),
+    takeSnapshot: (index, bytes) => untilClosed((current) => current.takeSnapshot(index, bytes)),
+    files: guarded(files, untilClosed),
     readSnapshot: (snapshot, offset, length) =>
       withSession((current) => current.readSnapshot(snapshot, offset, length)),
     keepAlarms: (text) => withSession((current) => current.keepAlarms(text)),

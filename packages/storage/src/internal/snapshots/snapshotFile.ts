@@ -123,6 +123,13 @@ export const seedOf = Effect.fnUntraced(function*(file: File) {
   return ~value >>> 0
 })
 
+/** Reads the size and checksum in the header, without verifying them. */
+export const statedBy = Effect.fnUntraced(function*(file: File) {
+  const header = Buffer.alloc(fieldsSize)
+  yield* readAll(file, header, 0)
+  return { size: header.readUIntLE(fieldsSize - 12, 6), checksum: header.readUInt32LE(fieldsSize - 4) }
+})
+
 /** Fails with `Corrupt` if the file's header or size does not match this snapshot. */
 export const verify = Effect.fnUntraced(function*(
   file: File,

@@ -1,0 +1,59 @@
+/**
+ * `Storage.files` for both backends. Each file has the snapshot format, with index 0. Versions before 0.6.0 ignore
+ * these files.
+ */
+import type { NamedFiles, StorageError } from "effect-raft/Storage"
+import * as Effect from "effect/Effect"
+import * as Stream from "effect/Stream"
+import { dirname } from "node:path"
+import type { Disk } from "./disk/disk.ts"
+import { failed } from "./disk/file.ts"
+import * as SnapshotFile from "./snapshots/snapshotFile.ts"
+
+const seed = 0
+const syncBytes = 16 * 1024 * 1024
+const chunkBytes = 4 * SnapshotFile.blockSize
+
+const write = <E>(disk: Disk, path: string, bytes: Stream.Stream<Uint8Array, E>) => {
+  const tempPath = `${path}.draft`
+  return Effect.scoped(Effect.gen(function*() {
+    const writer = new SnapshotFile.SnapshotWriter(yield* disk.open(tempPath, "empty"), seed, syncBytes)
+    yield* Stream.runForEach(bytes, (chunk) => writer.write(chunk))
+    yield* writer.complete(0)
+  })).pipe(
+    Effect.andThen(disk.rename(tempPath, path)),
+    Effect.onError(() => Effect.ignore(disk.remove(tempPath))),
+    Effect.andThen(disk.syncDirectory(dirname(path)))
+  )
+}
+
+const read = Effect.fnUntraced(function*(disk: Disk, path: string) {
+  if (!(yield* disk.exists(path))) return Stream.empty
+  const file = yield* disk.open(path, "read")
+  const stated = yield* SnapshotFile.statedBy(file)
+  yield* SnapshotFile.verify(file, seed, 0, stated)
+  const { size } = stated
+  return Stream.iterate(0, (offset) => offset + chunkBytes).pipe(
+    Stream.takeWhile((offset) => offset < size),
+    Stream.mapEffect((offset) => SnapshotFile.read(file, seed, size, offset, Math.min(chunkBytes, size - offset)))
+  )
+})
+
+const remove = Effect.fnUntraced(function*(disk: Disk, path: string) {
+  for (const each of [`${path}.draft`, path]) {
+    if (yield* disk.exists(each)) yield* Effect.andThen(disk.remove(each), disk.syncDirectory(dirname(path)))
+  }
+})
+
+/** Stores the file `name` at `<prefix><name>.state`. */
+export const make = (disk: Disk, prefix: string): NamedFiles => {
+  const pathOf = (name: string): Effect.Effect<string, StorageError> =>
+    /^[a-z0-9-]{1,64}$/.test(name)
+      ? Effect.succeed(`${prefix}${name}.state`)
+      : Effect.fail(failed("use", prefix, new Error(`${JSON.stringify(name)} is not a valid file name`)))
+  return {
+    write: (name, bytes) => Effect.flatMap(pathOf(name), (path) => write(disk, path, bytes)),
+    read: (name) => Stream.unwrap(Effect.flatMap(pathOf(name), (path) => read(disk, path))),
+    remove: (name) => Effect.flatMap(pathOf(name), (path) => remove(disk, path))
+  }
+}
