@@ -29,7 +29,8 @@ const Plain = Schema.Struct({
   departing: Members,
   promoting: Ids,
   replacement: Schema.optionalKey(Schema.Struct({ members: Ids, voters: Ids })),
-  lastChange: Schema.optionalKey(Schema.Natural)
+  lastChange: Schema.optionalKey(Schema.Natural),
+  removed: Schema.optionalKey(Schema.Array(Schema.Struct({ id: Schema.NonEmptyString, incarnation: Schema.Int })))
 })
 
 /** The smallest valid cluster ID (`origin`). The values 0 and 1 are reserved for clusters that have no ID. */

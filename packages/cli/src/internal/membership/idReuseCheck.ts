@@ -1,12 +1,8 @@
 /**
  * Rejects reuse of a former member's ID with an empty disk.
  *
- * Suppose that n3 is removed while n2 is offline, and a new node with an empty disk then takes the ID n3. If n2 never
- * learned the old n3's disk ID, it mistakes the new node for the old one. The new node has none of the old votes or
- * entries, so it and n2 could elect a leader that lacks acknowledged commands. An ID therefore stays bound to its disk
- * after removal.
- *
- * The check searches the members' event histories. The histories are bounded, so the check is best effort.
+ * The leader enforces the same rule (`RemovedMembers`), unless it runs 0.5.0 or older, or the removal was compacted
+ * below feature level 2. This check covers those cases. It searches the members' bounded event histories.
  */
 import type { LogPosition } from "effect-raft/engine"
 import type { HistoryEvent } from "effect-raft/Raft"

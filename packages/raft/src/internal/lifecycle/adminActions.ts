@@ -13,11 +13,13 @@ import type { Connection } from "../../Transport.ts"
 import type { CommandRouter } from "../commands/forwarding/commandRouter.ts"
 import type { Proposals } from "../commands/proposals.ts"
 import type { Applier } from "../driver/applier.ts"
+import type { Contacts } from "../driver/peers/contacts.ts"
 import type { AdminRequests, ChangeOptions } from "../driver/requests/adminRequests.ts"
 import type { SnapshotRepair } from "../driver/snapshots/snapshotRepair.ts"
 import type { EventHistory } from "../observability/history/eventHistory.ts"
 import type { NodeContext } from "./driverWiring.ts"
 import { validateChange } from "./memberValidation.ts"
+import * as ReturningMembers from "./returningMembers.ts"
 
 /** A backup that is complete and stored. */
 export interface BackupMade {
@@ -80,7 +82,7 @@ const checkTransfer = (state: State, to: NodeId): Effect.Effect<void, TransferEr
   return Effect.fail(new TransferError({ reason: "NotVoter", detail }))
 }
 
-interface Parts {
+interface Parts extends Pick<Contacts, "connectTo"> {
   readonly applier: Pick<Applier, "parts">
   readonly commands: Pick<CommandRouter, "appendNow">
   readonly events: EventHistory
@@ -91,7 +93,7 @@ interface Parts {
 
 export const make = (
   { alarms, config, current, spans }: NodeContext,
-  { applier, commands, events, operations, proposals, repair }: Parts,
+  { applier, commands, connectTo, events, operations, proposals, repair }: Parts,
   connection: Connection,
   stuck: StuckEntries | undefined
 ) => {
@@ -112,7 +114,8 @@ export const make = (
         const problem = validateChange(current.state, change, connection)
         if (problem !== undefined) return Effect.fail(new MembershipError({ reason: "Invalid", detail: problem }))
         const before = current.state.log.last
-        return operations.change(change, options).pipe(
+        return ReturningMembers.admit(current.state, change, connection, connectTo).pipe(
+          Effect.flatMap((admitted) => operations.change(admitted, options)),
           // A change that was already in effect returns an older index, and is not recorded.
           Effect.tap((index) => index > before ? record(describeChange(change), by) : Effect.void),
           Effect.tapErrorTag("Unknown", () => recordUnknown(change, by))

@@ -268,7 +268,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
     propose: (command: Uint8Array | string) => proposals.propose(command),
     proposeKnown: proposeKnown(proposals),
     read: (query: unknown, options: ReadOptions) => reads.read(query, options),
-    ...AdminActions.make(context, parts, connection, machine.stuck),
+    ...AdminActions.make(context, { ...parts, connectTo: publisher.connectTo }, connection, machine.stuck),
     finalize: Finalization.make(context, parts.events, stopped),
     readSnapshot: (request: ChunkRequest) => exportChunk(options.id, parts, request),
     summary: Effect.sync(() => LastResort.summarize(current.state)),

@@ -52,6 +52,8 @@ export interface Membership {
    * compaction may discard the entry itself. Older versions never set it.
    */
   readonly lastChange?: Index
+  /** The latest removed members and their disk IDs, oldest first. Absent below feature level 2. */
+  readonly removed?: ReadonlyArray<{ readonly id: NodeId; readonly incarnation: number }>
 }
 
 /** A membership change that an operator can request. */

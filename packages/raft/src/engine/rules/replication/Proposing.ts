@@ -4,6 +4,7 @@ import type { Propose } from "../../data/Input.ts"
 import * as Log from "../../data/Log.ts"
 import type { NodeId } from "../../data/LogPosition.ts"
 import type * as Membership from "../../data/membership/Membership.ts"
+import * as RemovedMembers from "../../data/membership/RemovedMembers.ts"
 import { type Next, next, write } from "../../data/Next.ts"
 import type { Output } from "../../data/Output.ts"
 import * as Progress from "../../data/Progress.ts"
@@ -29,15 +30,21 @@ export const addToLog = (
   const from = state.log.last + 1
   const to = state.log.last + count
   const runs = [{ start: from, term: state.term }]
-  const memberships = membership === undefined ? noMemberships : [{ index: from, membership: asEntry(membership) }]
+  const memberships = membership === undefined
+    ? noMemberships
+    : [{ index: from, membership: asEntry(state, membership) }]
   const log = Log.append(state.log, runs, to, memberships, bytes)
   const append = { from, to, runs, batch, memberships }
   return write(state, hardState === undefined ? { log, append } : { log, append, hardState })
 }
 
-/** Strips `lastChange`, which belongs only in snapshots and in the last compacted entry. */
-const asEntry = (membership: Membership.Membership): Membership.Membership =>
-  membership.lastChange === undefined ? membership : Struct.omit(membership, ["lastChange"])
+/** Lists the removed members. Strips `lastChange`, which belongs only in snapshots and in the last compacted entry. */
+const asEntry = ({ log, role }: State<Leader>, membership: Membership.Membership): Membership.Membership =>
+  RemovedMembers.carryOver(
+    log,
+    membership.lastChange === undefined ? membership : Struct.omit(membership, ["lastChange"]),
+    (id) => Progress.find(role.progress, id)?.incarnation
+  )
 
 export const noMemberships: ReadonlyArray<Log.MembershipEntry> = []
 

@@ -2,12 +2,17 @@
  * Multiplexes a transport's side-channel messages (`Notes`) among a node's components. The first byte of each message
  * identifies its channel.
  */
+import type { NodeId } from "../../../engine/data/LogPosition.ts"
 import type { Notes } from "../../../Transport.ts"
 
 /** Channel numbers are part of the wire protocol: never reassign one. Older versions use 1. */
 const channels = { commands: 2, clients: 3, operators: 4, leaders: 5, states: 6, events: 7, rebuilds: 8 } as const
 
 export type Channel = keyof typeof channels
+
+/** Whether a node may be connected. Sends a message on channel 0, which every version ignores. */
+export const isConnected = (notes: Notes | undefined, node: NodeId): boolean =>
+  notes === undefined || notes.isReadBy?.(node) === false || notes.send(node, Uint8Array.of(0))
 
 /** Returns a function that opens one channel. Without `notes`, nothing is sent or received. */
 export const share = (notes: Notes | undefined): (channel: Channel) => Notes => {

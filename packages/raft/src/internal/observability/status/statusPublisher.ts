@@ -2,13 +2,13 @@
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import * as SubscriptionRef from "effect/SubscriptionRef"
-import * as Log from "../../../engine/data/Log.ts"
-import { type Member, reachable } from "../../../engine/data/membership/Membership.ts"
+import type { Member } from "../../../engine/data/membership/Membership.ts"
 import type { State } from "../../../engine/data/State.ts"
 import * as Describe from "../../../engine/Describe.ts"
 import type { Fatal } from "../../../RaftError.ts"
 import { StateMachine } from "../../../StateMachine.ts"
 import { Storage } from "../../../Storage.ts"
+import { type Contacts, makeContacts } from "../../driver/peers/contacts.ts"
 import type { EventHistory } from "../history/eventHistory.ts"
 import type { LeaderHistory } from "../history/leaderHistory.ts"
 import * as Metrics from "../metrics/metrics.ts"
@@ -20,6 +20,7 @@ import * as RecoveryStart from "./recoveryStart.ts"
 import * as Status from "./status.ts"
 
 export interface StatusPublisher {
+  readonly connectTo: Contacts["connectTo"]
   readonly status: Effect.Effect<Status.Status>
   /** Emits the current status, and again after each change that `Status.differs` detects. */
   readonly changes: Stream.Stream<Status.Status>
@@ -35,16 +36,6 @@ export interface Options extends Omit<Metrics.Options, "status" | "watch"> {
   readonly queryTime: { readonly onIteration: (after: State) => void }
   /** The members in this node's `bootstrap` option. Their addresses may be newer than those in the log. */
   readonly fallbacks: ReadonlyArray<Member>
-}
-
-/**
- * The members that this node connects to. A removed node's log may lack the latest membership, so such a node also
- * connects to the members that a peer has reported (`State.successors`).
- */
-const contactsOf = ({ log, successors }: State): ReadonlyArray<Member> => {
-  const members = reachable(Log.membership(log))
-  const others = successors?.members.filter(({ id }) => !members.some((member) => member.id === id)) ?? []
-  return [...members, ...others]
 }
 
 const both = (first: Effect.Effect<void> | undefined, second: Effect.Effect<void> | undefined) =>
@@ -86,7 +77,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
     ...report()
   })
   const published = yield* SubscriptionRef.make(statusNow())
-  const setMembers = (state: State) => connection.setMembers(contactsOf(state), fallbacks)
+  const { connectTo, setMembers } = makeContacts(connection, current, fallbacks)
   yield* setMembers(current.state)
   const watch = new UnreachableMembers()
   const localHealth = new LocalHealth.LocalHealth()
@@ -109,6 +100,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
   })
 
   const publisher: StatusPublisher = {
+    connectTo,
     status: Effect.sync(statusNow),
     // A new subscriber first receives the current status, not the last published one.
     changes: Stream.map(SubscriptionRef.changes(published), (status, i) => i === 0 ? statusNow() : status),

@@ -1,0 +1,33 @@
+/**
+ * The nodes that this node connects to. A removed node's log may lack the latest membership, so such a node also
+ * connects to the members that a peer has reported (`State.successors`).
+ */
+import * as Arr from "effect/Array"
+import * as Effect from "effect/Effect"
+import type * as Scope from "effect/Scope"
+import * as Log from "../../../engine/data/Log.ts"
+import { type Member, reachable } from "../../../engine/data/membership/Membership.ts"
+import type { State } from "../../../engine/data/State.ts"
+import type { Connection } from "../../../Transport.ts"
+import type { Current } from "../loop.ts"
+
+export interface Contacts {
+  /** Must be called when the membership or `successors` has changed. */
+  readonly setMembers: (state: State) => Effect.Effect<void>
+  /** Connects to a node that is not a member, until the scope closes. */
+  readonly connectTo: (node: Member) => Effect.Effect<void, never, Scope.Scope>
+}
+
+export const makeContacts = (connection: Connection, current: Current, fallbacks: ReadonlyArray<Member>): Contacts => {
+  const guests: Array<Member> = []
+  const setMembers = ({ log, successors }: State) => {
+    const all = [...reachable(Log.membership(log)), ...successors?.members ?? [], ...guests]
+    return connection.setMembers(Arr.dedupeWith(all, (one, other) => one.id === other.id), fallbacks)
+  }
+  const update = (change: () => unknown) => Effect.andThen(Effect.sync(change), () => setMembers(current.state))
+  return {
+    setMembers,
+    connectTo: (node) =>
+      Effect.acquireRelease(update(() => guests.push(node)), () => update(() => guests.splice(guests.indexOf(node), 1)))
+  }
+}
