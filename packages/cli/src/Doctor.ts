@@ -66,23 +66,24 @@ export const command = Command.make(
     const databases = yield* Effect.forEach(paths, (path) => Examine.examine(path, report.owner?.incarnation))
     const aheadOfLog = yield* AheadOfLog.confirm(report, databases)
     const isLogIntact = isIntact(report) && !hasLostEnd(report, aheadOfLog)
+    const isTrusted = isLogIntact && !report.isDiverged
     yield* Output.print(json, format(report, databases, aheadOfLog, listsSources), {
       ...report,
-      isSound: isLogIntact && !report.areAlarmsUnreadable &&
+      isSound: isTrusted && !report.areAlarmsUnreadable &&
         databases.every(({ state }) => state === "intact" || state === "missing"),
       advice: CorruptionAdvice.of(report, hasLostEnd(report, aheadOfLog)),
       sources: RecoverySources.of(report, databases),
       ...databases.length > 0 && { databases },
       ...aheadOfLog.length > 0 && { aheadOfLog }
     })
-    yield* exitFor(isLogIntact, databases)
+    yield* exitFor(isTrusted, databases)
     if (report.areAlarmsUnreadable) return yield* new Failure({ code: 2 })
   })
 ).pipe(
   Command.withShortDescription("Check a node's data directory for corruption"),
   Command.withDescription(
     "Prints the contents of a node's data directory, verifies every checksum, and checks the node's SQL database. "
-      + "Read-only; the node may be running. Exit codes: 0 intact, 1 corruption found, 2 not checked."
+      + "Read-only; the node may be running. Exit codes: 0 intact, 1 corrupt or diverged, 2 not checked."
   ),
   Command.withExamples([
     { command: "effect-raft doctor /var/lib/kv", description: "Check a node" },
@@ -131,9 +132,9 @@ const withProcedure = (error: OfBackup): OfBackup => {
   return wasUsed ? new Failure({ code: 2, sentence: text.join("\n") }) : error
 }
 
-const exitFor = (isLogIntact: boolean, databases: ReadonlyArray<Examine.Examined>): Effect.Effect<void, Failure> => {
+const exitFor = (isTrusted: boolean, databases: ReadonlyArray<Examine.Examined>): Effect.Effect<void, Failure> => {
   const states = databases.map(({ state }) => state)
-  if (!isLogIntact || states.includes("corrupt")) return Effect.fail(new Failure({ code: 1 }))
+  if (!isTrusted || states.includes("corrupt")) return Effect.fail(new Failure({ code: 1 }))
   return states.includes("unchecked") ? Effect.fail(new Failure({ code: 2 })) : Effect.void
 }
 
@@ -224,6 +225,9 @@ const wrongChecksum = "WARNING: the log and every snapshot block are intact, but
   + "wrong. Version 0.5.0 wrote such snapshots before Node 24.15. Upgrade the node, send one write, and run "
   + "`effect-raft snapshot`."
 
+const diverged = "DIVERGED: all checksums are valid, but no majority has confirmed the stored state. "
+  + "Run `effect-raft explain` for the next step."
+
 const verdict = (report: Inspection.Report, ahead: ReadonlyArray<AheadOfLog.Ahead>): ReadonlyArray<string> => {
   const { damage, isUnfinished, olderSnapshotDamage = [] } = report
   const tornWrite = "The log ends with a torn write. This is normal after a crash, and no data is lost; "
@@ -235,7 +239,8 @@ const verdict = (report: Inspection.Report, ahead: ReadonlyArray<AheadOfLog.Ahea
     return ["INCOMPLETE: the restore of this node was interrupted. Run `effect-raft restore` again."]
   }
   if (advice === undefined) {
-    return [report.hasWrongSnapshotChecksum ? wrongChecksum : "OK: all checksums are valid.", ...warnings]
+    const valid = report.isDiverged ? diverged : "OK: all checksums are valid."
+    return [report.hasWrongSnapshotChecksum ? wrongChecksum : valid, ...warnings]
   }
   const { meaning, steps } = advice
   return [

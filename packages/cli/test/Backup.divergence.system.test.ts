@@ -78,7 +78,9 @@ it.live.each(["files", "sqlite"])(
       for (const command of [["doctor"], ["doctor", "--sources"], ["doctor", "--json"], ["last-resort"]]) {
         const { code, out } = yield* effectRaft(...command, join(root, "n2"))
         assert.include(out, "the state of n2 has diverged from n1, n3")
-        assert.strictEqual(code, 0)
+        assert.strictEqual(code, command[0] === "doctor" ? 1 : 0)
+        assert.notMatch(out, /OK:|"isSound": ?true/)
+        if (command[1] === "--sources") assert.match(out, /snapshot \(MAY BE WRONG\).*--allow-diverged/)
         assert.notInclude((yield* effectRaft(...command, join(root, "n1"))).out, "diverge")
       }
     }).pipe(Effect.provide(TestConsole.layer))

@@ -115,6 +115,10 @@ export interface Report {
   readonly areAlarmsUnreadable?: true
   /** Why the node's state or latest snapshot may have diverged. Absent if no unresolved divergence is stored. */
   readonly divergence?: string
+  /** Set if the node was outvoted or tied, and no majority has confirmed its state since. */
+  readonly isDiverged?: true
+  /** Without `isDiverged`, only the snapshots up to this index may hold a diverged state. Absent if none may. */
+  readonly suspectUpTo?: number
   /**
    * Whether a restore into this storage was interrupted. A node started on the storage waits for a leader, and the next
    * restore overwrites the storage.
@@ -166,6 +170,7 @@ export const inspect = (directory: string): Effect.Effect<Report, NotAStorage | 
     const otherSnapshots = yield* intactSnapshots(path, found, isSnapshotWhole ? snapshot.index : undefined)
     const latest = (snapshot ?? otherSnapshots.at(-1))?.index ?? Number.POSITIVE_INFINITY
     const divergence = Divergence.whySuspect(owner?.node ?? "", found.alarms, log, latest)
+    const suspectUpTo = Divergence.suspectUpTo(owner?.node ?? "", found.alarms, log)
     const report: Report = {
       directory: path,
       owner,
@@ -184,6 +189,7 @@ export const inspect = (directory: string): Effect.Effect<Report, NotAStorage | 
       ...found.isTrimmed === true && { isTrimmed: true },
       ...!isJson(found.alarms ?? "{}") && { areAlarmsUnreadable: true },
       ...divergence !== undefined && { divergence },
+      ...Number.isFinite(suspectUpTo) ? suspectUpTo > 0 && { suspectUpTo } : { isDiverged: true },
       ...stateFiles.length > 0 && { stateFiles },
       ...olderSnapshotDamage.length > 0 && { olderSnapshotDamage },
       ...otherSnapshots.length > 0 && { otherSnapshots },

@@ -97,14 +97,9 @@ const pendingChangeOf = (id: string, { promoting, replacement }: Membership.Memb
 }
 
 /** Describes the snapshot transfer to a member, if there is one. */
-const transferOf = ({ id, isSnapshotWithheld, snapshot }: Explain.MemberView, poll: PollNodes.PollNodes) => {
+const transferOf = ({ isSnapshotWithheld, snapshot }: Explain.MemberView) => {
   if (snapshot === undefined) return undefined
-  if (isSnapshotWithheld === true) return SnapshotText.withheld
-  const progress = SnapshotText.progress(snapshot)
-  // A tied member discards all chunks.
-  return poll.responses.get(id)?.alarms?.some(({ members }) => members?.includes(id)) === true
-    ? `${progress}, but a divergence may block the transfer: run \`effect-raft explain ${id}\``
-    : progress
+  return isSnapshotWithheld === true ? SnapshotText.withheld : SnapshotText.progress(snapshot)
 }
 
 const notesOf = (
@@ -122,7 +117,7 @@ const notesOf = (
     stopped?.message,
     // Show `damage` only for older nodes. Newer versions report corruption as an alarm.
     alarms === undefined ? damage : undefined,
-    view && transferOf(view, poll),
+    view && transferOf(view),
     leaderView && pendingChangeOf(id, leaderView.membership)
   ].filter((note) => note !== undefined)
 }

@@ -133,7 +133,8 @@ export const procedure = (report: Report | undefined): ReadonlyArray<string> => 
   "Stop all nodes. Run `effect-raft doctor --sources PATH` on each data directory, and on any SQL database that it does "
   + "not list. Run `effect-raft verify BACKUP` on your latest backups. Choose the source with the highest term, then "
   + "the highest last entry; on a tie, one that keeps all services, as backups do. Where a term is unknown, compare "
-  + "last entries. A log or replay may end in entries that were never committed. Before you choose one, save each "
+  + "last entries. Rank a source that MAY BE WRONG last. "
+  + "A log or replay may end in entries that were never committed. Before you choose one, save each "
   + "snapshot, database or backup with an unknown term or a higher last entry, and check them later for missing "
   + "writes. Ignore backups of other clusters, and backups or orphaned files from before the `recover` of a past incident. "
   + "An import shows its own entry and term, but counts as its source.",
