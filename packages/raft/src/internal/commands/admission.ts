@@ -4,6 +4,9 @@
  * It covers every command: those from local callers, those from remote clients and, on the leader, those that other
  * nodes forward. If a member could not apply a logged command, that member would be blocked. A command that is too
  * large for a disk or a message would block the whole cluster.
+ *
+ * A command with a fallback is admitted, and is replaced only when it is sent to the leader or appended. It therefore
+ * keeps its place among the caller's commands, and survives a rollback that starts while it is in flight.
  */
 import { Busy } from "../../RaftError.ts"
 import type { CommandCheck, OtherMember, StateMachine } from "../../StateMachine.ts"
@@ -13,6 +16,8 @@ export interface Options {
   readonly checkFor: StateMachine["Service"]["checkFor"]
   /** The metadata of the other members. Returns a new array after each change. */
   readonly others: () => ReadonlyArray<OtherMember>
+  /** Whether `others` omits a member that has participated in the cluster. */
+  readonly hasUnknownMember?: () => boolean
   /** The capabilities that the cluster has enabled. Returns a new array after each change. */
   readonly agreed?: () => ReadonlyArray<string>
   /** Called with the reason whenever a command is rejected because a member does not support it. */
@@ -24,6 +29,9 @@ export interface Options {
  * permanent.
  */
 export type Rejection = Busy | RangeError | TypeError
+
+/** Returns the command to log instead; undefined to log the command itself. */
+export type Fallback = (command: Uint8Array | string) => Uint8Array | undefined
 
 /** The retry delay suggested to callers while members run another version, in milliseconds. */
 const retryAfter = 1000
@@ -66,8 +74,24 @@ export class Admission {
     const obstacle = check.obstacle(command, isKnown)
     if (obstacle === undefined) return undefined
     if (obstacle.isFinal === true) return new TypeError(obstacle.reason)
+    if (this.fallback("forward")?.(command) !== undefined) return undefined
     onBusy(obstacle.reason)
     return new Busy({ kind: "Unsupported", retryAfter, reason: obstacle.reason })
+  }
+
+  /**
+   * Returns undefined if no command needs to be replaced. Only the leader considers members whose version it does not
+   * know, because it may know them when a follower does not.
+   */
+  fallback(step: "forward" | "append"): Fallback | undefined {
+    const { check, options } = this
+    if (check?.fallback === undefined) return undefined
+    const hasUnknownMember = step === "append" && options.hasUnknownMember?.() === true
+    if (check.isUniform && !hasUnknownMember) return undefined
+    return (command) => {
+      const other = check.fallback?.(command, hasUnknownMember)
+      return other !== undefined && other.length <= options.maxCommandBytes ? other : undefined
+    }
   }
 
   /** Whether commands of up to `bytes` bytes can skip the check, provided that they are already validated. */

@@ -97,7 +97,7 @@ export class Proposals {
   private readonly limits: Limits
   private readonly batch: Limits
   private readonly wake: () => void
-  private readonly admission: Pick<Admission, "check" | "rejectionOf">
+  private readonly admission: Pick<Admission, "check" | "fallback" | "rejectionOf">
   private readonly isBlocked: () => boolean
   private bytes = 0
   private readonly buffer = new CommandBuffer()
@@ -113,7 +113,7 @@ export class Proposals {
   constructor(
     config: Config,
     wake: () => void,
-    admission: Pick<Admission, "check" | "rejectionOf">,
+    admission: Pick<Admission, "check" | "fallback" | "rejectionOf">,
     isBlocked: () => boolean = () => false
   ) {
     this.config = config
@@ -195,6 +195,10 @@ export class Proposals {
     const [first] = proposed
     if (first === undefined) return undefined
     const { arrivals } = first
+    const fallback = this.admission.fallback("append")
+    if (fallback !== undefined) {
+      return Entries.commands(0, 0, proposed.map(({ payload }) => fallback(payload) ?? payload))
+    }
     // Optimization: reuse the encoded entries if the batch is exactly the commands that arrived together.
     const isWhole = proposed.length === arrivals.rows.ends.length
       && proposed.every((each, offset) => each.arrivals === arrivals && each.offset === offset)

@@ -38,6 +38,7 @@ const makeAdmission = Effect.fnUntraced(function*({ config, handshake }: Options
     maxCommandBytes: config.maxCommandBytes,
     checkFor,
     others: () => handshake.members,
+    hasUnknownMember: () => handshake.hasUnknownMember,
     agreed: () => sessionTable.agreed,
     onBusy: (reason) => void (handshake.isNew(reason) && run(Effect.logWarning(reason)))
   })

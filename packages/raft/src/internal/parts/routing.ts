@@ -55,6 +55,11 @@ export const checkFor =
       },
       misconfiguration: ofTyped?.misconfiguration
         ?? ofParts.flatMap(({ check }) => check?.misconfiguration ?? [])[0],
+      fallback: ofTyped?.fallback &&
+        ((command, hasUnknownMember) =>
+          TypedCommands.isTyped(command) && pending(SnapshotSections.typedId) === undefined
+            ? ofTyped.fallback?.(command, hasUnknownMember)
+            : undefined),
       obstacle: (command, isKnown) => {
         if (typed !== undefined && TypedCommands.isTyped(command)) {
           return obstacleOf(SnapshotSections.typedId, ofTyped, command, isKnown)

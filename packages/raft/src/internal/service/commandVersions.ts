@@ -2,12 +2,21 @@
  * Versions of a command.
  *
  * Each version is a separate command in the log: `Charge`, `Charge@2`, and so on. A service's commands and handlers are
- * keyed by these names, so that the state machine and the admission check need not know about versions. Callers see
- * only the tag, `Charge`.
+ * keyed by these names, so that the state machine need not know about versions. Callers see only the tag, `Charge`, and
+ * always submit the newest version; `commandFallback.ts` replaces it during a rollout.
  */
+import * as PayloadEncoder from "./codec/payloadEncoder.ts"
+import * as StrictDecoder from "./codec/strictDecoder.ts"
 import type { Described, Operation } from "./registry.ts"
+import { tryOr } from "./resourceErrors.ts"
 
 const nameOf = (tag: string, version: number): string => version === 1 ? tag : `${tag}@${version}`
+
+const versionIn = (name: string): number => Number(name.slice(name.lastIndexOf("@") + 1))
+
+/** Maps `Charge@3` to `Charge@2`, and `Charge@2` to `Charge`. */
+export const previousNameOf = (name: string): string =>
+  nameOf(name.slice(0, name.lastIndexOf("@")), versionIn(name) - 1)
 
 /** Keys the commands of a definition by their names in the log. Throws if a version is invalid. */
 export const commandsOf = (
@@ -38,13 +47,59 @@ export interface Callable {
 }
 
 export const callable = (operations: Described["commands"]): ReadonlyArray<Callable> =>
-  Object.entries(operations).map(([name, operation]) => ({ tag: operation.tag ?? name, name, operation }))
+  Object.entries(operations).filter(([, { isPrevious }]) => isPrevious !== true)
+    .map(([name, operation]) => ({ tag: operation.tag ?? name, name, operation }))
 
 /** Maps a command's name in the log, without the service's prefix, to its tag. */
 export const tagOf = ({ commands }: Pick<Described, "commands">, name: string): string => commands[name]?.tag ?? name
 
-/** Keys a service's handlers like its commands. */
-export const handlersOf = ({ commands }: Described, handlers: object): object => {
-  const names = new Map(callable(commands).map(({ name, tag }) => [tag, name]))
-  return Object.fromEntries(Object.entries(handlers).map(([tag, handler]) => [names.get(tag) ?? tag, handler]))
+/** An entry of the `previous` option of `toLayer`. */
+type Previous = ((...args: never) => unknown) | { readonly payload: Operation["payload"]; readonly handler: unknown }
+
+/** Converts JSON between two payload schemas that decode to the same type. */
+const conversionsOf = (current: Operation["payload"], previous: Operation["payload"]): Partial<Operation> => {
+  if (current === previous) return { downgrade: (json) => json }
+  const [encode, encodePrevious] = [PayloadEncoder.make(current).encode, PayloadEncoder.make(previous).encode]
+  const [decode, decodePrevious] = [StrictDecoder.decoder(current), StrictDecoder.decoder(previous)]
+  return {
+    downgrade: (json) => encodePrevious(decode(json)),
+    upgrade: (json) => {
+      try {
+        decode(json)
+        return json
+      } catch {
+        return tryOr(() => encode(decodePrevious(json)), json)
+      }
+    }
+  }
+}
+
+/** Returns the commands and handlers that a node runs, including the previous versions, by their names in the log. */
+export const hosted = (
+  described: Described,
+  current: object,
+  previous: Readonly<Record<string, Previous | undefined>>
+): { readonly commands: Described["commands"]; readonly handlers: object } => {
+  const byTag = new Map(callable(described.commands).map((each) => [each.tag, each]))
+  const handlers = new Map<string, unknown>(
+    Object.entries(current).map(([tag, handler]) => [byTag.get(tag)?.name ?? tag, handler])
+  )
+  let { commands } = described
+  for (const [tag, given] of Object.entries(previous)) {
+    if (given === undefined) continue
+    const { name = tag, operation } = byTag.get(tag) ?? {}
+    if (operation === undefined || name === tag) {
+      throw new TypeError(
+        `\`previous\` lists ${described.id}.${tag}, which must be a command with a \`version\` above 1`
+      )
+    }
+    const { handler, payload } = typeof given === "function" ? { handler: given, payload: operation.payload } : given
+    handlers.set(previousNameOf(name), handler)
+    commands = {
+      ...commands,
+      [name]: { ...operation, ...conversionsOf(operation.payload, payload) },
+      [previousNameOf(name)]: { ...operation, payload, version: versionIn(name) - 1, isPrevious: true }
+    }
+  }
+  return { commands, handlers: Object.fromEntries(handlers) }
 }

@@ -75,7 +75,8 @@ const payloadSchema = (payload: Codec | Fields = {}): Codec =>
  * call fails with that error.
  *
  * Raise `version` (default: 1) whenever you change what the command does. The log records the version, so the new
- * handler never runs on old entries.
+ * handler never runs on old entries. Callers get `Busy` during the rollout, unless you keep the old handler; see
+ * `PreviousHandlers`.
  *
  * @category constructors
  * @since 0.1.0
@@ -217,6 +218,15 @@ export type Handlers<D extends Definition> =
  */
 export type ClusterTime = number & { readonly "no date"?: never }
 
+type CommandFunction<D extends Definition, T extends keyof D["commands"]> = (
+  state: D["state"]["Type"],
+  payload: PayloadOf<D["commands"][T]>,
+  at: LogPosition,
+  now: ClusterTime
+) =>
+  | readonly [state: D["state"]["Type"], reply: ReplyOf<D["commands"][T]>]
+  | Result.Result<never, ErrorOf<D["commands"][T]>>
+
 /**
  * The handlers that `toLayer` accepts: `Handlers`, extended with the cluster time and declared errors.
  *
@@ -229,16 +239,7 @@ export type ClusterTime = number & { readonly "no date"?: never }
  * @since 0.1.0
  */
 export type Functions<D extends Definition> =
-  & {
-    readonly [T in keyof D["commands"]]: (
-      state: D["state"]["Type"],
-      payload: PayloadOf<D["commands"][T]>,
-      at: LogPosition,
-      now: ClusterTime
-    ) =>
-      | readonly [state: D["state"]["Type"], reply: ReplyOf<D["commands"][T]>]
-      | Result.Result<never, ErrorOf<D["commands"][T]>>
-  }
+  & { readonly [T in keyof D["commands"]]: CommandFunction<D, T> }
   & {
     readonly [T in keyof D["queries"]]: (
       state: D["state"]["Type"],
@@ -247,6 +248,23 @@ export type Functions<D extends Definition> =
       now: ClusterTime
     ) => ReplyOf<D["queries"][T]>
   }
+
+/**
+ * The `previous` option of `toLayer`: for a command with a `version`, the handler of the version before it. Calls use
+ * that handler until all members have the new version, and again during a rollback.
+ *
+ * If the payload changed too, pass `{ payload, handler }`. `payload` is the old schema with a transformation to the new
+ * payload type, which `handler` receives.
+ *
+ * @category models
+ * @since 0.6.0
+ */
+export type PreviousHandlers<D extends Definition> = {
+  readonly [T in keyof D["commands"]]?:
+    | CommandFunction<D, T>
+    | { readonly payload: Schema.Codec<PayloadOf<D["commands"][T]>, unknown>; readonly handler: CommandFunction<D, T> }
+    | undefined
+}
 
 /**
  * A state migration: the state schema of an older version of the service, and the function that converts such a state
@@ -350,12 +368,12 @@ export interface ServiceClass<Self, Id extends string, D extends Definition>
 {
   /**
    * Creates nodes that start from the state `initial` and run `handlers`. Both arguments must be the same on every node
-   * of a cluster, including after an upgrade.
+   * of a cluster, including after an upgrade. To change a handler, raise the `version` of its command.
    */
   readonly toLayer: (
     initial: D["state"]["Type"],
     handlers: Functions<D>,
-    options?: LayerOptions<D["state"]["Type"]>
+    options?: LayerOptions<D["state"]["Type"]> & { readonly previous?: PreviousHandlers<D> | undefined }
   ) => NodeLayer<Self>
   /** Encodes a command in its log format, for tests and for tools that read a log. */
   readonly encodeCommand: <T extends keyof D["commands"] & string>(

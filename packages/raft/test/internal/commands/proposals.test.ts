@@ -210,7 +210,7 @@ describe("commands", () => {
   it.effect("pass the admission check once, however they are batched", () =>
     Effect.gen(function*() {
       let checks = 0
-      const admission = { check: uniform, rejectionOf: () => (checks++, undefined) }
+      const admission = { check: uniform, fallback: () => undefined, rejectionOf: () => (checks++, undefined) }
       const { add, propose } = make({ maxEntriesPerMessage: 2 }, admission)
       for (const command of ["a", "b", "c", "d"]) yield* propose(command)
       assert.deepStrictEqual([add(0, 1).length, add(0, 3).length, checks], [2, 2, 4])

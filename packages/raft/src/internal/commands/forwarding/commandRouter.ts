@@ -56,7 +56,7 @@ export interface Options {
   /** The capabilities that all members have, including this node; see `StateMachine.abilities`. */
   readonly common: () => ReadonlyArray<string>
   readonly wake: () => void
-  readonly admission: Pick<Admission, "admitsAll" | "rejectionOf">
+  readonly admission: Pick<Admission, "admitsAll" | "fallback" | "rejectionOf">
   readonly checksCommands: (node: NodeId) => boolean
   readonly limits: {
     readonly electionTimeout: number
@@ -110,6 +110,7 @@ export class CommandRouter implements CommandSource {
       sessionTable,
       generateKey,
       send: (to, message) => this.send(to, message),
+      fallback: () => options.admission.fallback("forward"),
       retransmitTimeout: 2 * limits.heartbeatInterval,
       maxMessageBytes: limits.maxMessageBytes,
       maxEntriesPerMessage: limits.maxEntriesPerMessage

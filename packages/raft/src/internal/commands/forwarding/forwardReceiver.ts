@@ -65,7 +65,7 @@ export interface Options {
   /** How long senders back off when the leader is overloaded, in milliseconds. */
   readonly pause: number
   readonly respond: (to: NodeId, respond: LeaderResponse) => void
-  readonly admission: Pick<Admission, "admitsAll" | "rejectionOf">
+  readonly admission: Pick<Admission, "admitsAll" | "fallback" | "rejectionOf">
   /** Whether a node runs the admission check on the commands that it forwards. */
   readonly checksCommands: (node: NodeId) => boolean
 }
@@ -194,14 +194,17 @@ export class ForwardReceiver {
     return { _tag: "Propose", now, batch: handle, count: ends.length, bytes: bytes.length, isAwaited }
   }
 
-  /** Replaces each command that fails the admission check with a cancellation. */
+  /** Replaces each command that fails the admission check with its fallback or a cancellation. */
   private admit(from: NodeId, commands: Commands): Rows {
     const { checksCommands, admission } = this.options
     const isKnown = checksCommands(from)
+    const fallback = admission.fallback("append")
     // Optimization: skip decoding if the admission check accepts every command of this size.
-    if (isKnown && admission.admitsAll(commands.bytes.length)) return commands
+    if (isKnown && fallback === undefined && admission.admitsAll(commands.bytes.length)) return commands
     const entries = split(commands).map((bytes): Rows => {
       const { command, numbered } = decode(bytes.subarray(1)) ?? {}
+      const other = command && fallback?.(command)
+      if (numbered !== undefined && other !== undefined) return rowOf({ numbered, command: other })
       const isRejected = command !== undefined && admission.rejectionOf(command, command.length, isKnown) !== undefined
       return numbered !== undefined && isRejected
         ? rowOf({ numbered, isCancelled: true })

@@ -14,6 +14,7 @@ import type { Index, NodeId, Term } from "../../../engine/data/LogPosition.ts"
 import { Busy, Unknown } from "../../../RaftError.ts"
 import { Backoff } from "../../../shared/Backoff.ts"
 import { hasCapacity, type Limits } from "../../primitives/batchLimits.ts"
+import type { Fallback } from "../admission.ts"
 import { maxSizeOf, Writer } from "../entryFormat.ts"
 import * as SessionKey from "../sessions/sessionKey.ts"
 import type { SessionTable } from "../sessions/sessionTable.ts"
@@ -59,6 +60,8 @@ export interface Options {
   readonly generateKey: () => Uint8Array
   /** Returns false if the message was certainly not sent. */
   readonly send: (to: NodeId, message: ForwardingMessage) => boolean
+  /** See `Admission.fallback`. Each transmission decides anew, because a new leader may run another version. */
+  readonly fallback?: () => Fallback | undefined
   /** The initial retransmission timeout, in milliseconds. Each expiry resends all commands and doubles the timeout. */
   readonly retransmitTimeout: number
   /** The maximum bytes per message, unless a single command is larger. */
@@ -289,11 +292,12 @@ export class ForwardSender {
     const { limits, session } = this
     if (session === undefined) return undefined
     const entries = new Writer(typicalCommandBytes * Math.min(limits.count, this.commands.length))
+    const fallback = this.options.fallback?.()
     let last = 0
     const first = this.next
     for (let offset = Math.max(0, first - this.first); offset < this.commands.length; offset++) {
       const command = this.commands[offset]
-      const payload = command?.payload
+      const payload = command?.payload === undefined ? undefined : fallback?.(command.payload) ?? command.payload
       if (command === undefined || !hasCapacity(limits, entries.count, entries.size, maxSizeOf(payload))) break
       const number = this.first + offset
       if (command.receiver === undefined) continue

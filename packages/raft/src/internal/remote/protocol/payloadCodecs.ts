@@ -15,6 +15,8 @@ export interface Operation {
   readonly payload: Codec
   /** Removes all fields from a payload. Defined only if the payload's schema has no fields. */
   readonly prune?: ReturnType<typeof PayloadEncoder.prunerOf>
+  /** Converts the payload of a client that has the previous version of the command. */
+  readonly upgrade?: ((json: unknown) => unknown) | undefined
   readonly success: Codec
   readonly error: Codec | undefined
 }
@@ -41,10 +43,11 @@ const resultCodecOf = (success: Schema.Codec<unknown, unknown>): Codec => {
 export const of = ({ commands, prefix = "", queries }: Described) => {
   const all = (operations: Described["commands"]): ReadonlyMap<string, Operation> =>
     new Map(
-      callable(operations).map(({ name, operation: { error, payload, success }, tag }) => [tag, {
+      callable(operations).map(({ name, operation: { error, payload, success, upgrade }, tag }) => [tag, {
         name: prefix + name,
         payload: PayloadEncoder.make(payload),
         prune: PayloadEncoder.prunerOf(payload),
+        upgrade,
         success: resultCodecOf(success),
         error: error === undefined ? undefined : LosslessCodec.make(error)
       }])

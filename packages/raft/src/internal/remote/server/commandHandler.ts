@@ -153,8 +153,9 @@ const encodeCommand = ({ described, operation, part, service, tag }: Target, pay
     if (described === undefined || operation === undefined) {
       return { absent: `this member has no command ${service}.${tag}` }
     }
-    described.codecs.acceptPayload(operation.name, payload)
-    return described.codecs.writeAccepted(operation.name, payload)
+    const json = operation.upgrade === undefined ? payload : operation.upgrade(payload)
+    described.codecs.acceptPayload(operation.name, json)
+    return described.codecs.writeAccepted(operation.name, json)
   } catch (error) {
     return error instanceof Unsupported ? { absent: error.message } : { died: messageOf(error) }
   }
