@@ -32,7 +32,7 @@ export const reads: ReadonlyArray<Row> = [
   },
   {
     name: "read-before-it-is-applied",
-    file: "raft/applier.ts",
+    file: "raft/requests/readQueue.ts",
     find: "const ready = this.pendingReads.filter(this.isReady)",
     replace: "const ready = this.pendingReads",
     removes: "serves a read only once its index is applied"

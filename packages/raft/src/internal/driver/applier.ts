@@ -9,14 +9,13 @@
  * hold them. A snapshot starts right after its entry is applied. Later entries wait only until the state machine has
  * returned the snapshot stream, not until the stream is written.
  */
-import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
-import * as Exit from "effect/Exit"
 import * as Latch from "effect/Latch"
 import type { WriteId } from "../../engine/data/Durability.ts"
 import type { Snapshot } from "../../engine/data/Log.ts"
 import type { Index, LogPosition, NodeId } from "../../engine/data/LogPosition.ts"
 import { reachable } from "../../engine/data/membership/Membership.ts"
+import { lasting } from "../../engine/data/Next.ts"
 import type { RestoreSnapshot } from "../../engine/data/Output.ts"
 import * as Entries from "../../Entries.ts"
 import { type Busy, Fatal } from "../../RaftError.ts"
@@ -24,6 +23,7 @@ import { CommandFailed, type RepairControl } from "../../StateMachine.ts"
 import type { Storage, StorageError } from "../../Storage.ts"
 import * as Eager from "../primitives/eager.ts"
 import { SerialTasks } from "../primitives/serialTasks.ts"
+import { ApplyBatches } from "./applyBatches.ts"
 import type { Applied, ApplyTarget } from "./applyTarget.ts"
 import type { EngineClock } from "./engineClock.ts"
 import type { Alarms } from "./health/alarms.ts"
@@ -43,7 +43,7 @@ import { StateMachineLog } from "./health/stateMachineLog.ts"
 import type { LogCache } from "./logCache.ts"
 import type { PartSet } from "./partSet.ts"
 import { type Parts as RebuildParts, Rebuild } from "./repair/rebuild.ts"
-import * as Readiness from "./requests/readiness.ts"
+import { ReadQueue } from "./requests/readQueue.ts"
 import type { Ready } from "./requests/reads.ts"
 import type { SaveAndRestore } from "./snapshots/saveAndRestore.ts"
 
@@ -69,15 +69,6 @@ export interface Options {
   readonly rebuild?: RebuildParts | undefined
 }
 
-/** The maximum bytes of entries applied in one batch, or read from disk in one call. */
-const maxBatchBytes = 1024 * 1024
-
-/** The applier yields to other fibers after this many milliseconds of work. */
-const maxWorkMillis = 5
-
-/** The target duration of one batch, in milliseconds. */
-const targetBatchMillis = maxWorkMillis / 2
-
 const noParts: ReadonlyArray<string> = []
 
 const toFatal = (cause: unknown) => new Fatal({ reason: "StateMachine", cause })
@@ -100,7 +91,8 @@ export class Applier {
   private restoring: RestoreSnapshot | undefined
   /** The indexes at which a snapshot is due, in ascending order. */
   private snapshotsDue: Array<Index> = []
-  private pendingReads: Array<Ready> = []
+  private readonly batches: ApplyBatches
+  private readonly reads: ReadQueue
   /** Whether the last task served reads. If so, other work goes next, so that constant queries cannot starve it. */
   private hasServedReads = false
   private readonly log: StateMachineLog
@@ -108,12 +100,6 @@ export class Applier {
   private readonly quarantine: Quarantine
   /** The value of `isQuarantined` that was last reported. */
   private wasQuarantined = false
-  /** The current batch size in bytes. `pace` adapts it so that a batch takes about `targetBatchMillis`. */
-  private batchBytes = 1
-  /** Milliseconds spent on batches since the applier last yielded. */
-  private workMillis = 0
-  /** Entries read from disk that are not all applied yet. */
-  private fromDisk: Entries.Entries | undefined
   /** Whether this node's state has diverged from the majority. */
   private isDiverged = false
   /** The latest report of each state machine that has diverged since the last restore. */
@@ -123,7 +109,7 @@ export class Applier {
   private readonly rebuild: Rebuild | undefined
   /** Set while a rebuild uses the state machine. The latch opens once the task in flight has finished. */
   private exclusive: Latch.Latch | undefined
-  /** A defect in the apply queue of a part, which stops the node. */
+  /** A defect that stops the node, from `failIfAlone` or the apply queue of a part. */
   private defect: Effect.Effect<never> | undefined
   /** Open while the state machine is blocked and needs another version of the application. */
   readonly blocked = Latch.makeUnsafe()
@@ -138,6 +124,15 @@ export class Applier {
       slowMillis: options.electionTimeout,
       nameOf: machine.nameOf,
       timeInFunctions: machine.timeInFunctions
+    })
+    this.batches = new ApplyBatches(options.storage, options.tail)
+    this.reads = new ReadQueue({
+      machine,
+      clock,
+      log: this.log,
+      applied: () => this.lastApplied,
+      isReleased: () => this.isReleased,
+      rejection: () => this.isDiverged ? this.queryError : this.isQuarantined ? quarantinedError : undefined
     })
     const events = {
       onHashRequested: this.tasks.start,
@@ -248,7 +243,7 @@ export class Applier {
 
   /** Queues reads, which are served once their read index is applied. */
   read(ready: Ready): void {
-    this.pendingReads.push(ready)
+    this.reads.push(ready)
     this.hasWork = true
   }
 
@@ -351,16 +346,11 @@ export class Applier {
     if (lines !== undefined) return lines
     if (this.wasQuarantined !== this.isQuarantined) return this.reportQuarantine()
     this.options.machine.withholdChanges(this.isDiverged || !this.isReleased)
-    const hasReadyReads = this.pendingReads.some(this.isReady)
+    const hasReadyReads = this.reads.hasReady
     const other = hasReadyReads && !this.hasServedReads ? undefined : this.nextOther()
     this.hasServedReads = hasReadyReads && other === undefined
-    return this.hasServedReads ? this.serveReads() : other
+    return this.hasServedReads ? this.reads.serve() : other
   }
-
-  /** Whether reads can be served or rejected. Reads that have timed out count too, so that they do not accumulate. */
-  private readonly isReady = ({ index, requests }: Ready): boolean =>
-    (index <= this.lastApplied && this.isReleased) || this.isDiverged || this.isQuarantined ||
-    requests.every(({ answer }) => answer === undefined)
 
   /** Reports the start or the end of the quarantine. */
   private reportQuarantine(): Effect.Effect<void> {
@@ -402,22 +392,13 @@ export class Applier {
 
   /** Applies the next batch. Callers are notified afterwards, so that they see its effects in the state. */
   private applyBatch(to: Index): Effect.Effect<void, Fatal | StorageError> {
-    const entries = this.options.tail.read(this.lastApplied + 1, to, this.batchBytes)
-    if (entries !== undefined) {
-      this.fromDisk = undefined
-      return this.apply(entries)
-    }
-    const { fromDisk } = this
-    return fromDisk !== undefined && Entries.last(fromDisk) > this.lastApplied
-      ? this.apply(this.nextBatchOf(fromDisk))
-      : Effect.flatMap(this.readFromDisk(to), (read) => {
-        this.fromDisk = read
-        return read === undefined ? Effect.void : this.apply(this.nextBatchOf(read))
-      })
-  }
-
-  private nextBatchOf(read: Entries.Entries): Entries.Entries {
-    return Entries.within(Entries.slice(read, this.lastApplied + 1, Entries.last(read)), this.batchBytes)
+    const entries = this.batches.next(this.lastApplied, to)
+    if (entries !== undefined) return this.apply(entries)
+    return Effect.matchEffect(this.batches.read(this.lastApplied, to), {
+      onSuccess: (read) => this.apply(read),
+      // A snapshot may have replaced the entries in the meantime.
+      onFailure: (error) => this.restoring === undefined ? Effect.fail(error) : Effect.void
+    })
   }
 
   /** A defect here comes from the state machine and is fatal, because this node's state may have diverged. */
@@ -429,23 +410,8 @@ export class Applier {
       const hasWorked = applied.commands.length > 0
       const elapsed = hasWorked ? this.log.measure(applied.startedAt, () => applied.commands.toArray()) : 0
       this.finish(applied)
-      return hasWorked ? this.pace(entries.bytes.length, elapsed) : Effect.void
+      return hasWorked ? this.batches.pace(entries.bytes.length, elapsed) : Effect.void
     })
-  }
-
-  /**
-   * Adapts the next batch size to the duration of this batch. Yields once the batches since the last yield have
-   * together exceeded `targetBatchMillis`.
-   */
-  private pace(size: number, elapsed: number): Effect.Effect<void> {
-    if (elapsed <= targetBatchMillis) {
-      const next = size * Math.min(2, targetBatchMillis / Math.max(elapsed, 1))
-      this.batchBytes = Math.min(maxBatchBytes, Math.max(this.batchBytes, next))
-    } else this.batchBytes = Math.floor(size * targetBatchMillis / elapsed)
-    this.workMillis += elapsed
-    if (this.workMillis <= targetBatchMillis) return Effect.void
-    this.workMillis = 0
-    return Effect.yieldNow
   }
 
   private finish({ commands, last, blockedReason, replies }: Applied): void {
@@ -462,7 +428,7 @@ export class Applier {
       if (this.wasQuarantined) machine.discardReplies()
       else machine.notify()
     }
-    if (blockedReason !== undefined) this.block(`apply entry ${last + 1}`, blockedReason)
+    if (blockedReason !== undefined) this.onUnsupported(`apply entry ${last + 1}`, blockedReason)
   }
 
   private report(index: Index): void {
@@ -475,6 +441,22 @@ export class Applier {
   private block(task: string, detail: string): void {
     this.blocked.openUnsafe()
     this.log.recordBlocked(task, detail)
+  }
+
+  /** Stops the node, unless it has other members: they need its vote. Returns whether the node stops. */
+  private failIfAlone(message: string): boolean {
+    const { id, membership } = this.options.others
+    const [first, ...others] = membersOf(membership())
+    if (first !== id || others.length > 0) return false
+    this.blocked.openUnsafe()
+    this.defect = Effect.die(new Error(message, { cause: lasting }))
+    return true
+  }
+
+  /** Handles an entry or a snapshot that needs another version of the application. */
+  private onUnsupported(task: string, detail: string): void {
+    const hasServices = this.parts !== undefined
+    if (!hasServices || !this.failIfAlone(`it cannot ${task}: ${detail}`)) this.block(task, detail)
   }
 
   /** Handles divergence: from now on the state must not serve queries or be written to a snapshot. */
@@ -501,15 +483,6 @@ export class Applier {
     this.divergenceCheck.rejectWaiters()
   }
 
-  /** Reads entries from disk. Returns undefined if a snapshot has replaced them in the meantime. */
-  private readFromDisk(to: Index): Effect.Effect<Entries.Entries | undefined, StorageError> {
-    const { storage, tail } = this.options
-    return Effect.catch(
-      storage.read(this.lastApplied + 1, Math.min(to, tail.start - 1), maxBatchBytes),
-      (error) => this.restoring === undefined ? Effect.fail(error) : Effect.succeed(undefined)
-    )
-  }
-
   /** Restores the snapshot. If a newer snapshot arrives in the meantime, it is restored next. */
   private readonly restoreSnapshot = Effect.fnUntraced({ self: this }, function*(output: RestoreSnapshot) {
     const { snapshots } = this.options
@@ -518,7 +491,7 @@ export class Applier {
     if (this.restoring !== output || isDone === false) return
     if (isDone !== true) {
       this.restoring = undefined
-      return this.block(`restore the snapshot at entry ${output.snapshot.index}`, isDone.detail)
+      return this.onUnsupported(`restore the snapshot at entry ${output.snapshot.index}`, isDone.detail)
     }
     this.restoring = undefined
     this.rebuild?.onSnapshotRestored(output.snapshot.index)
@@ -527,7 +500,7 @@ export class Applier {
 
   /** Resumes after the snapshot at `position`. The engine has dispatched the entries up to `dispatched`. */
   private onRestored(position: LogPosition, dispatched: Index): void {
-    this.fromDisk = undefined
+    this.batches.clear()
     this.blocked.closeUnsafe()
     const wasDiverged = this.isDiverged
     if (wasDiverged) this.divergenceCheck.forgetOwnHashes()
@@ -540,39 +513,9 @@ export class Applier {
     this.options.onApplied(this.reported)
     if (wasDiverged) this.options.machine.discardReplies()
     const blockedReason = this.options.machine.restored(position)
-    if (blockedReason !== undefined) this.block(`apply entry ${this.lastApplied + 1}`, blockedReason)
+    if (blockedReason !== undefined) this.onUnsupported(`apply entry ${this.lastApplied + 1}`, blockedReason)
     const remaining = [...this.divergences].filter(([id]) => this.parts?.isDiverged(id) === true)
     this.divergences.clear()
     for (const [id, { majority, reason }] of remaining) this.onDiverged(reason, majority, id)
   }
-
-  /** Serves the reads whose index is applied. Queries change nothing, so one that throws fails only its caller. */
-  private readonly serveReads = Effect.fnUntraced({ self: this }, function*() {
-    const { clock, machine } = this.options
-    const ready = this.pendingReads.filter(this.isReady)
-    this.pendingReads = this.pendingReads.filter((each) => !this.isReady(each))
-    let yieldedAt = clock.now()
-    let startedAt = yieldedAt
-    for (const { requests, reads, validUntil } of ready) {
-      if (this.isDiverged || this.isQuarantined) {
-        const error = this.isDiverged ? this.queryError : quarantinedError
-        for (const request of requests) reads.complete(request, Exit.fail(error))
-        continue
-      }
-      for (const request of requests) {
-        if (request.answer === undefined) continue
-        const result = Readiness.execute(machine, request.query, this.lastApplied)
-        const exit = Eager.hasSucceeded(result) ? result : yield* Effect.exit(result)
-        const now = startedAt + this.log.measure(startedAt, () => [request.query])
-        // Check the lease after the read, not before: the process may have been suspended in between.
-        if (now >= validUntil) reads.retry(request)
-        else reads.complete(request, Exit.isFailure(exit) ? Exit.die(Cause.squash(exit.cause)) : exit)
-        startedAt = now
-        if (now - yieldedAt <= maxWorkMillis) continue
-        yield* Effect.yieldNow
-        yieldedAt = clock.now()
-        startedAt = yieldedAt
-      }
-    }
-  })
 }

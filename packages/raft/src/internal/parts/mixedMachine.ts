@@ -6,6 +6,7 @@ import type { KeptState, Repair, StateFiles, StateMachine } from "../../StateMac
 import { isCommand } from "../driver/health/stateMachineLog.ts"
 import { type ApplyPacked, applyPacked, PackedCommands } from "../driver/packedCommands.ts"
 import { partSet, type Queues } from "../driver/partSet.ts"
+import { typedMachine } from "../driver/typedMachine.ts"
 import * as Eager from "../primitives/eager.ts"
 import type { ApplyQueue } from "./applyQueue.ts"
 import { type HostedPart, requestTo } from "./hostedPart.ts"
@@ -218,6 +219,8 @@ export const make = (options: Options): Machine => {
     stuck: Routing.stuckOf(parts),
     nameOf: nameOf(options)
   }
+  const services = typed && typedMachine.find(typed)
+  if (services !== undefined) typedMachine.attach(machine, services)
   return partSet.attach(machine, {
     isAhead: (applied) => parts.some((part) => part.isAhead(applied)),
     markDiverged: (id, isDeclared) => router.queueOf(id)?.part.markDiverged(isDeclared),

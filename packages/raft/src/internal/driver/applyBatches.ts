@@ -1,0 +1,71 @@
+/** Cuts committed entries into batches that the state machine can apply without stalling the event loop. */
+import * as Effect from "effect/Effect"
+import type { Index } from "../../engine/data/LogPosition.ts"
+import * as Entries from "../../Entries.ts"
+import type { Storage, StorageError } from "../../Storage.ts"
+import type { LogCache } from "./logCache.ts"
+
+/** The maximum bytes of entries applied in one batch, or read from disk in one call. */
+const maxBatchBytes = 1024 * 1024
+
+/** The applier yields to other fibers after this many milliseconds of work. */
+export const maxWorkMillis = 5
+
+/** The target duration of one batch, in milliseconds. */
+const targetBatchMillis = maxWorkMillis / 2
+
+export class ApplyBatches {
+  private readonly storage: Storage["Service"]
+  private readonly tail: LogCache
+  /** The current batch size in bytes. `pace` adapts it so that a batch takes about `targetBatchMillis`. */
+  private batchBytes = 1
+  /** Milliseconds spent on batches since the applier last yielded. */
+  private workMillis = 0
+  /** Entries read from disk that are not all applied yet. */
+  private fromDisk: Entries.Entries | undefined
+
+  constructor(storage: Storage["Service"], tail: LogCache) {
+    this.storage = storage
+    this.tail = tail
+  }
+
+  /** The batch that follows `applied`, and ends at `to` or earlier. Undefined if it is not in memory. */
+  next(applied: Index, to: Index): Entries.Entries | undefined {
+    const entries = this.tail.read(applied + 1, to, this.batchBytes)
+    if (entries !== undefined) this.clear()
+    const { fromDisk } = this
+    return fromDisk !== undefined && Entries.last(fromDisk) > applied ? this.batchOf(fromDisk, applied, to) : entries
+  }
+
+  /** Like `next`, but reads from disk. */
+  read(applied: Index, to: Index): Effect.Effect<Entries.Entries, StorageError> {
+    return Effect.map(this.storage.read(applied + 1, Math.min(to, this.tail.start - 1), maxBatchBytes), (read) => {
+      this.fromDisk = read
+      return this.batchOf(read, applied, to)
+    })
+  }
+
+  private batchOf(read: Entries.Entries, applied: Index, to: Index): Entries.Entries {
+    return Entries.within(Entries.slice(read, applied + 1, Math.min(to, Entries.last(read))), this.batchBytes)
+  }
+
+  /**
+   * Adapts the next batch size to the duration of this batch. Yields once the batches since the last yield have
+   * together exceeded `targetBatchMillis`.
+   */
+  pace(size: number, elapsed: number): Effect.Effect<void> {
+    if (elapsed <= targetBatchMillis) {
+      const next = size * Math.min(2, targetBatchMillis / Math.max(elapsed, 1))
+      this.batchBytes = Math.min(maxBatchBytes, Math.max(this.batchBytes, next))
+    } else this.batchBytes = Math.floor(size * targetBatchMillis / elapsed)
+    this.workMillis += elapsed
+    if (this.workMillis <= targetBatchMillis) return Effect.void
+    this.workMillis = 0
+    return Effect.yieldNow
+  }
+
+  /** Drops the entries that were read from disk. */
+  clear(): void {
+    this.fromDisk = undefined
+  }
+}
