@@ -32,7 +32,7 @@ export const reads: ReadonlyArray<Row> = [
   },
   {
     name: "read-before-it-is-applied",
-    file: "raft/requests/readQueue.ts",
+    file: "raft/readQueue.ts",
     find: "const ready = this.pendingReads.filter(this.isReady)",
     replace: "const ready = this.pendingReads",
     removes: "serves a read only once its index is applied"

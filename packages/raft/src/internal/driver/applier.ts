@@ -11,6 +11,7 @@
  */
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
+import * as Semaphore from "effect/Semaphore"
 import type { WriteId } from "../../engine/data/Durability.ts"
 import type { Snapshot } from "../../engine/data/Log.ts"
 import type { Index, LogPosition, NodeId } from "../../engine/data/LogPosition.ts"
@@ -43,6 +44,7 @@ import { StateMachineLog } from "./health/stateMachineLog.ts"
 import type { LogCache } from "./logCache.ts"
 import type { PartSet } from "./partSet.ts"
 import { type Parts as RebuildParts, Rebuild } from "./repair/rebuild.ts"
+import { type Parts as FetchParts, StateFetch } from "./repair/stateFetch.ts"
 import { ReadQueue } from "./requests/readQueue.ts"
 import type { Ready } from "./requests/reads.ts"
 import type { SaveAndRestore } from "./snapshots/saveAndRestore.ts"
@@ -67,9 +69,13 @@ export interface Options {
   readonly wake: () => void
   /** Undefined if the state machine has no automatic repair. */
   readonly rebuild?: RebuildParts | undefined
+  /** Undefined if the node has no typed services. */
+  readonly fetch?: FetchParts | undefined
 }
 
 const noParts: ReadonlyArray<string> = []
+
+const redeploy = "To keep an edit of a command, run the previous version, stop it cleanly, and deploy again"
 
 const toFatal = (cause: unknown) => new Fatal({ reason: "StateMachine", cause })
 
@@ -107,7 +113,9 @@ export class Applier {
   /** The error that queries fail with while `isDiverged` is true. */
   private queryError = divergedError
   private readonly rebuild: Rebuild | undefined
-  /** Set while a rebuild uses the state machine. The latch opens once the task in flight has finished. */
+  private readonly fetch: StateFetch | undefined
+  private readonly turns = Semaphore.makeUnsafe(1)
+  /** Set while `exclusively` holds the state machine. The latch opens once the task in flight has finished. */
   private exclusive: Latch.Latch | undefined
   /** A defect that stops the node, from `failIfAlone` or the apply queue of a part. */
   private defect: Effect.Effect<never> | undefined
@@ -131,7 +139,7 @@ export class Applier {
       clock,
       log: this.log,
       applied: () => this.lastApplied,
-      isReleased: () => this.isReleased,
+      isReleased: () => this.isReleased && this.fetch?.isAhead !== true,
       rejection: () => this.isDiverged ? this.queryError : this.isQuarantined ? quarantinedError : undefined
     })
     const events = {
@@ -146,6 +154,7 @@ export class Applier {
     this.divergenceCheck = new DivergenceCheck({ ...others, ...events, clock, alarms, lastAtStart, keep: machine.keep })
     this.quarantine = this.divergenceCheck.quarantine
     this.rebuild = options.rebuild && this.makeRebuild(options.rebuild)
+    this.fetch = options.fetch && this.makeFetch(options.fetch)
     options.rebuild?.repair.attach?.(this.controlOf(sole))
     this.listenToQueues()
   }
@@ -183,8 +192,7 @@ export class Applier {
     })
   }
 
-  private makeRebuild(parts: RebuildParts): Rebuild {
-    const { clock, machine, others } = this.options
+  private readonly exclusively = <A, E>(effect: Effect.Effect<A, E>): Effect.Effect<A, E> => {
     const acquire = Effect.suspend(() => {
       const latch = this.exclusive = Latch.makeUnsafe()
       this.tasks.start()
@@ -194,6 +202,25 @@ export class Applier {
       this.exclusive = undefined
       this.tasks.start()
     })
+    return this.turns.withPermit(Effect.ensuring(Effect.andThen(acquire, effect), release))
+  }
+
+  private makeFetch(parts: FetchParts): StateFetch {
+    const applier = {
+      lastApplied: () => this.lastApplied,
+      isReleased: () => this.isReleased,
+      awaitsSnapshot: () => this.blocked.isOpen() || this.restoring !== undefined,
+      exclusively: this.exclusively,
+      wake: () => {
+        this.options.wake()
+        this.tasks.start()
+      }
+    }
+    return new StateFetch({ ...parts, applier, clock: this.options.clock, check: this.divergenceCheck, log: this.log })
+  }
+
+  private makeRebuild(parts: RebuildParts): Rebuild {
+    const { clock, machine, others } = this.options
     return new Rebuild({
       ...parts,
       clock,
@@ -204,7 +231,7 @@ export class Applier {
         lastApplied: () => this.lastApplied,
         isDiverged: () => this.isDiverged,
         isRestorePending: () => this.restoring !== undefined,
-        exclusively: (effect) => Effect.ensuring(Effect.andThen(acquire, effect), release),
+        exclusively: this.exclusively,
         onRestored: (position) => this.onRestored(position, Math.min(position.index, this.applyLimit))
       }
     })
@@ -269,7 +296,7 @@ export class Applier {
 
   /** Whether this node cannot serve requests, because it has stopped applying entries or is quarantined. */
   get isBlocked(): boolean {
-    return this.blocked.isOpen() || this.isQuarantined
+    return this.blocked.isOpen() || this.isQuarantined || this.fetch?.isBlocked === true
   }
 
   private get isQuarantined(): boolean {
@@ -313,7 +340,8 @@ export class Applier {
   /** Warnings about the state machine, for operators. */
   get warnings(): ReadonlyArray<string> {
     const failure = this.snapshotFailure
-    const isStarting = !this.blocked.isOpen() && this.lastApplied < Math.min(this.applyLimit, this.options.lastAtStart)
+    const isStarting = this.log.blocked === undefined &&
+      this.lastApplied < Math.min(this.applyLimit, this.options.lastAtStart)
     const starting = isStarting
       ? [`this node is still replaying its log, and has reached entry ${this.lastApplied}`]
       : []
@@ -321,7 +349,7 @@ export class Applier {
       ? [this.quarantine.phase === "Replaying" ? uncheckedWarning : disputedWarning]
       : []
     const lagging = this.laggingParts.map((id) => `${id} has a backlog of commands to apply on this node`)
-    const warnings = [...starting, ...lagging, ...disputed, ...this.log.warnings]
+    const warnings = [...starting, ...this.fetch?.warnings ?? [], ...lagging, ...disputed, ...this.log.warnings]
     if (!this.isDiverged && this.quarantine.reason !== undefined) warnings.push(this.quarantine.reason)
     return failure === undefined ? warnings : [...warnings, `snapshots are failing, so the log is growing: ${failure}`]
   }
@@ -330,8 +358,10 @@ export class Applier {
   readonly hasBlockedLoopSince = (since: number): boolean => this.log.blockedLoopAt >= since
 
   get run(): Effect.Effect<never, Fatal | StorageError> {
-    const both = Effect.raceFirst(this.tasks.run, this.divergenceCheck.run)
-    const all = this.rebuild === undefined ? both : Effect.raceFirst(both, this.rebuild.run)
+    const peers = (this.options.rebuild ?? this.options.fetch)?.peers
+    const all = Effect.raceAllFirst(
+      [this.tasks, this.divergenceCheck, peers, this.rebuild, this.fetch].flatMap((each) => each?.run ?? [])
+    )
     return Effect.catchDefect(all, (defect) => Effect.fail(toFatal(defect)))
   }
 
@@ -374,6 +404,7 @@ export class Applier {
     if (exclusive !== undefined) return exclusive.openUnsafe() ? Effect.void : undefined
     if (restoring !== undefined) return this.persisted >= restoring.after ? this.restoreSnapshot(restoring) : undefined
     if (this.reported < this.lastApplied) this.report(Math.min(this.lastApplied, this.applyLimit))
+    if (this.fetch?.isActive === true) return this.skipTo(this.fetch.end)
     if (quarantine.stop <= this.lastApplied && !blocked.isOpen()) return quarantine.recheck(this.lastApplied)
     const stop = this.snapshotsDue[0]
     if (stop !== undefined && stop <= this.lastApplied) {
@@ -388,6 +419,13 @@ export class Applier {
     this.divergenceCheck.reached(this.lastApplied)
     const to = Math.min(this.applyLimit, stop ?? this.applyLimit, quarantine.stop, this.divergenceCheck.stop)
     return this.lastApplied < to ? this.applyBatch(to) : undefined
+  }
+
+  /** Brings the session table and the parts to the position of a fetched typed state; see `stateFetch.ts`. */
+  private skipTo(end: LogPosition | undefined): Effect.Effect<void, Fatal | StorageError> | undefined {
+    if (end === undefined || this.blocked.isOpen()) return undefined
+    if (this.lastApplied === end.index) return Effect.sync(() => this.resume(end))
+    return this.lastApplied < this.applyLimit ? this.applyBatch(Math.min(this.applyLimit, end.index)) : undefined
   }
 
   /** Applies the next batch. Callers are notified afterwards, so that they see its effects in the state. */
@@ -414,7 +452,7 @@ export class Applier {
     })
   }
 
-  private finish({ commands, last, blockedReason, replies }: Applied): void {
+  private finish({ commands, last, blockedReason, needsTypedState, replies }: Applied): void {
     if (replies.length !== commands.length) {
       throw new Error(`the state machine returned ${replies.length} replies for ${commands.length} commands`)
     }
@@ -425,10 +463,13 @@ export class Applier {
       replies.forEach((reply, i) => {
         if (reply instanceof CommandFailed) this.log.recordFailure(commands.indexOf(i), reply)
       })
-      if (this.wasQuarantined) machine.discardReplies()
+      if (this.wasQuarantined || this.fetch?.isActive === true) machine.discardReplies()
       else machine.notify()
     }
-    if (blockedReason !== undefined) this.onUnsupported(`apply entry ${last + 1}`, blockedReason)
+    if (blockedReason === undefined) return
+    const task = `apply entry ${last + 1}`
+    if (needsTypedState !== true || this.fetch === undefined) return this.onUnsupported(task, blockedReason)
+    if (!this.failIfAlone(`it cannot ${task}: ${blockedReason}. ${redeploy}`)) this.fetch.start(last + 1, blockedReason)
   }
 
   private report(index: Index): void {
@@ -455,7 +496,7 @@ export class Applier {
 
   /** Handles an entry or a snapshot that needs another version of the application. */
   private onUnsupported(task: string, detail: string): void {
-    const hasServices = this.parts !== undefined
+    const hasServices = this.parts !== undefined || this.fetch !== undefined
     if (!hasServices || !this.failIfAlone(`it cannot ${task}: ${detail}`)) this.block(task, detail)
   }
 
@@ -507,15 +548,21 @@ export class Applier {
     this.isDiverged = false
     this.parts?.restored()
     this.lastApplied = position.index
-    this.log.restored()
     // Report the index even if it is unchanged, to wake the loop.
     this.reported = Math.max(this.reported, dispatched)
     this.options.onApplied(this.reported)
     if (wasDiverged) this.options.machine.discardReplies()
-    const blockedReason = this.options.machine.restored(position)
-    if (blockedReason !== undefined) this.onUnsupported(`apply entry ${this.lastApplied + 1}`, blockedReason)
+    this.resume(position)
     const remaining = [...this.divergences].filter(([id]) => this.parts?.isDiverged(id) === true)
     this.divergences.clear()
     for (const [id, { majority, reason }] of remaining) this.onDiverged(reason, majority, id)
+  }
+
+  private resume(position: LogPosition): void {
+    this.log.restored()
+    this.fetch?.finish()
+    const blockedReason = this.options.machine.restored(position)
+    if (blockedReason !== undefined) this.onUnsupported(`apply entry ${this.lastApplied + 1}`, blockedReason)
+    this.options.wake()
   }
 }

@@ -21,6 +21,19 @@ export interface Applied {
   readonly startedAt: number
   /** Set if this application version cannot apply the next entry. */
   readonly blockedReason?: string | undefined
+  /** Whether that entry is a typed command. The applier may then continue after `TypedState.load`. */
+  readonly needsTypedState?: boolean | undefined
+}
+
+/** The state of the typed services, without the parts; see `stateFetch.ts`. */
+export interface TypedState {
+  /** Captures the state in the format of a snapshot. */
+  readonly snapshot: Effect.Effect<Stream.Stream<Uint8Array>>
+  /**
+   * Replaces the state with that of a later snapshot, or fails and changes nothing. `apply` then skips typed commands
+   * and timed changes, until `restored` reports the snapshot's position.
+   */
+  readonly load: <E>(snapshot: Stream.Stream<Uint8Array, E>) => Effect.Effect<void, E>
 }
 
 /** A snapshot of the state machine. */
@@ -60,6 +73,8 @@ export interface ApplyTarget {
   readonly keep: (() => KeptState | undefined) | undefined
   /** Marks the state as diverged, so that it is never written to a snapshot. */
   readonly markDiverged: () => void
+  /** Undefined if the node has no typed services. */
+  readonly typedState?: TypedState | undefined
   /** Undefined if the node has no parts. */
   readonly parts?: PartSet | undefined
 }

@@ -51,6 +51,10 @@ export interface ComparedMachines {
 /** The apply queues of a node with several state machines. */
 export interface Queues extends ComparedMachines {
   readonly listen: (events: QueueEvents) => void
+  /** Whether a command belongs to a part. */
+  readonly owns: (command: Uint8Array) => boolean
+  /** `StateMachine.agree` for the parts alone. */
+  readonly agree: (agreed: ReadonlyArray<string>) => void
   /** The IDs of the parts whose oldest queued command has waited for at least `millis`. */
   readonly lagging: (millis: number) => ReadonlyArray<string>
   /** Whether a caller on this node waits for a queued command or query. */

@@ -18,6 +18,7 @@ import type { ApplyTarget } from "../driver/applyTarget.ts"
 import type { EngineClock } from "../driver/engineClock.ts"
 import type { Alarms } from "../driver/health/alarms.ts"
 import type { OperatorStore } from "../driver/health/operatorStore.ts"
+import { membersOf } from "../driver/health/stateHashes.ts"
 import type { Inbox } from "../driver/inbox.ts"
 import type { LogCache } from "../driver/logCache.ts"
 import * as LogWriter from "../driver/logWriter.ts"
@@ -26,6 +27,7 @@ import type { Current } from "../driver/loop.ts"
 import * as MessageSender from "../driver/messageSender.ts"
 import { share } from "../driver/peers/channels.ts"
 import type { PeerHandshake } from "../driver/peers/peerHandshake.ts"
+import { PeerSnapshots } from "../driver/repair/peerSnapshots.ts"
 import type { Parts as RebuildParts } from "../driver/repair/rebuild.ts"
 import { AdminRequests } from "../driver/requests/adminRequests.ts"
 import { Reads } from "../driver/requests/reads.ts"
@@ -114,6 +116,8 @@ const makeApplier = Effect.fnUntraced(
       onFailed: inbox.snapshotFailed,
       spans
     })
+    const isMember = (id: NodeId) => membersOf(Log.membership(current.state.log)).includes(id)
+    const shared = { peers: new PeerSnapshots({ notes: notes("rebuilds"), isMember }), current, record, ...forRebuild }
     const applier: Applier = new Applier({
       machine,
       snapshots,
@@ -133,7 +137,8 @@ const makeApplier = Effect.fnUntraced(
       lastAtStart: current.state.log.last,
       onApplied: inbox.applied,
       wake: inbox.wake,
-      rebuild: repair && { repair, notes: notes("rebuilds"), current, forwards, record, ...forRebuild }
+      rebuild: repair && { repair, forwards, ...shared },
+      fetch: machine.typedState && { typed: machine.typedState, ...shared }
     })
     return applier
   }

@@ -3,6 +3,7 @@ import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as SnapshotSections from "../../shared/SnapshotSections.ts"
 import type { KeptState, Repair, StateFiles, StateMachine } from "../../StateMachine.ts"
+import { isTyped } from "../commands/changes/typedCommands.ts"
 import { isCommand } from "../driver/health/stateMachineLog.ts"
 import { type ApplyPacked, applyPacked, PackedCommands } from "../driver/packedCommands.ts"
 import { partSet, type Queues } from "../driver/partSet.ts"
@@ -160,6 +161,14 @@ const queuesOf = ({ queues, router, typed }: Options): Queues => {
     original: () => router.original,
     keep: () => [...keptAs(typedId, typed?.keep?.()), ...queues.flatMap((each) => keptAs(each.part.id, each.keep()))],
     canRepair: (id) => machineOf(id)?.repair !== undefined,
+    owns: (command) => !isTyped(command) && queues.some(({ part }) => part.owns(command)),
+    agree: (agreed) => {
+      router.agree(agreed)
+      for (const queue of queues) {
+        const { agree } = queue.part.machine
+        if (agree !== undefined) queue.change(queue.part.call(() => agree(agreed)))
+      }
+    },
     listen: (events) => {
       for (const queue of queues) {
         queue.events = events
@@ -184,6 +193,7 @@ const nameOf = ({ queues, typed }: Options): Machine["nameOf"] => (work) => {
 export const make = (options: Options): Machine => {
   const { queues, router, typed } = options
   const parts = queues.map(({ part }) => part)
+  const ofParts = queuesOf(options)
   const wake = typed?.wake
   const machine: Machine = {
     apply: applyOf(options),
@@ -196,11 +206,7 @@ export const make = (options: Options): Machine => {
     ],
     agree: (agreed) =>
       Effect.suspend(() => {
-        router.agree(agreed)
-        for (const queue of queues) {
-          const { agree } = queue.part.machine
-          if (agree !== undefined) queue.change(queue.part.call(() => agree(agreed)))
-        }
+        ofParts.agree(agreed)
         return typed?.agree?.(agreed) ?? Effect.void
       }),
     due: typed?.due,
@@ -237,6 +243,6 @@ export const make = (options: Options): Machine => {
     status: (applied) => queues.map((queue) => queue.status(applied)),
     running: () => parts.flatMap(({ running }) => running ?? []),
     request: requestTo(parts),
-    queues: queuesOf(options)
+    queues: ofParts
   })
 }

@@ -70,10 +70,6 @@ export interface Options {
 /** Whether the log format supports sessions and cluster time. */
 export const hasSessions = ({ log }: State): boolean => (Log.membership(log).format ?? 0) >= 1
 
-/** The leader to forward commands to, if forwarding is possible. */
-const targetOf = (state: State): Target | undefined =>
-  state.leader === undefined || !hasSessions(state) ? undefined : { id: state.leader, term: state.term }
-
 const never = Number.POSITIVE_INFINITY
 
 const none: ReadonlyArray<Input> = []
@@ -143,6 +139,14 @@ export class CommandRouter implements CommandSource {
     const routing = routingOf(state)
     const waits = routing.isAwaited || (isLeader(state) && !Engine.takesCommands(state))
     return { ...routing, route: waits ? "wait" : forwards ? this.route(now, state) : "engine" }
+  }
+
+  /** The leader to forward commands to. Commands wait while this node skips entries, or their replies would be lost. */
+  private targetOf(state: State): Target | undefined {
+    const { leader, term } = state
+    return leader === undefined || !hasSessions(state) || this.options.sessionTable.isAhead
+      ? undefined
+      : { id: leader, term }
   }
 
   private isWitness({ id, log }: State): boolean {
@@ -229,7 +233,7 @@ export class CommandRouter implements CommandSource {
   /** Returns the proposal for forwarded commands and the leader's metadata entries. `time` comes from `stamp`. */
   private collectForwarded(now: number, state: State, time: number | undefined): Input | undefined {
     // The leader flushes its remote clients' commands first, so that they are appended in this iteration.
-    if (isLeader(state) && this.clients.hasWork) this.clients.flush(now, targetOf(state))
+    if (isLeader(state) && this.clients.hasWork) this.clients.flush(now, this.targetOf(state))
     this.hasSentToSelf = false
     const term = this.readyTerm(state)
     this.collectedIn = term
@@ -286,7 +290,7 @@ export class CommandRouter implements CommandSource {
     if (this.receiver.hasMore) this.options.wake()
     // Return early if there is nothing to forward. On a leader with few clients, `flush` runs once per command.
     if (this.clients.isIdle) return
-    this.clients.flush(now, targetOf(state))
+    this.clients.flush(now, this.targetOf(state))
     if (this.hasSentToSelf) this.options.wake()
   }
 

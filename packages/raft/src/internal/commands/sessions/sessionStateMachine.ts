@@ -12,6 +12,7 @@ import type { Applied, ApplyTarget, Taken } from "../../driver/applyTarget.ts"
 import type { EngineClock } from "../../driver/engineClock.ts"
 import { type ApplyPacked, applyPacked, PackedCommands } from "../../driver/packedCommands.ts"
 import { type PartSet, partSet, type Queues, snapshotRelease } from "../../driver/partSet.ts"
+import { typedMachine } from "../../driver/typedMachine.ts"
 import * as Eager from "../../primitives/eager.ts"
 import { type AppliedEntries, termIn } from "../changes/changeBuffer.ts"
 import type { ChangeNotifier } from "../changes/changeNotifier.ts"
@@ -22,6 +23,7 @@ import type { QueryTime } from "../time/queryTime.ts"
 import * as Deduplicate from "./deduplicate.ts"
 import type { Saved, SessionTable } from "./sessionTable.ts"
 import * as SessionTableSnapshot from "./sessionTableSnapshot.ts"
+import { TypedGap } from "./typedGap.ts"
 
 export interface Options {
   readonly machine: StateMachine["Service"]
@@ -60,6 +62,7 @@ export class SessionStateMachine implements ApplyTarget {
   readonly timeInFunctions: ApplyTarget["timeInFunctions"]
   readonly keep: ApplyTarget["keep"]
   readonly parts: PartSet | undefined
+  readonly typedState: TypedGap | undefined
   private readonly options: Options
   private readonly nextChange: NextDue
   private readonly applyPacked: ApplyPacked
@@ -84,6 +87,8 @@ export class SessionStateMachine implements ApplyTarget {
     this.keep = keep && (() => this.captureState(keep))
     const parts = partSet.find(options.machine)
     const queues = parts?.queues
+    const typed = typedMachine.find(options.machine)
+    this.typedState = typed && new TypedGap(typed, options.sessionTable, queues)
     this.parts = parts && { ...parts, queues: queues && { ...queues, keep: () => this.captureStates(queues.keep) } }
   }
 
@@ -91,6 +96,8 @@ export class SessionStateMachine implements ApplyTarget {
     const { clock, sessionTable, machine } = this.options
     const { agreed, now } = sessionTable
     const readAt = clock.now()
+    const rest = this.gap?.takeRest()
+    if (rest !== undefined) return this.applyBatch({ ...entries, runs: rest.runs }, { ...rest, sent: [] }, now, readAt)
     const read = Deduplicate.read(entries, sessionTable, machine.wake !== undefined)
     const blockedReason = this.missingCapability()
     if (blockedReason !== undefined) {
@@ -98,13 +105,22 @@ export class SessionStateMachine implements ApplyTarget {
     }
     return sessionTable.agreed === agreed || machine.agree === undefined
       ? this.applyBatch(entries, read, now, readAt)
-      : Effect.flatMap(machine.agree(sessionTable.agreed), () => this.applyBatch(entries, read, now, readAt))
+      : Effect.flatMap(
+        this.gap?.agree(sessionTable.agreed) ?? machine.agree(sessionTable.agreed),
+        () => this.applyBatch(entries, read, now, readAt)
+      )
+  }
+
+  /** Defined while the typed services skip entries. */
+  private get gap(): TypedGap | undefined {
+    return this.typedState?.isSkipping === true ? this.typedState : undefined
   }
 
   /** `now` is the cluster time before the entries. */
   private applyBatch(entries: Entries, read: Deduplicate.Batch, now: number, readAt: number): Effect.Effect<Applied> {
     const { clock, sessionTable } = this.options
-    const { commands, last, sent } = read
+    const { last, sent } = read
+    const commands = this.gap?.withoutTyped(read.commands) ?? read.commands
     const { bytes: { length: bytes }, first, runs } = entries
     const due = sessionTable.now > now ? this.advanceTime(sessionTable.now, readAt) : undefined
     const startedAt = due === undefined ? readAt : clock.now()
@@ -178,6 +194,7 @@ export class SessionStateMachine implements ApplyTarget {
 
   restored(position: LogPosition): string | undefined {
     const { clock, feed, forwarding, sessionTable, machine, queryTime } = this.options
+    this.typedState?.close()
     this.applied = position.index
     this.discarded = undefined
     queryTime.advance()
@@ -227,6 +244,7 @@ export class SessionStateMachine implements ApplyTarget {
       last: (offset < commands.length ? commands.indexOf(offset) : first) - 1,
       commands: commands.slice(0, offset),
       replies: replies.slice(0, offset),
+      needsTypedState: this.typedState?.openAt(batch, offset),
       blockedReason: newest.detail
     }
   }
@@ -239,7 +257,7 @@ export class SessionStateMachine implements ApplyTarget {
     const { forwarding, sessionTable: { agreed }, machine, queryTime } = this.options
     queryTime.advance()
     forwarding.timeAdvanced(now, readAt)
-    if ((machine.due?.(agreed) ?? Number.POSITIVE_INFINITY) > now) return undefined
+    if (this.gap !== undefined || (machine.due?.(agreed) ?? Number.POSITIVE_INFINITY) > now) return undefined
     return { now, parts: machine.wake?.(now, agreed) ?? undefined }
   }
 

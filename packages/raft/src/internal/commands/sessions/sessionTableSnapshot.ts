@@ -105,7 +105,7 @@ export class SnapshotSplitter {
  * Takes a snapshot of the state. `head` is the encoded session table, which precedes the state. `head` is empty until
  * the log contains entry metadata.
  */
-export const take = (machine: Machine, sessionTable: SessionTable): Effect.Effect<Taken> =>
+export const take = (machine: Pick<Machine, "snapshot">, sessionTable: SessionTable): Effect.Effect<Taken> =>
   Effect.suspend(() => {
     if (sessionTable.isAhead) {
       return Effect.die(
@@ -127,7 +127,7 @@ export interface Taken {
 
 /** Restores the state and the session table from a snapshot. */
 export const restore = <E>(
-  machine: Machine,
+  machine: Pick<Machine, "restore">,
   sessionTable: SessionTable,
   snapshot: Stream.Stream<Uint8Array, E>
 ): Effect.Effect<void, E> =>

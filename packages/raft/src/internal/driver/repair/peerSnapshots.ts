@@ -4,6 +4,8 @@
  * The engine sends a snapshot only to a member that lacks entries. A diverged member has them all, so it pulls a
  * snapshot itself, one chunk at a time. If the serving member's snapshot is too old, that member takes a new snapshot
  * first. If the state hash does not cover the whole state, the snapshot must also be taken after a `Repair.verify`.
+ *
+ * The same messages transfer the typed state alone; see `stateFetch.ts`.
  */
 import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
@@ -11,6 +13,7 @@ import * as FiberHandle from "effect/FiberHandle"
 import * as Latch from "effect/Latch"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
+import type { Scope } from "effect/Scope"
 import * as Stream from "effect/Stream"
 import type { Index, LogPosition, NodeId } from "../../../engine/data/LogPosition.ts"
 import { crc32, matches } from "../../../shared/Checksum.ts"
@@ -23,9 +26,11 @@ const Request = Schema.Struct({
   atLeast: Schema.Natural,
   offset: Schema.Natural,
   /** Whether the source may omit `Repair.verify`. The requester then verifies its copy after the restore. */
-  skipsVerify: Schema.optionalKey(Schema.Boolean)
+  skipsVerify: Schema.optionalKey(Schema.Boolean),
+  /** Whether the typed state is enough. 0.5.0 ignores this field, and serves its whole snapshot. */
+  isTyped: Schema.optionalKey(Schema.Boolean)
 })
-type Wanted = Pick<typeof Request.Type, "atLeast" | "skipsVerify">
+type Wanted = Pick<typeof Request.Type, "atLeast" | "isTyped" | "skipsVerify">
 
 /**
  * Requests that a member run `Repair.verify` once it has applied `verifyAfter`. The member then responds with its
@@ -40,13 +45,14 @@ type Prepare = (step: Effect.Effect<unknown>) => Effect.Effect<"pending">
 const Chunk = Schema.Struct({
   index: Schema.Natural,
   term: Schema.Natural,
+  /** For a typed state, `size` and `checksum` are final only in the last chunk. */
   size: Schema.Natural,
   checksum: Schema.Finite,
   offset: Schema.Natural,
   isVerified: Schema.optionalKey(Schema.Boolean),
   bytes: Schema.Uint8ArrayFromBase64
 })
-type Chunk = typeof Chunk.Type
+export type Chunk = typeof Chunk.Type
 
 /** `pending`: the member is taking or comparing a snapshot. `rejected`: its state is not known to be correct. */
 const Response = Schema.Struct({
@@ -54,6 +60,8 @@ const Response = Schema.Struct({
   result: Schema.Union([Chunk, Schema.Natural, Schema.Literals(["pending", "rejected"])])
 })
 type Result = typeof Response.Type["result"]
+
+export type ServeTyped = (to: NodeId, request: typeof Request.Type) => Effect.Effect<Result>
 
 const messages = JsonChannel.make<AnyRequest | typeof Response.Type>(Schema.Union([Request, VerifyRequest, Response]))
 
@@ -76,6 +84,10 @@ export interface Fetched {
 export interface Options {
   readonly notes: Notes
   readonly isMember: (id: NodeId) => boolean
+}
+
+/** What a node needs to serve whole snapshots. */
+export interface Source {
   readonly exporter: Pick<SnapshotExport, "read">
   /** The index of this node's current snapshot. */
   readonly snapshotIndex: () => Index
@@ -91,6 +103,9 @@ export interface Options {
 }
 
 export class PeerSnapshots {
+  /** What this node serves. Both must be set before `run` starts, or their requests are rejected. */
+  source: Source | undefined
+  typedSource: Effect.Effect<ServeTyped, never, Scope> | undefined
   private readonly options: Options
   /** The latest request of each member. */
   private readonly requests = new Map<NodeId, AnyRequest>()
@@ -114,14 +129,18 @@ export class PeerSnapshots {
     const preparing = yield* FiberHandle.make()
     const prepare: Prepare = (step) =>
       Effect.as(FiberHandle.run(preparing, step, { onlyIfMissing: true }), "pending" as const)
+    const { source, typedSource } = this
+    const serveTyped = typedSource && (yield* typedSource)
+    const respond = (to: NodeId, request: AnyRequest) => {
+      if ("verifyAfter" in request) return source && this.serveVerify(source, to, request.verifyAfter, prepare)
+      return request.isTyped === true ? serveTyped?.(to, request) : source && this.serve(source, to, request, prepare)
+    }
     while (true) {
       yield* this.hasRequests.await
       this.hasRequests.closeUnsafe()
       for (const [from, request] of this.requests) {
         this.requests.delete(from)
-        const result = yield* "verifyAfter" in request
-          ? this.serveVerify(from, request.verifyAfter, prepare)
-          : this.serve(from, request, prepare)
+        const result = yield* respond(from, request) ?? Effect.succeed("rejected" as const)
         this.options.notes.send(from, messages.write({ id: request.id, result }))
       }
     }
@@ -135,9 +154,9 @@ export class PeerSnapshots {
         ({ offset, sum: before }) =>
           Effect.flatMap(offset === 0 ? Effect.succeed(first) : this.chunkAt(from, wanted, offset), (chunk) => {
             const [end, sum] = [offset + chunk.bytes.length, crc32(chunk.bytes, before)]
-            const isLast = end >= first.size
+            const isLast = end >= chunk.size
             const isIntact = chunk.index === first.index &&
-              (isLast ? matches({ size: end, checksum: sum }, first) : end > offset)
+              (isLast ? matches({ size: end, checksum: sum }, chunk) : end > offset)
             return isIntact
               ? Effect.succeed([[chunk.bytes], isLast ? Option.none() : Option.some({ offset: end, sum })] as const)
               : Effect.fail(new FetchFailed({ message: `the snapshot of ${from} was replaced or is corrupt` }))
@@ -189,18 +208,18 @@ export class PeerSnapshots {
   }
 
   /** Runs `verify` for the member `to`, and records the result. This node has applied the entries up to `covers`. */
-  private recordVerify(verify: Effect.Effect<boolean>, to: NodeId, covers: Index): Effect.Effect<void> {
+  private recordVerify(source: Source, verify: Effect.Effect<boolean>, to: NodeId, covers: Index): Effect.Effect<void> {
     return Effect.map(verify, (isApplied) => {
-      const index = this.options.trustedIndex(to)
+      const index = source.trustedIndex(to)
       if (index !== undefined) this.verified = { index, covers, isApplied }
     })
   }
 
-  private serveVerify(to: NodeId, after: Index, prepare: Prepare): Effect.Effect<Result> {
-    const [applied, verify] = [this.options.trustedIndex(to), this.options.verifyOnRequest]
+  private serveVerify(source: Source, to: NodeId, after: Index, prepare: Prepare): Effect.Effect<Result> {
+    const [applied, verify] = [source.trustedIndex(to), source.verifyOnRequest]
     if (applied === undefined || verify === undefined) return Effect.succeed("rejected")
     if (applied < after) return Effect.succeed("pending")
-    if (after > this.verified.covers) return prepare(this.recordVerify(verify, to, applied))
+    if (after > this.verified.covers) return prepare(this.recordVerify(source, verify, to, applied))
     if (this.verified.isApplied) return Effect.succeed(this.verified.index)
     // Report a failure only once, so that the requester's retry runs `verify` again.
     this.verified = { ...this.verified, covers: after - 1 }
@@ -208,18 +227,19 @@ export class PeerSnapshots {
   }
 
   private serve(
+    source: Source,
     to: NodeId,
     { atLeast, offset, skipsVerify = false }: typeof Request.Type,
     prepare: Prepare
   ): Effect.Effect<Result> {
-    const { awaitsComparison, exporter, snapshotIndex, takeSnapshot, trustedIndex } = this.options
+    const { awaitsComparison, exporter, snapshotIndex, takeSnapshot, trustedIndex } = source
     const applied = trustedIndex(to)
     if (applied === undefined) return Effect.succeed("rejected")
     if (applied < atLeast) return Effect.succeed("pending")
-    const verify = offset === 0 && !skipsVerify && atLeast > this.verified.covers ? this.options.verify() : undefined
+    const verify = offset === 0 && !skipsVerify && atLeast > this.verified.covers ? source.verify() : undefined
     // Run `verify` before serving the snapshot. `verify` fails if the requester is the leader, or if this node cannot
     // forward commands. In those cases the requester verifies its copy after the restore.
-    if (verify !== undefined) return prepare(this.recordVerify(verify, to, applied))
+    if (verify !== undefined) return prepare(this.recordVerify(source, verify, to, applied))
     if (offset === 0 && snapshotIndex() < Math.max(atLeast, this.verified.index)) return prepare(takeSnapshot)
     if (offset === 0 && awaitsComparison(to)) return Effect.succeed("pending")
     return Effect.match(exporter.read({ exportId: to, offset, length: Number.MAX_SAFE_INTEGER }), {
@@ -237,10 +257,11 @@ export class PeerSnapshots {
   }
 
   private readonly receive = (bytes: Uint8Array, from: NodeId, isClient: boolean): void => {
-    const read = isClient || !this.options.isMember(from) ? Option.none() : messages.read(bytes)
+    const read = isClient ? Option.none() : messages.read(bytes)
     if (Option.isNone(read)) return
     const message = read.value
     if (!("result" in message)) {
+      if (!this.options.isMember(from)) return
       this.requests.set(from, message)
       return void this.hasRequests.openUnsafe()
     }

@@ -12,19 +12,18 @@ import type { Index, LogPosition, NodeId } from "../../../engine/data/LogPositio
 import type { State } from "../../../engine/data/State.ts"
 import { Backoff } from "../../../shared/Backoff.ts"
 import { type Repair, SnapshotUnsupported, type VerifyPlan } from "../../../StateMachine.ts"
-import type { Notes } from "../../../Transport.ts"
 import type { ApplyTarget } from "../applyTarget.ts"
 import type { EngineClock } from "../engineClock.ts"
 import type { DivergenceCheck } from "../health/divergenceCheck.ts"
 import type { OperatorStore } from "../health/operatorStore.ts"
 import type { SnapshotExport } from "../snapshots/snapshotExport.ts"
-import { FetchFailed, PeerSnapshots } from "./peerSnapshots.ts"
+import { FetchFailed, type PeerSnapshots } from "./peerSnapshots.ts"
 import { VerifyOnSend } from "./verifyOnSend.ts"
 
 /** The node's components that a rebuild uses. */
 export interface Parts {
   readonly repair: Repair
-  readonly notes: Notes
+  readonly peers: PeerSnapshots
   readonly exporter: Pick<SnapshotExport, "read">
   readonly current: { readonly state: Pick<State, "commit" | "id" | "leader" | "snapshot"> }
   /** Whether this node forwards commands to the leader. */
@@ -82,7 +81,6 @@ const planOf = ({ planVerify }: Repair): Effect.Effect<VerifyPlan> =>
 export class Rebuild {
   readonly verifyOnSend = new VerifyOnSend()
   private readonly options: Options
-  private readonly peers: PeerSnapshots
   private readonly isWanted = Latch.makeUnsafe()
   /** Opened when an installed snapshot becomes suspect. */
   private readonly hasNewSuspect = Latch.makeUnsafe()
@@ -120,9 +118,8 @@ export class Rebuild {
     const installedAt = record.read("installedAt")
     // Cap `installedAt` at the stored snapshot's index, because a crash may have prevented the install.
     this.installedAt = typeof installedAt === "number" ? Math.min(installedAt, index) : 0
-    this.peers = new PeerSnapshots({
+    options.peers.source = {
       ...options,
-      isMember: (id) => members().includes(id),
       snapshotIndex: () => current.state.snapshot.index,
       verify: () => this.verify,
       verifyOnRequest: verifyOf(options.repair),
@@ -134,7 +131,7 @@ export class Rebuild {
         const { id, snapshot } = current.state
         return check.awaitsComparison(snapshot.index, members().filter((each) => each !== id && each !== to))
       }
-    })
+    }
   }
 
   /** Starts a rebuild. The applier must have stopped applying entries. */
@@ -208,10 +205,9 @@ export class Rebuild {
     this.hasCopied.openUnsafe()
   }
 
-  /** Runs the rebuilds, and serves snapshots to other members. Dies only on a defect in the state machine. */
+  /** Runs the rebuilds. Dies only on a defect in the state machine. */
   get run(): Effect.Effect<never> {
     return Effect.raceAllFirst([
-      this.peers.run,
       this.verifyOnSend.run(
         verifyOf(this.options.repair),
         planOf(this.options.repair),
@@ -239,7 +235,9 @@ export class Rebuild {
   readonly verifyOnLeader: Effect.Effect<boolean> = Effect.gen({ self: this }, function*() {
     const { delegate, options: { applier, current } } = this
     // Pass the commit index, because an earlier `verify` command may already be scanning this node's state.
-    const index = delegate === undefined ? undefined : yield* this.peers.verifyOn(delegate, current.state.commit)
+    const index = delegate === undefined
+      ? undefined
+      : yield* this.options.peers.verifyOn(delegate, current.state.commit)
     if (index === undefined) return false
     while (applier.lastApplied() < index) yield* Effect.sleep(pollInterval)
     return true
@@ -252,7 +250,7 @@ export class Rebuild {
   private runVerify(): Effect.Effect<Index | undefined> {
     const { delegate, options: { applier }, verify } = this
     if (verify === undefined) return Effect.succeed(applier.lastApplied())
-    if (delegate !== undefined) return this.peers.verifyOn(delegate, applier.lastApplied())
+    if (delegate !== undefined) return this.options.peers.verifyOn(delegate, applier.lastApplied())
     return Effect.map(verify, (isApplied) => isApplied ? applier.lastApplied() : undefined)
   }
 
@@ -354,7 +352,7 @@ export class Rebuild {
     // Abandon the fetch if another part diverges. That part must be discarded immediately, and the source can take
     // minutes to prepare its snapshot.
     const fetched = yield* Effect.raceFirst(
-      this.peers.fetch(source, { atLeast, skipsVerify }),
+      this.options.peers.fetch(source, { atLeast, skipsVerify }),
       Effect.as(this.isWanted.await, undefined)
     )
     if (fetched === undefined) return

@@ -51,7 +51,7 @@ const maxExports = 64
 
 export class SnapshotExport {
   readonly #options: Options
-  readonly #chunkLimit: number
+  readonly chunkLimit: number
   /** The time of each unfinished export's last request, oldest first. */
   readonly #lastRequestAt = new Map<ChunkRequest["exportId"], number>()
   #isSnapshotWaiting = false
@@ -59,13 +59,13 @@ export class SnapshotExport {
   constructor(options: Options) {
     this.#options = options
     // Use at most half of a response, to leave space for the Base64 overhead and the snapshot's metadata.
-    this.#chunkLimit = Math.min(maxChunkBytes, Math.floor(options.maxBytes / 2))
+    this.chunkLimit = Math.min(maxChunkBytes, Math.floor(options.maxBytes / 2))
   }
 
   read({ exportId, length, offset }: ChunkRequest): Effect.Effect<ExportedChunk, Unreachable> {
     return Effect.gen({ self: this }, function*() {
       const { current: { state: { snapshot } }, onChunk, storage } = this.#options
-      const size = Math.max(0, Math.min(length, this.#chunkLimit, snapshot.size - offset))
+      const size = Math.max(0, Math.min(length, this.chunkLimit, snapshot.size - offset))
       const isLast = offset + size >= snapshot.size
       this.#track(exportId, offset === 0, isLast)
       onChunk()
