@@ -188,7 +188,7 @@ export class Proposals {
   }
 
   /** Dequeues as many commands as fit into one batch, and returns them as log entries. */
-  take(): Rows | undefined {
+  take(toLog?: (command: Uint8Array) => Uint8Array): Rows | undefined {
     if (!this.recheckAdmission()) return undefined
     const proposed = this.waiting.splice(0, countFitting(this.waiting, this.batch, sizeOf))
     this.proposed = proposed
@@ -196,8 +196,9 @@ export class Proposals {
     if (first === undefined) return undefined
     const { arrivals } = first
     const fallback = this.admission.fallback("append")
-    if (fallback !== undefined) {
-      return Entries.commands(0, 0, proposed.map(({ payload }) => fallback(payload) ?? payload))
+    if (fallback !== undefined || toLog !== undefined) {
+      const commands = proposed.map(({ payload }) => fallback?.(payload) ?? payload)
+      return Entries.commands(0, 0, toLog === undefined ? commands : commands.map(toLog))
     }
     // Optimization: reuse the encoded entries if the batch is exactly the commands that arrived together.
     const isWhole = proposed.length === arrivals.rows.ends.length

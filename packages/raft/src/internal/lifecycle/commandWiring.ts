@@ -3,12 +3,14 @@ import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Log from "../../engine/data/Log.ts"
 import type { Index } from "../../engine/data/LogPosition.ts"
+import { committedLevel } from "../../engine/rules/cluster/Finalization.ts"
 import type { Options as Config } from "../../RaftConfig.ts"
 import { StateMachine } from "../../StateMachine.ts"
 import { Admission } from "../commands/admission.ts"
 import { Current as CurrentFeed } from "../commands/changes/changeNotifier.ts"
 import { CommandRouter } from "../commands/forwarding/commandRouter.ts"
 import { Proposals } from "../commands/proposals.ts"
+import { hosted } from "../commands/services/serviceList.ts"
 import { nodeKeyPrefix } from "../commands/sessions/sessions.ts"
 import { SessionStateMachine } from "../commands/sessions/sessionStateMachine.ts"
 import { SessionTable } from "../commands/sessions/sessionTable.ts"
@@ -18,6 +20,7 @@ import type { Inbox } from "../driver/inbox.ts"
 import type * as Loop from "../driver/loop.ts"
 import type { share } from "../driver/peers/channels.ts"
 import type { PeerHandshake } from "../driver/peers/peerHandshake.ts"
+import { isFirstCapability } from "../primitives/serviceCapabilities.ts"
 import * as UniqueIds from "../primitives/uniqueIds.ts"
 
 export interface Options {
@@ -53,6 +56,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
   const admission = yield* makeAdmission(options, sessionTable)
   const generateKey = yield* UniqueIds.makeGenerator(current.state.id)
   const proposals = new Proposals(config, inbox.wake, admission, () => current.state.isBlocked === true)
+  const first = (yield* StateMachine).abilities?.find(isFirstCapability)
   const forwarding: CommandRouter = new CommandRouter({
     id: current.state.id,
     clock: yield* Clock.Clock,
@@ -62,6 +66,8 @@ export const make = Effect.fnUntraced(function*(options: Options) {
     generateKey: () => generateKey().with(0, nodeKeyPrefix),
     proposals,
     common: () => handshake.common,
+    first: () => committedLevel(current.state) >= 2 ? first : undefined,
+    order: hosted.find(yield* StateMachine)?.order,
     wake: inbox.wake,
     admission,
     checksCommands: (node) => handshake.checksCommands(node, sessionTable.agreed),

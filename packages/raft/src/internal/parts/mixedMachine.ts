@@ -72,7 +72,8 @@ const readOf = ({ typed }: Options): Machine["read"] => {
 /** Takes a snapshot without blocking the applier: each part takes its snapshot when its queue reaches this position. */
 const snapshotOf = ({ queues, replayLimit, router, typed }: Options): Machine["snapshot"] =>
   Effect.gen(function*() {
-    const ofTyped = typed !== undefined && router.isCommon(typedId)
+    // Omit unused typed services, so that a version without them can restore the snapshot.
+    const ofTyped = typed !== undefined && (router.isUsed(typedId) || router.original === typedId)
       ? [{ id: typedId, last: 0, bytes: yield* typed.snapshot }]
       : []
     const open = new PartSnapshots.OpenSnapshot()
@@ -190,6 +191,16 @@ const nameOf = ({ queues, typed }: Options): Machine["nameOf"] => (work) => {
   return part === undefined ? typed?.nameOf?.(work) : nameIn(part, { ...work, payload: part.decode(work.payload) })
 }
 
+const checkForOf = ({ queues, router, typed }: Options): Machine["checkFor"] => (others, agreed) => {
+  const rolledBack = router.rolledBack(others)
+  return Routing.checkFor({
+    typed,
+    parts: queues.map(({ part }) => part),
+    pending: (id) => router.isCommon(id) && !rolledBack.includes(id) ? undefined : pendingReason(id),
+    isSettled: () => router.isSettled && rolledBack.length === 0
+  })(others, agreed)
+}
+
 export const make = (options: Options): Machine => {
   const { queues, router, typed } = options
   const parts = queues.map(({ part }) => part)
@@ -214,12 +225,7 @@ export const make = (options: Options): Machine => {
       router.isTypedUsed = true
       return wake(now, agreed)
     }),
-    checkFor: Routing.checkFor({
-      typed,
-      parts,
-      pending: (id) => router.isCommon(id) ? undefined : pendingReason(id),
-      isSettled: () => router.isSettled
-    }),
+    checkFor: checkForOf(options),
     repair: repairOf(options),
     files: filesOf(options),
     stuck: Routing.stuckOf(parts),

@@ -4,7 +4,7 @@
  */
 import * as Effect from "effect/Effect"
 import type { Raft } from "../../Raft.ts"
-import { Busy, type Fatal } from "../../RaftError.ts"
+import { Busy } from "../../RaftError.ts"
 import { typedId } from "../../shared/SnapshotSections.ts"
 import * as Text from "../../shared/Text.ts"
 import type { ChangeNotifier } from "../commands/changes/changeNotifier.ts"
@@ -33,12 +33,9 @@ const retryAfter = 1000
 /** Creates a gate that delays a state machine's commands until all members run that state machine. */
 export const gateOf = ({ feed, raft, requestTimeout, router }: Options, id: string): Gate => {
   const isOpen = () => router?.isCommon(id) !== false
-  const opened: Effect.Effect<void, Fatal> = Effect.suspend(() =>
-    isOpen() ? Effect.void : feed.stopped ?? Effect.andThen(feed.changed(feed.version), opened)
-  )
   const diagnose = id === typedId ? diagnoseFirst : undefined
   const timeout = PendingService.failAfter(raft, requestTimeout, pendingReason(id), diagnose)
-  return { isOpen, wait: Effect.raceFirst(opened, timeout) }
+  return { isOpen, wait: Effect.raceFirst(feed.until(isOpen), timeout) }
 }
 
 /** Proposes a command in its log format. `queue` is the apply queue of the command's part, if any. */

@@ -14,6 +14,7 @@ import { StateMachine } from "../../StateMachine.ts"
 import { Storage } from "../../Storage.ts"
 import * as ChangeNotifier from "../commands/changes/changeNotifier.ts"
 import * as TypedCommands from "../commands/changes/typedCommands.ts"
+import { hosted } from "../commands/services/serviceList.ts"
 import { type ServiceKind, serviceKinds } from "../driver/peers/serviceKinds.ts"
 import * as ForeignLog from "../hosting/foreignLog.ts"
 import * as ServiceNode from "../hosting/serviceNode.ts"
@@ -28,7 +29,7 @@ import * as LonePart from "./lonePart.ts"
 import * as MixedMachine from "./mixedMachine.ts"
 import * as PartAccess from "./partAccess.ts"
 import { ReplayLimit } from "./replayLimit.ts"
-import { Router } from "./router.ts"
+import { kindOf, Router } from "./router.ts"
 import * as Serving from "./servedPart.ts"
 
 type AnyDefinition = Definition<unknown, unknown>
@@ -89,7 +90,7 @@ const isOwn = (parts: ReadonlyArray<HostedPart>, hasTyped: boolean) => (command:
 
 const kindsOf = (parts: ReadonlyArray<HostedPart>, hasTyped: boolean): ReadonlyArray<ServiceKind> => [
   ...hasTyped ? ["@typed" as const] : [],
-  ...new Set(parts.map(({ recognizes }) => recognizes === undefined ? "@prefixed" : "@unprefixed"))
+  ...new Set(parts.map(kindOf))
 ]
 
 /** Starts a node. Returns its services by their keys. */
@@ -106,11 +107,14 @@ const start = Effect.fnUntraced(function*(
       Effect.map(definition.open, (each) => ({ ...each, definition, part: new HostedPart(definition, each) }))
   )
   const parts = opened.map(({ part }) => part)
-  const { machine, queues, replayLimit, router } = yield* annotated(machineOf(typed && (yield* typed.machine), parts))
+  const ofTyped = typed && (yield* typed.machine)
+  const { machine, queues, replayLimit, router } = yield* annotated(machineOf(ofTyped, parts))
+  const owns = isOwn(parts, typed !== undefined)
+  hosted.attach(machine, { order: ofTyped && hosted.find(ofTyped)?.order, parts: all.map(({ id }) => id), isOwn: owns })
   const feed = new ChangeNotifier.ChangeNotifier()
   const withFeed = Effect.provideService(ChangeNotifier.Current, feed)
   const own = all.reduce((sum, { attributes }) => ({ ...sum, ...attributes }), { ...options.attributes })
-  const storage = ForeignLog.guard(yield* Storage, isOwn(parts, typed !== undefined))
+  const storage = ForeignLog.guard(yield* Storage, owns)
   const node = yield* Raft.make({ forwards: true, ...options, attributes: typed?.advertise(own) ?? own }).pipe(
     Effect.provideService(StateMachine, serviceKinds.attach(machine, kindsOf(parts, typed !== undefined))),
     Effect.provideService(Storage, binding(typed?.guard(storage) ?? storage, parts)),

@@ -8,12 +8,16 @@
  */
 import * as Effect from "effect/Effect"
 import { typedId } from "../../shared/SnapshotSections.ts"
-import { type Command, CommandFailed, CommandUnsupported } from "../../StateMachine.ts"
+import { type Command, CommandFailed, CommandUnsupported, type OtherMember } from "../../StateMachine.ts"
 import * as TypedCommands from "../commands/changes/typedCommands.ts"
 import type { ApplyPacked, PackedCommands } from "../driver/packedCommands.ts"
+import { capabilitiesOf } from "../driver/peers/peerHandshake.ts"
+import { lacks, type ServiceKind } from "../driver/peers/serviceKinds.ts"
 import * as Eager from "../primitives/eager.ts"
+import { machineCapability } from "../primitives/serviceCapabilities.ts"
 import type { ApplyQueue } from "./applyQueue.ts"
 import * as CommandFormat from "./commandFormat.ts"
+import type { HostedPart } from "./hostedPart.ts"
 import * as Routing from "./routing.ts"
 
 export interface Options {
@@ -32,7 +36,8 @@ interface Share {
   readonly commands: Array<Command>
 }
 
-const capabilityOf = (id: string): string => `runs ${id}`
+export const kindOf = ({ recognizes }: HostedPart): ServiceKind =>
+  recognizes === undefined ? "@prefixed" : "@unprefixed"
 
 const foreign = new CommandFailed({
   command: "from another application",
@@ -54,11 +59,11 @@ export class Router {
   }
 
   get capabilities(): ReadonlyArray<string> {
-    return this.ids.map(capabilityOf)
+    return this.ids.map(machineCapability)
   }
 
   agree(agreed: ReadonlyArray<string>): void {
-    this.#enabled = this.ids.filter((id) => agreed.includes(capabilityOf(id)))
+    this.#enabled = this.ids.filter((id) => agreed.includes(machineCapability(id)))
   }
 
   /** Whether the cluster has enabled all state machines. */
@@ -69,6 +74,15 @@ export class Router {
   /** Whether all members run a state machine. */
   isCommon(id: string): boolean {
     return this.isSettled || this.#enabled.includes(id) || this.isUsed(id)
+  }
+
+  /** The unused state machines that some member lacks. Their capabilities stay enabled after a rollback. */
+  rolledBack(others: ReadonlyArray<OtherMember>): ReadonlyArray<string> {
+    return this.ids.filter((id) => {
+      const part = this.queueOf(id)?.part
+      const kind = part === undefined ? "@typed" : kindOf(part)
+      return !this.isUsed(id) && others.some((member) => lacks(capabilitiesOf(member), id, kind))
+    })
   }
 
   isUsed(id: string): boolean {

@@ -9,18 +9,15 @@ import {
   type StuckEntries
 } from "../../StateMachine.ts"
 import * as TypedCommands from "../commands/changes/typedCommands.ts"
+import { notRunning } from "../commands/services/serviceList.ts"
 import * as CommandFormat from "./commandFormat.ts"
 import type { HostedPart } from "./hostedPart.ts"
 
 type Machine = StateMachine["Service"]
 
 /** The reply to a command of a state machine that this node does not run. */
-export const unsupported = (payload: Uint8Array): CommandUnsupported => {
-  const owner = CommandFormat.idIn(payload) ?? "another service"
-  return new CommandUnsupported({
-    detail: `it belongs to ${owner}, which this node does not run. Start the node with a version that does`
-  })
-}
+export const unsupported = (payload: Uint8Array): CommandUnsupported =>
+  new CommandUnsupported({ detail: notRunning(CommandFormat.idIn(payload) ?? "another service") })
 
 export interface CheckOptions {
   readonly typed: Machine | undefined
@@ -35,7 +32,7 @@ const foreign: Obstacle = { reason: "the command belongs to no service of this n
 
 /** Combines the admission checks of the state machines, and rejects commands that some member would not apply. */
 export const checkFor =
-  ({ isSettled, parts, pending, typed }: CheckOptions): Machine["checkFor"] => (others, agreed) => {
+  ({ isSettled, parts, pending, typed }: CheckOptions): NonNullable<Machine["checkFor"]> => (others, agreed) => {
     const ofTyped = typed?.checkFor?.(others, agreed)
     const ofParts = parts.map((part) => ({ part, check: part.machine.checkFor?.(others, agreed) }))
     const isUniform = ofTyped?.isUniform !== false && ofParts.every(({ check }) => check?.isUniform !== false)

@@ -118,7 +118,9 @@ describe("a snapshot that replaces the state", () => {
   it.effect("notifies the node's watchers", () =>
     Effect.gen(function*() {
       const { applier, feed } = yield* make(0, { agreed: ["leases"], more: { abilities: ["leases"] } })
-      const waiting = yield* Effect.forkChild(feed.untilAgreed("leases"), { startImmediately: true })
+      const waiting = yield* Effect.forkChild(feed.until(() => feed.agreed.includes("leases")), {
+        startImmediately: true
+      })
       applier.restore({ _tag: "RestoreSnapshot", snapshot: snapshotAt(9), after: 0 })
       applier.start()
       yield* Effect.yieldNow

@@ -111,28 +111,28 @@ describe("a service that is added to a cluster", () => {
 
   it.effect.each(
     [
-      ["no command", /n2 appears to list app\/Votes first, but this node lists app\/Flag first/],
       ["a command", /is a command of app\/Votes\. Move the original first typed service back before app\/Flag/],
       ["a snapshot", /If app\/Flag was not always the first typed service, restore the original order/]
     ] as const
-  )("reports the wrong order if it is listed first: %s", ([stored, advice]) => {
+  )("reports the wrong order if it is listed first before finalization: %s", ([stored, advice]) => {
     const { layer, lines } = logged()
     return seeded(Effect.gen(function*() {
-      const { rafts, start } = yield* TypedCluster.make()
+      const { rafts, start } = yield* TypedCluster.make({ featureLevel: 1 })
       const add = (services: Context.Context<Votes>) => settle(Context.get(services, Votes).Add({ amount: 1 }))
       const [one] = yield* Effect.forEach(ids, (id) => start(id, Votes.layer))
       yield* TestClock.adjust("2 seconds")
-      if (stored !== "no command") yield* add(one ?? assert.fail())
+      yield* add(one ?? assert.fail())
       if (stored === "a snapshot") yield* Effect.forEach(rafts(), (raft) => settle(raft.snapshot))
-      const wrong = yield* start("n1", (options) => Replicated.node([Flag.layer, Votes.layer], options))
-      assert.match((yield* Effect.flip(add(wrong))).message, advice)
-      if (stored !== "no command") assert.match(lines.join("\n"), advice)
+      for (const id of ids) yield* start(id, (options) => Replicated.node([Flag.layer, Votes.layer], options))
+      yield* TestClock.adjust("5 seconds")
+      assert.match(lines.join("\n"), advice)
+      for (const id of ids) yield* start(id, Votes.layer)
       const right = yield* start("n1", (options) => Replicated.node([Votes.layer, Flag.layer], options))
-      assert.strictEqual(yield* add(right), stored === "no command" ? 1 : 2)
+      assert.strictEqual(yield* add(right), 2)
     })).pipe(Effect.provide(layer))
   })
 
-  it.effect("must be run by every member from then on", () => {
+  it.effect("must be run by every member once it has had a command", () => {
     const { layer, lines } = logged()
     return seeded(Effect.gen(function*() {
       const { start } = yield* TypedCluster.make()
@@ -141,7 +141,7 @@ describe("a service that is added to a cluster", () => {
       yield* start("n3", Votes.layer)
       yield* TestClock.adjust("1 second")
       assert.isTrue(
-        lines.some((line) => line.includes("the cluster has enabled app/Likes beside app/Votes")),
+        lines.some((line) => line.includes("Replicated.retired(\"app/Likes\")")),
         lines.join("\n")
       )
     })).pipe(Effect.provide(layer))
@@ -158,16 +158,6 @@ describe("two services on one node", () => {
       assert.strictEqual(yield* like(services, 5), 5)
       assert.isBelow(yield* Clock.currentTimeMillis, 200)
     }))
-
-  it.effect("reject commands while another member lists them in a different order", () =>
-    seeded(Effect.gen(function*() {
-      const { start } = yield* TypedCluster.make()
-      const [one] = yield* Effect.forEach(ids, (id) => start(id, both))
-      yield* start("n3", (options) => Replicated.node([Likes.layer, Votes.layer], options))
-      yield* TestClock.adjust("2 seconds")
-      const busy = yield* Effect.flip(vote(one ?? assert.fail(), 1))
-      assert.match(busy.message, /app\/Votes\.Add is rejected because n3 lists app\/Votes after another service/)
-    })))
 
   it.effect("have independent timed changes and change streams", () =>
     seeded(Effect.gen(function*() {
@@ -370,10 +360,10 @@ describe("a retired service", () => {
       }
     })))
 
-  it("cannot be the first or only service, and no service can be listed twice", () => {
+  it("cannot be the only service, and no service can be listed twice", () => {
     const options = { id: "n1" }
     assert.throws(() => Replicated.retired("app/Likes")(options), "app/Likes is retired. List it after a service")
-    assert.throws(() => Replicated.node([Replicated.retired("app/Likes"), Votes.layer], options), "must not be retired")
+    assert.throws(() => Replicated.node([Replicated.retired("app/Likes")], options), "must not be retired")
     assert.throws(() => Replicated.node([Votes.layer, Votes.layer], options), "listed twice")
     const { Add } = definition.commands
     const Odd = Replicated.Service()("app/Odd", { ...definition, commands: { "app/Votes/Add": Add } })

@@ -74,13 +74,13 @@ export class ChangeNotifier {
     })
   }
 
-  /** Waits until the cluster has agreed on a capability. */
-  untilAgreed(capability: string): Effect.Effect<void, Fatal> {
+  /** Waits until a condition on the applied state or on `agreed` holds. */
+  until(holds: () => boolean): Effect.Effect<void, Fatal> {
     return Effect.suspend(() => {
       const { count } = this
-      if (this.agreed.includes(capability)) return Effect.void
+      if (holds()) return Effect.void
       if (this.reason !== undefined) return Effect.fail(this.reason)
-      return Effect.andThen(this.changed(count), this.untilAgreed(capability))
+      return Effect.andThen(this.changed(count), this.until(holds))
     })
   }
 }

@@ -35,6 +35,7 @@ import { type CommandRouting, type Route, routingOf } from "../../driver/request
 import type { Admission } from "../admission.ts"
 import { type Rows, stamp } from "../entryFormat.ts"
 import type { Proposals } from "../proposals.ts"
+import type { ServiceOrder } from "../services/serviceOrder.ts"
 import type { AppliedCommands } from "../sessions/deduplicate.ts"
 import { Sessions } from "../sessions/sessions.ts"
 import type { SessionTable } from "../sessions/sessionTable.ts"
@@ -55,6 +56,10 @@ export interface Options {
   readonly proposals: Proposals
   /** The capabilities that all members have, including this node; see `StateMachine.abilities`. */
   readonly common: () => ReadonlyArray<string>
+  /** See `LeaderEntries`. */
+  readonly first?: () => string | undefined
+  /** Translates commands if this node lists its typed services in another order than the log. */
+  readonly order?: ServiceOrder | undefined
   readonly wake: () => void
   readonly admission: Pick<Admission, "admitsAll" | "fallback" | "rejectionOf">
   readonly checksCommands: (node: NodeId) => boolean
@@ -105,6 +110,7 @@ export class CommandRouter implements CommandSource {
     const sending: Sending = {
       sessionTable,
       generateKey,
+      order: options.order,
       send: (to, message) => this.send(to, message),
       fallback: () => options.admission.fallback("forward"),
       retransmitTimeout: 2 * limits.heartbeatInterval,
@@ -122,6 +128,7 @@ export class CommandRouter implements CommandSource {
       pause: limits.heartbeatInterval,
       respond: (to, respond) => void this.send(to, respond),
       admission: options.admission,
+      order: options.order,
       checksCommands: options.checksCommands
     })
     notes.listen((bytes, from, isClient) => {
@@ -249,7 +256,7 @@ export class CommandRouter implements CommandSource {
     proposals.startTimeouts(now)
     const { route } = this.destination(now, state)
     if (route === "leader") proposals.forward(this.clients)
-    const rows = route === "engine" ? proposals.take() : undefined
+    const rows = route === "engine" ? proposals.take(this.options.order?.toLog) : undefined
     if (rows === undefined) return none
     const handle = ++this.lastHandle
     this.own = { ...time === undefined ? rows : stamp(rows, time), handle }

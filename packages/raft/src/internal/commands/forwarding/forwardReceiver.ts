@@ -14,6 +14,7 @@ import type { Handle } from "../../../engine/data/State.ts"
 import { countFitting, hasCapacity, type Limits } from "../../primitives/batchLimits.ts"
 import type { Admission } from "../admission.ts"
 import { decode, type EntryMetadata, join, rowOf, type Rows, split, stamp } from "../entryFormat.ts"
+import type { ServiceOrder } from "../services/serviceOrder.ts"
 import { maxSessions, type SessionTable } from "../sessions/sessionTable.ts"
 import type { Commands, ForwardingMessage, LeaderResponse } from "./forwardingMessages.ts"
 
@@ -54,6 +55,8 @@ export interface Options {
   /** The ID of this node. */
   readonly id: NodeId
   readonly sessionTable: SessionTable
+  /** Translates commands if this node lists its typed services in another order than the log. */
+  readonly order?: ServiceOrder | undefined
   /** Returns the handle of a new batch of proposals. */
   readonly nextHandle: () => Handle
   /** The maximum bytes of queued messages. Further messages are dropped, and their senders retransmit them. */
@@ -196,15 +199,18 @@ export class ForwardReceiver {
 
   /** Replaces each command that fails the admission check with its fallback or a cancellation. */
   private admit(from: NodeId, commands: Commands): Rows {
-    const { checksCommands, admission } = this.options
+    const { checksCommands, admission, order } = this.options
     const isKnown = checksCommands(from)
     const fallback = admission.fallback("append")
     // Optimization: skip decoding if the admission check accepts every command of this size.
     if (isKnown && fallback === undefined && admission.admitsAll(commands.bytes.length)) return commands
     const entries = split(commands).map((bytes): Rows => {
-      const { command, numbered } = decode(bytes.subarray(1)) ?? {}
+      const { command: logged, numbered } = decode(bytes.subarray(1)) ?? {}
+      const command = logged && (order?.fromLog?.(logged) ?? logged)
       const other = command && fallback?.(command)
-      if (numbered !== undefined && other !== undefined) return rowOf({ numbered, command: other })
+      if (numbered !== undefined && other !== undefined) {
+        return rowOf({ numbered, command: order?.toLog?.(other) ?? other })
+      }
       const isRejected = command !== undefined && admission.rejectionOf(command, command.length, isKnown) !== undefined
       return numbered !== undefined && isRejected
         ? rowOf({ numbered, isCancelled: true })

@@ -16,6 +16,7 @@ import { Backoff } from "../../../shared/Backoff.ts"
 import { hasCapacity, type Limits } from "../../primitives/batchLimits.ts"
 import type { Fallback } from "../admission.ts"
 import { maxSizeOf, Writer } from "../entryFormat.ts"
+import type { ServiceOrder } from "../services/serviceOrder.ts"
 import * as SessionKey from "../sessions/sessionKey.ts"
 import type { SessionTable } from "../sessions/sessionTable.ts"
 import type { Commands, ForwardingMessage, LeaderResponse } from "./forwardingMessages.ts"
@@ -56,6 +57,8 @@ export interface ClientCommands {
 
 export interface Options {
   readonly sessionTable: SessionTable
+  /** Translates commands if this node lists its typed services in another order than the log. */
+  readonly order?: ServiceOrder | undefined
   /** Generates the random eight-byte key of a new session. */
   readonly generateKey: () => Uint8Array
   /** Returns false if the message was certainly not sent. */
@@ -293,11 +296,13 @@ export class ForwardSender {
     if (session === undefined) return undefined
     const entries = new Writer(typicalCommandBytes * Math.min(limits.count, this.commands.length))
     const fallback = this.options.fallback?.()
+    const toLog = this.options.order?.toLog
     let last = 0
     const first = this.next
     for (let offset = Math.max(0, first - this.first); offset < this.commands.length; offset++) {
       const command = this.commands[offset]
-      const payload = command?.payload === undefined ? undefined : fallback?.(command.payload) ?? command.payload
+      const own = command?.payload === undefined ? undefined : fallback?.(command.payload) ?? command.payload
+      const payload = own === undefined || toLog === undefined ? own : toLog(own)
       if (command === undefined || !hasCapacity(limits, entries.count, entries.size, maxSizeOf(payload))) break
       const number = this.first + offset
       if (command.receiver === undefined) continue

@@ -18,6 +18,7 @@ import { type AppliedEntries, termIn } from "../changes/changeBuffer.ts"
 import type { ChangeNotifier } from "../changes/changeNotifier.ts"
 import * as TypedCommands from "../changes/typedCommands.ts"
 import type { CommandRouter } from "../forwarding/commandRouter.ts"
+import { ServiceList } from "../services/serviceList.ts"
 import { NextDue } from "../time/nextDue.ts"
 import type { QueryTime } from "../time/queryTime.ts"
 import * as Deduplicate from "./deduplicate.ts"
@@ -64,6 +65,7 @@ export class SessionStateMachine implements ApplyTarget {
   readonly parts: PartSet | undefined
   readonly typedState: TypedGap | undefined
   private readonly options: Options
+  private readonly services: ServiceList
   private readonly nextChange: NextDue
   private readonly applyPacked: ApplyPacked
   private readonly readEagerly: StateMachine["Service"]["read"]
@@ -76,6 +78,7 @@ export class SessionStateMachine implements ApplyTarget {
 
   constructor(options: Options) {
     this.options = options
+    this.services = new ServiceList(options.machine)
     this.nextChange = new NextDue(options.clock)
     const { apply, read } = options.machine
     this.readEagerly = Eager.read.find(read) ?? read
@@ -98,7 +101,9 @@ export class SessionStateMachine implements ApplyTarget {
     const readAt = clock.now()
     const rest = this.gap?.takeRest()
     if (rest !== undefined) return this.applyBatch({ ...entries, runs: rest.runs }, { ...rest, sent: [] }, now, readAt)
-    const read = Deduplicate.read(entries, sessionTable, machine.wake !== undefined)
+    const logged = Deduplicate.read(entries, sessionTable, machine.wake !== undefined)
+    const commands = this.services.receive(logged.commands, sessionTable.agreed)
+    const read = commands === logged.commands ? logged : { ...logged, commands }
     const blockedReason = this.missingCapability()
     if (blockedReason !== undefined) {
       return Effect.succeed({ last: entries.first - 1, commands: none, replies: [], startedAt: readAt, blockedReason })
@@ -129,10 +134,21 @@ export class SessionStateMachine implements ApplyTarget {
       this.newest = batch
       return Effect.succeed(batch)
     }
-    return Eager.map(this.applyPacked(commands), (replies) => {
+    return Eager.map(this.applyOwn(commands), (replies) => {
       this.newest = this.truncateAtUnsupported({ ...batch, replies })
       return this.newest
     })
+  }
+
+  /** Applies commands, and stops at the first one of a state machine that this node does not run. */
+  private applyOwn(commands: PackedCommands): ReturnType<ApplyPacked> {
+    const foreign = this.services.findForeign(commands)
+    if (foreign === undefined) return this.applyPacked(commands)
+    const unsupported = new CommandUnsupported({ detail: foreign.detail })
+    return foreign.offset === 0 ? Effect.succeed([unsupported]) : Effect.map(
+      this.applyPacked(commands.slice(0, foreign.offset)),
+      (replies) => replies.at(-1) instanceof CommandUnsupported ? replies : [...replies, unsupported]
+    )
   }
 
   notify(): void {
@@ -200,6 +216,7 @@ export class SessionStateMachine implements ApplyTarget {
     queryTime.advance()
     queryTime.setDue(machine.due?.(sessionTable.agreed) ?? Number.POSITIVE_INFINITY)
     forwarding.restored(position.index, clock.now())
+    this.services.agree(sessionTable.agreed)
     feed?.restored(position, sessionTable.agreed)
     // `forwarding.setDue` is not needed here. Only a leader uses it, and `notify` calls it when a new term starts.
     return this.missingCapability()
@@ -245,7 +262,7 @@ export class SessionStateMachine implements ApplyTarget {
       commands: commands.slice(0, offset),
       replies: replies.slice(0, offset),
       needsTypedState: this.typedState?.openAt(batch, offset),
-      blockedReason: newest.detail
+      blockedReason: this.services.explain(commands.get(offset).payload) ?? newest.detail
     }
   }
 
@@ -261,13 +278,10 @@ export class SessionStateMachine implements ApplyTarget {
     return { now, parts: machine.wake?.(now, agreed) ?? undefined }
   }
 
-  /** Returns an error message if the cluster has agreed on a capability that this version lacks. */
+  /** Returns an error message if the cluster has agreed on a capability or service order that this version lacks. */
   private missingCapability(): string | undefined {
-    const { sessionTable, machine: { abilities = [] } } = this.options
-    const missing = sessionTable.agreed.filter((each) => !abilities.includes(each) && !abilities.includes(`-${each}`))
-    if (missing.length === 0) return undefined
-    sessionTable.isAhead = true
-    return `the cluster has enabled ${missing.join(", ")}, which this version does not support. `
-      + "Run a version that does. If you have removed a service, keep its `Replicated.retired` layer"
+    const { obstacle } = this.services
+    if (obstacle !== undefined) this.options.sessionTable.isAhead = true
+    return obstacle
   }
 }

@@ -2,6 +2,7 @@
  * Schedules the leader's metadata-only entries. Ticks advance the cluster time while a time-driven change is pending.
  * Other entries record the capabilities that all members share.
  */
+import { isFirstCapability } from "../../primitives/serviceCapabilities.ts"
 import type { EntryMetadata } from "../entryFormat.ts"
 import type { SessionTable } from "../sessions/sessionTable.ts"
 
@@ -9,6 +10,8 @@ interface Options {
   readonly sessionTable: SessionTable
   /** The capabilities that all members have, including this node; see `StateMachine.abilities`. */
   readonly common: () => ReadonlyArray<string>
+  /** The `firstCapability` of this node. Undefined below feature level 2, or without typed services. */
+  readonly first?: () => string | undefined
   readonly limits: { readonly electionTimeout: number; readonly heartbeatInterval: number }
 }
 
@@ -36,7 +39,11 @@ export class LeaderEntries {
   /** The earliest time at which this node may log the agreed capabilities again. */
   private nextAgreementAt = Number.NEGATIVE_INFINITY
   /** `changedCapabilities` runs in every iteration, so it caches its inputs here when it finds no change. */
-  private unchanged: { readonly agreed: ReadonlyArray<string>; readonly common: ReadonlyArray<string> } | undefined
+  private unchanged: {
+    readonly agreed: ReadonlyArray<string>
+    readonly common: ReadonlyArray<string>
+    readonly first: string | undefined
+  } | undefined
 
   constructor(options: Options) {
     this.options = options
@@ -63,12 +70,17 @@ export class LeaderEntries {
   private changedCapabilities(): ReadonlyArray<string> | undefined {
     const { agreed } = this.options.sessionTable
     const common = this.options.common()
-    if (this.unchanged?.agreed === agreed && this.unchanged.common === common) return undefined
+    const first = this.options.first?.()
+    const { unchanged } = this
+    if (unchanged?.agreed === agreed && unchanged.common === common && unchanged.first === first) return undefined
+    // Record the first service without waiting for the other members, so that no command precedes the record.
+    const record = first === undefined || agreed.some(isFirstCapability) ? [] : [first]
+    const allowed = common.filter((capability) => first !== undefined || !isFirstCapability(capability))
     // `common` contains `-name` once all members have retired the capability `name`.
-    const wanted = [...new Set([...agreed, ...common])]
+    const wanted = [...new Set([...agreed, ...record, ...allowed])]
       .filter((capability) => !capability.startsWith("-") && !common.includes(`-${capability}`))
     if (wanted.length !== agreed.length || !wanted.every((capability) => agreed.includes(capability))) return wanted
-    this.unchanged = { agreed, common }
+    this.unchanged = { agreed, common, first }
     return undefined
   }
 

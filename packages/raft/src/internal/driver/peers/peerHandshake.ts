@@ -26,6 +26,7 @@ import {
   requiredAttribute,
   sizeOf
 } from "../../primitives/peerAttributes.ts"
+import { firstIn, isRule } from "../../primitives/serviceCapabilities.ts"
 import { membersOf } from "../health/stateHashes.ts"
 import type { Current } from "../loop.ts"
 import { areDisjoint, type ServiceKind } from "./serviceKinds.ts"
@@ -60,12 +61,6 @@ const wordOf = (capability: string): string => {
       "Remove the lone surrogate from the ID of the service or part, or from `abilities`"
   )
 }
-
-/**
- * Whether a capability only turns on one of effect-raft's own stricter rules. Services can run without such a
- * capability.
- */
-const isRule = (capability: string): boolean => /^-?effect-raft\/[a-z-]+$/.test(capability)
 
 /**
  * Adds the `effect-raft` attribute. If the metadata is too large, drops items in this order until it fits: service
@@ -120,6 +115,16 @@ const readerOf = ({ attributes, id }: Pick<Peer, "attributes" | "id">): Reader =
 const abilitiesOf = ({ attributes }: Pick<OtherMember, "attributes">): ReadonlyArray<string> =>
   (attributes[attribute] ?? "").split(" ").slice(2)
 
+/** The capabilities, flags and service kinds that a member advertises. */
+export const capabilitiesOf = (member: Pick<OtherMember, "attributes">): ReadonlyArray<string> =>
+  abilitiesOf(member).flatMap((word) => {
+    try {
+      return decodeURIComponent(word)
+    } catch {
+      return []
+    }
+  })
+
 const withoutFormat = (peer: Peer): Peer => {
   const { [attribute]: _, ...attributes } = peer.attributes
   return { ...peer, attributes }
@@ -143,9 +148,6 @@ export const ignoredBootstrapWarning = ({ id, log }: State, bootstrap: Membershi
     `cluster does not have: ${names}. To change the membership, use changeMembership`
 }
 
-const mismatchWarning = (id: NodeId, peer: NodeId): string =>
-  `${id} and ${peer} have no service in common. Start both nodes with the services of this cluster`
-
 /** The metadata of the other members, excluding witnesses. */
 interface PeerMetadata {
   readonly membership: Membership
@@ -166,8 +168,8 @@ export class PeerHandshake {
   private readonly sizeWarnings: ReadonlyArray<string>
   private readonly abilities: ReadonlyArray<string>
   private readonly kinds: ReadonlyArray<ServiceKind>
-  /** The members that were rejected at their last handshake, because they run another kind of service. */
-  private mismatched: ReadonlyArray<NodeId> = []
+  /** The members that were rejected at their last handshake because of their services. */
+  private mismatched: ReadonlyArray<{ readonly id: NodeId; readonly warning: string }> = []
   private readonly peerAttributes = new Map<NodeId, Attributes>()
   /** A cache, reset when a peer sends new metadata. */
   private cached: PeerMetadata | undefined
@@ -208,13 +210,25 @@ export class PeerHandshake {
     return rejection
   }
 
-  /** Rejects a member that runs another kind of service. A witness applies nothing, so it may run any service. */
+  /** Rejects a member with incompatible services. A witness applies nothing, so it may run any service. */
   private checkServices(peer: Peer): string | undefined {
-    this.mismatched = this.mismatched.filter((id) => id !== peer.id && this.holdsState(id))
-    const { id } = this.current.state
-    if (!areDisjoint(this.kinds, abilitiesOf(peer)) || ![id, peer.id].every(this.holdsState)) return undefined
-    this.mismatched = [...this.mismatched, peer.id]
-    return mismatchWarning(id, peer.id)
+    this.mismatched = this.mismatched.filter(({ id }) => id !== peer.id && this.holdsState(id))
+    const warning = [this.current.state.id, peer.id].every(this.holdsState) ? this.mismatchOf(peer) : undefined
+    if (warning !== undefined) this.mismatched = [...this.mismatched, { id: peer.id, warning }]
+    return warning
+  }
+
+  private mismatchOf(peer: Peer): string | undefined {
+    const { id, log } = this.current.state
+    if (areDisjoint(this.kinds, abilitiesOf(peer))) {
+      return `${id} and ${peer.id} have no service in common. Start both nodes with the services of this cluster`
+    }
+    const [own, other] = [firstIn(this.abilities), firstIn(capabilitiesOf(peer))]
+    // Below level 2, the log does not record its first service, so each node would read the other's data as its own.
+    return own === undefined || other === undefined || own === other || FeatureLevel.of(Log.membership(log)) >= 2
+      ? undefined
+      : `${id} lists ${own} as its first typed service, but ${peer.id} lists ${other}. ` +
+        "Restore the original first service. It can change only after `effect-raft finalize`"
   }
 
   private readonly holdsState = (id: NodeId): boolean => membersOf(Log.membership(this.current.state.log)).includes(id)
@@ -254,13 +268,16 @@ export class PeerHandshake {
 
   /**
    * Whether a node runs the admission check on the commands that it forwards. Also false if the node lacks one of the
-   * `agreed` capabilities. Its check is then outdated, and may accept a command that no member can apply.
+   * `agreed` capabilities that this node has. Its check is then outdated, and may accept a command that no member can
+   * apply.
    */
   checksCommands(id: NodeId, agreed: ReadonlyArray<string>): boolean {
     if (id === this.current.state.id) return true
     const words = abilitiesOf({ attributes: this.peerAttributes.get(id) ?? {} })
     return words.includes(admissionFlag) &&
-      agreed.map(wordOf).every((word) => words.includes(word) || words.includes(`-${word}`))
+      agreed.filter((each) => this.abilities.includes(each)).map(wordOf).every((word) =>
+        words.includes(word) || words.includes(`-${word}`)
+      )
   }
 
   private get others(): PeerMetadata {
@@ -283,7 +300,7 @@ export class PeerHandshake {
   /** Warnings for operators about rejected handshakes and truncated metadata. */
   get warnings(): ReadonlyArray<string> {
     const { state } = this.current
-    const mismatches = this.mismatched.filter(this.holdsState).map((peer) => mismatchWarning(state.id, peer))
+    const mismatches = this.mismatched.filter(({ id }) => this.holdsState(id)).map(({ warning }) => warning)
     return [...currentRejections(state), ...mismatches, ...this.sizeWarnings]
   }
 

@@ -3,6 +3,7 @@
  * services. Each would skip the other's commands, and a snapshot would then drop those commands from the log.
  */
 import * as Attachment from "../../primitives/attachment.ts"
+import { machinesIn } from "../../primitives/serviceCapabilities.ts"
 
 /**
  * The kinds that a node can advertise in the handshake. `@typed` is a `Replicated` service. `@unprefixed` is a part
@@ -14,6 +15,12 @@ export type ServiceKind = typeof all[number]
 
 /** Attached to the `StateMachine` of a node that hosts services. */
 export const serviceKinds = Attachment.make<ReadonlyArray<ServiceKind>>("serviceKinds")
+
+/** Whether a peer shows that it does not run a state machine. A peer with only one advertises just its kind. */
+export const lacks = (capabilities: ReadonlyArray<string>, id: string, kind: ServiceKind): boolean => {
+  const ids = machinesIn(capabilities)
+  return ids.length > 0 ? !ids.includes(id) : areDisjoint([kind], capabilities)
+}
 
 /**
  * Whether the service kinds of this node and a peer are disjoint. Returns false if either node advertises no kinds, as

@@ -1,6 +1,8 @@
 /** Explains why the cluster has not enabled a typed service, based on the commands that a member advertises. */
 import type { OtherMember } from "../../../StateMachine.ts"
+import { capabilitiesOf } from "../../driver/peers/peerHandshake.ts"
 import { commandsAttribute, digestsAttribute } from "../../primitives/peerAttributes.ts"
+import { firstIn, isEnabled } from "../../primitives/serviceCapabilities.ts"
 import type { Described } from "../registry.ts"
 import { advertisedNames } from "./commandCompatibility.ts"
 
@@ -15,6 +17,9 @@ export const diagnoseFirst = (member: OtherMember): string | undefined =>
  * service.
  */
 export const diagnoseLater = (service: Described, first: Described) => (member: OtherMember): string | undefined => {
+  const capabilities = capabilitiesOf(member)
+  if (firstIn(capabilities) !== undefined) return isEnabled(service.id, capabilities) ? undefined : lacks(member)
+  // Versions before 0.6.0 do not advertise their first service.
   const names = advertisedNames(member)
   if (names === undefined) return diagnoseFirst(member)
   const has = ({ commands }: Described, prefix = "") =>

@@ -9,7 +9,9 @@ import { collectGarbage } from "../../../collectGarbage.ts"
 it.effect("fibers waiting for a capability fail when the node stops", () =>
   Effect.gen(function*() {
     const feed = new ChangeNotifier()
-    const waiting = yield* Effect.forkChild(feed.untilAgreed("app/Likes"), { startImmediately: true })
+    const waiting = yield* Effect.forkChild(feed.until(() => feed.agreed.includes("app/Likes")), {
+      startImmediately: true
+    })
     feed.stop(new Fatal({ reason: "Stopped", cause: undefined }))
     yield* Effect.yieldNow
     yield* Effect.yieldNow

@@ -1,0 +1,91 @@
+/**
+ * Compares the services of a node with those that the cluster has enabled. A node may lack an enabled service until it
+ * reaches a command or stored state of that service, so a release that only lists a service can be rolled back.
+ */
+import { typedId } from "../../../shared/SnapshotSections.ts"
+import { PackedCommands } from "../../driver/packedCommands.ts"
+import * as Attachment from "../../primitives/attachment.ts"
+import { enabledBy, isFirstCapability, isRule, machinesIn, timedBy } from "../../primitives/serviceCapabilities.ts"
+import * as TypedCommands from "../changes/typedCommands.ts"
+import type { ServiceOrder } from "./serviceOrder.ts"
+
+export interface Hosted {
+  /** Undefined if the node has no typed service. */
+  readonly order: ServiceOrder | undefined
+  /** The IDs of the node's parts. */
+  readonly parts: ReadonlyArray<string>
+  /** Whether a command is for a state machine of this node. */
+  readonly isOwn: (command: Uint8Array) => boolean
+}
+
+/** Attached to the `StateMachine` of a node that hosts services. */
+export const hosted = Attachment.make<Hosted>("hostedServices")
+
+export const notRunning = (id: string): string =>
+  `it belongs to ${id}, which this node does not run. Start the node with a version that does`
+
+export class ServiceList {
+  readonly #hosted: Hosted | undefined
+  readonly #abilities: ReadonlyArray<string>
+  #agreed: ReadonlyArray<string> = []
+  /** The enabled state machines that this node does not run. */
+  #absent: ReadonlyArray<string> = []
+  /** Why this node must not apply entries; undefined if it may. */
+  obstacle: string | undefined
+
+  constructor(machine: { readonly abilities?: ReadonlyArray<string> | undefined }) {
+    this.#hosted = hosted.find(machine)
+    this.#abilities = machine.abilities ?? []
+  }
+
+  /** Checks the capabilities that the cluster has enabled, and updates `obstacle`. */
+  agree(agreed: ReadonlyArray<string>): void {
+    const { order, parts = [] } = this.#hosted ?? {}
+    this.#agreed = agreed
+    this.#absent = machinesIn(agreed).filter((id) => id === typedId ? order === undefined : !parts.includes(id))
+    order?.agree(agreed)
+    const missing = agreed.filter((each) =>
+      !this.#abilities.includes(each) && !this.#abilities.includes(`-${each}`) && !this.#canLack(each)
+    )
+    this.obstacle = order?.conflict(agreed) ?? (missing.length === 0
+      ? undefined
+      : `the cluster has enabled ${missing.join(", ")}, which this version does not support. Run a version that does`)
+  }
+
+  #canLack(capability: string): boolean {
+    if (this.#hosted === undefined) return isFirstCapability(capability)
+    const timed = timedBy(capability)
+    return enabledBy(capability).length + machinesIn([capability]).length > 0 ||
+      (timed !== undefined && this.#hosted.order?.options.running.has(timed) !== true) ||
+      (isRule(capability) && this.#absent.includes(typedId))
+  }
+
+  /** Returns the commands of a batch with this node's names, and updates `obstacle`. */
+  receive(commands: PackedCommands, agreed: ReadonlyArray<string>): PackedCommands {
+    if (agreed !== this.#agreed) this.agree(agreed)
+    const order = this.#hosted?.order
+    if (order?.isUndecided === true && TypedCommands.offsetsIn(commands).length > 0) {
+      order.assume()
+      this.agree(agreed)
+    }
+    const fromLog = order?.fromLog
+    return fromLog === undefined
+      ? commands
+      : PackedCommands.of(commands.toArray().map((command) => ({ ...command, payload: fromLog(command.payload) })))
+  }
+
+  /** Finds the first command of an absent state machine. This node's state machine would skip it as invalid. */
+  findForeign(commands: PackedCommands): { readonly offset: number; readonly detail: string } | undefined {
+    if (this.#absent.length === 0) return undefined
+    const offset = commands.toArray().findIndex(({ payload }) => this.#hosted?.isOwn(payload) === false)
+    if (offset < 0) return undefined
+    const typed = [...new Set(this.#agreed.flatMap(enabledBy))].join(" or ") || "a typed service"
+    return { offset, detail: notRunning(this.#absent.map((id) => id === typedId ? typed : id).join(" or ")) }
+  }
+
+  /** Explains an unsupported command if it belongs to an absent typed service. */
+  explain(command: Uint8Array): string | undefined {
+    const id = this.#hosted?.order?.absentServiceOf(command)
+    return id && `${notRunning(id)}, or discard the service's data with Replicated.retired("${id}")`
+  }
+}
