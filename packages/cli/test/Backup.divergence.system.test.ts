@@ -2,18 +2,19 @@ import * as FileStorage from "@effect-raft/storage/FileStorage"
 import * as RetainedLog from "@effect-raft/storage/RetainedLog"
 import * as SqliteStorage from "@effect-raft/storage/SqliteStorage"
 import { assert, it } from "@effect/vitest"
-import { Context, Effect, Layer, Logger, Schedule, Schema } from "effect"
-import { MemoryNetwork, Raft, Replicated } from "effect-raft"
+import { Context, Effect, Exit, Layer, Logger, Schedule, Schema, Scope } from "effect"
+import { MemoryNetwork, Raft, RaftConfig, Replicated } from "effect-raft"
 import { Storage } from "effect-raft/Storage"
 import { TestConsole } from "effect/testing"
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs"
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { busyMachine } from "../../../test/busyMachine.ts"
 import { effectRaft, fill, temporary } from "./Directory.ts"
 
 class Sum extends Replicated.Service<Sum>()("test/Sum", {
   state: Schema.Int,
   commands: { Add: Replicated.command({}) },
-  queries: {}
+  queries: { Total: Replicated.query({ success: Schema.Int }) }
 }) {}
 
 const members = ["n1", "n2", "n3"].map((id) => ({ id, address: id }))
@@ -29,7 +30,10 @@ const diverge = Effect.fnUntraced(
       const storage = id === "n2" && kind === "sqlite"
         ? SqliteStorage.layer({ file: join(directory, "node.db") })
         : FileStorage.layer({ directory })
-      const node = Sum.toLayer(0, { Add: (sum) => [sum + (id === "n2" && sum > 0 ? 2 : 1), undefined] })
+      const node = Sum.toLayer(0, {
+        Add: (sum) => [sum + (id === "n2" && sum > 0 ? 2 : 1), undefined],
+        Total: (sum) => sum
+      })
       const layer = Layer.provide(node({ id, bootstrap: { members } }), [storage, MemoryNetwork.layerTransport])
       return Layer.build(Layer.fresh(layer))
     })
@@ -118,3 +122,35 @@ it.live("a snapshot from before a rebuild is backed up only on request, although
     assert.match(err, /may affect snapshots up to entry 4.*--allow-diverged/s)
     assert.strictEqual((yield* effectRaft("backup", directory, file, "--allow-diverged")).code, 0)
   }).pipe(Effect.provide(TestConsole.layer)))
+
+it.live("the state that a tied node has set aside can be backed up and restored", () =>
+  Effect.gen(function*() {
+    const root = yield* temporary
+    const start = Effect.fnUntraced(function*(id: string, cluster = "old") {
+      const scope = yield* Scope.fork(yield* Effect.scope)
+      const node = Sum.toLayer(0, { Add: (sum) => [sum || Number(id.slice(1)), undefined], Total: (sum) => sum })
+      const layer = Layer.provide(node({ id, cluster, ...cluster === "old" && { bootstrap: { members } } }), [
+        FileStorage.layer({ directory: join(root, cluster, id) }),
+        MemoryNetwork.layerTransport,
+        RaftConfig.layer({ ...busyMachine, entriesKept: 1 })
+      ])
+      const services = yield* Layer.buildWithScope(Layer.fresh(layer), scope)
+      const [sum, raft] = [Context.get(services, Sum), Context.get(services, Raft.Raft)]
+      return { raft, add: eventually(sum.Add()), total: eventually(sum.Total()), stop: Scope.close(scope, Exit.void) }
+    })
+    const [n1, n2, n3] = yield* Effect.all([start("n1"), start("n2"), start("n3")], { concurrency: 3 })
+    yield* n2.add
+    yield* eventually(Effect.filterOrFail(n2.raft.status, ({ alarms = [] }) => alarms.length > 0))
+    yield* Effect.all([n2.add, n2.stop, Effect.replicateEffect(n1.add, 3)])
+    for (const { raft, total } of [n1, n3]) yield* Effect.andThen(total, raft.snapshot)
+    assert.oneOf(yield* (yield* start("n2")).total, [1, 3])
+
+    const [directory, file] = [join(root, "old", "n2"), join(root, "tied.backup")]
+    const name = readdirSync(directory).find((each) => each.startsWith("tied-")) ?? assert.fail("nothing was set aside")
+    const restore = ["restore", file, join(root, "new"), "--cluster", "new", "--members", "n9=n9:1"]
+    for (const command of [["backup", join(directory, name), file], restore]) {
+      const { code, err } = yield* effectRaft(...command)
+      assert.strictEqual(code, 0, err)
+    }
+    assert.strictEqual(yield* (yield* start("n9", "new")).total, 2)
+  }).pipe(Effect.scoped, Effect.provide([MemoryNetwork.layer(), Logger.layer([]), TestConsole.layer])))

@@ -102,11 +102,11 @@ const tied = Effect.gen(function*() {
   return cluster
 })
 
-it.effect("status reports that a disputed leader withholds its snapshot", () =>
+it.effect("status shows a tie, but no member that waits for a snapshot", () =>
   RunningCluster.seeded(Effect.gen(function*() {
     const { effectRaft, start } = yield* tied
     yield* Effect.andThen(start("n3"), TestClock.adjust(5000))
     const { out } = yield* effectRaft("status")
-    assert.match(out, /n3 .* needs a snapshot, which the leader withholds/, out)
-    assert.notInclude(out, "received")
+    assert.include(out, "no majority agrees")
+    assert.notMatch(out, /withholds|received/)
   })))

@@ -63,7 +63,10 @@ export type Description = typeof BackupFormat.Description.Type
  * @since 0.1.0
  */
 export interface Options {
-  /** The node's data directory, a snapshot file in that directory, or the node's SQLite file. */
+  /**
+   * The node's data directory, a snapshot file in that directory, a tied state that it has set aside, or the node's
+   * SQLite file.
+   */
   readonly directory: string
   /** The file to write. It appears under this name only when it is complete and durable. */
   readonly file: string

@@ -27,7 +27,7 @@ const write = <E>(disk: Disk, path: string, bytes: Stream.Stream<Uint8Array, E>)
   )
 }
 
-const read = Effect.fnUntraced(function*(disk: Disk, path: string) {
+export const read = Effect.fnUntraced(function*(disk: Disk, path: string) {
   if (!(yield* disk.exists(path))) return Stream.empty
   const file = yield* disk.open(path, "read")
   const stated = yield* SnapshotFile.statedBy(file)

@@ -106,24 +106,6 @@ it("a status report notes each member's unusual conditions", () => {
   assert.deepStrictEqual(members.map(({ lag, version }) => [lag, version]), [[null, null], [null, "1.4"], [5, null]])
 })
 
-it.each([
-  { alarmed: "n1", reported: { isSnapshotWithheld: false }, end: "snapshot" },
-  { alarmed: "n3", reported: { isSnapshotWithheld: false }, end: "explain n3`" }
-])("a status report notes whether an alarm may block a snapshot: $alarmed, $reported", ({ alarmed, end, reported }) => {
-  const { membership, statusOf } = FakeNode
-  const alarms = [{ kind: "state", about: alarmed, members: [alarmed], message: "", since: 0 }]
-  const responses = new Map(["n1", "n3"].map((id) => [id, statusOf(id, { alarms })]))
-  const view = { isVoter: true, match: 2, behind: 5, mode: "snapshot", heardAgo: 0, refused: undefined } as const
-  const members = [{ ...view, ...reported, id: "n3", snapshot: { stored: 0, size: 2000 } }]
-  const explanation = { state: "", log: { snapshot: 7, first: 8, commit: 7, last: 7 }, reasons: [], members }
-  const report = StatusReport.make(
-    { cluster: "kv", leader: responses.get("n1"), members: membership.members, responses, unreachable: new Map() },
-    { explanation, membership, versions: new Map() },
-    {}
-  )
-  assert.match(report.members[2]?.notes[0] ?? "", new RegExp(`${end}$`))
-})
-
 it.effect("progress reports a different node at an unresponsive member's address", () =>
   Effect.gen(function*() {
     const member = { id: "n3", isVoter: false, match: 0, behind: 7, mode: "probe", heardAgo: 9000 } as const

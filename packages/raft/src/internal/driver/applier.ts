@@ -48,8 +48,9 @@ import { type Parts as FetchParts, StateFetch } from "./repair/stateFetch.ts"
 import { ReadQueue } from "./requests/readQueue.ts"
 import type { Ready } from "./requests/reads.ts"
 import type { SaveAndRestore } from "./snapshots/saveAndRestore.ts"
+import { type Options as TiedOptions, TiedState } from "./snapshots/tiedState.ts"
 
-export interface Options {
+export interface Options extends Pick<TiedOptions, "current"> {
   readonly machine: ApplyTarget
   readonly snapshots: SaveAndRestore
   readonly storage: Storage["Service"]
@@ -104,6 +105,7 @@ export class Applier {
   private readonly log: StateMachineLog
   private readonly divergenceCheck: DivergenceCheck
   private readonly quarantine: Quarantine
+  readonly tiedState: TiedState
   /** The value of `isQuarantined` that was last reported. */
   private wasQuarantined = false
   /** Whether this node's state has diverged from the majority. */
@@ -153,6 +155,13 @@ export class Applier {
     }
     this.divergenceCheck = new DivergenceCheck({ ...others, ...events, clock, alarms, lastAtStart, keep: machine.keep })
     this.quarantine = this.divergenceCheck.quarantine
+    this.tiedState = new TiedState({
+      ...options,
+      tied: () => this.divergenceCheck.disputes.toSetAside,
+      isDamaged: (id) => this.divergences.has(id),
+      lastApplied: () => this.lastApplied,
+      wake: this.tasks.start
+    })
     this.rebuild = options.rebuild && this.makeRebuild(options.rebuild)
     this.fetch = options.fetch && this.makeFetch(options.fetch)
     options.rebuild?.repair.attach?.(this.controlOf(sole))
@@ -161,6 +170,7 @@ export class Applier {
 
   private readonly controlOf = (machine: string): RepairControl => ({
     rebuild: (reason) => this.onDiverged(reason, undefined, machine),
+    claimTiedState: () => this.tiedState.claim(machine),
     retryRebuild: this.rebuild?.retry,
     verifyOnLeader: this.rebuild?.verifyOnLeader,
     pollPeers: (index) => this.divergenceCheck.pollPeers(index, this.options.rebuild?.current.state.commit, machine),
@@ -196,7 +206,11 @@ export class Applier {
     const acquire = Effect.suspend(() => {
       const latch = this.exclusive = Latch.makeUnsafe()
       this.tasks.start()
-      return latch.await
+      // A rebuild or a fetch is about to replace the state.
+      return Effect.andThen(
+        latch.await,
+        () => this.isDiverged || this.fetch?.isActive ? this.tiedState.save : Effect.void
+      )
     })
     const release = Effect.sync(() => {
       this.exclusive = undefined
@@ -404,7 +418,7 @@ export class Applier {
     if (exclusive !== undefined) return exclusive.openUnsafe() ? Effect.void : undefined
     if (restoring !== undefined) return this.persisted >= restoring.after ? this.restoreSnapshot(restoring) : undefined
     if (this.reported < this.lastApplied) this.report(Math.min(this.lastApplied, this.applyLimit))
-    if (this.fetch?.isActive === true) return this.skipTo(this.fetch.end)
+    if (this.fetch?.isActive === true) return this.skipTo(this.fetch.end) ?? this.tiedState.next(true)
     if (quarantine.stop <= this.lastApplied && !blocked.isOpen()) return quarantine.recheck(this.lastApplied)
     const stop = this.snapshotsDue[0]
     if (stop !== undefined && stop <= this.lastApplied) {
@@ -415,10 +429,10 @@ export class Applier {
         (elapsed) => this.log.warnIfSlow(elapsed, `the state machine's snapshot at entry ${stop}`)
       )
     }
-    if (blocked.isOpen()) return undefined
+    if (blocked.isOpen()) return this.tiedState.next(true)
     this.divergenceCheck.reached(this.lastApplied)
     const to = Math.min(this.applyLimit, stop ?? this.applyLimit, quarantine.stop, this.divergenceCheck.stop)
-    return this.lastApplied < to ? this.applyBatch(to) : undefined
+    return this.lastApplied < to ? this.applyBatch(to) : this.tiedState.next(false)
   }
 
   /** Brings the session table and the parts to the position of a fetched typed state; see `stateFetch.ts`. */
@@ -561,6 +575,7 @@ export class Applier {
   private resume(position: LogPosition): void {
     this.log.restored()
     this.fetch?.finish()
+    this.divergenceCheck.onRestored()
     const blockedReason = this.options.machine.restored(position)
     if (blockedReason !== undefined) this.onUnsupported(`apply entry ${this.lastApplied + 1}`, blockedReason)
     this.options.wake()

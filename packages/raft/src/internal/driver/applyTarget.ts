@@ -59,6 +59,8 @@ export interface ApplyTarget {
   readonly withholdChanges: (isWithheld: boolean) => void
   readonly read: (query: unknown, applied: Index) => Effect.Effect<unknown>
   readonly snapshot: Effect.Effect<Taken>
+  /** Takes a snapshot of only these state machines, for an operator. It also works while the node is blocked. */
+  readonly salvage: (machines: ReadonlyArray<string>) => Effect.Effect<Taken>
   readonly restore: <E>(snapshot: Stream.Stream<Uint8Array, E>) => Effect.Effect<void, E>
   /**
    * Notifies callers and watchers that a snapshot has replaced the state. Returns why this version cannot apply the

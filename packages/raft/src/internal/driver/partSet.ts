@@ -50,6 +50,8 @@ export interface ComparedMachines {
 
 /** The apply queues of a node with several state machines. */
 export interface Queues extends ComparedMachines {
+  /** Takes a snapshot that has sections only for these state machines. */
+  readonly snapshotOf: (ids: ReadonlyArray<string>) => Effect.Effect<Stream.Stream<Uint8Array>>
   readonly listen: (events: QueueEvents) => void
   /** Whether a command belongs to a part. */
   readonly owns: (command: Uint8Array) => boolean

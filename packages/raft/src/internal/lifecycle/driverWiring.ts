@@ -119,6 +119,7 @@ const makeApplier = Effect.fnUntraced(
     const isMember = (id: NodeId) => membersOf(Log.membership(current.state.log)).includes(id)
     const shared = { peers: new PeerSnapshots({ notes: notes("rebuilds"), isMember }), current, record, ...forRebuild }
     const applier: Applier = new Applier({
+      current,
       machine,
       snapshots,
       storage,

@@ -40,6 +40,7 @@ import { serviceKinds } from "../driver/peers/serviceKinds.ts"
 import type { Resume } from "../driver/requests/pendingRequests.ts"
 import { type ReadOptions } from "../driver/requests/reads.ts"
 import type { ChunkRequest, SnapshotExport } from "../driver/snapshots/snapshotExport.ts"
+import { isUntrustedFor } from "../driver/snapshots/withheldSnapshots.ts"
 import * as Timer from "../driver/timer.ts"
 import { Counters } from "../observability/metrics/counters.ts"
 import * as Diagnostics from "../observability/status/diagnostics.ts"
@@ -167,7 +168,7 @@ const explanationOf =
         members: explanation.members.map((view) =>
           view.snapshot === undefined
             ? view
-            : { ...view, isSnapshotWithheld: applier.withholdsSnapshot }
+            : { ...view, isSnapshotWithheld: isUntrustedFor(applier, current.state, view.id) }
         ),
         reasons: [...new Set(reasons.concat(misconfiguration ?? []))],
         blocked: applier.blockedReason ?? null,

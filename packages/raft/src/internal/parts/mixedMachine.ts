@@ -153,7 +153,8 @@ const filesOf = ({ queues }: Options): StateFiles | undefined => {
   }
 }
 
-const queuesOf = ({ queues, router, typed }: Options): Queues => {
+const queuesOf = (options: Options): Queues => {
+  const { queues, router, typed } = options
   const keptAs = (id: string, state: KeptState | undefined) => state === undefined ? [] : [[id, state] as const]
   const machineOf = (id: string) => id === typedId ? typed : router.queueOf(id)?.part.machine
   return {
@@ -170,6 +171,12 @@ const queuesOf = ({ queues, router, typed }: Options): Queues => {
         if (agree !== undefined) queue.change(queue.part.call(() => agree(agreed)))
       }
     },
+    snapshotOf: (ids) =>
+      snapshotOf({
+        ...options,
+        typed: ids.includes(typedId) ? typed : undefined,
+        queues: queues.filter(({ part }) => ids.includes(part.id))
+      }),
     listen: (events) => {
       for (const queue of queues) {
         queue.events = events

@@ -74,6 +74,7 @@ const make = Effect.fnUntraced(function*(
   const node = { sessionTable, forwarding, feed, queryTime, clock: engineClock, context }
   const counting = { machine: { ...machine, ...more }, ...node }
   const applier: Applier = new Applier({
+    current: { state: { commit: 0, log: Log.empty(), term: 0 } },
     machine: new SessionStateMachine(counting),
     snapshots: {
       take: (index) => Effect.sync(() => (done.push(`taken ${index}`), 0)),

@@ -109,6 +109,10 @@ export const make = Effect.fnUntraced(function*(options: Options = {}) {
     get,
     all,
     awaitLeader: leader,
+    /** The tied states that a node has set aside, as text. */
+    setAsideOn: (id: string) =>
+      [...disks.get(id)!.log.files ?? []].filter(([name]) => name.startsWith("tied"))
+        .map(([, chunks]) => String(Buffer.concat(chunks))),
     /** The first leader, and the other nodes as they were started first. */
     leader: first,
     followers: all().filter(({ id }) => id !== first.id),

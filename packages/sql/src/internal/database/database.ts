@@ -108,6 +108,7 @@ export class Database {
   /** Opened on first use, so that another application's file can be rejected without changing it. */
   #opened: { readonly database: DatabaseSync; readonly executor: Executor } | undefined
   #setAside: SetAside | undefined
+  #isTied = false
   readonly #transactions = new Map<number, OpenTransaction>()
   #replacement: Replacement | undefined
   /** Whether any command has been applied since the database was opened. */
@@ -215,6 +216,11 @@ export class Database {
     const { appliedIndex } = this.#executor
     this.#executor.rollBack()
     this.#saveDiskId(-Math.abs(appliedIndex.log ?? 1))
+  }
+
+  /** Makes the current restore set the database aside as `tied`. */
+  markAsTied(): void {
+    this.#isTied = true
   }
 
   get #isMarked(): boolean {
@@ -475,6 +481,7 @@ export class Database {
   beginRestore(index: number): boolean {
     if (!this.#hasApplied && !this.#isMarked && index <= this.#executor.appliedIndex.index) return false
     this.#replacement?.discard()
+    this.#isTied = false
     this.#replacement = this.#store.replacement()
     return true
   }
@@ -491,8 +498,8 @@ export class Database {
     this.#closeDatabase()
     const replacement = this.#replacement
     const losesRows = isAdopted(this.#store.inspect().found) && !isAdopted(replacement?.inspect())
-    if (isMarked || losesRows) {
-      const category = losesRows ? "orphaned" : "replaced"
+    if (isMarked || losesRows || this.#isTied) {
+      const category = losesRows ? "orphaned" : this.#isTied ? "tied" : "replaced"
       const [path] = this.#store.setAside(category)
       this.#setAside = path === undefined ? undefined : { path, category }
     }

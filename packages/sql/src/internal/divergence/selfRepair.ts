@@ -30,13 +30,16 @@ const withOutcomes = ({ bytes, form }: KeptState, call: Replica["call"]): KeptSt
 
 export class SelfRepair {
   readonly #call: Replica["call"]
+  readonly #hasFile: boolean
   readonly #needsSample = Latch.makeUnsafe()
   readonly #node = Deferred.makeUnsafe<RangeVerify.Options>()
   #restores = 0
+  #isTied: (() => boolean) | undefined
   control: RepairControl | undefined
 
-  constructor(call: Replica["call"]) {
+  constructor(call: Replica["call"], hasFile: boolean) {
     this.#call = call
+    this.#hasFile = hasFile
   }
 
   /** See `RepairControl`. */
@@ -62,15 +65,14 @@ export class SelfRepair {
   )
 
   /**
-   * Makes the current restore set the database aside, if it may be the last copy that is independent of the leader's
-   * database. During startup the members are unknown, so the database is set aside then too.
+   * Makes the current restore set the database aside, if it is tied or may be the last copy that is independent of the
+   * leader's database. During startup the members are unknown, so the database is set aside then too.
    */
   readonly #keepIfLast: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     if ((yield* this.#call("position")).index === 0) return
+    if (this.#isTied?.() === true) return yield* this.#call("markAsTied")
     const node = Deferred.isDoneUnsafe(this.#node) ? yield* Deferred.await(this.#node) : undefined
-    const status = node && (yield* node.raft.status)
-    const isTied = status?.alarms?.some(({ members }) => members?.includes(status.id)) === true
-    if (status === undefined || isTied || leaderCommitsAlone(status.members)) yield* this.#call("markForDiscard")
+    if (node === undefined || leaderCommitsAlone((yield* node.raft.status).members)) yield* this.#call("markForDiscard")
   })
 
   /**
@@ -120,7 +122,10 @@ export class SelfRepair {
           hasDiverged = true
           return call("markForDiscard")
         }),
-        attach: (control) => void (this.control = control),
+        attach: (control) => {
+          this.control = control
+          if (this.#hasFile) this.#isTied = control.claimTiedState?.()
+        },
         onRebuilt: () => void this.#needsSample.openUnsafe()
       }
     }

@@ -10,10 +10,11 @@ import { readRequirement, recordPath } from "./checkpointRecord.ts"
  * Why a database was set aside.
  *
  * - `replaced`: the log and a snapshot can rebuild the data. The newest `maxReplaced` files are kept.
+ * - `tied`: no majority agreed on the data, so this copy may be the correct one. It has its own `maxReplaced` files.
  * - `orphaned`: the file may be the only copy of some writes, so the node never deletes it. Such a file usually results
  *   from an operator's action, such as a restore or a disaster recovery.
  */
-export type Category = "replaced" | "orphaned"
+export type Category = "replaced" | "tied" | "orphaned"
 
 export const maxReplaced = 2
 
@@ -36,7 +37,7 @@ export const setAside = (source: string, file: string, category: Category): stri
   if (readRequirement(source).index > 0) renameSync(recordPath(source), recordPath(target))
   else rmSync(recordPath(target), { force: true })
   rmSync(`${source}-shm`, { force: true })
-  const expired = category === "replaced" ? numbers.slice(0, Math.max(0, numbers.length + 1 - maxReplaced)) : []
+  const expired = category !== "orphaned" ? numbers.slice(0, Math.max(0, numbers.length + 1 - maxReplaced)) : []
   for (const number of expired) {
     for (const part of ["", "-wal", "-shm"]) rmSync(`${prefix}${number}${part}`, { force: true })
     rmSync(recordPath(`${prefix}${number}`), { force: true })

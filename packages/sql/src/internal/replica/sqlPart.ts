@@ -79,7 +79,7 @@ const openMachine = Effect.fnUntraced(function*(options: Options, runtime: Runti
   // changed without a command: at startup, and after a restore or a reset.
   const position = Effect.tap(binding.position, database.loadSample)
   const disk = gate.extendDisk({ bind: binding.bind, reset: binding.reset, position })
-  const repair = new SelfRepair(call)
+  const repair = new SelfRepair(call, health !== undefined)
   const repaired = repair.extend(reservations.intercept(slowApply.observe(vacuums.observe(hashes.observe(database)))))
   const gated = gate.extend(repaired)
   const guarded = health?.extend(gated) ?? gated

@@ -68,3 +68,25 @@ it.live.each(["witness", "n3"])(
       assert.deepStrictEqual(values, third === "witness" ? ["right"] : [])
     }).pipe(Effect.scoped)
 )
+
+it.live("a tied member renames its database before a snapshot replaces it, and makes no second copy", () =>
+  Effect.gen(function*() {
+    const { directory, first, nodes, start } = yield* cluster("n1", "n2", "n3")
+    const tied = nodes[1]!
+    yield* nodes[2]!.stop
+    execute(first.file)
+    yield* Effect.eventually(Effect.delay(tied.sql`INSERT INTO other VALUES (0)`, 50))
+    yield* Effect.repeat(Effect.delay(tied.raft.status, 50), {
+      until: ({ alarms = [] }) => alarms.some(({ kind }) => kind === "state")
+    })
+    for (const n of [1, 2, 3]) yield* tied.sql`INSERT INTO other VALUES (${n})`
+    yield* Effect.all([first.rows, first.raft.snapshot, tied.stop])
+    const copy = yield* start("n3")
+    yield* copy.rows
+    for (const n of [4, 5, 6]) yield* copy.sql`INSERT INTO other VALUES (${n})`
+    for (const { raft, rows } of [first, copy]) yield* Effect.andThen(rows, raft.snapshot)
+
+    assert.deepStrictEqual(yield* (yield* start("n2")).rows, [["wrong"]])
+    assert.deepStrictEqual(execute(`${tied.file}-raft-tied-1`, "SELECT n FROM t"), ["right"])
+    assert.notInclude(readdirSync(join(directory, "n2")).join(), "tied")
+  }).pipe(Effect.scoped))

@@ -38,7 +38,7 @@ PartTest.suite("a database", {
     )
     const replica = { call, image, onReplaced: () => {} }
     return {
-      ...new SelfRepair(replica.call).extend(Machine.make(replica, () => {})),
+      ...new SelfRepair(replica.call, false).extend(Machine.make(replica, () => {})),
       disk: new LogBinding(file, replica),
       read: (query) => replica.call("read", request(String(query)))
     }

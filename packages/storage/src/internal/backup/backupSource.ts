@@ -1,12 +1,15 @@
 /** Finds the snapshot that a local backup copies. */
-import { Log } from "effect-raft/engine"
+import { FeatureLevel, Log, Membership } from "effect-raft/engine"
 import { snapshotBytes } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import { dirname } from "node:path"
+import { Disk } from "../disk/disk.ts"
 import * as Inspect from "../inspection/inspect.ts"
 import { NotAStorage } from "../inspection/inspectionResult.ts"
 import * as SnapshotFiles from "../inspection/snapshotFiles.ts"
 import * as SnapshotTerm from "../inspection/snapshotTerm.ts"
+import * as NamedFiles from "../namedFiles.ts"
+import * as SnapshotFile from "../snapshots/snapshotFile.ts"
 
 const currentIn = Effect.fnUntraced(function*(path: string) {
   const { alarms, owner, recovered: { log, snapshot }, snapshots, startupErrors } = yield* Inspect.inspect(path)
@@ -32,8 +35,30 @@ const inFile = Effect.fnUntraced(function*(file: SnapshotFiles.Named) {
   return { alarms, owner, log, snapshot, isTermEstimated: isEstimated, bytes: SnapshotFiles.bytesOf(file, seed) }
 })
 
-/** Opens the snapshot file at `path`, or the current snapshot of the storage at `path`. Undefined if it has none. */
+/** The name of a state that a tied node has set aside, with the index and term of its last entry. */
+const tiedName = /\btied-(\d{1,16})-(\d{1,16})\.state$/
+
+/** Opens a tied state. It needs no log, so an operator can copy the file to another machine first. */
+const tiedIn = Effect.fnUntraced(function*(path: string, index: number, term: number) {
+  const disk = yield* Disk
+  const stated = yield* SnapshotFile.statedBy(yield* disk.open(path, "read"))
+  const snapshot: Log.Snapshot = {
+    ...stated,
+    index,
+    term,
+    membership: { ...Membership.none, format: FeatureLevel.newest }
+  }
+  const bytes = yield* NamedFiles.read(disk, path)
+  return { alarms: undefined, owner: unknownOwner, log: Log.empty(), snapshot, isTermEstimated: false, bytes }
+})
+
+/**
+ * Opens the snapshot or tied state at `path`, or the current snapshot of the storage at `path`. Undefined if it has
+ * none.
+ */
 export const open = Effect.fnUntraced(function*(path: string) {
+  const tied = tiedName.exec(path)
+  if (tied !== null) return yield* tiedIn(path, Number(tied[1]), Number(tied[2]))
   const named = SnapshotFiles.parse(path)
   return named === undefined ? yield* currentIn(path) : yield* inFile(named)
 })

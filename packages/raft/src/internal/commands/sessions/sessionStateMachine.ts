@@ -222,6 +222,14 @@ export class SessionStateMachine implements ApplyTarget {
     return this.missingCapability()
   }
 
+  salvage(machines: ReadonlyArray<string>): Effect.Effect<Taken> {
+    const { machine, sessionTable } = this.options
+    return Effect.map(this.parts?.queues?.snapshotOf(machines) ?? machine.snapshot, (state) => {
+      const head = SessionTableSnapshot.encode(sessionTable)
+      return { bytes: Stream.prepend(state, [head]), emptySize: head.length, release: snapshotRelease.find(state) }
+    })
+  }
+
   markDiverged(): void {
     this.options.sessionTable.isAhead = true
   }

@@ -33,7 +33,7 @@ const magic = Uint8Array.of(
 )
 const headBytes = magic.length + 4
 
-const encode = (sessionTable: SessionTable): Uint8Array => {
+export const encode = (sessionTable: SessionTable): Uint8Array => {
   const json = Text.encode(JSON.stringify(sessionTable.save()))
   const bytes = new Uint8Array(headBytes + json.length)
   bytes.set(magic)

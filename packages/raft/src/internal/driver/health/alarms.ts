@@ -115,7 +115,7 @@ export class Alarms {
   /** Raises an alarm, unless one with the same kind and subject exists. It is persisted asynchronously. */
   raise(kind: Kind, subject: Subject, message: string): void {
     const [fields, { clock, id }] = [fieldsOf(subject), this.options]
-    // `state` alarms that name this node protect its state, so they have a separate limit.
+    // `state` alarms that name this node mark its state as disputed, so they have a separate limit.
     const isOwn = ({ members = [] }: Pick<Alarm, "members">) => members.includes(id)
     const similar = this.alarms.filter((alarm) => alarm.kind === kind && isOwn(alarm) === isOwn(fields))
     if (this.has(kind, subject) || similar.length >= maxPerKind) return

@@ -5,6 +5,7 @@
  * A disputed node serves no backup and no rebuild. It still replicates: a member that needs a snapshot can never reach
  * the leader's index from its own state, so keeping that member behind could not decide the dispute.
  */
+import * as Equal from "effect/Equal"
 import * as Schema from "effect/Schema"
 import type { Index, NodeId } from "../../../engine/data/LogPosition.ts"
 import type { Membership } from "../../../engine/data/membership/Membership.ts"
@@ -31,6 +32,13 @@ export class Disputes {
   tiedAt: Index
   /** The state machines that have caused `isUnconfirmed`. */
   private disputed: ReadonlyArray<string>
+  /**
+   * The state machines that differ without a majority (a tie), and must be set aside before a snapshot replaces them.
+   * Excludes `replaced`, so that a long dispute does not displace the original state with copies.
+   */
+  toSetAside: ReadonlyArray<string>
+  /** The tied state machines that a snapshot has replaced during this dispute. */
+  private replaced: ReadonlyArray<string>
 
   /** `machines` lists all state machines of this node. */
   constructor(machines: ReadonlyArray<string>, options: Options) {
@@ -41,6 +49,11 @@ export class Disputes {
     // Older versions do not store which state machines differed, so assume that all did.
     const disputed = record?.read("disputed")
     this.disputed = isMachineList(disputed) && disputed.length > 0 ? disputed : machines
+    const [tied, replaced] = [record?.read("tied") ?? machines, record?.read("replaced")]
+    const listed = this.isUnconfirmed && isMachineList(tied) ? tied : []
+    // Adding or removing a part can change a state machine's ID. An unknown ID stands for all state machines.
+    this.toSetAside = listed.every((machine) => machines.includes(machine)) ? listed : machines
+    this.replaced = this.isUnconfirmed && isMachineList(replaced) ? replaced : []
     const tiedAt = record?.read("tiedAt")
     // Cap the index at the end of the log, because a recovery may have shortened the log.
     this.tiedAt = typeof tiedAt === "number" ? Math.min(tiedAt, lastAtStart) : 0
@@ -68,13 +81,32 @@ export class Disputes {
     if (majority === undefined) this.tiedAt = Math.max(this.tiedAt, after)
     this.disputed = [...new Set([...this.isUnconfirmed ? this.disputed : [], machine])]
     this.isUnconfirmed = true
-    this.options.record?.write({ isUnconfirmed: true, disputed: this.disputed, tiedAt: this.tiedAt })
+    const others = this.toSetAside.filter((each) => each !== machine)
+    this.toSetAside = majority === undefined && !this.replaced.includes(machine) ? [...others, machine].sort() : others
+    this.persist()
+  }
+
+  /** Records that another member's snapshot has replaced these state machines. */
+  onReplaced(machines: ReadonlyArray<string>): void {
+    if (this.toSetAside.length === 0) return
+    this.replaced = [...this.replaced, ...this.toSetAside.filter((each) => machines.includes(each))]
+    this.toSetAside = this.toSetAside.filter((each) => !machines.includes(each))
+    this.persist()
+  }
+
+  private persist(): void {
+    const { disputed, isUnconfirmed, options: { record }, replaced, tiedAt, toSetAside: tied } = this
+    const sections = { isUnconfirmed, disputed, tied, tiedAt, replaced }
+    if (Object.entries(sections).some(([name, value]) => !Equal.equals(record?.read(name), value))) {
+      record?.write(sections)
+    }
   }
 
   /** Records that this node's state matches a majority. */
   settle(): void {
     this.isUnconfirmed = false
-    this.options.record?.write({ isUnconfirmed: false, disputed: [] })
+    this.disputed = this.toSetAside = this.replaced = []
+    this.persist()
   }
 
   /** Ends the dispute if it is only about the `repaired` state machines. */

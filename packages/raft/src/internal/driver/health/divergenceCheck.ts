@@ -35,8 +35,8 @@ export interface Options extends MarkOptions {
   readonly id: NodeId
   readonly clock: EngineClock
   readonly alarms: Pick<Alarms, "all" | "has" | "raise" | "resolve">
-  /** Persists `Disputes`, `CopyMarks` and `Quarantine`. */
-  readonly record?: Pick<OperatorStore, "read" | "write">
+  /** Persists `Disputes`, `CopyMarks`, `Quarantine` and `TiedState`. */
+  readonly record?: Pick<OperatorStore, "read" | "write" | "writeLater">
   readonly membership: () => Membership
   readonly notes: Notes
   /** The last log index, if this node is the leader. */
@@ -117,9 +117,11 @@ export class DivergenceCheck {
   private ownDivergence: MachineDivergence | undefined
   /** The last index at which this node was outvoted or tied; 0 if there is none. */
   private ownDivergedAt: Index = 0
-  private readonly disputes: Disputes
+  readonly disputes: Disputes
   readonly quarantine: Quarantine
   private readonly marks: CopyMarks
+  /** Whether the next restore is that of another member's snapshot. */
+  private isCopying = false
   /** The last index at which this node has started to hash its state. */
   private lastHashed: Index = 0
   /** Whether a check has reached this node since it replayed its log. */
@@ -173,10 +175,17 @@ export class DivergenceCheck {
   markAsCopy(index: Index, needsVerify = false): void {
     if (this.machines === undefined) return
     this.dropHashes()
+    this.isCopying = true
     this.marks.mark(index, needsVerify)
     // Join a comparison that the other members have already made at this index.
     if (this.hashes.hasQuorum(index, this.options.membership())) this.captureAt = index
     this.wakeup.openUnsafe()
+  }
+
+  /** Must be called after each restore. */
+  onRestored(): void {
+    if (this.isCopying) this.disputes.onReplaced(this.marks.copies)
+    this.isCopying = false
   }
 
   /** Must be called after `Repair.verify` has checked this node's copy. `index` is at or after the verify command. */

@@ -1,17 +1,16 @@
 /**
  * Quarantine: an outvoted node that cannot rebuild its state serves nothing until it matches a majority again.
  *
- * An outvoted node stores the majority's hash, called the verdict. After a restart the node is in one of three phases:
+ * An outvoted node stores the majority's hash, called the verdict, and is quarantined. There are three phases:
  *
- * - `Replaying`: requests wait while the node replays its log up to the verdict's index and hashes its state again.
- *   If the hash now equals the verdict, the node is repaired and its dispute ends. No other member has to report.
+ * - `Replaying`: after a restart, requests wait until the node has replayed its log up to the verdict's index.
+ *   If its hash now equals the verdict, the node is repaired and its dispute ends. No other member has to report.
  * - `Quarantined`: the hash differs or cannot be computed. The node rejects requests and takes no snapshots. It still
  *   applies entries and compares hashes, because the other members may later move to this node's version.
  * - `Released`: the state has matched the verdict or a majority, so the node serves requests.
  *
  * A node that has a verdict marks its hashes as outvoted, and only members with a verdict compare such hashes. Without
- * that mark, the node would tie with a correct member whenever the rest of the majority is down, and a tie blocks
- * snapshots.
+ * that mark, the node would tie with a correct member whenever the rest of the majority is down.
  */
 import * as Effect from "effect/Effect"
 import * as Equal from "effect/Equal"
@@ -98,7 +97,7 @@ export class Quarantine {
 
   /**
    * Whether a tie involves this node's quarantined state, or is caused only by other outvoted members. Those states are
-   * already known to differ from a majority, so they need no protection.
+   * already known to differ from a majority, so they cast no doubt on any other state.
    */
   ignoresTie({ after, machine, members }: MachineDivergence): boolean {
     if (this.phase !== "Released" && this.covers(machine)) return true

@@ -4,8 +4,7 @@
  * that to every voter in turn, which would hide an error in the leader's state. The receiver runs `verify` too, but
  * only after it has caught up, which may be too late.
  *
- * The snapshot does not wait for the result. Otherwise a tie between the other members would block the receiver. The
- * cluster may need the receiver to form a quorum or to break that tie.
+ * The snapshot does not wait for the result, because the quorum may need the receiver.
  */
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"

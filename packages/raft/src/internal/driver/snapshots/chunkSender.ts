@@ -6,7 +6,7 @@
  * are dropped and the engine is notified. The engine bounds the queue.
  *
  * The engine resends an unacknowledged chunk in every heartbeat round, and each linearizable read can start a round. A
- * member discards all chunks while its divergence check is tied (`disputes.ts`), so repeated sends of one chunk are
+ * member discards all chunks while it sets its state aside (`tiedState.ts`), so repeated sends of one chunk are
  * rate-limited.
  */
 import * as Effect from "effect/Effect"

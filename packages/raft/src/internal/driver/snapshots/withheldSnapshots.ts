@@ -1,7 +1,4 @@
-/**
- * Withholds the leader's snapshot while the leader's state may have diverged. Otherwise the receiver would adopt the
- * diverged state, and the two would outvote the correct member.
- */
+/** Withholds the snapshot of an outvoted leader, and delays any other until the members have compared their states. */
 import * as FollowerStatus from "../../../engine/data/FollowerStatus.ts"
 import * as Log from "../../../engine/data/Log.ts"
 import type { NodeId } from "../../../engine/data/LogPosition.ts"
@@ -24,6 +21,10 @@ const peersOf = (state: State, to: NodeId): ReadonlyArray<NodeId> => {
     )
     .map(({ id }) => id)
 }
+
+/** Whether the whole snapshot is withheld from a member. A witness receives no state. */
+export const isUntrustedFor = (applier: Pick<Applier, "withholdsSnapshot">, { log }: State, to: NodeId): boolean =>
+  applier.withholdsSnapshot && !isWitness(Log.membership(log), to)
 
 /**
  * Whether a chunk is withheld from a member. The members compare their state hashes during the transfer, and only the

@@ -47,8 +47,14 @@ describe("a node that has applied its log after startup", () => {
       assert.isBelow(seen.membershipReads, 50)
     }))
 
+  it.effect("requests a check immediately if another entry follows", () =>
+    Effect.gen(function*() {
+      const { reach, seen } = yield* start({})
+      yield* Effect.forEach([4, 6], reach)
+      assert.deepStrictEqual(seen.requests, [0])
+    }))
+
   it.effect.each<[string, Partial<Options>, ReadonlyArray<number>]>([
-    ["another entry follows", {}, [5, 6]],
     ["it has applied only part of its log", {}, [4]],
     ["its log was empty", { lastAtStart: 0 }, []],
     ["it is not a member", { id: "n4" }, [5]]

@@ -47,7 +47,7 @@ const total = (nodes: TestNodes.TestNodes, id: string) =>
     100
   )
 
-const diverged = /cannot continue after entry \d+.*the state of n2 has diverged from n1, n3/
+const diverged = /is quarantined.*the state of n2 has diverged from n1, n3/
 
 describe("a state that has diverged from the majority", () => {
   it.effect("is detected immediately: its node rejects queries, takes no snapshot and raises an alarm", () =>
@@ -103,7 +103,7 @@ describe("a state that has diverged from the majority", () => {
       yield* nodes.start(id)
       yield* elapse(nodes.get(id).raft.transfer(id), 5000)
       yield* TypedNodes.propose(nodes, add)
-      yield* awaitReason(nodes, id, /cannot continue after entry/)
+      yield* awaitReason(nodes, id, /is quarantined/)
       yield* TestClock.adjust(20_000)
       assert.notStrictEqual((yield* nodes.awaitLeader).id, id)
     })))
@@ -120,7 +120,7 @@ describe("a state that has diverged from the majority", () => {
       yield* TypedNodes.propose(nodes, add)
       yield* TestClock.adjust(5000)
 
-      assert.notMatch(yield* reasonsOf(nodes, "n2"), /cannot continue/)
+      assert.notMatch(yield* reasonsOf(nodes, "n2"), /is quarantined/)
       assert.deepStrictEqual(yield* total(nodes, "n2"), Exit.succeed(2))
       yield* Effect.forEach(
         nodes.running(),
@@ -195,7 +195,7 @@ it.effect("a diverged learner is blocked, and a member that returns to an idle c
     const { raft } = yield* nodes.awaitLeader
     yield* elapse(raft.changeMembership({ _tag: "AddLearner", member: TestNodes.member("n4") }), 5000)
     yield* TypedNodes.propose(nodes, add)
-    yield* awaitReason(nodes, "n4", /cannot continue.*the state of n4 has diverged from n1, n2, n3/)
+    yield* awaitReason(nodes, "n4", /is quarantined.*the state of n4 has diverged from n1, n2, n3/)
 
     yield* nodes.stop("n2")
     factors["n2"] = 2
@@ -203,7 +203,7 @@ it.effect("a diverged learner is blocked, and a member that returns to an idle c
     yield* TestClock.adjust(5000)
     yield* nodes.start("n2")
     yield* TestClock.adjust(15_000)
-    assert.match(yield* reasonsOf(nodes, "n2"), /cannot continue.*the state of n2/)
+    assert.match(yield* reasonsOf(nodes, "n2"), /is quarantined.*the state of n2/)
   })))
 
 describe("a new version in an idle cluster", () => {
@@ -269,7 +269,7 @@ describe("a new version in an idle cluster", () => {
       yield* upgrade(first, 2)
       assert.isTrue(Exit.isSuccess(yield* total(nodes, first)))
       yield* nodes.network.heal
-      yield* awaitReason(nodes, first, /cannot continue after entry/)
+      yield* awaitReason(nodes, first, /is quarantined/)
       yield* awaitReason(nodes, second, new RegExp(`the state of ${first} has diverged`))
     })))
 
@@ -286,7 +286,7 @@ describe("a new version in an idle cluster", () => {
       assert.isTrue(Exit.isSuccess(yield* elapse(nodes.get(faulty).raft.snapshot, 5000)))
       yield* nodes.stop(faulty)
       yield* nodes.start(faulty)
-      yield* awaitReason(nodes, faulty, /cannot continue after entry/)
+      yield* awaitReason(nodes, faulty, /is quarantined/)
     })))
 
   it.effect("causes no more side-channel messages once all members have responded", () =>
@@ -398,7 +398,7 @@ describe("a lasting divergence", () => {
       }))
   )
 
-  it.effect("is detected within two seconds while a member is down, and the leader's snapshot is withheld", () =>
+  it.effect("is detected within two seconds while a member is down, and stops backups but no replication", () =>
     seeded(Effect.gen(function*() {
       const factors: Record<string, number> = { n1: 1, n2: 1, n3: 1 }
       const nodes = yield* start(factors, { config: { entriesKept: 1 } })
@@ -419,7 +419,7 @@ describe("a lasting divergence", () => {
       yield* nodes.start(absent)
       yield* TestClock.adjust(30_000)
       assert.deepStrictEqual(yield* total(nodes, correct), Exit.succeed(5))
-      assert.notDeepEqual(yield* total(nodes, absent), Exit.succeed(10))
+      assert.deepStrictEqual(yield* total(nodes, absent), Exit.succeed(10))
       assert.match(yield* reasonsOf(nodes, id), /its snapshot is withheld/)
       const operator = yield* Effect.provideService(
         Operator.connect({ members: [TestNodes.member(id)] }),

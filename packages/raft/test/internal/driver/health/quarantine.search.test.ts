@@ -73,6 +73,15 @@ it.effect(
   }))
 )
 
+it.effect(
+  "an outvoted member serves again without a restart once a majority runs its version",
+  scenario(Effect.fnUntraced(function*({ n2, start }) {
+    assert.strictEqual(yield* n2.total, "Busy")
+    yield* Effect.andThen(start("n3", wrong), Effect.sleep("10 seconds"))
+    assert.strictEqual(yield* n2.total, 200)
+  }))
+)
+
 describe("an outvoted member that restarts unrepaired", () => {
   for (const down of [[], ["n3"]]) {
     it.effect(
@@ -112,7 +121,7 @@ describe("an outvoted member that restarts unrepaired", () => {
   )
 
   it.effect(
-    "causes no tie that would keep a snapshot from another member",
+    "causes no tie with the only other running member",
     scenario(Effect.fnUntraced(function*({ n1, start, stop }) {
       yield* stop("n3")
       yield* start("n2", wrong)
@@ -264,7 +273,7 @@ it.effect.each([true, false])(
       yield* Effect.forEach(["n4", "n5"], cluster.stop)
       if (!isEqual) yield* cluster.start("n2", wrong)
       yield* Effect.andThen(cluster.network.heal, Effect.sleep("15 seconds"))
-      assert.strictEqual(yield* Context.get(n1, Sum).Total(), 5)
+      assert.strictEqual(yield* orTag(Context.get(n1, Sum).Total()), isEqual ? 5 : "Busy")
       assert.notMatch(
         (yield* Context.get(n1, Raft.Raft).explain()).reasons.join(),
         isEqual ? /withheld/ : /no majority agrees/

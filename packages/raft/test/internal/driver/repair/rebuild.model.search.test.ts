@@ -27,10 +27,19 @@ const simulate = <E, R>(
 
 const isWrong = ({ content }: FakePart.FakeDisk) => JSON.stringify(content).includes("wrong")
 
+/** Asserts that the leader commits a write without any one of its followers, before an operator has acted. */
+const assertAvailable = Effect.fnUntraced(function*({ all, awaitLeader, network, trace, write }: Cluster) {
+  const leader = yield* awaitLeader
+  for (const { id } of all().filter((each) => each.id !== leader.id)) {
+    trace.push(`\nwrite without ${id}`)
+    yield* Effect.all([network.isolate(id), run(write(leader.id)), network.heal, TestClock.adjust(600)])
+  }
+})
+
 /**
  * A member that needs a snapshot before the fault is detected loses its independent state, so too few may remain to
  * outvote the wrong state. Asserts that this has happened, and follows the troubleshooting guide. Returns whether
- * the correct state was chosen, which is impossible if only lagging members have it.
+ * the correct state was chosen, which is impossible if it was only set aside.
  */
 const resolveTie = Effect.fnUntraced(function*(cluster: Cluster) {
   const { all, disks, onAll, trace } = cluster
@@ -77,7 +86,9 @@ const oneWrongState = Effect.fnUntraced(function*(cluster: Cluster) {
   yield* Effect.replicateEffect(Effect.andThen(cluster.verify, TestClock.adjust(12_000)), 2)
 
   assert.deepStrictEqual(outvoted, [], "outvoted")
-  assert.isFalse(all().every(({ disk }) => isWrong(disk)), "no correct state is left")
+  const isCorrect = (id: string) => !isWrong(disks.get(id)!.part) || cluster.setAsideOn(id).join().includes(`["w0"`)
+  assert.isTrue([...disks.keys()].some(isCorrect), "no correct state is left")
+  yield* assertAvailable(cluster)
   const isRepaired = !all().some(({ disk }) => isWrong(disk)) || (yield* resolveTie(cluster))
   // The operator has accepted the wrong first word. All other acknowledged words must still be present.
   if (!isRepaired) cluster.acknowledged.delete("w0")
@@ -91,11 +102,10 @@ const oneWrongState = Effect.fnUntraced(function*(cluster: Cluster) {
 
 /**
  * Starts with a tie between the leader and the voter `tied`, while the third voter is down. With `isMissed`, the leader
- * crashes before it reports the tie. `tied` then falls behind, and must keep its state until an independent majority
- * agrees or an operator clears the alarm.
+ * crashes before it reports the tie. `tied` then falls behind, and needs a snapshot.
  */
 const oneTie = Effect.fnUntraced(function*(cluster: Cluster, wrong: "leader" | "tied", isMissed: boolean) {
-  const { all, crash, followers, get, heal, leader, start, write } = cluster
+  const { all, crash, followers, heal, leader, start, write } = cluster
   const [tied, third] = [followers[0]!, followers[1]!]
   const writeMany = (pause: number) =>
     Effect.replicateEffect(Effect.suspend(() => Effect.andThen(run(write(leader.id)), TestClock.adjust(pause))), 12)
@@ -109,16 +119,12 @@ const oneTie = Effect.fnUntraced(function*(cluster: Cluster, wrong: "leader" | "
   yield* Effect.all([TestClock.adjust(isMissed ? 400 : 3000), crash(leader.id), TestClock.adjust(3000)])
   assert.include((yield* cluster.alarms).join(), "no majority agrees")
   yield* Effect.all([crash(tied.id), start(leader.id), start(third.id), TestClock.adjust(8000)])
-  if (wrong === "leader" && !isMissed) {
-    assert.strictEqual(third.disk.restores, 0, "a tied leader has sent its snapshot")
-    yield* Effect.andThen(clearAlarms(get(leader.id).raft), TestClock.adjust(3000))
-  }
   yield* Effect.all([writeMany(1100), compact, start(tied.id)])
   if (wrong === "leader") yield* Effect.replicateEffect(cluster.step([leader.id, third.id]), 2)
   yield* Effect.andThen(heal, TestClock.adjust(15_000))
+  yield* assertAvailable(cluster)
   if (wrong === "leader") {
-    assert.isFalse(isWrong(tied.disk), "the correct state was overwritten")
-    assert.include((yield* get(tied.id).raft.explain()).reasons.join(), "installs no snapshot")
+    assert.include(cluster.setAsideOn(tied.id).join(), `["w0",`, "the correct state was not set aside")
     for (const { raft } of all()) yield* clearAlarms(raft)
     cluster.acknowledged.delete("w0")
     yield* TestClock.adjust(5000)
@@ -188,7 +194,7 @@ const oneRecovery = Effect.fnUntraced(function*(cluster: Cluster) {
 
 const seeds = Seeds.several(12, 150)
 
-/** With these seeds, only a lagging voter keeps the correct state. */
+/** With these seeds, a snapshot replaces the last correct state. */
 const laggingSeeds = [1014, 1152]
 
 it.effect.each([...new Set([...seeds, ...laggingSeeds])])(
@@ -205,7 +211,7 @@ const ties = seeds.filter((seed) => seed % 7 !== 0).map((seed, i) => ({
 }))
 
 it.effect.each(ties)(
-  "a tied voter keeps its state until the tie ends (seed $seed, wrong: $wrong, missed: $isMissed)",
+  "a tied voter sets its state aside and catches up (seed $seed, wrong: $wrong, missed: $isMissed)",
   ({ idSuffix, isMissed, seed, wrong }) => simulate(seed, {}, (cluster) => oneTie(cluster, wrong, isMissed), idSuffix)
 )
 

@@ -42,130 +42,43 @@ it.effect("a scan that hangs does not delay the snapshot", () =>
     yield* TestClock.adjust(45_000)
   })))
 
-it.effect("a wrong leader does not overwrite both other members in a quick rolling restart", () =>
+it.effect("a quick rolling restart does not hide that the leader is wrong", () =>
   seeded(Effect.gen(function*() {
-    const { alarms, all, behind, leader, other, start, stop } = yield* withLaggingVoter("leader")
+    const { alarms, all, behind, leader, other, setAsideOn, start, stop } = yield* withLaggingVoter("leader")
     yield* Effect.andThen(start(behind.id), eventually(Effect.sync(() => behind.disk.restores === 1)))
     yield* Effect.andThen(TestClock.adjust(300), stop(other.id))
     yield* Effect.andThen(run(Effect.forEach(["d", "e", "f"], leader.words.propose)), TestClock.adjust(2500))
     for (const { raft } of all()) yield* run(raft.snapshot)
     yield* Effect.andThen(start(other.id), TestClock.adjust(10_000))
-    assert.deepStrictEqual(other.disk.content.items, ["a", "b", "c"])
+    assert.include(setAsideOn(other.id).join(), `["a","b","c"]`)
     assert.include((yield* alarms).join(), "no majority agrees")
   })))
 
 it.effect.each(["leader", "other"] as const)(
-  "a lagging voter gets no snapshot during a tie, and catches up after the documented steps (wrong: %s)",
+  "a lagging voter catches up during a tie, which the documented steps resolve (wrong: %s)",
   (role) =>
     seeded(Effect.gen(function*() {
       const cluster = yield* withLaggingVoter(role)
       const { alarms, all, behind, disks, leader, other, start, stop } = cluster
-      const [wrong, correct] = [cluster[role], role === "leader" ? other : leader]
+      const [correct, ...wrong] = role === "leader" ? [other, leader, behind] as const : [leader, other] as const
       yield* Effect.andThen(run(leader.words.propose("verify")), TestClock.adjust(3000))
       yield* Effect.andThen(start(behind.id), TestClock.adjust(10_000))
-      assert.strictEqual(behind.disk.restores, 0)
+      assert.strictEqual(behind.disk.restores, 1)
       assert.include((yield* alarms).join(), "no majority agrees")
 
       yield* Effect.andThen(run(leader.raft.transfer(correct.id)), TestClock.adjust(1000))
-      disks.set("n4", { log: MemoryStorage.makeDisk(), part: new FakePart.FakeDisk() })
-      yield* start("n4", (disk) => node(disk, { id: "n4" }))
-      const voters = [correct.id, behind.id, "n4"]
-      yield* run(correct.raft.changeMembership({ _tag: "Replace", members: voters.map(member), voters }))
-      yield* stop(wrong.id)
+      for (const old of wrong) {
+        const id = `${old.id}b`
+        disks.set(id, { log: MemoryStorage.makeDisk(), part: new FakePart.FakeDisk() })
+        yield* start(id, (disk) => node(disk, { id }))
+        const voters = all().map((each) => each.id).filter((each) => each !== old.id)
+        yield* run(correct.raft.changeMembership({ _tag: "Replace", members: voters.map(member), voters }))
+        yield* stop(old.id)
+      }
       for (const { raft } of all()) yield* clearAlarms(raft)
       yield* Effect.andThen(run(correct.words.propose("d")), TestClock.adjust(8000))
       for (const { disk } of all()) assert.deepStrictEqual(disk.content.items, ["a", "b", "c", "d"])
       assert.isEmpty(yield* alarms)
-    }))
-)
-
-it.effect("clearing the alarm releases the snapshot to a voter that the quorum needs", () =>
-  seeded(Effect.gen(function*() {
-    const { behind, leader, other, start, stop } = yield* withLaggingVoter("other")
-    yield* Effect.andThen(run(leader.words.propose("verify")), TestClock.adjust(3000))
-    yield* Effect.andThen(start(behind.id), TestClock.adjust(10_000))
-    yield* Effect.andThen(stop(other.id), TestClock.adjust(5000))
-    yield* Effect.andThen(clearAlarms(leader.raft), TestClock.adjust(5000))
-    yield* Effect.andThen(run(leader.words.propose("d")), TestClock.adjust(1000))
-    assert.deepStrictEqual(behind.disk.content.items, ["a", "b", "c", "d"])
-  })))
-
-it.effect.each([3000, 30_000])(
-  "a lagging voter that restarted %i ms ago does not raise a cleared tie again",
-  (uptime) =>
-    seeded(Effect.gen(function*() {
-      const { alarms, all, behind, leader, other, start, stop } = yield* withLaggingVoter("leader", {
-        network: { delay: [40, 40] },
-        config: { snapshotChunkBytes: 1024, maxChunksInFlight: 1 }
-      })
-      // The transfer of these words outlasts the interval between the voter's comparisons.
-      const words = ["d", "e", "f"].map((word) => word.repeat(60_000))
-      yield* Effect.andThen(start(behind.id), TestClock.adjust(12_000))
-      yield* Effect.andThen(run(other.raft.snapshot), stop(other.id))
-      yield* Effect.andThen(run(Effect.forEach(words, leader.words.propose)), TestClock.adjust(2500))
-      for (const { raft } of all()) yield* run(raft.snapshot)
-      yield* stop(behind.id)
-      yield* Effect.andThen(start(other.id), TestClock.adjust(uptime))
-      assert.include((yield* alarms).join(), "no majority agrees")
-
-      for (const { raft } of all()) yield* clearAlarms(raft)
-      yield* TestClock.adjust(30_000)
-      assert.isEmpty(yield* alarms)
-      yield* Effect.andThen(run(leader.words.propose("g")), TestClock.adjust(1000))
-      assert.deepStrictEqual(other.disk.content.items, leader.disk.content.items)
-    }))
-)
-
-it.effect.each([0, 2000])(
-  "a lagging voter that restarts %i ms after a tie was cleared does not raise it again",
-  (delay) =>
-    seeded(Effect.gen(function*() {
-      const { alarms, all, behind, leader, other, restart, start, stop } = yield* withLaggingVoter("leader", {
-        network: { delay: [40, 40] },
-        config: { snapshotChunkBytes: 1024, maxChunksInFlight: 1 }
-      })
-      const words = ["d", "e", "f"].map((word) => word.repeat(30_000))
-      yield* Effect.andThen(start(behind.id), TestClock.adjust(12_000))
-      yield* Effect.andThen(run(other.raft.snapshot), stop(other.id))
-      yield* Effect.andThen(run(Effect.forEach(words, leader.words.propose)), TestClock.adjust(2500))
-      for (const { raft } of all()) yield* run(raft.snapshot)
-      yield* Effect.andThen(start(other.id), TestClock.adjust(5000))
-      assert.include((yield* alarms).join(), "no majority agrees")
-
-      for (const { raft } of all()) yield* clearAlarms(raft)
-      yield* Effect.all([TestClock.adjust(delay), restart(other.id), TestClock.adjust(25_000)])
-      assert.isEmpty(yield* alarms)
-      assert.deepStrictEqual(other.disk.content.items, leader.disk.content.items)
-    }))
-)
-
-it.effect.each(["on all members", "on the leader and the voter", "while the source is down"] as const)(
-  "a leader that copied a wrong state and missed the tie overwrites no tied voter until the alarm is cleared %s",
-  (where) =>
-    seeded(Effect.gen(function*() {
-      const { all, behind, get, leader, other, start, stop } = yield* withLaggingVoter("leader")
-      for (const { disk } of [leader, behind, other]) disk.verifyDelay = 500
-      yield* Effect.andThen(start(behind.id), eventually(Effect.sync(() => behind.disk.restores === 1)))
-      yield* Effect.all([stop(behind.id), TestClock.adjust(3000), run(leader.words.propose("d"))])
-      yield* Effect.all([stop(other.id), start(behind.id), TestClock.adjust(3000)])
-      for (const word of "efghijklmn") yield* Effect.andThen(run(leader.words.propose(word)), TestClock.adjust(1000))
-      yield* Effect.andThen(run(leader.raft.transfer(behind.id)), TestClock.adjust(2500))
-      for (const { raft } of all()) yield* run(raft.snapshot)
-      assert.isNotEmpty((yield* leader.raft.status).alarms)
-      yield* Effect.all([start(other.id), TestClock.adjust(5000), stop(leader.id), TestClock.adjust(3000)])
-      yield* Effect.all([stop(behind.id), start(behind.id), TestClock.adjust(10_000)])
-      assert.strictEqual(other.disk.content.items[0], "a")
-      const [{ raft }, { words }] = [get(other.id), get(behind.id)]
-      assert.include((yield* raft.status).alarms?.[0]?.message, "no majority agrees")
-      assert.include(JSON.stringify(yield* raft.explain()), "installs no snapshot")
-
-      if (where !== "while the source is down") yield* Effect.andThen(start(leader.id), TestClock.adjust(2000))
-      for (const each of where === "on the leader and the voter" ? [get(behind.id), { raft }] : all()) {
-        yield* clearAlarms(each.raft)
-      }
-      yield* Effect.andThen(TestClock.adjust(5000), run(words.propose("o")))
-      assert.strictEqual(other.disk.restores, 1)
-      assert.isEmpty((yield* raft.status).alarms ?? [])
     }))
 )
 
@@ -193,19 +106,7 @@ it.effect("after a restart, an agreement from before the tie does not end the ti
   seeded(Effect.gen(function*() {
     const { behind, get, leader, restart, start, stop, tied } = yield* withTiedCounter
     yield* Effect.all([stop(leader.id), restart(tied.id), start(behind.id), TestClock.adjust(500)])
-    assert.include((yield* get(tied.id).raft.explain()).reasons.join(), "installs no snapshot")
-  })))
-
-it.effect("the rebuild of a damaged part waits while another state machine is tied", () =>
-  seeded(Effect.gen(function*() {
-    const { leader, tied } = yield* withTiedCounter
-    tied.disk.control!.rebuild("the file is corrupt")
-    yield* TestClock.adjust(10_000)
-    assert.strictEqual(tied.disk.restores, 0)
-    // A cleared alarm returns unless the log has grown since the tie.
-    yield* Effect.andThen(run(leader.words.propose("b")), TestClock.adjust(2000))
-    yield* Effect.andThen(clearAlarms(tied.raft), TestClock.adjust(40_000))
-    assert.strictEqual(tied.disk.restores, 1)
+    assert.include((yield* get(tied.id).raft.explain()).reasons.join(), "withheld from backups")
   })))
 
 it.effect.each(["the leader", "the receiver"])(

@@ -46,7 +46,7 @@ it.effect.each([false, true])("an alarm of a settled dispute withholds no snapsh
   })
 })
 
-it.effect.each([1, 2])("a snapshot is sent only once its state has been compared (the leader adds %i)", (step) => {
+it.effect.each([1, 2])("a snapshot waits for a comparison, and only briefly for a tie (the leader adds %i)", (step) => {
   const layer = (options: Raft.Options) => {
     const Add = (sum: number) => [sum + (options.id === "n1" ? step : 1), undefined] as const
     return Sum.toLayer(0, { Add, Total: (sum) => sum })(options)
@@ -59,8 +59,8 @@ it.effect.each([1, 2])("a snapshot is sent only once its state has been compared
       yield* Effect.replicateEffect(n1.run(Sum.use(({ Add }) => Add())), 5)
       yield* n1.run(Raft.Raft.use((raft) => raft.snapshot))
       yield* cluster.start("n3")
-      yield* Effect.sleep(step === 1 ? 1000 : 10_000)
-      for (const id of ["n2", "n3"]) {
+      for (const [id, delay] of [["n2", 1000], ["n3", 0], ["n3", 5000]] as const) {
+        yield* Effect.sleep(delay)
         const total = cluster.node(id).run(Sum.use(({ Total }) => Total()))
         totals.push(Option.getOrNull(yield* Effect.option(Effect.timeout(total, 200))))
       }
@@ -68,7 +68,8 @@ it.effect.each([1, 2])("a snapshot is sent only once its state has been compared
   // A scenario fails if it ends with a divergence alarm.
   return Effect.map(
     Effect.exit(Effect.provide(scenario, Logger.layer([]))),
-    ({ _tag }) => assert.deepStrictEqual([_tag, ...totals], step === 1 ? ["Success", 5, 5] : ["Failure", 5, null])
+    ({ _tag }) =>
+      assert.deepStrictEqual([_tag, ...totals], step === 1 ? ["Success", 5, 5, 5] : ["Failure", 5, null, 10])
   )
 })
 
