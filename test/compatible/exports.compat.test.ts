@@ -11,6 +11,7 @@ const added = [
   // A new reason for rejecting a peer. Older applications display the accompanying message.
   "\"Origin\"",
   // New settings.
+  "\"acceptReplay\"",
   "\"featureLevel\"",
   "\"maxKeptBytes\"",
   "\"maxLogFormat\"",

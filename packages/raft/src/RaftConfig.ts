@@ -69,9 +69,15 @@ export interface Options extends Settings.Settings {
   /**
    * The maximum duration of a graceful shutdown, during which a leader transfers leadership and in-flight requests
    * complete. With 0 the node stops immediately, and the remaining nodes elect a leader only after an election timeout.
+   * A sole member then saves a checkpoint of its typed services, however long that takes; with 0 it saves none.
    * Default: 1000 ms.
    */
   readonly shutdownTimeout?: number
+  /**
+   * Lets the node continue although its handlers compute a different state than before, up to this log index. Set it
+   * only to the index in the node's error message, and on all nodes. It can change acknowledged results. Default: 0.
+   */
+  readonly acceptReplay?: number
 }
 
 /**
@@ -116,6 +122,7 @@ export const defaults: Required<Options> = {
   maxHeldMessages: 4096,
   maxLogFormat: 1,
   featureLevel: 0,
+  acceptReplay: 0,
   shutdownTimeout: 1000
 }
 
@@ -198,6 +205,7 @@ const mayBeZero: ReadonlyArray<keyof Options> = [
   "snapshotBytes",
   "maxLogFormat",
   "featureLevel",
+  "acceptReplay",
   "shutdownTimeout"
 ]
 

@@ -79,7 +79,7 @@ const clear = Command.make(
       Argument.withDescription("Node whose alarms to clear (default: all nodes)"),
       Argument.optional
     ),
-    kind: Flag.Literals("kind", ["disk", "command", "state", "room", "stuck"]).pipe(
+    kind: Flag.Literals("kind", ["disk", "command", "state", "room", "stuck", "replay"]).pipe(
       Flag.withDescription("Clear only alarms of this kind"),
       Flag.optional
     )

@@ -45,6 +45,8 @@ import type { LogCache } from "./logCache.ts"
 import type { PartSet } from "./partSet.ts"
 import { type Parts as RebuildParts, Rebuild } from "./repair/rebuild.ts"
 import { type Parts as FetchParts, StateFetch } from "./repair/stateFetch.ts"
+import { redeploy, uncheckedSnapshot } from "./replay/replayAdvice.ts"
+import type { Control as ReplayControl, ReplayCheck } from "./replay/replayCheck.ts"
 import { ReadQueue } from "./requests/readQueue.ts"
 import type { Ready } from "./requests/reads.ts"
 import type { SaveAndRestore } from "./snapshots/saveAndRestore.ts"
@@ -68,6 +70,8 @@ export interface Options extends Pick<TiedOptions, "current"> {
   readonly onApplied: (index: Index) => void
   /** Wakes the loop. */
   readonly wake: () => void
+  /** Undefined if the node runs no typed services of the application. */
+  readonly replay?: ReplayCheck | undefined
   /** Undefined if the state machine has no automatic repair. */
   readonly rebuild?: RebuildParts | undefined
   /** Undefined if the node has no typed services. */
@@ -75,8 +79,6 @@ export interface Options extends Pick<TiedOptions, "current"> {
 }
 
 const noParts: ReadonlyArray<string> = []
-
-const redeploy = "To keep an edit of a command, run the previous version, stop it cleanly, and deploy again"
 
 const toFatal = (cause: unknown) => new Fatal({ reason: "StateMachine", cause })
 
@@ -108,6 +110,7 @@ export class Applier {
   readonly tiedState: TiedState
   /** The value of `isQuarantined` that was last reported. */
   private wasQuarantined = false
+  private hasHeldReplies = false
   /** Whether this node's state has diverged from the majority. */
   private isDiverged = false
   /** The latest report of each state machine that has diverged since the last restore. */
@@ -150,6 +153,7 @@ export class Applier {
       onDiverged: this.onDiverged,
       onPeerDiverged: (id: string) => this.rebuild?.onPeerDiverged(id),
       repairs: options.rebuild !== undefined,
+      replay: options.replay,
       restoresOf: machine.parts?.restoresOf,
       machines: machine.parts?.queues
     }
@@ -180,6 +184,23 @@ export class Applier {
         : this.divergenceCheck.awaitAgreement(Math.max(this.lastApplied, this.lastStarted), machine)
     )
   })
+
+  readonly forReplay: ReplayControl = {
+    settled: () =>
+      this.isBlocked || this.restoring || this.lastStarted > this.lastApplied ? undefined : this.lastApplied,
+    isBlocked: () => this.isBlocked,
+    awaitAgreement: (index) => this.divergenceCheck.awaitAgreement(index, this.replay?.machine),
+    onReplaced: (position) => {
+      this.options.machine.discardReplies()
+      this.options.machine.restored(position)
+    },
+    block: (reason) => {
+      if (!this.failIfAlone(reason)) this.stopAsDiverged(reason, divergedError)
+      this.options.wake()
+      this.tasks.start()
+    },
+    wake: this.tasks.start
+  }
 
   private listenToQueues(): void {
     const { machine } = this.options
@@ -222,7 +243,7 @@ export class Applier {
   private makeFetch(parts: FetchParts): StateFetch {
     const applier = {
       lastApplied: () => this.lastApplied,
-      isReleased: () => this.isReleased,
+      isReleased: () => this.mayServe,
       awaitsSnapshot: () => this.blocked.isOpen() || this.restoring !== undefined,
       exclusively: this.exclusively,
       wake: () => {
@@ -288,6 +309,10 @@ export class Applier {
     this.hasWork = true
   }
 
+  get replay(): ReplayCheck | undefined {
+    return this.options.replay
+  }
+
   get applied(): Index {
     return this.reported
   }
@@ -305,7 +330,16 @@ export class Applier {
   /** Why the last snapshot failed; undefined if it succeeded. */
   get snapshotFailure(): string | undefined {
     const failure = this.options.snapshots.failure()
-    return failure === quarantinedSnapshot && this.isReleased ? undefined : failure
+    return failure === quarantinedSnapshot || failure === uncheckedSnapshot ? this.snapshotRejection : failure
+  }
+
+  private get snapshotRejection(): string | undefined {
+    if (!this.isReleased) return quarantinedSnapshot
+    return this.replay?.isChecked === false ? uncheckedSnapshot : undefined
+  }
+
+  private get mayServe(): boolean {
+    return this.isReleased && this.replay?.holdsReads !== true
   }
 
   /** Whether this node cannot serve requests, because it has stopped applying entries or is quarantined. */
@@ -389,7 +423,8 @@ export class Applier {
     const lines = this.log.flush() ?? this.defect
     if (lines !== undefined) return lines
     if (this.wasQuarantined !== this.isQuarantined) return this.reportQuarantine()
-    this.options.machine.withholdChanges(this.isDiverged || !this.isReleased)
+    if (this.hasHeldReplies && !this.holdsReplies) return Effect.sync(() => this.deliverReplies())
+    this.options.machine.withholdChanges(this.isDiverged || !this.mayServe)
     const hasReadyReads = this.reads.hasReady
     const other = hasReadyReads && !this.hasServedReads ? undefined : this.nextOther()
     this.hasServedReads = hasReadyReads && other === undefined
@@ -419,20 +454,22 @@ export class Applier {
     if (restoring !== undefined) return this.persisted >= restoring.after ? this.restoreSnapshot(restoring) : undefined
     if (this.reported < this.lastApplied) this.report(Math.min(this.lastApplied, this.applyLimit))
     if (this.fetch?.isActive === true) return this.skipTo(this.fetch.end) ?? this.tiedState.next(true)
+    const replayTask = blocked.isOpen() ? undefined : this.replay?.next(this.lastApplied)
+    if (replayTask !== undefined) return replayTask
     if (quarantine.stop <= this.lastApplied && !blocked.isOpen()) return quarantine.recheck(this.lastApplied)
     const stop = this.snapshotsDue[0]
     if (stop !== undefined && stop <= this.lastApplied) {
       this.snapshotsDue.shift()
       if (stop < this.lastApplied) return Effect.sync(() => this.options.snapshots.skip(stop))
       return Effect.map(
-        this.options.snapshots.take(stop, this.isReleased ? undefined : quarantinedSnapshot),
+        this.options.snapshots.take(stop, this.snapshotRejection),
         (elapsed) => this.log.warnIfSlow(elapsed, `the state machine's snapshot at entry ${stop}`)
       )
     }
     if (blocked.isOpen()) return this.tiedState.next(true)
     this.divergenceCheck.reached(this.lastApplied)
     const to = Math.min(this.applyLimit, stop ?? this.applyLimit, quarantine.stop, this.divergenceCheck.stop)
-    return this.lastApplied < to ? this.applyBatch(to) : this.tiedState.next(false)
+    return this.lastApplied < to ? this.applyBatch(Math.min(to, this.replay?.stop ?? to)) : this.tiedState.next(false)
   }
 
   /** Brings the session table and the parts to the position of a fetched typed state; see `stateFetch.ts`. */
@@ -470,20 +507,33 @@ export class Applier {
     if (replies.length !== commands.length) {
       throw new Error(`the state machine returned ${replies.length} replies for ${commands.length} commands`)
     }
-    const { machine } = this.options
     if (last > this.lastApplied) {
       this.lastApplied = last
       this.report(last)
       replies.forEach((reply, i) => {
         if (reply instanceof CommandFailed) this.log.recordFailure(commands.indexOf(i), reply)
       })
-      if (this.wasQuarantined || this.fetch?.isActive === true) machine.discardReplies()
-      else machine.notify()
+      this.deliverReplies()
     }
     if (blockedReason === undefined) return
     const task = `apply entry ${last + 1}`
     if (needsTypedState !== true || this.fetch === undefined) return this.onUnsupported(task, blockedReason)
     if (!this.failIfAlone(`it cannot ${task}: ${blockedReason}. ${redeploy}`)) this.fetch.start(last + 1, blockedReason)
+  }
+
+  /** No caller waits for the replies of a replay, so they are not held. */
+  private get holdsReplies(): boolean {
+    const { lastAtStart, replay } = this.options
+    return replay?.isUnverified === true && this.lastApplied > lastAtStart && !this.isBlocked
+  }
+
+  private deliverReplies(): void {
+    const { machine, replay } = this.options
+    this.hasHeldReplies = this.holdsReplies
+    const isSuspect = replay?.isUnverified === true && this.isBlocked
+    if (this.hasHeldReplies) machine.holdReplies()
+    else if (this.wasQuarantined || this.fetch?.isActive === true || isSuspect) machine.discardReplies()
+    else machine.notify()
   }
 
   private report(index: Index): void {
@@ -575,6 +625,7 @@ export class Applier {
   private resume(position: LogPosition): void {
     this.log.restored()
     this.fetch?.finish()
+    this.replay?.onRestored(position.index)
     this.divergenceCheck.onRestored()
     const blockedReason = this.options.machine.restored(position)
     if (blockedReason !== undefined) this.onUnsupported(`apply entry ${this.lastApplied + 1}`, blockedReason)

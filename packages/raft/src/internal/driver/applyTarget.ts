@@ -50,6 +50,8 @@ export interface ApplyTarget {
   readonly apply: (entries: Entries) => Effect.Effect<Applied>
   /** Delivers the replies of the last applied batch to its callers, and notifies watchers. */
   readonly notify: () => void
+  /** Called instead of `notify` to keep the replies for the next `notify` or `discardReplies`. */
+  readonly holdReplies: () => void
   /**
    * Called instead of `notify` while the state may be wrong. Empties the reply cache. Callers get `Unknown`, and
    * watchers wait for the next `notify`.

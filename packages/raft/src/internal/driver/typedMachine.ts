@@ -1,8 +1,18 @@
 /** The driver's access to a node's typed services, apart from its parts. */
-import type { StateMachine } from "../../StateMachine.ts"
+import type * as Effect from "effect/Effect"
+import type * as Stream from "effect/Stream"
+import type { KeptState, StateMachine } from "../../StateMachine.ts"
 import * as Attachment from "../primitives/attachment.ts"
+import type { ReplayTrace } from "./replay/replayTrace.ts"
 
-export interface TypedMachine extends Pick<StateMachine["Service"], "agree" | "restore" | "snapshot"> {}
+export interface TypedMachine extends Pick<StateMachine["Service"], "agree" | "restore" | "snapshot"> {
+  readonly trace: ReplayTrace
+  readonly keep: () => KeptState
+  /** Like `snapshot`, but captures the state synchronously. */
+  readonly encode: () => Stream.Stream<Uint8Array>
+  /** Restores a state that was encoded at the current log position. */
+  readonly replace: <E>(state: Stream.Stream<Uint8Array, E>) => Effect.Effect<void, E>
+}
 
 /** Attached to the `StateMachine` of a node that has typed services. */
 export const typedMachine = Attachment.make<TypedMachine>("TypedMachine")

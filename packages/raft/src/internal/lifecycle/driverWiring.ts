@@ -3,7 +3,7 @@ import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Struct from "effect/Struct"
 import * as Log from "../../engine/data/Log.ts"
-import type { NodeId } from "../../engine/data/LogPosition.ts"
+import type { NodeId, Term } from "../../engine/data/LogPosition.ts"
 import { isWitness } from "../../engine/data/membership/Membership.ts"
 import { isLeader } from "../../engine/data/State.ts"
 import * as Engine from "../../engine/Engine.ts"
@@ -42,6 +42,7 @@ import type { Counters } from "../observability/metrics/counters.ts"
 import * as ProcessInfo from "../observability/status/processInfo.ts"
 import type { NodeSpans } from "../observability/tracing/nodeSpans.ts"
 import * as CommandWiring from "./commandWiring.ts"
+import * as ReplayWiring from "./replayWiring.ts"
 import * as SizeLimits from "./sizeLimits.ts"
 
 const makeHistories = Effect.fnUntraced(function*(
@@ -74,6 +75,10 @@ export interface NodeContext {
   readonly tail: LogCache
   readonly alarms: Alarms
   readonly record: OperatorStore
+  /** The term that the storage held at startup. */
+  readonly termAtStart: Term
+  /** The node's `version` attribute. */
+  readonly version: string | undefined
 }
 
 /** A node reports to clients that it is partitioned once its staleness exceeds this many election timeouts. */
@@ -94,12 +99,13 @@ const snapshotRetryDelay = 100
 
 const makeApplier = Effect.fnUntraced(
   function*(
-    { alarms, clock, config, current, forwards, inbox, record, spans, tail }: NodeContext,
+    context: NodeContext,
     machine: ApplyTarget,
     notes: ReturnType<typeof share>,
     listeners: Pick<SaveAndRestore.Options, "onBackoff" | "onChunk">,
     forRebuild: Pick<RebuildParts, "requestEntry" | "takeSnapshot"> & { readonly exporter: SnapshotExport }
   ) {
+    const { alarms, clock, config, current, forwards, inbox, record, spans, tail } = context
     const { repair } = yield* StateMachine
     const storage = yield* Storage
     const { parts } = machine
@@ -118,6 +124,7 @@ const makeApplier = Effect.fnUntraced(
     })
     const isMember = (id: NodeId) => membersOf(Log.membership(current.state.log)).includes(id)
     const shared = { peers: new PeerSnapshots({ notes: notes("rebuilds"), isMember }), current, record, ...forRebuild }
+    const replay = yield* ReplayWiring.make(context, forRebuild.takeSnapshot, () => applier.forReplay)
     const applier: Applier = new Applier({
       current,
       machine,
@@ -138,6 +145,7 @@ const makeApplier = Effect.fnUntraced(
       lastAtStart: current.state.log.last,
       onApplied: inbox.applied,
       wake: inbox.wake,
+      replay,
       rebuild: repair && { repair, forwards, ...shared },
       fetch: machine.typedState && { typed: machine.typedState, ...shared }
     })

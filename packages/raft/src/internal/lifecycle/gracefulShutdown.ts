@@ -17,13 +17,16 @@ import type { Reads } from "../driver/requests/reads.ts"
 export interface Options {
   readonly clock: EngineClock
   readonly current: Current
-  readonly applier: Pick<Applier, "parts">
+  readonly applier: Pick<Applier, "parts" | "replay">
   readonly commands: CommandSource
   readonly reads: Reads
   readonly operations: AdminRequests
-  /** The maximum duration of the shutdown, in milliseconds. */
+  /** The maximum duration of the shutdown, in milliseconds, not counting a checkpoint. */
   readonly shutdownTimeout: number
 }
+
+/** The longest wait for the members to compare their states, in milliseconds; see `ReplayCheck.confirm`. */
+const maxConfirmMillis = 300
 
 /** The polling interval of `waitUntil`, in milliseconds. */
 const pollInterval = 2
@@ -52,6 +55,10 @@ export const shutDownGracefully = Effect.fnUntraced(function*(options: Options) 
   const { applier, clock, commands, current, operations, reads, shutdownTimeout } = options
   const end = clock.now() + shutdownTimeout
   if (shutdownTimeout === 0) return
+  const confirmBy = Math.min(end, clock.now() + maxConfirmMillis)
+  const confirming = yield* Effect.forkChild(Effect.interruptible(applier.replay?.confirm ?? Effect.void), {
+    startImmediately: true
+  })
   const successor = Engine.successor(current.state)
   if (successor !== undefined) {
     const transferAttempt = Effect.interruptible(
@@ -66,4 +73,6 @@ export const shutDownGracefully = Effect.fnUntraced(function*(options: Options) 
   for (const each of callers) each.close(new Fatal({ reason: "Stopped", cause: new Error("its scope is closing") }))
   const isDrained = () => callers.every(({ isIdle }) => isIdle) && applier.parts?.queues?.hasWaiters() !== true
   yield* waitUntil(clock, isDrained, end)
+  yield* waitUntil(clock, () => confirming.pollUnsafe() !== undefined, confirmBy)
+  yield* applier.replay?.saveCheckpoint ?? Effect.void
 })

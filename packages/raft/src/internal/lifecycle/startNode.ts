@@ -69,7 +69,8 @@ export interface Options {
 }
 
 /** Opens the storage, and starts the engine from the recovered state. */
-const recover = Effect.fnUntraced(function*({ bootstrap, cluster, id }: Options, settings: Config, clock: EngineClock) {
+const recover = Effect.fnUntraced(function*(options: Options, settings: Config, clock: EngineClock) {
+  const { attributes: { version }, bootstrap, cluster, id } = options
   const storage = yield* Storage
   const disk = yield* UniqueIds.generateNumber(`the disk of ${id}`)
   const recovered = yield* OpenStorage.open(storage, { cluster, node: id, incarnation: disk })
@@ -98,7 +99,8 @@ const recover = Effect.fnUntraced(function*({ bootstrap, cluster, id }: Options,
     yield* record.flush
   }
   const watchDisk = DiskAlarms.run({ id, storage, alarms, stateBytes: machine.files?.size })
-  return { started, alarms, record, watchDisk, snapshotAt: now - Math.max(0, recovered.snapshotAge ?? 0) }
+  const snapshotAt = now - Math.max(0, recovered.snapshotAge ?? 0)
+  return { started, alarms, record, watchDisk, snapshotAt, termAtStart: recovered.hardState.term, version }
 })
 
 const makeHandshake = (
@@ -205,10 +207,11 @@ const watchStuck = (
     commandsIn: Deduplicate.peek
   })
 
-const monitorsOf = Effect.fnUntraced(function*(context: NodeContext, { parts }: Loop.Options["applier"]) {
+const monitorsOf = Effect.fnUntraced(function*(context: NodeContext, { parts, replay }: Loop.Options["applier"]) {
   const { stuck } = yield* StateMachine
   return [
     yield* StateFiles.make(context),
+    replay?.run ?? Effect.never,
     watchStuck(context, yield* Storage, stuck, parts)
   ]
 })

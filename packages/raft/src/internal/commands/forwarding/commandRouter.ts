@@ -334,14 +334,15 @@ export class CommandRouter implements CommandSource {
   }
 
   /** Delivers the replies after the entries up to `last` have been deduplicated and applied. */
-  applied({ commands, replies, sent }: AppliedCommands, last: LogPosition): void {
+  applied({ commands, replies, sent }: AppliedCommands, last: LogPosition, isNewest = true): void {
     this.options.proposals.applied(commands, replies, last)
     for (const series of sent) {
       // If this version cannot apply a command, `replies` ends before that command.
       const seriesReplies = replies.slice(series.offset, series.offset + series.count)
       if (seriesReplies.length > 0) this.clients.applied(series, seriesReplies)
     }
-    this.release(false)
+    // The session table already includes the later batches, whose replies would count as lost.
+    if (isNewest) this.release(false)
   }
 
   private release(isRestored: boolean): void {

@@ -73,6 +73,8 @@ export class SessionStateMachine implements ApplyTarget {
   applied: Index = 0
   /** The batch that `notify` must publish next. */
   private newest: AppliedBatch | undefined
+  /** Earlier batches that `notify` must publish first. The replay check holds them for up to two seconds. */
+  private readonly held: Array<AppliedBatch> = []
   /** The end of the last batch whose replies were discarded. Cleared when `notify` reports the gap to watchers. */
   private discarded: LogPosition | undefined
 
@@ -152,19 +154,32 @@ export class SessionStateMachine implements ApplyTarget {
   }
 
   notify(): void {
-    const { discarded, newest, options: { feed, forwarding, sessionTable } } = this
+    const { discarded, held, options: { feed, sessionTable } } = this
     this.discarded = undefined
     if (discarded !== undefined) feed?.restored(discarded, sessionTable.agreed)
+    const newest = this.newest ?? held.pop()
     if (newest === undefined) return
     this.newest = undefined
-    this.applied = newest.last
-    forwarding.applied(newest, { term: termIn(newest, newest.last), index: newest.last })
-    feed?.applied(this.parts === undefined ? newest : TypedCommands.only(newest), sessionTable.agreed)
+    if (held.length > 0) held.splice(0).forEach((batch) => this.publish(batch, false))
+    this.publish(newest, true)
     this.updateDue(newest)
   }
 
+  private publish(batch: AppliedBatch, isNewest: boolean): void {
+    const { feed, forwarding, sessionTable } = this.options
+    this.applied = batch.last
+    forwarding.applied(batch, { term: termIn(batch, batch.last), index: batch.last }, isNewest)
+    feed?.applied(this.parts === undefined ? batch : TypedCommands.only(batch), sessionTable.agreed)
+  }
+
+  holdReplies(): void {
+    if (this.newest !== undefined) this.held.push(this.newest)
+    this.newest = undefined
+  }
+
   discardReplies(): void {
-    const { newest, options: { forwarding } } = this
+    const { held, newest = held.at(-1), options: { forwarding } } = this
+    held.length = 0
     forwarding.discardReplies(newest?.last ?? this.applied)
     if (newest === undefined) return
     this.newest = undefined
@@ -212,6 +227,7 @@ export class SessionStateMachine implements ApplyTarget {
     const { clock, feed, forwarding, sessionTable, machine, queryTime } = this.options
     this.typedState?.close()
     this.applied = position.index
+    this.held.length = 0
     this.discarded = undefined
     queryTime.advance()
     queryTime.setDue(machine.due?.(sessionTable.agreed) ?? Number.POSITIVE_INFINITY)
@@ -252,7 +268,7 @@ export class SessionStateMachine implements ApplyTarget {
 
   /** Whether the session table or a part's on-disk state may be ahead of the applied index. */
   private get isAhead(): boolean {
-    return this.options.sessionTable.isAhead || this.parts?.isAhead(this.applied) === true
+    return this.options.sessionTable.isAhead || this.parts?.isAhead(this.held.at(-1)?.last ?? this.applied) === true
   }
 
   /** If this version cannot apply the last command, truncates the batch before that command's entry. */

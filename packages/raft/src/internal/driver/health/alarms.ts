@@ -19,6 +19,7 @@ export interface Alarm {
    * - `disk`: a disk has lost data.
    * - `command`: a command handler threw, which is a bug in the application.
    * - `state`: the states of the nodes have diverged.
+   * - `replay`: after a restart, the handlers compute a different state, or may have done so.
    * - `room`: the disk is almost full.
    * - `stuck`: the state machine cannot finish an entry or a call. The alarm ends when that work finishes or is
    *   skipped.
@@ -34,7 +35,7 @@ export interface Alarm {
   readonly since: number
 }
 
-export const kinds = ["disk", "command", "state", "room", "stuck"] as const
+export const kinds = ["disk", "command", "state", "room", "stuck", "replay"] as const
 export type Kind = typeof kinds[number]
 
 /** The maximum number of stored alarms per kind. Further ones are only logged. */

@@ -19,6 +19,7 @@ import type { KeptState } from "../../../StateMachine.ts"
 import type { Notes } from "../../../Transport.ts"
 import type { EngineClock } from "../engineClock.ts"
 import type { ComparedMachines } from "../partSet.ts"
+import type { ReplayCheck } from "../replay/replayCheck.ts"
 import type { Alarms } from "./alarms.ts"
 import { CheckSchedule, maxInterval, responseTimeout, urgentTimeout } from "./checkSchedule.ts"
 import { CopyMarks, type Options as MarkOptions } from "./copyMarks.ts"
@@ -57,6 +58,7 @@ export interface Options extends MarkOptions {
   readonly onVerdictRemoved?: () => void
   /** Whether diverged members rebuild their state by themselves. */
   readonly repairs: boolean
+  readonly replay?: ReplayCheck | undefined
 }
 
 /** The backoff for checks after startup. Under write load, a new entry arrives before the first delay ends. */
@@ -244,6 +246,7 @@ export class DivergenceCheck {
     const startedAt = clock.now()
     const states = lastApplied === captureAt ? this.machines?.keep() ?? [] : []
     if (states.length === 0) return
+    this.options.replay?.onCaptured(lastApplied)
     this.captured = { after: lastApplied, states, worked: Math.min(maxStepMillis, clock.now() - startedAt) }
     this.wakeup.openUnsafe()
   }
@@ -289,7 +292,7 @@ export class DivergenceCheck {
 
   readonly run: Effect.Effect<never> = Effect.suspend(() => {
     this.wakeup.closeUnsafe()
-    const { captured } = this
+    const { captured, options: { id, membership, replay } } = this
     this.captured = undefined
     if (captured !== undefined) return this.hashStates(captured)
     if (this.rehash.isPending && this.stop === never) this.handleRequest(this.rehash.index)
@@ -302,6 +305,7 @@ export class DivergenceCheck {
     return this.renewAlarm().pipe(
       Effect.andThen(() => this.reportDivergences()),
       Effect.map(() => this.settleDispute()),
+      Effect.map(() => replay?.onCompared(this.hashes.lastAgreement([replay.machine], [id], membership()))),
       Effect.andThen(() => this.resolveAlarms()),
       Effect.andThen(() => this.awaitWork(delay))
     )
@@ -446,7 +450,8 @@ export class DivergenceCheck {
     const state = hashes.find(([machine]) => machine === this.machines?.original())?.[1]
     // A message with neither `state` nor `parts` would be a request.
     const hasParts = this.options.machines !== undefined || state === undefined
-    this.send({ ...report, ...(state !== undefined && { state }), ...(hasParts && { parts: hashes }) })
+    const edits = this.options.replay?.isUnverified === true && { isUnverified: true }
+    this.send({ ...report, ...edits, ...(state !== undefined && { state }), ...(hasParts && { parts: hashes }) })
   }
 
   private send(message: Message): void {
@@ -470,6 +475,7 @@ export class DivergenceCheck {
     const original = state === undefined ? [] : [[this.machines?.original() ?? sole, state] as const]
     this.lastHeard = Math.max(this.lastHeard, after)
     const isReport = state !== undefined || parts !== undefined
+    if (isReport) this.options.replay?.onReported(after, read.value.isUnverified === true)
     if (isUrgent) this.schedule.isUrgent = this.options.leaderLastIndex() !== undefined
     else if (!isReport) this.handleRequest(after)
     else if (this.options.machines && parts) this.recordHash(from, { after, hashes: parts, took }, copies)
@@ -479,9 +485,11 @@ export class DivergenceCheck {
   }
 
   private reportDivergences(): Effect.Effect<void> {
-    const { clock, id, membership } = this.options
+    const { clock, id, membership, replay } = this.options
     const divergences = this.hashes.findDivergences(id, membership(), clock.now())
       .filter((each) => each.majority !== undefined || !this.quarantine.ignoresTie(each))
+    const own = divergences.filter(({ machine, members }) => machine === replay?.machine && members.includes(id))
+    for (const { after } of own) replay?.onMismatch(after)
     for (const divergence of divergences) this.quarantine.record(divergence)
     return Effect.forEach(divergences, (divergence) => this.report(divergence), { discard: true })
   }

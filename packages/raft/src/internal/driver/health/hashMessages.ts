@@ -24,6 +24,8 @@ const Message = Schema.Struct({
   took: Schema.optionalKey(Schema.Natural),
   isCopy: Schema.optionalKey(Schema.Boolean),
   copies: Schema.optionalKey(Schema.Array(Schema.String)),
+  /** Whether the sender has run an edited handler that has not matched a hash yet; see `replayCheck.ts`. */
+  isUnverified: Schema.optionalKey(Schema.Boolean),
   isUrgent: Schema.optionalKey(Schema.Boolean)
 })
 export type Message = typeof Message.Type

@@ -200,7 +200,7 @@ export class StateHashes {
 const describeTie = (members: ReadonlyArray<NodeId>, after: Index): string =>
   `the states of ${members.join(", ")} have diverged after entry ${after}, and no majority agrees`
 
-const formOf = (state: string): string | undefined => state.split(" ")[0]
+export const formOf = (state: string): string | undefined => state.split(" ")[0]
 
 /**
  * Compares all hashes that have the same form as `own`. Ignores removed members, whose old hashes would raise the alarm

@@ -83,6 +83,13 @@ const isSame = (one: HistoryEvent, other: HistoryEvent): boolean =>
 const lastRunEvent = (events: ReadonlyArray<HistoryEvent>, id: NodeId): HistoryEvent | undefined =>
   events.findLast(({ kind, node }) => node === id && ["started", "stopped", "failed"].includes(kind))
 
+/** Whether the node last started with a version before 0.6.0, or so long ago that the event is gone. */
+export const mayFollowOlderVersion = (record: Pick<OperatorStore, "read">, id: NodeId): boolean => {
+  const events = Option.getOrElse(decodeStored(record.read("events")), () => [])
+  const started = events.findLast(({ kind, node }) => node === id && kind === "started")
+  return started === undefined ? events.length >= maxEvents : / with effect-raft 0\.[0-5]\./.test(started.message)
+}
+
 export interface Options {
   readonly current: Current
   readonly clock: Clock.Clock

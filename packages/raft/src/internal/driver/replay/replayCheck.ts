@@ -1,0 +1,348 @@
+/**
+ * The replay check keeps a restart with edited handlers from changing what earlier commands did.
+ *
+ * - A node stores its latest hashes as a baseline, and must reproduce them when it replays its log.
+ * - A sole member also saves a checkpoint at a clean shutdown, which overrules a differing replay. The members of a
+ *   larger cluster must not: each would switch to the new handlers at a different entry.
+ * - If an edited handler first runs after the baseline, the node holds its replies until it has compared its state.
+ *
+ * Only a differing hash stops a node. Where nothing can be compared, the node reports that and continues.
+ */
+import * as Effect from "effect/Effect"
+import * as Latch from "effect/Latch"
+import * as Option from "effect/Option"
+import * as Log from "../../../engine/data/Log.ts"
+import type { Index, LogPosition } from "../../../engine/data/LogPosition.ts"
+import { reachable } from "../../../engine/data/membership/Membership.ts"
+import type { Options as Config } from "../../../RaftConfig.ts"
+import type { NamedFiles } from "../../../Storage.ts"
+import type { Alarms } from "../health/alarms.ts"
+import { formOf, membersOf } from "../health/stateHashes.ts"
+import type { TypedMachine } from "../typedMachine.ts"
+import * as Checkpoint from "./checkpoint.ts"
+import { EditedHandlers } from "./editedHandlers.ts"
+import * as Advice from "./replayAdvice.ts"
+import { type Baseline, type Options as RecordOptions, ReplayRecord } from "./replayRecord.ts"
+import type { ReplayTrace, ServiceHashes } from "./replayTrace.ts"
+
+/** The replay check's access to the applier. */
+export interface Control {
+  /** The last applied index; undefined while the state is changing, or the node is blocked. */
+  readonly settled: () => Index | undefined
+  readonly isBlocked: () => boolean
+  /** Waits until the typed services match a quorum, at or after `index`. */
+  readonly awaitAgreement: (index: Index) => Effect.Effect<boolean>
+  readonly onReplaced: (position: LogPosition) => void
+  readonly block: (reason: string) => void
+  readonly wake: () => void
+}
+
+export interface Options extends RecordOptions {
+  readonly typed: TypedMachine
+  /** The ID of the typed services in the divergence check. */
+  readonly machine: string
+  readonly files: NamedFiles | undefined
+  readonly alarms: Pick<Alarms, "raise" | "resolve">
+  readonly config: Pick<Config, "acceptReplay" | "requestTimeout">
+  /** The node's `version` attribute. */
+  readonly version: string | undefined
+  /** Takes a snapshot, and durably removes all entries up to `index` from the log. */
+  readonly compact: (index: Index) => Effect.Effect<void>
+  readonly applier: () => Control
+}
+
+/** The longest wait for a comparison, in milliseconds. A tie is reported after one second if a member is down. */
+const maxHoldMillis = 2000
+
+/** How many captures wait for the other members' hashes. */
+const maxCaptures = 8
+
+const never = Number.POSITIVE_INFINITY
+
+export class ReplayCheck {
+  readonly machine: string
+  private readonly options: Options
+  private readonly trace: ReplayTrace
+  private readonly record: ReplayRecord
+  private readonly handlers: EditedHandlers
+  private readonly lastAtStart: Index
+  /** The baselines that the replay has not reached yet. */
+  private pending: ReadonlyArray<Baseline>
+  private captures: ReadonlyArray<readonly [Index, ReplayTrace["latest"]]> = []
+  /** `ReplayTrace.activity` at the latest baseline, and at the latest confirmed one. */
+  private covered = { latest: 0, confirmed: 0 }
+  /** Set while only the checkpoint leads to the state, so no baseline without a checkpoint may replace this one. */
+  private overruling: Baseline | undefined
+  /** The last index that another member has reported with, and without, unverified handlers. */
+  private readonly reported = { edited: 0, unedited: 0 }
+  /** The last index at which this node's state differed from another member's for an unknown reason. */
+  private contestedAt: Index = 0
+  private readonly hasWork = Latch.makeUnsafe()
+
+  constructor(options: Options) {
+    this.options = options
+    this.machine = options.machine
+    this.trace = options.typed.trace
+    this.lastAtStart = options.current.state.log.last
+    this.record = new ReplayRecord(options)
+    this.handlers = new EditedHandlers(this.trace, this.record, options.version)
+    this.pending = this.record.value.baselines
+    if (this.isAlone && this.checkpoint !== undefined) this.trace.skipUpTo = this.stop
+  }
+
+  /** Must run before the node starts a term or applies an entry. */
+  readonly prepare = Effect.gen({ self: this }, function*() {
+    const { files, record } = this.options
+    if (this.isAlone) yield* record.flush
+    if (files !== undefined && this.record.wasStored) yield* Checkpoint.prune(files, this.checkpoint)
+  })
+
+  /** Whether no other member holds a state. */
+  private get isAlone(): boolean {
+    const { id, log } = this.options.current.state
+    const members = membersOf(Log.membership(log))
+    return members.length === 1 && members[0] === id
+  }
+
+  private get checkpoint(): Checkpoint.Checkpoint | undefined {
+    return this.record.value.baselines[0]?.checkpoint
+  }
+
+  /** The index at which the applier must call `next`; infinity if there is none. */
+  get stop(): Index {
+    return this.pending[0]?.index ?? never
+  }
+
+  /** Whether an edited handler has run, and has not matched a hash since. */
+  get isUnverified(): boolean {
+    return this.trace.unverified.size > 0
+  }
+
+  /** Whether the state may be written to a snapshot. */
+  get isChecked(): boolean {
+    return this.pending.length === 0 && !this.isUnverified
+  }
+
+  /** Whether reads must wait. A node without a leader cannot reach its baseline, and still serves stale reads. */
+  get holdsReads(): boolean {
+    const { applier, current } = this.options
+    return this.isUnverified || (this.stop <= current.state.commit && !applier().isBlocked())
+  }
+
+  /** Must be called between batches. Returns the task that the applier must run before it continues. */
+  next(applied: Index): Effect.Effect<void> | undefined {
+    if (this.isChecked) return undefined
+    const [baseline] = this.pending
+    if (baseline?.index === applied) return this.check(baseline)
+    if (!this.isUnverified) return undefined
+    if (this.isAlone) return baseline === undefined ? this.continueAlone() : undefined
+    if (applied >= Math.min(this.lastAtStart, this.options.current.state.commit)) this.hasWork.openUnsafe()
+    return undefined
+  }
+
+  /** Must be called when a snapshot has replaced the state. */
+  onRestored(index: Index): void {
+    this.pending = this.pending.filter((baseline) => baseline.index > index)
+    this.captures = []
+    this.covered = { latest: 0, confirmed: 0 }
+    this.trace.onRestored()
+    if (index > this.lastAtStart) this.resolveAlarm()
+  }
+
+  private get hash(): Effect.Effect<ServiceHashes> {
+    return this.trace.hash(this.options.typed.keep())
+  }
+
+  private readonly check = Effect.fnUntraced({ self: this }, function*(baseline: Baseline) {
+    const [{ checkpoint, hashes, index }, { files, typed }, { skipped }] = [baseline, this.options, this.trace]
+    const replayed = yield* this.hash
+    const services = Object.keys(hashes)
+    const changed = services.filter((id) => replayed[id] !== hashes[id])
+    const needsCheckpoint = skipped !== undefined || (changed.length > 0 && !this.accepts(index))
+    let remedy = this.isAlone ? Advice.redeploy : Advice.memberRemedy
+    if (needsCheckpoint && checkpoint !== undefined && files !== undefined && this.isAlone) {
+      const failure = yield* Checkpoint.load(files, checkpoint, typed)
+      if (failure === undefined) return yield* this.adopt(baseline, replayed)
+      remedy = Advice.unusable(failure)
+    }
+    if (skipped !== undefined) return this.block(`${skipped}. ${remedy}`)
+    // Hashes of different state schemas cannot be compared.
+    const differing = changed.filter((id) => formOf(replayed[id] ?? "") === formOf(hashes[id] ?? ""))
+    if (differing.length > 0) {
+      const message = Advice.differs(differing, index)
+      if (this.accepts(index)) yield* Effect.logWarning(`${message}. RAFT_ACCEPT_REPLAY accepts that`)
+      else if (baseline.isConfirmed || baseline.code !== this.handlers.code) {
+        return this.block(`${message}. ${remedy}. ${Advice.acceptWith(index)}`)
+      } else yield* this.alarm(differing, `${message}. A handler is not deterministic, or uses code that was edited`)
+    }
+    this.handlers.verify(index, services.filter((id) => !changed.includes(id) || differing.includes(id)))
+    if (changed.length === 0) this.cover(this.trace.activity, baseline.isConfirmed)
+    this.pass(baseline, differing.length === 0)
+  })
+
+  /** Continues from the checkpoint, which has just replaced the replayed state. */
+  private readonly adopt = Effect.fnUntraced({ self: this }, function*(baseline: Baseline, replayed: ServiceHashes) {
+    const loaded = yield* this.hash
+    const differing = Object.keys(loaded).filter((id) => loaded[id] !== replayed[id])
+    this.handlers.trust(this.handlers.unverified)
+    this.pass(baseline, true)
+    if (differing.length === 0 && this.trace.skipped === undefined) return
+    this.overruling = baseline
+    this.options.applier().onReplaced({ index: baseline.index, term: baseline.term })
+    this.hasWork.openUnsafe()
+    yield* Effect.logWarning(Advice.overruled(differing, baseline.index))
+  })
+
+  private pass(baseline: Baseline, isValid: boolean): void {
+    this.pending = this.pending.slice(1)
+    if (!isValid) this.record.update({ baselines: this.record.value.baselines.filter((each) => each !== baseline) })
+    this.resolveAlarm()
+  }
+
+  /** A sole member cannot compare its state. It reports an edited handler that has applied an old entry. */
+  private continueAlone(): Effect.Effect<void> {
+    const { since, unverified } = this.handlers
+    this.handlers.trust()
+    const isNew = since > this.lastAtStart || this.accepts(since)
+    return isNew ? Effect.void : this.alarm(unverified, Advice.unchecked(unverified, since))
+  }
+
+  private accepts(index: Index): boolean {
+    return index <= (this.options.config.acceptReplay ?? 0)
+  }
+
+  private alarm(about: ReadonlyArray<string>, message: string): Effect.Effect<void> {
+    this.options.alarms.raise("replay", about.join(", "), message)
+    return Effect.logError(message)
+  }
+
+  private block(reason: string): void {
+    this.resolveAlarm()
+    this.options.alarms.raise("replay", this.options.current.state.id, reason)
+    this.options.applier().block(reason)
+  }
+
+  private resolveAlarm(): void {
+    this.options.alarms.resolve("replay", this.options.current.state.id)
+  }
+
+  /** Must be called right after the divergence check has captured the state. */
+  onCaptured(index: Index): void {
+    if (this.pending.length === 0) this.captures = [...this.captures.slice(1 - maxCaptures), [index, this.trace.latest]]
+  }
+
+  /** Must be called for each hash that another member reports. */
+  onReported(index: Index, isUnverified: boolean): void {
+    const kind = isUnverified ? "edited" : "unedited"
+    this.reported[kind] = Math.max(this.reported[kind], index)
+  }
+
+  /** Must be called when this node is outvoted or tied. */
+  onMismatch(index: Index): void {
+    const { since, unverified } = this.handlers
+    if (this.options.applier().isBlocked()) return
+    // Stop only beside a member without unverified handlers, so that a nondeterministic handler cannot stop them all.
+    if (since <= index && this.reported.unedited >= index && !this.accepts(since)) {
+      return this.block(`${Advice.disagrees(unverified, index)}. ${Advice.memberRemedy}. ${Advice.acceptWith(since)}`)
+    }
+    if (since > index && this.reported.edited >= index) return
+    // The next version must not be blamed for this difference.
+    if (this.contestedAt === 0) {
+      this.handlers.trust()
+      this.record.update({ handlers: {}, baselines: this.record.value.baselines.filter((each) => each.isConfirmed) })
+      this.options.applier().wake()
+    }
+    this.contestedAt = Math.max(this.contestedAt, index)
+  }
+
+  /** Stores a new baseline if there is one. `agreed` is the last index at which this node has matched a quorum. */
+  onCompared(agreed: Index): void {
+    if (agreed < this.contestedAt || this.overruling !== undefined || this.options.applier().isBlocked()) return
+    if (this.contestedAt > 0) this.handlers.store()
+    this.contestedAt = 0
+    const { isAlone, options: { current: { state: { log } } } } = this
+    // With a witness, this node may be the only one in the quorum that has applied an entry.
+    const needsOwn = isAlone || reachable(Log.membership(log)).some(({ isWitness }) => isWitness === true)
+    for (const [index, { activity, hashes }] of this.captures) {
+      const isConfirmed = index === agreed && !isAlone
+      if (hashes === undefined || !(isConfirmed || (needsOwn && !this.isUnverified))) continue
+      if (activity <= (isConfirmed ? this.covered.confirmed : this.covered.latest)) continue
+      this.cover(activity, isConfirmed)
+      this.store(index, { hashes, isConfirmed })
+    }
+  }
+
+  private cover(activity: number, isConfirmed: boolean): void {
+    this.covered = { latest: activity, confirmed: isConfirmed ? activity : this.covered.confirmed }
+  }
+
+  private store(index: Index, fields: Pick<Baseline, "checkpoint" | "hashes" | "isConfirmed">): void {
+    const term = Log.termAt(this.options.current.state.log, index)
+    if (typeof term !== "number") return
+    const earlier = fields.isConfirmed || this.isAlone ? [] : this.record.value.baselines
+    const kept = earlier.filter((each) => each.isConfirmed && each.index < index)
+    this.record.update({ baselines: [...kept, { ...fields, index, term, code: this.handlers.code }] })
+    this.resolveAlarm()
+  }
+
+  /** Compares the state until all edited handlers that have run are verified, or the time is up. */
+  private readonly verify = Effect.gen({ self: this }, function*() {
+    const [{ handlers, options: { config } }, applier] = [this, this.options.applier()]
+    const comparing = Effect.gen({ self: this }, function*() {
+      while (this.isUnverified && !applier.isBlocked()) {
+        const { since, unverified } = handlers
+        if (!(yield* applier.awaitAgreement(Math.max(...this.trace.unverified.values())))) return
+        handlers.trust(unverified)
+        const isUnchecked = since <= this.lastAtStart && this.reported.unedited < since
+        if (isUnchecked) yield* Effect.logWarning(Advice.unchecked(unverified, since))
+      }
+    })
+    const result = yield* Effect.timeoutOption(comparing, Math.min(maxHoldMillis, config.requestTimeout / 2))
+    if (Option.isNone(result) && this.isUnverified && !applier.isBlocked()) {
+      yield* Effect.logWarning(Advice.unchecked(handlers.unverified, handlers.since))
+      handlers.trust()
+    }
+    this.hasWork.closeUnsafe()
+    applier.wake()
+  })
+
+  readonly run: Effect.Effect<never> = Effect.forever(Effect.gen({ self: this }, function*() {
+    yield* this.hasWork.await
+    // The latch may resume this fiber in the middle of a step of the applier.
+    yield* Effect.yieldNow
+    // The log no longer leads to the state, so neither this node nor a new member may replay it.
+    if (this.overruling !== undefined) yield* this.options.compact(this.overruling.index)
+    this.overruling = undefined
+    if (this.isAlone) this.hasWork.closeUnsafe()
+    else yield* this.verify
+  }))
+
+  /** At the start of a shutdown, waits until a baseline covers the commands so far. The caller limits the wait. */
+  readonly confirm = Effect.suspend(() => {
+    const { applier, current } = this.options
+    const isDue = !this.isAlone && this.contestedAt === 0 && this.trace.activity > this.covered.confirmed
+    return isDue && !applier().isBlocked()
+      ? Effect.andThen(applier().awaitAgreement(applier().settled() ?? current.state.applied), Effect.yieldNow)
+      : Effect.void
+  })
+
+  /** At the end of a shutdown, saves a sole member's checkpoint. */
+  readonly saveCheckpoint = Effect.gen({ self: this }, function*() {
+    const { options: { applier, current, files, record, typed }, overruling, trace: { activity } } = this
+    const index = applier().settled() ?? 0
+    if (!this.isAlone || !this.isChecked || activity === 0 || index <= current.state.snapshot.index) return
+    const latest = activity === this.covered.latest ? this.record.value.baselines.at(-1) : undefined
+    if (latest?.checkpoint !== undefined) return
+    const [state, hashing] = [typed.encode(), this.hash]
+    // Keep the divergence check from storing another baseline.
+    this.covered = { latest: never, confirmed: never }
+    const fields = { hashes: latest?.hashes ?? (yield* hashing), isConfirmed: false }
+    if (Object.keys(fields.hashes).length === 0) return
+    // Store the hashes first, in case the process is killed during the checkpoint.
+    if (overruling === undefined) this.store(index, fields)
+    yield* record.flush
+    const checkpoint = files && (yield* Checkpoint.save(files, state, overruling?.checkpoint))
+    if (checkpoint !== undefined) this.store(index, { ...fields, checkpoint })
+    yield* record.flush
+  })
+}

@@ -1,0 +1,72 @@
+/** What the replay check stores between restarts, and when that record is stale. */
+import * as Schema from "effect/Schema"
+import * as Log from "../../../engine/data/Log.ts"
+import type { Term } from "../../../engine/data/LogPosition.ts"
+import { reachable } from "../../../engine/data/membership/Membership.ts"
+import type { State } from "../../../engine/data/State.ts"
+import type { OperatorStore } from "../health/operatorStore.ts"
+import { Checkpoint } from "./checkpoint.ts"
+
+/** The services' hashes at one log position, which a replay must reproduce. */
+const Baseline = Schema.Struct({
+  index: Schema.Natural,
+  term: Schema.Natural,
+  hashes: Schema.Record(Schema.String, Schema.String),
+  /** A checksum of the handlers that computed the state. */
+  code: Schema.Int,
+  /** Whether another member had the same state, which shows that the handlers are deterministic. */
+  isConfirmed: Schema.Boolean,
+  checkpoint: Schema.optionalKey(Checkpoint)
+})
+export type Baseline = typeof Baseline.Type
+
+const Stored = Schema.Struct({
+  /** In log order: at most one that is confirmed, then at most one that is not. */
+  baselines: Schema.Array(Baseline),
+  /** The checksum of each handler when it last matched a hash. */
+  handlers: Schema.Record(Schema.String, Schema.Int),
+  /** On a cluster's only node: the term of the run that wrote this record. Each start takes one new term. */
+  term: Schema.optionalKey(Schema.Natural)
+})
+type Stored = typeof Stored.Type
+
+export interface Options {
+  readonly record: Pick<OperatorStore, "flush" | "read" | "write">
+  readonly current: { readonly state: State }
+  /** The term that the storage held at startup. */
+  readonly termAtStart: Term
+  /** Whether the previous run may have used a library version without the replay check. */
+  readonly followsOlderVersion: boolean
+}
+
+export class ReplayRecord {
+  private readonly options: Options
+  value: Stored = { baselines: [], handlers: {} }
+  /** Whether the storage held a readable record, even a stale one. */
+  readonly wasStored: boolean = false
+
+  constructor(options: Options) {
+    const { current, followsOlderVersion, record, termAtStart } = this.options = options
+    const stored = record.read("replay")
+    if (!Schema.is(Stored)(stored)) return
+    this.wasStored = true
+    // An older version keeps the record, but may have replayed the log with other handlers and served the result.
+    if (followsOlderVersion || (this.isOnlyNode && termAtStart > (stored.term ?? termAtStart))) return
+    // A recovery may have replaced the entries that led to a baseline.
+    const { log, snapshot } = current.state
+    const baselines = stored.baselines.filter((each) => each.index > snapshot.index && Log.holds(log, each))
+    this.value = { baselines, handlers: stored.handlers }
+  }
+
+  private get isOnlyNode(): boolean {
+    return reachable(Log.membership(this.options.current.state.log)).length === 1
+  }
+
+  /** Starts an asynchronous write. */
+  update(change: Partial<Stored>): void {
+    const { current, record, termAtStart } = this.options
+    this.value = { ...this.value, ...change }
+    const term = Math.max(termAtStart + 1, current.state.term)
+    record.write({ replay: { ...this.value, ...(this.isOnlyNode && { term }) } })
+  }
+}
