@@ -82,7 +82,6 @@ type Services = ReleaseTest.Services
 interface Row {
   readonly before?: Services
   readonly right: Services
-  readonly options?: ReleaseTest.Options
   /** A plausible but incorrect way to make the change. */
   readonly wrong?: Services
 }
@@ -134,8 +133,7 @@ const rows: Readonly<Record<string, Row>> = {
   },
   "remove a command": {
     before: shop({ Order: [euros, add], Gift: [euros, (total) => total] }),
-    right: first,
-    options: { payloads: { Gift: [] } }
+    right: first
   }
 }
 
@@ -151,12 +149,10 @@ describe("the guide's table of changes", () => {
 
   it.effect.each(Object.entries(rows))(
     "gives correct advice on how to %s",
-    ([, { before = first, options, right, wrong }]) =>
+    ([, { before = first, right, wrong }]) =>
       Effect.gen(function*() {
-        assert.isTrue(yield* passes(before, right, options))
+        assert.isTrue(yield* passes(before, right))
         if (wrong !== undefined) assert.isFalse(yield* passes(before, wrong))
-        // Without the option, the removed command is detected.
-        if (options !== undefined) assert.isFalse(yield* passes(before, right))
       })
   )
 })

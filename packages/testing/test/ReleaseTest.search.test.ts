@@ -199,8 +199,9 @@ describe("several services on a node", () => {
     [
       ["pass if a service is added", [a], [a, b], /^passes$/],
       ["pass if a service is retired", [a, b], [a, Replicated.retired("app/B")], /^passes$/],
-      ["fail if a service is missing", [a, b], [a], /all members support app\/B beside app\/A/],
-      ["fail if they are reordered", [a, b], [b, a], /stops applying/],
+      ["fail if a service is missing", [a, b], [a], /Replicated.retired\("app\/B"\)/],
+      ["pass if they are reordered", [a, b], [b, a], /^passes$/],
+      ["fail if a reordered service changes its behaviour", [a, b], [counter("app/B", 2), a], /edited app\/B\/Count/],
       ["fail if a service after the first changes its behaviour", [a, b], [a, counter("app/B", 2)], /app\/B\/Count/]
     ] as const
   )(
@@ -358,11 +359,10 @@ describe("a payload that the old version rejects", () => {
       ({ isPossible }) => assert.isFalse(isPossible)
     ))
 
-  it.effect("prevents a rollback if it omits a field, unless callers still send the field", () =>
+  it.effect("allows a rollback if it only omits a field", () =>
     Effect.gen(function*() {
       const versions = [versionOf(Int), versionOf(optionalKey(Int))] as const
-      assert.isFalse((yield* ReleaseTest.rollback(...versions)).isPossible)
-      assert.isTrue((yield* ReleaseTest.rollback(...versions, { payloads: { Put: [{ value: 1 }] } })).isPossible)
+      assert.isTrue((yield* ReleaseTest.rollback(...versions)).isPossible)
     }))
 })
 

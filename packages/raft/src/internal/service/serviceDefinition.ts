@@ -349,8 +349,14 @@ export interface NodeLayer<Self> {
 export interface Description {
   /** Creates a new state machine, as each node does. */
   readonly machine: Effect.Effect<StateMachine.StateMachine["Service"]>
+  /** The typed services: the running ones in their order, then the retired ones. */
+  readonly services?: ReadonlyArray<{ readonly id: string; readonly isRetired: boolean }>
   /** The payload schema of each command, keyed by the command's name in the log. */
   readonly payloads: Readonly<Record<string, Codec>>
+  /** The definition of each command, keyed like `payloads`. `isPrevious` marks an entry of `PreviousHandlers`. */
+  readonly commands?: Readonly<Record<string, Omit<Command, "_tag"> & { readonly isPrevious?: true }>>
+  /** Whether a reply of the state machine is a command's declared error. */
+  readonly isError?: (reply: unknown) => reply is { readonly error: unknown }
   /** Encodes a command in its log format. */
   readonly encodeCommand: (name: string, payload: unknown) => Uint8Array
   /** The peer metadata that lists the node's commands. Other members use it to reject commands that this node lacks. */

@@ -1,5 +1,7 @@
 /** Formats the failure message of an upgrade test. */
+import type { Description } from "effect-raft/Replicated"
 import * as Duration from "effect/Duration"
+import { remedyFor } from "./commandVersions.ts"
 import type { Step } from "./randomCommands.ts"
 import type { Found } from "./shrink.ts"
 
@@ -29,9 +31,10 @@ const causes = {
   Upgraded: [
     "a node that always ran the new version has the state",
     "and a node upgraded at that point has",
-    "Existing handlers must keep their behaviour, and `earlier` must produce the same state as the handlers. " +
-    "Introduce new behaviour with a new command or a new field."
+    "The initial state, `due` and `onDue` must keep their behaviour, and `earlier` must produce the same state as " +
+    "the handlers."
   ],
+  Replied: ["the new version replies with", "and the deployed version with", "A reply may only gain fields."],
   Alike: [
     "one node on the new version has the state",
     "and another, which had the same state before the last command, has",
@@ -39,15 +42,17 @@ const causes = {
   ]
 } as const
 
-export const formatFailure = ({ failure, steps }: Found): string => {
+export const formatFailure = ({ failure, steps }: Found, next: Description): string => {
+  const remedy = failure.command === undefined || failure._tag === "Alike" ? [] : [remedyFor(next, failure.command)]
   if (failure._tag === "Stuck") {
-    return `a node on the new version stops applying ${after(steps)}\n${failure.why}`
+    return [`a node on the new version stops applying ${after(steps)}`, failure.why, ...remedy].join("\n")
   }
   const [one, other] = [plain(failure.states[0]), plain(failure.states[1])]
   const [first, second, advice] = causes[failure._tag]
   return [
-    `nodes would diverge ${after(steps)}`,
+    `nodes would ${failure._tag === "Replied" ? "reply differently" : "diverge"} ${after(steps)}`,
     `${first}\n\n  ${excerpt(one, other)}\n\n${second}\n\n  ${excerpt(other, one)}\n`,
+    ...remedy,
     advice
   ].join("\n")
 }

@@ -7,10 +7,11 @@
  */
 import type { Description } from "effect-raft/Replicated"
 import { schemasIn } from "effect-raft/shared/JsonCodec"
-import { CommandUnsupported, type Obstacle } from "effect-raft/StateMachine"
+import { CommandUnsupported } from "effect-raft/StateMachine"
 import * as Effect from "effect/Effect"
 import type * as SchemaAST from "effect/SchemaAST"
 import { type Boundaries, boundariesOf, boundaryValues } from "./boundaryValues.ts"
+import { remedyFor } from "./commandVersions.ts"
 import { omitFields } from "./jsonVariants.ts"
 import { type Payloads, type Step, Writer } from "./randomCommands.ts"
 import type { Versions } from "./upgrade.ts"
@@ -72,7 +73,7 @@ const findRejected = Effect.fnUntraced(function*(
   source: Description,
   reader: Description,
   { payloads = {}, seed = 1 }: Options,
-  isRelevant: (bytes: Uint8Array, obstacle: Obstacle) => Effect.Effect<boolean>
+  isRelevant: (bytes: Uint8Array) => Effect.Effect<boolean>
 ) {
   const admission = (yield* reader.machine).checkFor?.([])
   const writer = new Writer(source)
@@ -81,9 +82,11 @@ const findRejected = Effect.fnUntraced(function*(
     const other = reader.payloads[name]?.ast
     // Optimization: skip a schema that both versions import from the same library, such as the stores.
     if (other === ast) continue
+    // Members advertise their commands, and a node fetches the state at one that it lacks.
+    if (other === undefined) continue
     const options = { count: countFor(ast), payloads, seed }
     let samples = yield* writer.generate(name, options)
-    const isVaried = !Object.hasOwn(payloads, name) && other !== undefined
+    const isVaried = writer.givenFor(name, payloads) === undefined
     if (isVaried && !samples.every(isAccepted)) {
       // A rejection for a new field hides any other reason, so add samples without new fields. Accepted samples go
       // first, because only the first few samples are moved to the boundaries.
@@ -98,9 +101,10 @@ const findRejected = Effect.fnUntraced(function*(
     const boundaries = isVaried ? boundariesOf(ast, other) : []
     for (const { bytes, json } of withBoundaries(ast, samples, boundaries)) {
       const obstacle = admission?.obstacle(bytes)
-      if (obstacle === undefined || !(yield* isRelevant(bytes, obstacle))) continue
+      if (obstacle === undefined || !(yield* isRelevant(bytes))) continue
       const text = JSON.stringify(json)
       return {
+        name,
         what: `\n\n  ${name} ${text.length > maxShown ? `${text.slice(0, maxShown)}...` : text}\n\n${obstacle.reason}`,
         advice: `list the payloads that callers do send: { payloads: { ${JSON.stringify(name)}: [...] } }`
       }
@@ -115,46 +119,29 @@ export const replayObstacle = Effect.fnUntraced(function*({ after, before }: Ver
   yield* machine.agree?.(machine.abilities?.filter((each) => !each.startsWith("-")) ?? []) ?? Effect.void
   let index = 1
   // Confirm each rejection by applying the command. The admission check also rejects commands that a node can still
-  // apply, such as those of a retired service.
+  // apply, such as postponed ones.
   const blocks = (payload: Uint8Array) =>
     Effect.map(
       machine.apply([{ payload, position: { term: 1, index: ++index }, now: 0 }]),
       ([reply]) => reply instanceof CommandUnsupported
     )
   const found = yield* findRejected(before, after, options, blocks)
-  return found && `a node on the new version stops applying after${found.what}. Keep accepting this payload. ` +
-      `If no log contains it and no caller sends it, ${found.advice}`
-})
-
-/** Creates a predicate for whether an upgraded node admits a command while another member runs the old version. */
-const admissionDuringUpgrade = Effect.fnUntraced(function*({ after, before }: Versions) {
-  const check = (yield* after.machine).checkFor?.([{ id: "older", attributes: before.attributes ?? {} }])
-  return (bytes: Uint8Array) => Effect.succeed(check?.obstacle(bytes) === undefined)
-})
-
-/** Dies if an upgraded node would append a command that the old version cannot apply. */
-export const checkNewValues = Effect.fnUntraced(function*(versions: Versions, options: Options) {
-  const found = yield* findRejected(versions.after, versions.before, options, yield* admissionDuringUpgrade(versions))
-  if (found === undefined) return
-  const message = `a node on the old version stops applying after${found.what}. Add a new command for this payload. ` +
-    `If no caller sends it before all members are upgraded, ${found.advice}`
-  return yield* Effect.die(new Error(message))
+  return found && `a node on the new version stops applying after${found.what}. ${remedyFor(after, found.name)} ` +
+      `If no log contains this payload and no caller sends it, ${found.advice}`
 })
 
 /**
- * Returns the reason if a payload would prevent a rollback. Considers only new values and omitted fields, not new
- * commands or new fields.
+ * Returns the reason if a node on the new version admits a command that a member on the old version cannot apply. That
+ * member stops at each such command, in an upgrade and in a rollback.
  */
-export const rollbackObstacle = Effect.fnUntraced(function*(versions: Versions, options: Options) {
-  const isAdmitted = yield* admissionDuringUpgrade(versions)
-  // The old version reports a new record key as an unknown field. The new version admits such a key during the upgrade,
-  // but rejects a newly declared field.
+export const admissionObstacle = Effect.fnUntraced(function*({ after, before }: Versions, options: Options) {
+  const check = (yield* after.machine).checkFor?.([{ id: "older", attributes: before.attributes ?? {} }])
   const found = yield* findRejected(
-    versions.after,
-    versions.before,
+    after,
+    before,
     options,
-    (bytes, { isFinal }) => isFinal === true ? Effect.succeed(true) : isAdmitted(bytes)
+    (bytes) => Effect.succeed(check?.obstacle(bytes) === undefined)
   )
-  return found &&
-    `a node that is rolled back stops applying entries after${found.what}. If no caller sends it, ${found.advice}`
+  return found && `a node on the old version stops applying after${found.what}. ${remedyFor(after, found.name)} ` +
+      `If no caller sends this payload while a member runs the old version, ${found.advice}`
 })

@@ -13,8 +13,6 @@ const definitionsOf = (layers: Layers) => layers.filter(isPart).map(({ definitio
 
 export const typed = (layers: Layers): Layers => layers.filter((layer) => !isPart(layer))
 
-export const hasTyped = (layers: Layers): boolean => !layers.every(isPart)
-
 /** Returns the IDs of the parts that both versions run. */
 export const shared = (left: Layers, right: Layers): ReadonlyArray<string> =>
   definitionsOf(left).map(({ id }) => id).filter((id) => definitionsOf(right).some((other) => other.id === id))
@@ -24,7 +22,6 @@ export const shared = (left: Layers, right: Layers): ReadonlyArray<string> =>
  * describes `to` in the message.
  */
 export const obstacle = (from: Layers, to: Layers, target: "new" | "older"): string | undefined => {
-  if (hasTyped(from) && !hasTyped(to)) return `all members run typed services, but the ${target} version does not`
   for (const { id, recognizes } of definitionsOf(from)) {
     const next = definitionsOf(to).find((other) => other.id === id)
     if (next === undefined) return `all members run ${id}, but the ${target} version does not`

@@ -11,9 +11,10 @@ import * as Arbitrary from "effect/Arbitrary"
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
 import * as Schema from "effect/Schema"
+import { isPrevious, tagOf } from "./commandVersions.ts"
 import { replaceLeaves } from "./jsonVariants.ts"
 
-/** Payloads, keyed by the command's name in the log. */
+/** Payloads, keyed by the command's name in the log. A name without a version covers all versions. */
 export type Payloads = Readonly<Record<string, ReadonlyArray<unknown>>>
 
 /** A command in the log. */
@@ -26,6 +27,8 @@ export interface Step {
   readonly writer: Writer
   /** Whether the command can enter the log while some members run the old version. */
   readonly isShared: boolean
+  /** Whether the restarted node fetches the state instead of applying the command. Default: if it lacks the command. */
+  readonly isFetched?: boolean
 }
 
 /** Encodes commands in the same way as a member that runs the given version. */
@@ -64,9 +67,14 @@ export class Writer {
     }
   }
 
+  givenFor(name: string, payloads: Payloads): ReadonlyArray<unknown> | undefined {
+    const key = [name, tagOf(this.version, name)].find((each) => Object.hasOwn(payloads, each))
+    return key === undefined ? undefined : payloads[key]
+  }
+
   /** Creates steps with the given payloads, or with random ones. Dies if none can enter the log. */
   generate(name: string, { count, payloads, seed }: GenerateOptions): Effect.Effect<ReadonlyArray<Step>> {
-    const given = Object.hasOwn(payloads, name) ? payloads[name] : undefined
+    const given = this.givenFor(name, payloads)
     const fail = (reason: string) => {
       const advice = `Provide payloads: { payloads: { ${JSON.stringify(name)}: [...] } }`
       const what = given === undefined
@@ -89,7 +97,9 @@ export class Writer {
           reason = error
         }
       }
-      return steps.length === 0 && values.length > 0 ? fail(messageOf(reason)) : Effect.succeed(steps)
+      // A previous version may be unable to express most new payloads. The deployed version generates its commands.
+      const isRequired = values.length > 0 && !isPrevious(this.version, name)
+      return steps.length === 0 && isRequired ? fail(messageOf(reason)) : Effect.succeed(steps)
     })
   }
 }

@@ -3,7 +3,8 @@
  *
  * A reference node runs the new version from the start, and a second node runs the old version. After each command, the
  * test restores the second node's snapshot on the new version. The result must equal the reference node's state. Each
- * node has its own clock and random numbers.
+ * node has its own clock and random numbers. At a command that the new version lacks, the reference node fetches the
+ * second node's state, as in a cluster.
  */
 import type { Description } from "effect-raft/Replicated"
 import { SnapshotCapabilities } from "effect-raft/shared/SnapshotCapabilities"
@@ -13,6 +14,7 @@ import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import * as NondeterministicPlatform from "../suites/nondeterministicPlatform.ts"
 import type { Step } from "./randomCommands.ts"
+import * as Replies from "./replies.ts"
 
 type Machine = StateMachine["Service"]
 
@@ -27,14 +29,18 @@ export type Failure =
     /**
      * - `Upgraded`: a node upgraded at that point differs from one that always ran the new version.
      * - `Alike`: two nodes on the new version applied the same command to the same state, and diverged.
+     * - `Replied`: the versions gave different replies, which `states` holds.
      */
-    readonly _tag: "Upgraded" | "Alike"
+    readonly _tag: "Upgraded" | "Alike" | "Replied"
+    /** The command that the versions treat differently, if a command caused the failure. */
+    readonly command?: string | undefined
     readonly steps: number
     readonly states: readonly [always: string, other: string]
   }
   | {
     /** A node on the new version cannot continue, for example because a command has an unknown field. */
     readonly _tag: "Stuck"
+    readonly command?: string | undefined
     readonly steps: number
     readonly why: string
   }
@@ -55,12 +61,15 @@ class Node {
     return this.machine.due?.(agreed) ?? Number.POSITIVE_INFINITY
   }
 
-  /** Advances the cluster time to `now`, then applies the step's command, if any, as command number `steps`. */
+  /**
+   * Advances the cluster time to `now`, then applies the step's command, if any, as command number `steps`. Returns the
+   * reply.
+   */
   apply(
     step: Step | undefined,
     steps: number,
     { agreed, hasPassed, now }: ClusterContext
-  ): Effect.Effect<void, Failure> {
+  ): Effect.Effect<unknown, Failure> {
     const { seed, machine } = this
     const commands = step === undefined ? [] : [{ payload: step.bytes, position: { term: 1, index: 1 + steps }, now }]
     const applied = Effect.suspend(() => {
@@ -74,8 +83,8 @@ class Node {
       ),
       ([reply]) =>
         reply instanceof CommandUnsupported
-          ? Effect.fail({ _tag: "Stuck", steps, why: reply.detail } as const)
-          : Effect.void
+          ? Effect.fail({ _tag: "Stuck", steps, why: reply.detail, command: step?.name } as const)
+          : Effect.succeed(reply)
     )
   }
 
@@ -135,10 +144,11 @@ export const compare = Effect.fnUntraced(
     const reference = new Node(yield* after.machine, 1)
     const older = new Node(yield* before.machine, 2)
     /** Creates a node that is upgraded at this point, and compares it with the node that always ran the new version. */
-    const upgrade = Effect.fnUntraced(function*(source: Node, expected: string, position: number) {
-      const node = new Node(yield* after.machine, 3)
+    const upgrade = Effect.fnUntraced(function*(source: Node, expected: string, position: number, step?: Step) {
+      // Use the seed of `older`, so that only an edit makes their replies differ.
+      const node = new Node(yield* after.machine, 2)
       yield* node.restore(yield* source.state, position, capabilities.known ?? [])
-      yield* expectSame(source === older ? "Upgraded" : "Alike", expected, yield* node.state, position)
+      yield* expectSame(source === older ? "Upgraded" : "Alike", expected, yield* node.state, position, step?.name)
       return node
     })
 
@@ -148,8 +158,8 @@ export const compare = Effect.fnUntraced(
     let hasChanged = false
     let now = 0
     let upgraded = yield* upgrade(older, initial, 0)
-    for (const [before, step] of steps.entries()) {
-      const position = before + 1
+    for (const [offset, step] of steps.entries()) {
+      const position = offset + 1
       const agreed = (step.isShared ? capabilities.known : capabilities.next) ?? []
       const due = Math.min(reference.due(agreed), (step.isShared ? older : upgraded).due(agreed))
       const later = step.delay === "due" ? (Number.isFinite(due) ? Math.max(due, now) : now) : now + step.delay
@@ -159,16 +169,24 @@ export const compare = Effect.fnUntraced(
       // Compare a scheduled change on its own, because the command may overwrite its effect.
       for (const command of isDue ? [undefined, step] : [step]) {
         const at = isDue && command !== undefined ? { ...context, hasPassed: false } : context
-        yield* reference.apply(command, position, at)
-        yield* upgraded.apply(command, position, at)
+        const oldReply = step.isShared ? yield* older.apply(command, position, at) : undefined
+        const isFetched = command !== undefined && (command.isFetched ?? !Object.hasOwn(after.payloads, command.name))
+        const advance = (node: Node) =>
+          isFetched
+            ? Effect.flatMap(older.state, (state) => node.restore(state, position, agreed))
+            : node.apply(command, position, at)
+        yield* advance(reference)
+        const newReply = yield* advance(upgraded)
         const state = yield* reference.state
         if (!hasChanged) {
           yield* idle.apply(undefined, position, at)
           hasChanged = state !== (yield* idle.state)
         }
         yield* expectSame("Alike", state, yield* upgraded.state, position)
-        if (step.isShared) yield* older.apply(command, position, at)
-        upgraded = yield* upgrade(step.isShared ? older : upgraded, state, position)
+        upgraded = yield* upgrade(step.isShared ? older : upgraded, state, position, command)
+        if (target === "older" || command?.isShared !== true || isFetched) continue
+        const states = Replies.difference(step.name, [before, oldReply], [after, newReply])
+        if (states) return yield* Effect.fail<Failure>({ _tag: "Replied", steps: position, states, command: step.name })
       }
     }
     return hasChanged
@@ -179,6 +197,7 @@ const expectSame = (
   _tag: "Upgraded" | "Alike",
   expected: string,
   found: string,
-  steps: number
+  steps: number,
+  command?: string
 ): Effect.Effect<void, Failure> =>
-  expected === found ? Effect.void : Effect.fail({ _tag, steps, states: [expected, found] })
+  expected === found ? Effect.void : Effect.fail({ _tag, steps, states: [expected, found], command })

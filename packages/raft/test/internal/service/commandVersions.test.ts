@@ -1,0 +1,204 @@
+/** Tests the versions of a command: their names in the log, and the previous handler in rollouts and rollbacks. */
+import { RunningClock } from "@effect-raft/testing"
+import { assert, describe, it } from "@effect/vitest"
+import { Context, Effect, Fiber, Layer, Logger, Schema, SchemaTransformation, type Scope, Stream } from "effect"
+import { Locks, MemoryNetwork, type Raft, Replicated } from "effect-raft"
+import * as Text from "effect-raft/shared/Text"
+import * as TypedCluster from "../../TypedCluster.ts"
+
+const { Int, Struct } = Schema
+const Euros = Struct({ euros: Int })
+
+const definitionOf = <P extends Schema.Codec<unknown, unknown>>(version: number, payload: P) => ({
+  state: Int,
+  commands: { Charge: Replicated.command({ version, payload, success: Int }) },
+  queries: { Total: Replicated.query({ success: Int }) }
+})
+
+/** Charges an amount and a fee, and replies with the fee, which identifies the handler. */
+const withFee = (fee: number) => (total: number, { euros }: typeof Euros.Type) => [total + euros + fee, fee] as const
+const Total = (total: number) => total
+
+class First extends Replicated.Service<First>()("app/Shop", definitionOf(1, Euros)) {}
+const first = First.toLayer(0, { Charge: withFee(1), Total })
+
+/** All versions share a context key, so `First` also finds the client of a later one. */
+const versionOf = (version: number) => Replicated.Service<First>()("app/Shop", definitionOf(version, Euros))
+const edited = (version: number) =>
+  versionOf(version).toLayer(0, { Charge: withFee(version), Total }, { previous: { Charge: withFee(version - 1) } })
+const second = edited(2)
+
+type Version = (options: Raft.Options) => ReturnType<typeof first>
+
+const setUp = Effect.fnUntraced(function*(version: Version) {
+  const cluster = yield* TypedCluster.make()
+  const nodes = new Map<string, Context.Context<First | Raft.Raft>>()
+  const deploy = Effect.fnUntraced(function*(next: Version, ...ids: ReadonlyArray<string>) {
+    for (const id of ids) {
+      nodes.set(id, yield* cluster.start(id, next))
+      yield* Effect.sleep(3000)
+    }
+  })
+  yield* deploy(version, ...TypedCluster.ids)
+  const on = (id: string) => nodes.get(id) ?? assert.fail(id)
+  const client = Replicated.client([First], { members: TypedCluster.ids.map((id) => ({ id, address: id })) }).pipe(
+    Layer.provide(MemoryNetwork.layerTransport),
+    Layer.provide(Layer.succeed(MemoryNetwork.MemoryNetwork, cluster.network))
+  )
+  const remote = Context.get(yield* Layer.build(client), First)
+  /** Returns the distinct fees that a remote client and the callers on these nodes are charged. */
+  const fees = (ids: ReadonlyArray<string> = TypedCluster.ids) =>
+    Effect.forEach([remote, ...ids.map((id) => Context.get(on(id), First))], (shop) => shop.Charge({ euros: 0 })).pipe(
+      Effect.map((all) => [...new Set(all)].join())
+    )
+  return { ...cluster, deploy, fees, on, remote }
+})
+
+const run = <A, E>(test: Effect.Effect<A, E, Scope.Scope>) =>
+  test.pipe(Effect.timeout("2 minutes"), Effect.scoped, Effect.provide([Logger.layer([]), RunningClock.layer]))
+
+describe("a version", () => {
+  it("is part of the command's name in the log", () => {
+    assert.strictEqual(Text.decode(First.encodeCommand("Charge", { euros: 5 })), `["Charge",{"euros":5}]`)
+    assert.strictEqual(Text.decode(versionOf(2).encodeCommand("Charge", { euros: 5 })), `["Charge@2",{"euros":5}]`)
+  })
+
+  it.each([0, -1, 1.5, Number.NaN])("cannot be %d", (version) => {
+    assert.throws(() => versionOf(version), "the version of app/Shop.Charge must be a positive integer")
+  })
+
+  it("cannot be confused with another command", () => {
+    const commands = { A: Replicated.command({ version: 3 }), "A@2": Replicated.command({}) }
+    assert.throws(() => Replicated.Service()("app/A", { state: Int, commands, queries: {} }), "app/A.A@2 could be")
+  })
+
+  it("is required for a previous handler", () => {
+    assert.throws(() => edited(1), "`previous` lists app/Shop.Charge")
+  })
+
+  it.effect("makes the command Busy during a rollout without the previous handler", () =>
+    run(Effect.gen(function*() {
+      const { deploy, fees, on } = yield* setUp(first)
+      const next = versionOf(2).toLayer(0, { Charge: withFee(2), Total })
+      yield* deploy(next, "n1")
+      for (const id of TypedCluster.ids) {
+        assert.strictEqual((yield* Effect.flip(Context.get(on(id), First).Charge({ euros: 1 })))._tag, "Busy")
+      }
+      yield* deploy(next, "n2", "n3")
+      assert.strictEqual(yield* fees(), "2")
+    })))
+})
+
+describe("the previous handler", () => {
+  const afterLocks = (layer: typeof first): Version => (options) => Replicated.node([Locks.layer, layer], options)
+  const beforeLocks = (layer: typeof first): Version => (options) => Replicated.node([layer, Locks.layer], options)
+  const rollouts: Array<[string, Version, Version, number]> = [
+    ["alone", first, second, 1],
+    ["after another service", afterLocks(first), afterLocks(second), 1],
+    ["in a reordered list", afterLocks(first), beforeLocks(second), 1],
+    ["from version 2 to 3", second, edited(3), 2]
+  ]
+
+  it.effect.each(rollouts)(
+    "serves all callers while any member lacks the new version: %s",
+    ([, old, next, fee]) =>
+      run(Effect.gen(function*() {
+        const { deploy, fees, lead, remote } = yield* setUp(old)
+        let total = 0
+        for (const version of [next, old]) {
+          for (const id of TypedCluster.ids) {
+            yield* deploy(version, id)
+            const expected = version === next && id === "n3" ? fee + 1 : fee
+            for (const leader of ["n1", "n3"]) {
+              yield* lead(leader)
+              assert.strictEqual(yield* fees(), `${expected}`, `after ${id}, with the leader ${leader}`)
+              total += 4 * expected
+            }
+          }
+        }
+        assert.strictEqual(yield* remote.Total(), total)
+      }))
+  )
+
+  it.effect.each(rollouts)(
+    "covers a member that is down, until the rollout ends: %s",
+    ([, old, next, fee]) =>
+      run(Effect.gen(function*() {
+        const { deploy, fees, stop } = yield* setUp(old)
+        for (const expected of [fee, fee + 1]) {
+          yield* stop("n3")
+          yield* deploy(next, "n1", "n2")
+          assert.strictEqual(yield* fees(["n1", "n2"]), `${expected}`)
+          yield* deploy(next, "n3")
+          assert.strictEqual(yield* fees(), `${fee + 1}`)
+        }
+      }))
+  )
+
+  it.effect("takes over the commands in flight when the leader is rolled back, in order", () =>
+    run(Effect.gen(function*() {
+      const { lead, network, on, start } = yield* setUp(second)
+      yield* lead("n1")
+      yield* Context.get(on("n2"), First).Total()
+      const changes = yield* Replicated.changes(First).pipe(
+        Stream.map((change) => change._tag === "Applied" ? `${change.tag} ${change.payload.euros}` : change._tag),
+        Stream.take(3),
+        Stream.runCollect,
+        Effect.provide(on("n2")),
+        Effect.forkChild
+      )
+      yield* Effect.sleep(100)
+      yield* network.isolate("n2")
+      const charge = (euros: number) => Context.get(on("n2"), First).Charge({ euros })
+      const calls = yield* Effect.forkChild(Effect.forEach([1, 2, 3], charge, { concurrency: 3 }))
+      yield* Effect.sleep(10)
+      yield* start("n1", first)
+      yield* lead("n1")
+      yield* network.heal
+      assert.deepStrictEqual(yield* Fiber.join(calls), [1, 1, 1])
+      assert.deepStrictEqual(yield* Fiber.join(changes), ["Charge 1", "Charge 2", "Charge 3"])
+    })))
+
+  it.effect("converts a changed payload, and callers see only the new one", () =>
+    run(Effect.gen(function*() {
+      const Cents = Struct({ cents: Int })
+      const InCents = Replicated.Service<First>()("app/Shop", definitionOf(2, Cents))
+      const payload = Euros.pipe(Schema.decodeTo(
+        Cents,
+        SchemaTransformation.transform({
+          decode: ({ euros }) => ({ cents: 100 * euros }),
+          encode: ({ cents }) => ({ euros: cents / 100 })
+        })
+      ))
+      const next = InCents.toLayer(
+        0,
+        { Charge: (total, { cents }) => [total + cents, 2], Total },
+        { previous: { Charge: { payload, handler: (total, { cents }) => withFee(1)(total, { euros: cents / 100 }) } } }
+      )
+      const { deploy, lead, on, remote } = yield* setUp(first)
+      yield* deploy(next, "n1")
+      yield* lead("n1")
+      const changes = yield* Replicated.changes(InCents).pipe(
+        Stream.map((change) => change._tag === "Applied" ? `${change.tag} ${change.payload.cents}` : change._tag),
+        Stream.take(3),
+        Stream.runCollect,
+        Effect.provide(on("n1")),
+        Effect.forkChild
+      )
+      yield* Effect.sleep(100)
+      const shop = Context.get(on("n1"), InCents)
+      assert.strictEqual((yield* Effect.flip(shop.Charge({ cents: 150 })))._tag, "Busy")
+      assert.deepStrictEqual([yield* shop.Charge({ cents: 100 }), yield* remote.Charge({ euros: 2 })], [1, 1])
+      yield* deploy(next, "n2", "n3")
+      assert.strictEqual(yield* remote.Charge({ euros: 3 }), 2)
+      assert.deepStrictEqual(yield* Fiber.join(changes), ["Charge 100", "Charge 200", "Charge 300"])
+      assert.strictEqual(yield* remote.Total(), 305)
+
+      const uses: Array<unknown> = []
+      const request = { do: [["app/Shop", "Charge", { euros: 4 }]], key: "0102030405060708", first: 1, wait: 100 }
+      const allows = ({ name, payload }: Replicated.Use) => (uses.push(name, payload), false)
+      const answer = yield* Effect.provide(Replicated.answer(JSON.stringify(request), { allows }), on("n1"))
+      assert.include(answer, "may not use app/Shop.Charge\"")
+      assert.deepStrictEqual(uses, ["app/Shop.Charge", { cents: 400 }])
+    })))
+})
