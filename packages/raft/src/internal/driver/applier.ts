@@ -11,7 +11,6 @@
  */
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
-import * as Semaphore from "effect/Semaphore"
 import type { WriteId } from "../../engine/data/Durability.ts"
 import type { Snapshot } from "../../engine/data/Log.ts"
 import type { Index, LogPosition, NodeId } from "../../engine/data/LogPosition.ts"
@@ -27,6 +26,7 @@ import { SerialTasks } from "../primitives/serialTasks.ts"
 import { ApplyBatches } from "./applyBatches.ts"
 import type { Applied, ApplyTarget } from "./applyTarget.ts"
 import type { EngineClock } from "./engineClock.ts"
+import { ExclusiveAccess } from "./exclusiveAccess.ts"
 import type { Alarms } from "./health/alarms.ts"
 import {
   damagedError,
@@ -47,6 +47,7 @@ import { type Parts as RebuildParts, Rebuild } from "./repair/rebuild.ts"
 import { type Parts as FetchParts, StateFetch } from "./repair/stateFetch.ts"
 import { redeploy, uncheckedSnapshot } from "./replay/replayAdvice.ts"
 import type { Control as ReplayControl, ReplayCheck } from "./replay/replayCheck.ts"
+import { ReplyDelivery } from "./replyDelivery.ts"
 import { ReadQueue } from "./requests/readQueue.ts"
 import type { Ready } from "./requests/reads.ts"
 import type { SaveAndRestore } from "./snapshots/saveAndRestore.ts"
@@ -108,9 +109,7 @@ export class Applier {
   private readonly divergenceCheck: DivergenceCheck
   private readonly quarantine: Quarantine
   readonly tiedState: TiedState
-  /** The value of `isQuarantined` that was last reported. */
-  private wasQuarantined = false
-  private hasHeldReplies = false
+  private readonly replies: ReplyDelivery
   /** Whether this node's state has diverged from the majority. */
   private isDiverged = false
   /** The latest report of each state machine that has diverged since the last restore. */
@@ -119,9 +118,7 @@ export class Applier {
   private queryError = divergedError
   private readonly rebuild: Rebuild | undefined
   private readonly fetch: StateFetch | undefined
-  private readonly turns = Semaphore.makeUnsafe(1)
-  /** Set while `exclusively` holds the state machine. The latch opens once the task in flight has finished. */
-  private exclusive: Latch.Latch | undefined
+  private readonly access = new ExclusiveAccess(this.tasks.start)
   /** A defect that stops the node, from `failIfAlone` or the apply queue of a part. */
   private defect: Effect.Effect<never> | undefined
   /** Open while the state machine is blocked and needs another version of the application. */
@@ -144,7 +141,7 @@ export class Applier {
       clock,
       log: this.log,
       applied: () => this.lastApplied,
-      isReleased: () => this.isReleased && this.fetch?.isAhead !== true,
+      isReleased: () => this.mayServe && this.fetch?.isAhead !== true,
       rejection: () => this.isDiverged ? this.queryError : this.isQuarantined ? quarantinedError : undefined
     })
     const events = {
@@ -159,6 +156,13 @@ export class Applier {
     }
     this.divergenceCheck = new DivergenceCheck({ ...others, ...events, clock, alarms, lastAtStart, keep: machine.keep })
     this.quarantine = this.divergenceCheck.quarantine
+    this.replies = new ReplyDelivery({
+      ...options,
+      check: this.divergenceCheck,
+      lastApplied: () => this.lastApplied,
+      isBlocked: () => this.isBlocked,
+      isFetching: () => this.fetch?.isActive === true
+    })
     this.tiedState = new TiedState({
       ...options,
       tied: () => this.divergenceCheck.disputes.toSetAside,
@@ -224,20 +228,9 @@ export class Applier {
   }
 
   private readonly exclusively = <A, E>(effect: Effect.Effect<A, E>): Effect.Effect<A, E> => {
-    const acquire = Effect.suspend(() => {
-      const latch = this.exclusive = Latch.makeUnsafe()
-      this.tasks.start()
-      // A rebuild or a fetch is about to replace the state.
-      return Effect.andThen(
-        latch.await,
-        () => this.isDiverged || this.fetch?.isActive ? this.tiedState.save : Effect.void
-      )
-    })
-    const release = Effect.sync(() => {
-      this.exclusive = undefined
-      this.tasks.start()
-    })
-    return this.turns.withPermit(Effect.ensuring(Effect.andThen(acquire, effect), release))
+    // A rebuild or a fetch is about to replace the state.
+    const setAside = Effect.suspend(() => this.isDiverged || this.fetch?.isActive ? this.tiedState.save : Effect.void)
+    return this.access.run(Effect.andThen(setAside, effect))
   }
 
   private makeFetch(parts: FetchParts): StateFetch {
@@ -420,10 +413,8 @@ export class Applier {
   }
 
   private next(): Effect.Effect<void, Fatal | StorageError> | undefined {
-    const lines = this.log.flush() ?? this.defect
-    if (lines !== undefined) return lines
-    if (this.wasQuarantined !== this.isQuarantined) return this.reportQuarantine()
-    if (this.hasHeldReplies && !this.holdsReplies) return Effect.sync(() => this.deliverReplies())
+    const urgent = this.log.flush() ?? this.defect ?? this.replies.next()
+    if (urgent !== undefined) return urgent
     this.options.machine.withholdChanges(this.isDiverged || !this.mayServe)
     const hasReadyReads = this.reads.hasReady
     const other = hasReadyReads && !this.hasServedReads ? undefined : this.nextOther()
@@ -431,23 +422,9 @@ export class Applier {
     return this.hasServedReads ? this.reads.serve() : other
   }
 
-  /** Reports the start or the end of the quarantine. */
-  private reportQuarantine(): Effect.Effect<void> {
-    const { reason } = this.quarantine
-    this.wasQuarantined = this.isQuarantined
-    this.options.wake()
-    this.divergenceCheck.compareSoon()
-    if (reason !== undefined) {
-      this.options.machine.discardReplies()
-      return Effect.logWarning(reason)
-    }
-    this.options.machine.notify()
-    return Effect.logInfo("the quarantine of this node has ended")
-  }
-
   /** Returns the next task that is not a read. */
   private nextOther(): Effect.Effect<void, Fatal | StorageError> | undefined {
-    const { blocked, exclusive, quarantine, restoring } = this
+    const { access: { latch: exclusive }, blocked, quarantine, restoring } = this
     // Opening the latch resumes the rebuild, which may finish synchronously. Return an empty task, so that `next` runs
     // again.
     if (exclusive !== undefined) return exclusive.openUnsafe() ? Effect.void : undefined
@@ -513,27 +490,12 @@ export class Applier {
       replies.forEach((reply, i) => {
         if (reply instanceof CommandFailed) this.log.recordFailure(commands.indexOf(i), reply)
       })
-      this.deliverReplies()
+      this.replies.deliver()
     }
     if (blockedReason === undefined) return
     const task = `apply entry ${last + 1}`
     if (needsTypedState !== true || this.fetch === undefined) return this.onUnsupported(task, blockedReason)
     if (!this.failIfAlone(`it cannot ${task}: ${blockedReason}. ${redeploy}`)) this.fetch.start(last + 1, blockedReason)
-  }
-
-  /** No caller waits for the replies of a replay, so they are not held. */
-  private get holdsReplies(): boolean {
-    const { lastAtStart, replay } = this.options
-    return replay?.isUnverified === true && this.lastApplied > lastAtStart && !this.isBlocked
-  }
-
-  private deliverReplies(): void {
-    const { machine, replay } = this.options
-    this.hasHeldReplies = this.holdsReplies
-    const isSuspect = replay?.isUnverified === true && this.isBlocked
-    if (this.hasHeldReplies) machine.holdReplies()
-    else if (this.wasQuarantined || this.fetch?.isActive === true || isSuspect) machine.discardReplies()
-    else machine.notify()
   }
 
   private report(index: Index): void {

@@ -1,0 +1,66 @@
+/** Delivers the replies of applied commands. They are held while the state is unverified, and dropped if it is wrong. */
+import * as Effect from "effect/Effect"
+import type { Index } from "../../engine/data/LogPosition.ts"
+import type { ApplyTarget } from "./applyTarget.ts"
+import type { DivergenceCheck } from "./health/divergenceCheck.ts"
+import type { ReplayCheck } from "./replay/replayCheck.ts"
+
+export interface Options {
+  readonly machine: Pick<ApplyTarget, "discardReplies" | "holdReplies" | "notify">
+  readonly check: Pick<DivergenceCheck, "compareSoon" | "quarantine">
+  readonly replay?: Pick<ReplayCheck, "isUnverified"> | undefined
+  readonly lastAtStart: Index
+  readonly lastApplied: () => Index
+  readonly isBlocked: () => boolean
+  /** Whether the typed services skip commands; see `stateFetch.ts`. */
+  readonly isFetching: () => boolean
+  /** Wakes the loop. */
+  readonly wake: () => void
+}
+
+export class ReplyDelivery {
+  private readonly options: Options
+  /** Whether the last report was about the start of a quarantine. */
+  private wasQuarantined = false
+  private isHolding = false
+
+  constructor(options: Options) {
+    this.options = options
+  }
+
+  /** Must be called after each batch. */
+  deliver(): void {
+    const { isBlocked, isFetching, machine, replay } = this.options
+    this.isHolding = this.mustHold
+    if (this.isHolding) machine.holdReplies()
+    else if (this.wasQuarantined || isFetching() || (replay?.isUnverified === true && isBlocked())) {
+      machine.discardReplies()
+    } else machine.notify()
+  }
+
+  /** Returns a task for the applier if a quarantine has started or ended, or if the held replies are decided. */
+  next(): Effect.Effect<void> | undefined {
+    if (this.wasQuarantined !== (this.options.check.quarantine.phase === "Quarantined")) return this.reportQuarantine()
+    return this.isHolding && !this.mustHold ? Effect.sync(() => this.deliver()) : undefined
+  }
+
+  /** No caller waits for the replies of a replay, so they are not held. */
+  private get mustHold(): boolean {
+    const { isBlocked, isFetching, lastApplied, lastAtStart, replay } = this.options
+    return replay?.isUnverified === true && lastApplied() > lastAtStart && !isBlocked() && !isFetching()
+  }
+
+  private reportQuarantine(): Effect.Effect<void> {
+    const { check, machine, wake } = this.options
+    const { reason } = check.quarantine
+    this.wasQuarantined = reason !== undefined
+    wake()
+    check.compareSoon()
+    if (reason !== undefined) {
+      machine.discardReplies()
+      return Effect.logWarning(reason)
+    }
+    machine.notify()
+    return Effect.logInfo("the quarantine of this node has ended")
+  }
+}

@@ -1,0 +1,262 @@
+/** Restarts nodes with edited handlers, and checks that acknowledged results stay as they were. */
+import { TestCluster } from "@effect-raft/testing"
+import { assert, describe, it } from "@effect/vitest"
+import { Effect, Layer, Logger, Schema } from "effect"
+import { MemoryStorage, Raft, RaftConfig, Replicated, Storage } from "effect-raft"
+
+const charge = { payload: { amount: Schema.Int }, success: Schema.Int }
+const definition = {
+  state: Schema.Int,
+  commands: { Charge: Replicated.command(charge) },
+  queries: { Total: Replicated.query({ success: Schema.Int }) }
+}
+class Billing extends Replicated.Service<Billing>()("app/Billing", definition) {}
+class Renamed extends Replicated.Service<Billing>()("app/Billing", {
+  ...definition,
+  commands: { Charge: Replicated.command({ payload: { cents: Schema.Int } }) }
+}) {}
+class Boxed extends Replicated.Service<Billing>()("app/Billing", {
+  ...definition,
+  state: Schema.Struct({ sum: Schema.Int })
+}) {}
+
+const Total = (sum: number) => sum
+/** All of these have the same source. */
+const withFee = (fee: () => number) =>
+  Billing.toLayer(0, { Charge: (sum, { amount }) => [sum + amount + fee(), amount + fee()], Total })
+const original = withFee(() => 0)
+const taxed = Billing.toLayer(0, { Charge: (sum, { amount }) => [sum + amount + 20, amount + 20], Total })
+const minified = Billing.toLayer(0, { Charge: (a, b) => [a + b.amount, b.amount], Total })
+const renamed = Renamed.toLayer(0, { Charge: (sum, { cents }) => [sum + cents, undefined], Total })
+const boxed = Boxed.toLayer(
+  { sum: 0 },
+  { Charge: ({ sum }, { amount }) => [{ sum: sum + amount }, amount], Total: ({ sum }) => sum }
+)
+
+const makeHost = () => ({ disk: MemoryStorage.makeDisk(), release: original, acceptReplay: 0, canSnapshot: true })
+type Host = ReturnType<typeof makeHost>
+
+const nodeOf = (cluster: TestCluster.ScenarioCluster<Billing>, id: string, host: Host) => {
+  const { kill, run, stop } = cluster.node(id)
+  const result = <A>(call: Effect.Effect<A, Replicated.RequestError, Billing>) =>
+    run(Effect.catch(call, (error) => Effect.succeed(error._tag === "Fatal" ? error.message : error._tag)))
+  const start = (release: Host["release"], acceptReplay = 0) =>
+    Effect.andThen(Effect.sync(() => Object.assign(host, { release, acceptReplay })), cluster.start(id))
+  return {
+    host,
+    stop,
+    start,
+    kill: Effect.map(kill, () => MemoryStorage.letGo(host.disk)),
+    deploy: (release: Host["release"], acceptReplay = 0) => Effect.andThen(stop, start(release, acceptReplay)),
+    charge: result(Billing.use((billing) => billing.Charge({ amount: 100 }))),
+    total: result(Billing.use((billing) => billing.Total())),
+    snapshot: run(Effect.orDie(Raft.Raft.use((raft) => raft.snapshot))),
+    alarm: Effect.map(
+      run(Raft.Raft.use((raft) => raft.status)),
+      ({ alarms = [] }) => alarms.filter(({ kind }) => kind === "replay").map(({ message }) => message).join()
+    )
+  }
+}
+type Node = ReturnType<typeof nodeOf>
+
+const settle = Effect.sleep("3 seconds")
+
+const storageOf = (host: Host) =>
+  Layer.effect(
+    Storage.Storage,
+    Effect.map(
+      MemoryStorage.make(host.disk),
+      (storage) => host.canSnapshot ? storage : { ...storage, takeSnapshot: () => Effect.never }
+    )
+  )
+
+/** Each test starts with a total of 100. */
+const on =
+  (options: TestCluster.ScenarioOptions) =>
+  (title: string, body: (n1: Node, n2: Node, n3: Node) => Generator<Effect.Effect<unknown>, void, never>) =>
+    it.effect(title, () => {
+      const hosts = new Map(["n1", "n2", "n3"].map((id) => [id, makeHost()]))
+      const layer = (node: Raft.Options) => {
+        const host = hosts.get(node.id)!
+        const config = RaftConfig.layer({
+          electionTimeout: 500,
+          heartbeatInterval: 150,
+          acceptReplay: host.acceptReplay
+        })
+        return Layer.provide(host.release(node), [storageOf(host), config])
+      }
+      return TestCluster.scenario(layer, (cluster) =>
+        Effect.gen(function*() {
+          const nodes = [...hosts].map(([id, host]) => nodeOf(cluster, id, host))
+          yield* Effect.all([settle, nodes[0]!.charge, settle])
+          yield* Effect.gen(() => body(nodes[0]!, nodes[1]!, nodes[2]!))
+          yield* Effect.forEach(nodes.slice(0, options.nodes), ({ kill }) => kill)
+        }), options).pipe(Effect.provide(Logger.layer([])))
+    })
+
+const indexIn = (message: unknown) => Number(/RAFT_ACCEPT_REPLAY=(\d+)/.exec(String(message))?.[1])
+
+const editRecord = ({ host: { disk } }: Node, from: RegExp, to: string) => {
+  assert.match(disk.alarms ?? "", from)
+  disk.alarms = disk.alarms?.replace(from, to)
+}
+
+describe("a sole member", () => {
+  const test = on({ nodes: 1 })
+
+  for (const [edit, release] of Object.entries({ handler: taxed, constant: withFee(() => 5), payload: renamed })) {
+    test(`keeps its state and compacts its log after an edited ${edit}`, function*(n1) {
+      yield* Effect.all([n1.charge, n1.deploy(release)])
+      assert.deepStrictEqual([yield* n1.total, yield* n1.alarm], [200, ""])
+      yield* settle
+      const { log, snapshot } = n1.host.disk.recovered
+      assert.strictEqual(log.boundary.index, snapshot?.index)
+      yield* Effect.all([n1.kill, n1.start(original)])
+      assert.strictEqual(yield* n1.total, 200)
+    })
+  }
+
+  test("keeps its checkpoint until a snapshot replaces the log", function*(n1) {
+    n1.host.canSnapshot = false
+    yield* Effect.all([n1.deploy(taxed), n1.charge, settle, n1.kill, n1.start(taxed)])
+    assert.strictEqual(yield* n1.total, 220)
+    yield* n1.deploy(original)
+    assert.strictEqual(yield* n1.total, 220)
+  })
+
+  test("keeps its log after an unchanged replay, so that a new state schema needs no migration", function*(n1) {
+    yield* Effect.all([n1.deploy(minified), settle, n1.deploy(boxed)])
+    assert.strictEqual(yield* n1.total, 100)
+  })
+
+  test("stops after a kill and an edit, and the remedy works", function*(n1) {
+    yield* Effect.all([n1.kill, n1.start(taxed)])
+    assert.match(String(yield* n1.total), /app\/Billing a different state.*stop it cleanly/)
+    yield* n1.deploy(taxed)
+    assert.isString(yield* n1.total)
+    yield* Effect.all([n1.deploy(original), n1.total, n1.deploy(taxed)])
+    assert.deepStrictEqual([yield* n1.total, yield* n1.alarm], [100, ""])
+  })
+
+  test("accepts a different replay only up to acceptReplay", function*(n1) {
+    yield* Effect.all([n1.kill, n1.start(taxed)])
+    const index = indexIn(yield* n1.total)
+    yield* n1.deploy(taxed, index)
+    assert.strictEqual(yield* n1.total, 120)
+    yield* Effect.all([n1.charge, settle, n1.kill, n1.start(original, index)])
+    assert.isAbove(indexIn(yield* n1.total), index)
+  })
+
+  test("raises an alarm and continues if unchanged handlers replay differently", function*(n1) {
+    yield* Effect.all([n1.kill, n1.start(withFee(() => 1))])
+    assert.strictEqual(yield* n1.total, 101)
+    assert.match(yield* n1.alarm, /not deterministic/)
+  })
+
+  test("raises an alarm if it was killed before any hash covered the edited command", function*(n1) {
+    yield* n1.snapshot
+    const { alarms } = n1.host.disk
+    yield* Effect.all([n1.charge, n1.kill])
+    n1.host.disk.alarms = alarms
+    yield* n1.start(minified)
+    assert.strictEqual(yield* n1.total, 200)
+    assert.match(yield* n1.alarm, /app\/Billing.Charge has changed, and no earlier hash/)
+  })
+
+  test("does not load a checkpoint file that was replaced", function*(n1) {
+    yield* n1.stop
+    n1.host.disk.files = new Map([["checkpoint-a", [new TextEncoder().encode("7")]]])
+    yield* n1.start(taxed)
+    assert.match(String(yield* n1.total), /checkpoint-a is missing or was replaced/)
+    yield* n1.deploy(original)
+    assert.strictEqual(yield* n1.total, 100)
+  })
+})
+
+const witness = { members: { n3: { isWitness: true } } }
+
+describe.each([["three members", {}], ["two members and a witness", witness]])("%s", (_, options) => {
+  const test = on(options)
+
+  test("stop the first edited node until it is rolled back", function*(n1, n2) {
+    yield* Effect.all([n1.kill, n1.start(withFee(() => 20)), settle])
+    assert.deepStrictEqual([yield* n1.total, yield* n2.charge], ["Busy", 100])
+    assert.match(yield* n1.alarm, /app\/Billing a different state.*new `version`/)
+    yield* n1.deploy(original)
+    assert.deepStrictEqual([yield* n1.total, yield* n1.alarm], [200, ""])
+  })
+
+  test("detect an edit after all stopped right after a write", function*(...nodes) {
+    const [n1, n2] = nodes
+    yield* Effect.all([n1.charge, n1.snapshot, n2.total, n2.snapshot, n1.charge])
+    yield* Effect.forEach(nodes, ({ stop }) => stop)
+    yield* Effect.andThen(Effect.forEach(nodes, ({ start }) => start(withFee(() => 20))), settle)
+    for (const { alarm } of [n1, n2]) assert.match(yield* alarm, /a different state/)
+    yield* Effect.andThen(Effect.forEach(nodes, ({ deploy }) => deploy(original)), settle)
+    assert.strictEqual(yield* n1.total, 300)
+  })
+
+  test("acknowledge no result of a handler that was edited right after a snapshot", function*(n1, n2) {
+    yield* Effect.all([n1.snapshot, n1.deploy(taxed), settle])
+    assert.strictEqual(yield* n1.charge, "Unknown")
+    assert.match(yield* n1.alarm, /app\/Billing.Charge has changed/)
+    yield* n1.deploy(taxed)
+    assert.deepStrictEqual([yield* n1.total, yield* n2.total], ["Busy", 200])
+    yield* Effect.all([n1.deploy(original), settle])
+    assert.deepStrictEqual([yield* n1.total, yield* n1.alarm], [200, ""])
+  })
+
+  test("serve nothing wrong after a kill right after a write", function*(n1) {
+    yield* Effect.all([n1.charge, n1.snapshot, n1.charge, n1.kill, n1.start(taxed)])
+    assert.strictEqual(yield* n1.total, "Busy")
+  })
+
+  test("fail no request after a new bundler", function*(n1, n2) {
+    for (const node of [n1, n2]) {
+      yield* Effect.all([node.snapshot, node.deploy(minified), settle])
+      const calls = Array.from({ length: 20 }, (_, at) => Effect.delay(node.charge, at))
+      const replies = yield* Effect.orDie(Effect.timeout(Effect.all(calls, { concurrency: "unbounded" }), 600))
+      assert.deepStrictEqual([new Set(replies), yield* node.alarm], [new Set([100]), ""])
+      yield* settle
+    }
+  })
+
+  test("keep serving if all get a nondeterministic handler", function*(n1, n2, n3) {
+    yield* Effect.all([n1.snapshot, n2.snapshot, n3.snapshot])
+    for (const [fee, { deploy }] of [n1, n2, n3].entries()) {
+      yield* Effect.andThen(deploy(Billing.toLayer(0, { Charge: (sum) => [sum + fee, 1], Total })), settle)
+    }
+    yield* Effect.all([n1.charge, settle])
+    assert.deepStrictEqual([yield* n1.charge, yield* n2.charge], [1, 1])
+  })
+})
+
+describe("a member beside only a witness", () => {
+  const test = on(witness)
+
+  test("checks the commands that no other member has applied", function*(n1, n2) {
+    yield* Effect.all([n2.stop, settle, n1.snapshot, n1.charge, n1.deploy(taxed), settle])
+    assert.match(yield* n1.alarm, /a different state/)
+  })
+
+  test("releases its replies when no member can compare them", function*(n1, n2) {
+    yield* Effect.all([n2.stop, settle, n1.snapshot, n1.deploy(minified), settle])
+    assert.deepStrictEqual(yield* Effect.all([n1.charge, Effect.delay(n1.charge, 50)], { concurrency: 2 }), [100, 100])
+  })
+})
+
+describe("a stale baseline", () => {
+  const causes: Record<string, readonly [RegExp, string]> = {
+    "0.5.0 has run since": [/with effect-raft [\d.]+/g, "with effect-raft 0.0.0"],
+    "the log has another entry at its index": [/"index":(\d+),"term":\d+,"code"/, `"index":$1,"term":99,"code"`],
+    "the log ends before it": [/"index":\d+(,"term":\d+,"code")/, `"index":999$1`]
+  }
+  for (const [cause, [from, to]] of Object.entries(causes)) {
+    on({ nodes: 1 })(`is dropped with its checkpoint if ${cause}`, function*(n1) {
+      yield* n1.stop
+      editRecord(n1, from, to)
+      yield* n1.start(taxed)
+      assert.deepStrictEqual([yield* n1.total, n1.host.disk.files?.size], [120, 0])
+    })
+  }
+})
