@@ -16,11 +16,14 @@ class Votes extends Replicated.Service<Votes>()("app/Votes", definition) {}
 class Likes extends Replicated.Service<Likes>()("app/Likes", definition) {}
 const [votes, likes] = [Votes.toLayer(0, handlers), Likes.toLayer(0, handlers)]
 
+/** Like versions before 0.6.0, these nodes do not advertise their first service, so they accept each other. */
+const config = { shutdownTimeout: 0, maxLogFormat: 0 }
+
 it.effect.each(["n1", "n3"])(
   "status fails while a member lists another service first (leader: %s)",
   (leader) =>
     RunningCluster.seeded(Effect.gen(function*() {
-      const { lead, network, start } = yield* TypedCluster.make({ shutdownTimeout: 0 })
+      const { lead, network, start } = yield* TypedCluster.make(config)
       const status = Effect.suspend(() => settle(effectRaft("status", "--nodes", "n1=n1:1"))).pipe(
         Effect.provideService(Connect.Network, Layer.succeed(Transport, { join: network.join }))
       )
@@ -35,14 +38,14 @@ it.effect.each(["n1", "n3"])(
 
       yield* start("n3", (options) => Replicated.node([votes, likes], options))
       yield* TestClock.adjust(5000)
-      yield* settle(Add())
+      yield* settle(Effect.andThen(lead("n1"), Add()))
       assert.strictEqual((yield* status).code, 0)
     }))
 )
 
 it.effect("status names both sides if only the member with the wrong order detects the mismatch", () =>
   RunningCluster.seeded(Effect.gen(function*() {
-    const { lead, network, start } = yield* TypedCluster.make({ shutdownTimeout: 0 })
+    const { lead, network, start } = yield* TypedCluster.make(config)
     for (const id of ["n1", "n2"]) yield* start(id, (options) => Replicated.node([votes, likes], options))
     yield* start("n3", likes)
     yield* settle(lead("n1"))

@@ -1,4 +1,6 @@
-/** Delivers the replies of applied commands. They are held while the state is unverified, and dropped if it is wrong. */
+/**
+ * Delivers the replies of applied commands. They are held while the state is unverified, and dropped if it is wrong.
+ */
 import * as Effect from "effect/Effect"
 import type { Index } from "../../engine/data/LogPosition.ts"
 import type { ApplyTarget } from "./applyTarget.ts"

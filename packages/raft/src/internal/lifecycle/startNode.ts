@@ -53,6 +53,7 @@ import * as UniqueIds from "../primitives/uniqueIds.ts"
 import * as AdminActions from "./adminActions.ts"
 import { assemble, type NodeContext } from "./driverWiring.ts"
 import * as Finalization from "./finalization.ts"
+import * as FirstService from "./firstService.ts"
 import { shutDownGracefully } from "./gracefulShutdown.ts"
 import { validateInitialMembers } from "./memberValidation.ts"
 import * as OpenStorage from "./openStorage.ts"
@@ -247,6 +248,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
   const parts = yield* Scope.provide(assemble(context, handshake, connection), networkScope)
   const { applier, commands, feed, operations, proposals, reads, writer } = parts
   const publisher = yield* StatusPublisher.make({ ...context, ...parts, cluster, connection, handshake, fallbacks })
+  yield* FirstService.remember(context, handshake, parts.clients.applied)
   yield* Finalization.report(context, publisher.changes)
   const warnIfPaused = ProcessPauses.warnIfPaused({ current, hasBlockedLoopSince: applier.hasBlockedLoopSince })
   const timer = yield* Timer.make(clock, inbox.wake, warnIfPaused)

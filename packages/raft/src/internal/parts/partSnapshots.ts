@@ -9,9 +9,11 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
+import { SnapshotCapabilities } from "../../shared/SnapshotCapabilities.ts"
 import * as SnapshotSections from "../../shared/SnapshotSections.ts"
 import { SnapshotUnavailable } from "../../StateMachine.ts"
 import { snapshotRelease } from "../driver/partSet.ts"
+import { typedServicesIn } from "../primitives/serviceCapabilities.ts"
 import { notHosted } from "../service/snapshot/restoreState.ts"
 import type { ApplyQueue } from "./applyQueue.ts"
 import type { HostedPart } from "./hostedPart.ts"
@@ -43,7 +45,8 @@ export const restore = Effect.fnUntraced(
     }]
     const unknown = sections.find(({ id }) => !targets.some((target) => target.id === id))
     if (unknown !== undefined) {
-      return yield* Effect.die(notHosted(unknown.id === SnapshotSections.typedId ? "typed services" : unknown.id))
+      const typed = typedServicesIn((yield* SnapshotCapabilities)())
+      return yield* Effect.die(notHosted(unknown.id === SnapshotSections.typedId ? typed : unknown.id))
     }
     for (const section of sections) {
       const entry = section.last === undefined ? undefined : section

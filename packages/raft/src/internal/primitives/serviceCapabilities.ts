@@ -39,6 +39,10 @@ export const enabledBy = (capability: string): ReadonlyArray<string> =>
     ? capability.split(beside)
     : []
 
+/** Names the enabled typed services in a message. Below feature level 2, a single service has no name. */
+export const typedServicesIn = (agreed: Capabilities): string =>
+  [...new Set(agreed.flatMap(enabledBy))].join(" or ") || "a typed service"
+
 /** Whether all members have run the typed service at some time. */
 export const isEnabled = (id: string, agreed: Capabilities): boolean =>
   agreed.some((each) => each === firstCapability(id) || each.startsWith(id + beside))

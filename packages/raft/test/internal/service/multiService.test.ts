@@ -117,7 +117,8 @@ describe("a service that is added to a cluster", () => {
   )("reports the wrong order if it is listed first before finalization: %s", ([stored, advice]) => {
     const { layer, lines } = logged()
     return seeded(Effect.gen(function*() {
-      const { rafts, start } = yield* TypedCluster.make({ featureLevel: 1 })
+      // Ignore the first service that each node has stored, as at the first start after 0.5.0.
+      const { rafts, start } = yield* TypedCluster.make({ featureLevel: 1, acceptReplay: 1000 })
       const add = (services: Context.Context<Votes>) => settle(Context.get(services, Votes).Add({ amount: 1 }))
       const [one] = yield* Effect.forEach(ids, (id) => start(id, Votes.layer))
       yield* TestClock.adjust("2 seconds")

@@ -5,7 +5,14 @@
 import { typedId } from "../../../shared/SnapshotSections.ts"
 import { PackedCommands } from "../../driver/packedCommands.ts"
 import * as Attachment from "../../primitives/attachment.ts"
-import { enabledBy, isFirstCapability, isRule, machinesIn, timedBy } from "../../primitives/serviceCapabilities.ts"
+import {
+  enabledBy,
+  isFirstCapability,
+  isRule,
+  machinesIn,
+  timedBy,
+  typedServicesIn
+} from "../../primitives/serviceCapabilities.ts"
 import * as TypedCommands from "../changes/typedCommands.ts"
 import type { ServiceOrder } from "./serviceOrder.ts"
 
@@ -79,7 +86,7 @@ export class ServiceList {
     if (this.#absent.length === 0) return undefined
     const offset = commands.toArray().findIndex(({ payload }) => this.#hosted?.isOwn(payload) === false)
     if (offset < 0) return undefined
-    const typed = [...new Set(this.#agreed.flatMap(enabledBy))].join(" or ") || "a typed service"
+    const typed = typedServicesIn(this.#agreed)
     return { offset, detail: notRunning(this.#absent.map((id) => id === typedId ? typed : id).join(" or ")) }
   }
 

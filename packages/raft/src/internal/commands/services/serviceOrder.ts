@@ -30,6 +30,8 @@ export class ServiceOrder {
   fromLog: CommandNames.Translate | undefined
   /** This node's services, and those that the cluster has enabled. */
   tags: CommandNames.Tags
+  /** The first service of this node's previous run, below feature level 2. */
+  previous: string | undefined
   #recorded: string | undefined
   /** Whether the state has data from before the record, which this node assumed to belong to `listed`. */
   #hasAssumed = false
@@ -71,7 +73,7 @@ export class ServiceOrder {
   /** Returns an error message if one service may get the data of another. */
   conflict(agreed: ReadonlyArray<string>): string | undefined {
     const { listed, retiredFirst } = this.options
-    const assumed = this.#hasAssumed ? this.#recorded ?? retiredFirst : undefined
+    const assumed = this.#hasAssumed ? this.#recorded ?? this.previous ?? retiredFirst : undefined
     const first = (this.#recorded === undefined ? otherFirstIn(agreed, listed) : undefined) ?? assumed ?? listed
     return first === listed
       ? undefined

@@ -225,7 +225,8 @@ export class PeerHandshake {
     }
     const [own, other] = [firstIn(this.abilities), firstIn(capabilitiesOf(peer))]
     // Below level 2, the log does not record its first service, so each node would read the other's data as its own.
-    return own === undefined || other === undefined || own === other || FeatureLevel.of(Log.membership(log)) >= 2
+    const needsSameFirst = log.last > 0 && FeatureLevel.of(Log.membership(log)) < 2
+    return own === undefined || other === undefined || own === other || !needsSameFirst
       ? undefined
       : `${id} lists ${own} as its first typed service, but ${peer.id} lists ${other}. ` +
         "Restore the original first service. It can change only after `effect-raft finalize`"

@@ -27,7 +27,7 @@ const layerOf = (word: string, disk: FakePart.FakeDisk): Replicated.NodeLayer<ne
   )
 }
 
-const nodeOf = (list: string): MixedCluster.NodeOf => (disk, options) =>
+export const nodeOf = (list: string): MixedCluster.NodeOf => (disk, options) =>
   Replicated.node(list.split(" ").map((word) => layerOf(word, disk)), options)
 
 export const make = Effect.fnUntraced(function*(list: string, size = 3, config: Partial<RaftConfig.Options> = {}) {

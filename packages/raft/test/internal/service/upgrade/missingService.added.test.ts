@@ -31,9 +31,9 @@ it.effect.each([
     diverged: ["n1"]
   },
   {
-    name: "a member that swaps two similar services is found",
+    name: "a member that swaps two similar services has the same state",
     versions: [twinLast, twinLast, twinFirst],
-    diverged: ["n3"]
+    diverged: []
   }
 ])("$name", ({ diverged, versions }) =>
   Effect.gen(function*() {

@@ -1,4 +1,4 @@
-/** Tests the guide's steps for removing a service, and that a member is blocked if the steps are cut short. */
+/** Tests the guide's steps for removing a service, and that a member fetches the state if the steps are cut short. */
 import { RunningClock } from "@effect-raft/testing"
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Layer, Logger, Schema } from "effect"
@@ -16,7 +16,7 @@ const beside = (other: Replicated.NodeLayer<never>) => (options: Raft.Options) =
 const retiring = beside(Replicated.retired("test/Removed"))
 
 it.effect.each([true, false])(
-  "a new member needs `retired` until the logs are compacted (compacted: %s)",
+  "a new member joins without `retired` (compacted: %s)",
   (compacts) =>
     Effect.gen(function*() {
       const cluster = yield* TypedCluster.make({ entriesKept: 20 }, ["n1"])
@@ -28,7 +28,11 @@ it.effect.each([true, false])(
           ),
           (services) => ({ raft: Context.get(services, Raft.Raft), add: Context.get(services, Kept).Add({}) })
         )
-      yield* (yield* start("n1", beside(Removed.toLayer(0, handlers)))).add
+      const both = yield* cluster.start(
+        "n1",
+        (options) => Replicated.node([kept, Removed.toLayer(0, handlers)], options)
+      )
+      yield* Context.get(both, Removed).Add({})
       const { add, raft } = yield* start("n1", retiring)
       const { last } = yield* Effect.andThen(add, raft.status)
       if (compacts) yield* Effect.replicateEffect(add, 30)
@@ -38,7 +42,7 @@ it.effect.each([true, false])(
       const [n1, n2] = [yield* start("n1", kept), yield* start("n2", kept)]
       yield* n1.raft.changeMembership({ _tag: "AddLearner", member: { id: "n2", address: "n2" } })
       const { blocked } = yield* Effect.delay(n2.raft.explain(), "5 seconds")
-      if (compacts) assert.isNull(blocked)
-      else assert.match(blocked ?? "", /test\/Removed beside.*Replicated\.retired/)
+      assert.isNull(blocked)
+      yield* n2.add
     }).pipe(Effect.provide(Layer.merge(RunningClock.layer, Logger.layer([]))), Effect.scoped)
 )

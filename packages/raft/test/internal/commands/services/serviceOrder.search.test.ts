@@ -1,8 +1,11 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Stream } from "effect"
+import * as Raft from "effect-raft/Raft"
 import * as Replicated from "effect-raft/Replicated"
-import { errorOf, run } from "../../parts/MixedCluster.ts"
+import * as MixedCluster from "../../parts/MixedCluster.ts"
 import * as Releases from "./Releases.ts"
+
+const { errorOf, run } = MixedCluster
 
 describe.each([[1, false], [1, true], [3, false], [3, true]])("%i nodes, snapshots: %s", (size, hasSnapshots) => {
   it.effect.each(
@@ -15,7 +18,7 @@ describe.each([[1, false], [1, true], [3, false], [3, true]])("%i nodes, snapsho
     ] as const
   )("each service keeps its own data with %s", ([, lists]) =>
     Effect.gen(function*() {
-      const cluster = yield* Releases.make(lists[0], size)
+      const cluster = yield* Releases.make(lists[0], size, { shutdownTimeout: 1000 })
       const counts = new Map<string, number>()
       const use = Effect.fnUntraced(function*(id: string, name: string) {
         counts.set(name, (counts.get(name) ?? 0) + 1)
@@ -36,6 +39,17 @@ describe.each([[1, false], [1, true], [3, false], [3, true]])("%i nodes, snapsho
       assert.deepStrictEqual(yield* cluster.alarms, [])
     }))
 })
+
+it.effect("a new cluster may start with different orders", () =>
+  Effect.gen(function*() {
+    const node: MixedCluster.NodeOf = (disk, options) =>
+      Releases.nodeOf(options.id === "n3" ? "B A" : "A B")(disk, options)
+    const cluster = yield* MixedCluster.make({ node })
+    const first = Releases.serviceOf(cluster.leader.id === "n3" ? "B" : "A")
+    for (const [i, { services }] of cluster.all().entries()) {
+      assert.strictEqual(yield* run(Effect.provide(first.use(({ Add }) => Add({ amount: 1 })), services)), i + 1)
+    }
+  }))
 
 it.effect("a retired first service can be deleted after a snapshot", () =>
   Effect.gen(function*() {
@@ -85,6 +99,22 @@ describe("before the log records its first service", () => {
       yield* cluster.pause
       assert.strictEqual(yield* cluster.use("n3", "A"), 3)
     }))
+
+  it.effect.each([false, true])(
+    "a sole node detects another first service (snapshot: %s)",
+    (hasSnapshot) =>
+      Effect.gen(function*() {
+        const cluster = yield* Releases.make("A", 1, { featureLevel: 1, shutdownTimeout: 1000 })
+        yield* cluster.use("n1", "A")
+        if (hasSnapshot) yield* cluster.snapshot
+        yield* cluster.restart("n1", "B A")
+        const { message } = yield* errorOf(Effect.provide(Effect.timeout(Raft.ready, 5000), cluster.get("n1").services))
+        assert.include(message, "List app/A as the first typed service again")
+        yield* errorOf(cluster.counter("n1", "B").Total({}, { consistency: "stale" }))
+        yield* cluster.restart("n1", "A B")
+        assert.deepStrictEqual([yield* cluster.use("n1", "A"), yield* cluster.use("n1", "B")], [2, 1])
+      })
+  )
 
   it.effect("the order is free only from the first snapshot after finalization", () =>
     Effect.gen(function*() {
