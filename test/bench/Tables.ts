@@ -11,6 +11,7 @@ import { memory } from "./tables/memory.ts"
 import { reads } from "./tables/reads.ts"
 import { recovery } from "./tables/recovery.ts"
 import { remoteCpu } from "./tables/remoteCpu.ts"
+import { restart } from "./tables/restart.ts"
 import { snapshot } from "./tables/snapshot.ts"
 import { sql, sqlReads } from "./tables/sql.ts"
 import { stores } from "./tables/stores.ts"
@@ -19,7 +20,7 @@ import { stores } from "./tables/stores.ts"
 const forUsers = [durable, reads, failover, clients, sql, sqlReads, stores, snapshot, recovery, memory]
 
 /** The tables that locate a cost inside the library. */
-const forContributors = [engine, forwarding, remoteCpu, http, bundleSize, growth]
+const forContributors = [engine, forwarding, remoteCpu, http, bundleSize, growth, restart]
 
 export const tables: ReadonlyArray<Table> = [...forUsers, ...forContributors]
 
