@@ -20,6 +20,15 @@ class Numbers extends Replicated.Service<Numbers>()("test/Numbers", {
   static readonly layer = Numbers.toLayer([], { Add: (all, { n }) => [[...all, n], undefined], All: (all) => all })
 }
 
+/** `Numbers` after `Add` was removed. */
+class Frozen extends Replicated.Service<Frozen>()("test/Numbers", {
+  state: Schema.Array(Schema.Int),
+  commands: {},
+  queries: { All: Replicated.query({ success: Schema.Array(Schema.Int) }) }
+}) {
+  static readonly layer = Frozen.toLayer([], { All: (all) => all })
+}
+
 export type Kind = "sql" | "typed"
 
 export interface Settings {
@@ -27,7 +36,7 @@ export interface Settings {
   readonly cluster: string
   readonly members: ReadonlyArray<{ readonly id: string; readonly address: string }>
   readonly at: number
-  readonly runs: Kind | "both"
+  readonly runs: Kind | "both" | "frozen"
 }
 
 /** A list of numbers, in a table or in a typed service. */
@@ -61,6 +70,7 @@ export const start = Effect.fnUntraced(function*({ at, cluster, directory, membe
   const layers: Record<typeof runs, () => Layer.Layer<Raft.Raft, unknown, Storage | Transport>> = {
     sql: () => Sql.layer({ ...options, file }),
     typed: () => Replicated.node([Numbers.layer, Locks.layer], options),
+    frozen: () => Replicated.node([Sql.service({ file }), Frozen.layer, Locks.layer], options),
     // The database is first, also where it is the new service.
     both: () => Replicated.node([Sql.service({ file }), Numbers.layer, Locks.layer], options)
   }
