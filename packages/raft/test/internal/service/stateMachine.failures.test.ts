@@ -44,6 +44,11 @@ class New extends Replicated.Service<New>()("test/Totals", {
   })
 }
 
+/** `Old` in a wrapper that restores snapshots itself, so that its nodes cannot fetch the state of another member. */
+const wrapped: TypedNodes.Version = {
+  machine: Effect.map(Old.layer.machine, (machine) => ({ ...machine, restore: (chunks) => machine.restore(chunks) }))
+}
+
 const add = (amount: number) => Old.encodeCommand("Add", { amount })
 const total = { tag: "Total", payload: {} }
 
@@ -106,11 +111,11 @@ describe("a command that throws", () => {
 })
 
 describe("a command that a version does not support", () => {
-  it.effect("blocks nodes of that version until they are upgraded, while the cluster continues", () => {
+  it.effect("blocks nodes that cannot fetch the state until they are upgraded, while the cluster continues", () => {
     const log = TypedNodes.logged()
     return seeded(Effect.gen(function*() {
       const versions = new Map<string, TypedNodes.Version>([["n1", New.layer]])
-      const nodes = yield* TypedNodes.make((id) => versions.get(id) ?? Old.layer)
+      const nodes = yield* TypedNodes.make((id) => versions.get(id) ?? wrapped)
       yield* TypedNodes.propose(nodes, add(3))
       const leader = yield* nodes.awaitLeader
       if (leader.id !== "n1") yield* TestNodes.result(leader.raft.transfer("n1"))
@@ -144,7 +149,7 @@ describe("a node that waits for a newer version", () => {
   it.effect("continues from a readable snapshot taken after the command", () =>
     seeded(Effect.gen(function*() {
       const config = { snapshotEntries: 20, entriesKept: 5 }
-      const nodes = yield* TypedNodes.make((id) => id === "n3" ? Old.layer : New.layer, { config })
+      const nodes = yield* TypedNodes.make((id) => id === "n3" ? wrapped : New.layer, { config })
       const leader = yield* nodes.awaitLeader
       if (leader.id === "n3") yield* TestNodes.result(leader.raft.transfer("n1"))
       yield* TypedNodes.propose(nodes, add(3))
@@ -165,7 +170,7 @@ describe("a node that waits for a newer version", () => {
     (options) => {
       const log = TypedNodes.logged()
       return seeded(Effect.gen(function*() {
-        const nodes = yield* TypedNodes.make((id) => id === "n1" ? New.layer : Old.layer, options)
+        const nodes = yield* TypedNodes.make((id) => id === "n1" ? New.layer : wrapped, options)
         const leader = yield* nodes.awaitLeader
         if (leader.id !== "n1") yield* TestNodes.result(leader.raft.transfer("n1"))
         // The transfer must start before n2 reports that it is blocked.

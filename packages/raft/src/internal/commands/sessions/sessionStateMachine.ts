@@ -93,7 +93,9 @@ export class SessionStateMachine implements ApplyTarget {
     const parts = partSet.find(options.machine)
     const queues = parts?.queues
     const typed = typedMachine.find(options.machine)
-    this.typedState = typed && new TypedGap(typed, options.sessionTable, queues)
+    // An application's wrapper with its own `restore` may hold further state, which a fetch would miss.
+    const canFetch = typed !== undefined && (queues !== undefined || typed.restore === options.machine.restore)
+    this.typedState = canFetch ? new TypedGap(typed, options.sessionTable, queues) : undefined
     this.parts = parts && { ...parts, queues: queues && { ...queues, keep: () => this.captureStates(queues.keep) } }
   }
 

@@ -52,7 +52,7 @@ const open = Effect.fnUntraced(function*({ capture, chunkLimit }: Options) {
 
 /** Holds at most one captured state for each member. */
 export const make = Effect.fnUntraced(function*(options: Options): Effect.fn.Return<ServeTyped, never, Scope> {
-  const transfers = yield* RcMap.make({ lookup: (_: NodeId) => open(options), idleTimeToLive: idleTimeout })
+  const transfers = yield* RcMap.make({ lookup: (_member: NodeId) => open(options), idleTimeToLive: idleTimeout })
   return Effect.fnUntraced(function*(to, { atLeast, offset }) {
     if (!options.canOffer(atLeast)) return "rejected"
     const read = Effect.scoped(Effect.flatMap(RcMap.get(transfers, to), (chunkAt) => chunkAt(offset))).pipe(

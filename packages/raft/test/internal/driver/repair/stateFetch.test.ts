@@ -28,15 +28,19 @@ const serviceOf = (version: number) => {
 
 /** `Award` adds as many points as its version. */
 const pointsOf = (version: number) =>
-  serviceOf(version).toLayer({ total: 0, notes: [], bonusAt: 0 }, {
-    Award: (state) => [{ ...state, total: state.total + version }, state.total + version],
-    Note: (state, { length }) => [{ ...state, notes: [...state.notes, "é".repeat(length)] }, undefined],
-    Promise: (state, { after }, _, now) => [{ ...state, bonusAt: now + after }, undefined],
-    Get: (state) => state
-  }, {
-    due: ({ bonusAt }) => bonusAt || Number.POSITIVE_INFINITY,
-    onDue: (state) => ({ ...state, total: state.total + 100, bonusAt: 0 })
-  })
+  serviceOf(version).toLayer(
+    { total: 0, notes: [], bonusAt: 0 },
+    {
+      Award: (state) => [{ ...state, total: state.total + version }, state.total + version],
+      Note: (state, { length }) => [{ ...state, notes: [...state.notes, "é".repeat(length)] }, undefined],
+      Promise: (state, { after }, _, now) => [{ ...state, bonusAt: now + after }, undefined],
+      Get: (state) => state
+    },
+    {
+      due: ({ bonusAt }) => bonusAt || Number.POSITIVE_INFINITY,
+      onDue: (state) => ({ ...state, total: state.total + 100, bonusAt: 0 })
+    }
+  )
 
 class Unreadable extends Replicated.Service<Unreadable>()("test/Points", {
   state: Schema.String,
@@ -113,7 +117,7 @@ it.effect("a part applies its own commands from the log, and the source takes no
     assert.deepStrictEqual(yield* run(node.words.read(undefined)), words)
     assert.strictEqual(node.disk.restores, 0)
     assert.isBelow(received, 5000)
-    for (const { raft } of [leader, other!]) assert.strictEqual((yield* raft.status).snapshot.index, 0)
+    for (const { raft } of [leader, other!]) assert.strictEqual((yield* raft.explain()).snapshot, 0)
     yield* TestClock.adjust(5000)
     assert.strictEqual(yield* totalOf(node), 205)
     assert.deepStrictEqual(yield* alarms, [])
@@ -123,12 +127,16 @@ it.effect("requests wait while a large state arrives over a lossy link, under wr
   seeded(Effect.gen(function*() {
     const { alarms, followers: [follower], leader, restart } = yield* MixedCluster.make({ node: v1 })
     yield* run(Effect.andThen(points(leader).Award(), points(leader).Note({ length: 300_000 })))
-    const load = yield* Effect.forkChild(Effect.replicateEffect(Effect.delay(leader.counter.Add({ amount: 1 }), 50), 40))
+    const load = yield* Effect.forkChild(
+      Effect.replicateEffect(Effect.delay(leader.counter.Add({ amount: 1 }), 50), 40)
+    )
     let chunks = 0
     const node = yield* restart(follower!.id, observed(v2, () => ++chunks !== 2))
     yield* TestClock.adjust(800)
     assert.include((yield* node.raft.explain()).reasons.join(), "is fetching the typed state")
-    const [{ notes }, length] = yield* run(Effect.all([points(node).Get(), node.words.propose("a")], { concurrency: 2 }))
+    const [{ notes }, length] = yield* run(
+      Effect.all([points(node).Get(), node.words.propose("a")], { concurrency: 2 })
+    )
     assert.deepStrictEqual([notes, length], [["é".repeat(300_000)], 1])
     yield* run(Fiber.join(load))
     assert.strictEqual(yield* run(node.counter.Total()), 40)
@@ -162,18 +170,20 @@ it.effect("if all members restart with an edited command, they resume once one i
 it.effect("an unreadable state blocks the node with one error, after one request to each member", () => {
   const errors: Array<string> = []
   const logger = Logger.make(({ logLevel, message }) => logLevel === "Error" && errors.push(String(message)))
-  return seeded(Effect.gen(function*() {
-    const { followers: [follower], leader, restart } = yield* MixedCluster.make({ node: v1 })
-    yield* run(points(leader).Award())
-    let responses = 0
-    const layer = Unreadable.toLayer("", {}, { due: () => Number.POSITIVE_INFINITY, onDue: (state) => state })
-    const node = yield* restart(follower!.id, observed(nodeOf(layer), () => ++responses > 0))
-    yield* TestClock.adjust(20_000)
-    assert.deepStrictEqual([responses, errors.length], [2, 1])
-    assert.match(errors.join(), /either: test\/Points: .*lists the earlier state in toLayer/)
-    assert.deepInclude(yield* errorOf(node.words.propose("a")), { _tag: "Busy", kind: "Blocked" })
-    assert.strictEqual(yield* totalOf(yield* restart(node.id, v1)), 1)
-  }).pipe(Effect.provide(Logger.layer([logger]))))
+  return seeded(
+    Effect.gen(function*() {
+      const { followers: [follower], leader, restart } = yield* MixedCluster.make({ node: v1 })
+      yield* run(points(leader).Award())
+      let responses = 0
+      const layer = Unreadable.toLayer("", {}, { due: () => Number.POSITIVE_INFINITY, onDue: (state) => state })
+      const node = yield* restart(follower!.id, observed(nodeOf(layer), () => ++responses > 0))
+      yield* TestClock.adjust(20_000)
+      assert.deepStrictEqual([responses, errors.length], [2, 1])
+      assert.match(errors.join(), /either: test\/Points: .*lists the earlier state in toLayer/)
+      assert.deepInclude(yield* errorOf(node.words.propose("a")), { _tag: "Busy", kind: "Blocked" })
+      assert.strictEqual(yield* totalOf(yield* restart(node.id, v1)), 1)
+    }).pipe(Effect.provide(Logger.layer([logger])))
+  )
 })
 
 it.effect("a sole node fails its start, and the previous version still has the data", () =>
