@@ -25,7 +25,7 @@ it.live("a node takes the typed state from a snapshot of 0.5.0, and rolls back",
 
     const edited = yield* start(Current, 1, "frozen")
     assert.deepStrictEqual(yield* contentOf(edited), yield* contentOf(source))
-    yield* eventually(Effect.filterOrFail(edited.raft.explain(), ({ snapshot }) => snapshot > 0))
+    yield* eventually(Effect.filterOrFail(edited.raft.explain(), ({ log }) => log.snapshot > 0))
     yield* Effect.andThen(eventually(edited.sql.add(3)), edited.stop)
     assert.deepStrictEqual(yield* contentOf(yield* start(Released, 1, "both")), yield* contentOf(source))
   }).pipe(Effect.provide(Logger.layer([]))))

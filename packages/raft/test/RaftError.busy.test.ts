@@ -9,7 +9,7 @@ const config = { electionTimeout: 500, heartbeatInterval: 75 }
 const Add = Replicated.command({ success: Schema.Int })
 const add = (total: number) => [total + 1, total + 1] as const
 
-class Older extends Replicated.Service<Older>()("app/Counter", { state: Schema.Null, commands: {}, queries: {} }) {}
+class Older extends Replicated.Service<Older>()("app/Counter", { state: Schema.Int, commands: { Add }, queries: {} }) {}
 class Counter extends Replicated.Service<Counter>()("app/Counter", {
   state: Schema.Int,
   commands: { Add, AddNew: Add },
@@ -30,7 +30,7 @@ it("Busy keeps its kind in JSON, and decodes without one", () => {
 it.effect.each(["n1", "n3"])("a fallback sent synchronously after Unsupported is applied while %s leads", (leader) => {
   let isUpgraded = false
   // Both classes have the same key, and the older one runs only on nodes whose client is not used.
-  const older = Older.toLayer(null, {}) as never as typeof counter
+  const older = Older.toLayer(0, { Add: add }) as never as typeof counter
   const layer = (options: Raft.Options) => (isUpgraded && options.id === "n3" ? counter : older)(options)
   return TestCluster.scenario(layer, (cluster) =>
     Effect.gen(function*() {
@@ -75,8 +75,9 @@ it.effect("a diverged member rejects commands as Blocked, and so takes no lock",
   }))
 
 it.effect("a member that was rolled back past a command and its state rejects queries as Blocked", () => {
+  class Empty extends Replicated.Service<Empty>()("app/Counter", { state: Schema.Null, commands: {}, queries: {} }) {}
   let isRolledBack = false
-  const older = Older.toLayer(0, { Add: add }) as never as typeof counter
+  const older = Empty.toLayer(null, {}) as never as typeof counter
   const layer = (options: Raft.Options) => Replicated.node([isRolledBack ? older : counter, Locks.layer], options)
   return TestCluster.scenario(layer, (cluster) =>
     Effect.gen(function*() {

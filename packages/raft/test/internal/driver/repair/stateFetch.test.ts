@@ -117,7 +117,7 @@ it.effect("a part applies its own commands from the log, and the source takes no
     assert.deepStrictEqual(yield* run(node.words.read(undefined)), words)
     assert.strictEqual(node.disk.restores, 0)
     assert.isBelow(received, 5000)
-    for (const { raft } of [leader, other!]) assert.strictEqual((yield* raft.explain()).snapshot, 0)
+    for (const { raft } of [leader, other!]) assert.strictEqual((yield* raft.explain()).log.snapshot, 0)
     yield* TestClock.adjust(5000)
     assert.strictEqual(yield* totalOf(node), 205)
     assert.deepStrictEqual(yield* alarms, [])
