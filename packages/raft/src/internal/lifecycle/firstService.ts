@@ -37,9 +37,8 @@ export const remember = Effect.fnUntraced(
       yield* feed.until(() => applied() >= Math.max(1, last))
       if (order.conflict(feed.agreed) !== undefined) return
       order.previous = undefined
-      while (isNeeded() && stored === undefined && firstIn(handshake.common) !== listed) {
-        yield* Effect.sleep(pollInterval)
-      }
+      const isShared = () => stored !== undefined || firstIn(handshake.common) === listed
+      while (isNeeded() && !isShared()) yield* Effect.sleep(pollInterval)
       if (isNeeded()) record.write({ firstService: listed })
     })
     yield* Effect.forkScoped(Effect.ignore(store), { startImmediately: true })
