@@ -12,14 +12,14 @@ type Codec = Schema.Codec<unknown, unknown>
 
 /** A service or part, and the requests that its callers send. */
 interface Service {
+  readonly id: string
   readonly layer: Replicated.NodeLayer<never>
   readonly send?: Effect.Effect<unknown, unknown>
-  /** Requests that the rollback assumes were never sent, because they use a new command or field. */
-  readonly sendNew?: Effect.Effect<unknown, unknown>
 }
 
 interface Options extends Replicated.LayerOptions<unknown> {
   readonly id?: string
+  readonly version?: number
   readonly command?: string
   readonly newCommand?: string
   readonly newValue?: unknown
@@ -32,19 +32,20 @@ interface Options extends Replicated.LayerOptions<unknown> {
 const typed = (field: Codec, value: unknown, options: Options = {}): Service => {
   const { command = "Add", id = "app/A", initial = 0, next = (count) => Number(count) + 1, state = Int } = options
   const { newCommand = command, newValue = value } = options
-  const schema = Replicated.command({ payload: { value: field } })
+  const schema = Replicated.command({ version: options.version, payload: { value: field } })
   const handler = (before: unknown, payload: { readonly value: unknown }) => [next(before, payload.value), undefined]
   const key = Replicated.Service()(id, { state, commands: { [command]: schema, [newCommand]: schema }, queries: {} })
   const send = (name: string, sent: unknown) =>
     Effect.flatMap(Effect.serviceOption(key), (client) => Option.getOrThrow(client)[name]!({ value: sent }))
   return {
+    id,
     layer: key.toLayer(initial, { [command]: handler, [newCommand]: handler } as never, options),
-    send: send(command, value),
-    sendNew: send(newCommand, newValue)
+    send: Effect.andThen(send(command, value), send(newCommand, newValue))
   }
 }
 
 const part = (id: string, isUnprefixed = false): Service => ({
+  id,
   layer: CountingPart.make(id, { isUnprefixed }),
   send: Effect.flatMap(
     Effect.serviceOption(CountingPart.keyOf(id)),
@@ -57,40 +58,51 @@ type Version = ReadonlyArray<Service>
 const layersOf = (version: Version) => version.map(({ layer }) => layer)
 
 /**
- * Restarts each node on the version `to`, and dies if a node stops applying entries or diverges. n1 restores a
- * snapshot. During an upgrade, n2 replays its whole log, and both versions receive requests.
+ * Upgrades each node to `after` and rolls it back, while both versions receive requests. New services stay unused. Dies
+ * if a node diverges or stops applying entries, other than to fetch the state at startup. n1 restores a snapshot, and
+ * n2 replays its log.
  */
-const deploy = (from: Version, to: Version, isUpgrade: boolean) => {
-  const versions = new Map([["n1", from], ["n2", from]])
+const deploy = (before: Version, after: Version, onUpgraded: () => void) => {
+  const versions = new Map([["n1", before], ["n2", before]])
   const node = (options: Raft.Options) => Replicated.node(layersOf(versions.get(options.id) ?? []), options)
   return TestCluster.scenario(
     node,
     Effect.fnUntraced(function*(cluster) {
+      const statuses = Effect.forEach(
+        [...versions.keys()],
+        (id) => cluster.node(id).run(Raft.Raft.use((raft) => raft.status))
+      )
       const load = Effect.gen(function*() {
         yield* cluster.leader.run(Effect.sleep(3000))
         // Only a leader on the next version admits the payloads that the previous version rejects.
         const leader = yield* cluster.leader.run(Raft.Raft)
         if ((yield* leader.status).id !== "n1") yield* leader.transfer("n1")
         const isMixed = new Set(versions.values()).size > 1
-        for (const [id, version] of isMixed && !isUpgrade ? [] : versions) {
-          for (const { send = Effect.void, sendNew = Effect.void } of version) {
-            const sent = cluster.node(id).run(isUpgrade ? Effect.andThen(send, sendNew) : send)
+        const started = yield* statuses
+        for (const [id, version] of versions) {
+          const used = version.filter((service) => before.some((old) => old.id === service.id))
+          for (const { send = Effect.void } of used) {
+            const sent = cluster.node(id).run(send)
             yield* isMixed ? Effect.exit(sent) : sent
           }
         }
         yield* Effect.sleep(3000)
-        for (const id of versions.keys()) {
-          const { alarms = [], applied, commit } = yield* cluster.node(id).run(Raft.Raft.use((raft) => raft.status))
-          assert.deepStrictEqual({ id, alarms, applied }, { id, alarms: [], applied: commit })
+        // A node takes a snapshot after it has fetched the state.
+        for (const [index, { alarms = [], applied, commit, id, snapshot }] of (yield* statuses).entries()) {
+          const expected = { id, alarms: [], applied: commit, snapshot: started[index]?.snapshot ?? 0 }
+          assert.deepStrictEqual({ id, alarms, applied, snapshot }, expected)
         }
       })
       yield* load
-      yield* cluster.node("n1").run(Raft.Raft.use((raft) => raft.snapshot))
-      for (const id of versions.keys()) {
-        yield* cluster.node(id).stop
-        versions.set(id, to)
-        yield* cluster.start(id)
-        yield* load
+      for (const version of [after, before]) {
+        yield* cluster.node("n1").run(Raft.Raft.use((raft) => raft.snapshot))
+        for (const id of versions.keys()) {
+          yield* cluster.node(id).stop
+          versions.set(id, version)
+          yield* cluster.start(id)
+          yield* load
+        }
+        onUpgraded()
       }
     }),
     { nodes: 2 }
@@ -100,7 +112,7 @@ const deploy = (from: Version, to: Version, isUpgrade: boolean) => {
 const counter = (options: Options) => typed(Int, 1, options)
 const [a, b, c] = [counter({}), counter({ id: "app/B" }), counter({ id: "app/C" })]
 const [p, q, unprefixed] = [part("app/P"), part("app/Q"), part("app/P", true)]
-const retired = (id: string): Service => ({ layer: Replicated.retired(id) })
+const retired = (id: string): Service => ({ id, layer: Replicated.retired(id) })
 const text = (max: number) => typed(Text.check(isMaxLength(max)), "x".repeat(max))
 const list = (max: number) => typed(Schema.Array(Int).check(isMaxLength(max)), Array(max).fill(1))
 const keys = (max: number) => typed(Schema.Record(Text.check(isMaxLength(max)), Int), { ["k".repeat(max)]: 1 })
@@ -181,6 +193,7 @@ const changes: ReadonlyArray<Change> = [
   ["reorder parts", [p, a, q], [q, p, a]],
   ["list a part twice", [a, p], [a, p, p]],
   ["retire a service", [a, b], [a, retired("app/B")]],
+  ["retire the first service", [a, b], [retired("app/A"), b]],
   ["retire a part", [a, p], [a, retired("app/P")]],
   ["add a command", [a], [counter({ newCommand: "Other" })]],
   ["remove a command", [counter({ newCommand: "Other" })], [a]],
@@ -192,27 +205,43 @@ const changes: ReadonlyArray<Change> = [
   ["remove an optional field", [typed(Struct({ x: Int, y: optionalKey(Int) }), { x: 1, y: 1 })], [one]],
   ["rename a field", [one], [typed(Struct({ y: Int }), { y: 1 })]],
   ["change a handler", [a], [counter({ next: (count) => Number(count) + 2 })]],
+  ["declare a changed handler", [a], [counter({ version: 2, next: (count) => Number(count) + 2 })]],
+  ["declare a renamed field", [one], [typed(Struct({ y: Int }), { y: 1 }, { version: 2 })]],
   ["change the initial state", [a], [counter({ initial: 5 })]],
   ["migrate the state", [a, p], [tally((count) => "|".repeat(count)), p]],
   ["migrate the state incorrectly", [a], [tally(() => "")]],
   ["omit a migration", [a], [tally()]]
 ]
 
-it.effect.each(changes)("`check` agrees with a rolling upgrade: %s", ([, before, after]) =>
-  Effect.gen(function*() {
-    const real = yield* Effect.exit(deploy(before, after, true))
-    const verdict = yield* Effect.exit(ReleaseTest.check(layersOf(before), layersOf(after), { rounds: 1 }))
-    assert.strictEqual(verdict._tag, real._tag, `${String(verdict)}, cluster: ${String(real)}`)
-  }))
+/**
+ * A cluster survives these edits by fetching the state. `ReleaseTest` still reports them, because they are undeclared.
+ */
+const undeclared = [
+  "add a required field",
+  "undo: add a required field",
+  "undo: make a field optional",
+  "undo: allow null",
+  "remove an optional field",
+  "rename a field"
+]
 
-it.effect.each(changes)("`rollback` agrees with a rollback: %s", ([, before, after]) =>
-  Effect.gen(function*() {
-    const verdict = yield* Effect.exit(ReleaseTest.rollback(layersOf(before), layersOf(after), { rounds: 1 }))
-    const blamesUpgrade = String(verdict).includes("the upgrade itself fails")
-    const real = yield* Effect.exit(blamesUpgrade ? deploy(before, after, true) : deploy(after, before, false))
-    const isPossible = Exit.isSuccess(verdict) && verdict.value.isPossible
-    assert.strictEqual(isPossible, Exit.isSuccess(real), `${String(verdict)}, cluster: ${String(real)}`)
-  }))
+it.effect.each(changes)(
+  "`check` and `rollback` agree with a cluster: %s",
+  ([name, before, after]) =>
+    Effect.gen(function*() {
+      let isUpgraded = false
+      const real = yield* Effect.exit(deploy(before, after, () => void (isUpgraded = true)))
+      const upgrade = yield* Effect.exit(ReleaseTest.check(layersOf(before), layersOf(after), { rounds: 1 }))
+      if (undeclared.includes(name)) {
+        assert.isTrue(Exit.isSuccess(real), String(real))
+        return assert.include(String(upgrade), "declare the edit with `version: 2`")
+      }
+      assert.strictEqual(Exit.isSuccess(upgrade), isUpgraded, `${String(upgrade)}, cluster: ${String(real)}`)
+      const rollback = yield* Effect.exit(ReleaseTest.rollback(layersOf(before), layersOf(after), { rounds: 1 }))
+      const isPossible = Exit.isSuccess(rollback) && rollback.value.isPossible
+      assert.strictEqual(isPossible, Exit.isSuccess(real), `rollback: ${String(rollback)}, cluster: ${String(real)}`)
+    })
+)
 
 it.effect.each([ReleaseTest.check, ReleaseTest.rollback])(
   "gives no verdict on a part that runs alone (%#)",

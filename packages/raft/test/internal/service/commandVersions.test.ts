@@ -4,6 +4,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Fiber, Layer, Logger, Schema, SchemaTransformation, type Scope, Stream } from "effect"
 import { Locks, MemoryNetwork, type Raft, Replicated } from "effect-raft"
 import * as Text from "effect-raft/shared/Text"
+import * as CountingPart from "../../../../testing/test/CountingPart.ts"
 import * as TypedCluster from "../../TypedCluster.ts"
 
 const { Int, Struct } = Schema
@@ -92,10 +93,13 @@ describe("a version", () => {
 describe("the previous handler", () => {
   const afterLocks = (layer: typeof first): Version => (options) => Replicated.node([Locks.layer, layer], options)
   const beforeLocks = (layer: typeof first): Version => (options) => Replicated.node([layer, Locks.layer], options)
+  const withPart = (layer: typeof first): Version => (options) =>
+    Replicated.node([CountingPart.make("app/P"), layer], options)
   const rollouts: Array<[string, Version, Version, number]> = [
     ["alone", first, second, 1],
     ["after another service", afterLocks(first), afterLocks(second), 1],
     ["in a reordered list", afterLocks(first), beforeLocks(second), 1],
+    ["beside a part", withPart(first), withPart(second), 1],
     ["from version 2 to 3", second, edited(3), 2]
   ]
 

@@ -17,14 +17,11 @@ export const typed = (layers: Layers): Layers => layers.filter((layer) => !isPar
 export const shared = (left: Layers, right: Layers): ReadonlyArray<string> =>
   definitionsOf(left).map(({ id }) => id).filter((id) => definitionsOf(right).some((other) => other.id === id))
 
-/**
- * Returns why a node that runs `to` cannot read the log of a cluster that ran `from`. `target` is the word that
- * describes `to` in the message.
- */
-export const obstacle = (from: Layers, to: Layers, target: "new" | "older"): string | undefined => {
+/** Returns why a node that is upgraded to `to` cannot read the log of a cluster that ran `from`. */
+export const obstacle = (from: Layers, to: Layers): string | undefined => {
   for (const { id, recognizes } of definitionsOf(from)) {
     const next = definitionsOf(to).find((other) => other.id === id)
-    if (next === undefined) return `all members run ${id}, but the ${target} version does not`
+    if (next === undefined) return `all members run ${id}, but the new version does not`
     if ((next.recognizes === undefined) !== (recognizes === undefined)) {
       return `only one version of ${id} has \`recognizes\`, so the versions log its commands in different formats`
     }
