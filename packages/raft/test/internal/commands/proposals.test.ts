@@ -19,7 +19,7 @@ const leaderless: CommandRouting = { leader: undefined, isAwaited: true, route: 
 
 const make = (
   limits: Partial<typeof config> = {},
-  admission: Pick<Admission, "check" | "rejectionOf"> = permissiveAdmission()
+  admission: Pick<Admission, "check" | "fallback" | "rejectionOf"> = permissiveAdmission()
 ) => {
   const sent: Array<ForwardedCommand> = []
   const proposals = new Proposals({ ...config, ...limits }, () => {}, admission)
@@ -333,6 +333,7 @@ describe("commands that wait for a leader", () => {
           get check() {
             return check
           },
+          fallback: () => undefined,
           rejectionOf
         }
       )
@@ -356,6 +357,7 @@ describe("commands that wait for a leader", () => {
           get check() {
             return check
           },
+          fallback: () => undefined,
           rejectionOf
         }
       )
