@@ -69,7 +69,10 @@ it.live("a node rejects a database of format version 3, and leaves it unchanged"
   Effect.gen(function*() {
     const file = join(yield* temporaryDirectory, "app.db")
     yield* Effect.scoped(Effect.flatMap(startMember({ file }), (sql) => sql`CREATE TABLE t AS SELECT 1`))
-    exec(file, "ALTER TABLE effect_raft DROP COLUMN version4; UPDATE effect_raft SET version = 3")
+    exec(
+      file,
+      "ALTER TABLE effect_raft DROP COLUMN runtimes; ALTER TABLE effect_raft DROP COLUMN version4; UPDATE effect_raft SET version = 3"
+    )
     const before = readFileSync(file)
     const error = yield* Effect.flip(Effect.scoped(startMember({ file })))
     assert.match(error.message, /format version 3.*Run 0\.5\.0/)

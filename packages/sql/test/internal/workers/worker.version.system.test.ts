@@ -1,18 +1,23 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { execFileSync } from "node:child_process"
 import { readdirSync } from "node:fs"
 import { join } from "node:path"
-import { vi } from "vitest"
-import * as TaskProcess from "../../../src/internal/transfer/taskProcess.ts"
 import { temporaryDirectory } from "../../temporaryDirectory.ts"
 
-// The mock applies to this process only, as if a shared library had been upgraded since it started.
-vi.mock(import("../../../src/internal/runtimes/runtime.ts"), async (load) => ({ ...await load(), version: "3.0.0" }))
+/** A node that loads another SQLite than its worker, as if a shared library had been upgraded since it started. */
+const node = `
+  const { DatabaseSync } = await import("node:sqlite")
+  DatabaseSync.prototype.prepare = () => ({ get: () => ({ version: "3.0.0" }) })
+  const { flip, runPromise, scoped } = await import("effect/Effect")
+  const { start } = await import("../../../src/internal/transfer/taskProcess.ts")
+  console.log((await runPromise(scoped(flip(start({ file: process.argv[1], writes: true }))))).message)`
 
 it.live("a worker with another SQLite than its node opens no file, and says to restart", () =>
   Effect.gen(function*() {
     const directory = yield* temporaryDirectory
-    const { message } = yield* Effect.flip(TaskProcess.start({ file: join(directory, "app.db"), writes: true }))
+    const args = ["--input-type=module", "-e", node, join(directory, "app.db")]
+    const message = execFileSync(process.execPath, args, { cwd: import.meta.dirname, encoding: "utf8" })
     assert.match(message, /runs SQLite 3\.0\.0, but [\d.]+ is now installed\. Restart the node/)
     assert.isEmpty(readdirSync(directory))
   }))
