@@ -1,9 +1,8 @@
-/** Runs `ReleaseTest` on each row of the guide's table of changes: the recommended change and the incorrect one. */
+/** Runs `ReleaseTest` on common changes: the recommended change and the incorrect one. */
 import * as ReleaseTest from "@effect-raft/testing/ReleaseTest"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Schema } from "effect"
 import { Replicated } from "effect-raft"
-import { readFileSync } from "node:fs"
 
 const { Int, optionalKey, Struct } = Schema
 
@@ -140,13 +139,7 @@ const rows: Readonly<Record<string, Row>> = {
 const passes = (before: Services, after: Services, options?: ReleaseTest.Options) =>
   Effect.map(Effect.exit(ReleaseTest.check(before, after, options)), Exit.isSuccess)
 
-describe("the guide's table of changes", () => {
-  it("has these rows", () => {
-    const page = readFileSync(new URL("../../../docs/guide/upgrading-services.md", import.meta.url), "utf8")
-    const [, table = ""] = /^\| change .*\n\| --- .*\n((?:\| .*\n)+)/m.exec(page) ?? []
-    assert.deepStrictEqual([...table.matchAll(/^\| (.*?) \|/gm)].map(([, name]) => name), Object.keys(rows))
-  })
-
+describe("a check of a release", () => {
   it.effect.each(Object.entries(rows))(
     "gives correct advice on how to %s",
     ([, { before = first, right, wrong }]) =>

@@ -20,10 +20,13 @@ class Ledger extends Replicated.Service<Ledger>()("bench/Ledger", {
 /** One megabyte of JSON. */
 const page = () => Array.from({ length: 5000 }, (_, id) => ({ id, text: String(id).padEnd(178, "x") }))
 
-const ledger = Ledger.toLayer({ count: 0, pages: [] }, {
-  Grow: (state) => [{ ...state, pages: [...state.pages, page()] }, undefined],
-  Count: (state) => [{ ...state, count: state.count + 1 }, state.count + 1]
-})
+const ledger = Ledger.toLayer(
+  { count: 0, pages: [] },
+  {
+    Grow: (state) => [{ ...state, pages: [...state.pages, page()] }, undefined],
+    Count: (state) => [{ ...state, count: state.count + 1 }, state.count + 1]
+  }
+)
 
 const directory = mkdtempSync(join(tmpdir(), "effect-raft-bench-"))
 const node = ledger({ id: "n1", bootstrap: { members: [{ id: "n1", address: "" }] } }).pipe(

@@ -1,0 +1,175 @@
+/** Rolls an edit forward and back on a simulated cluster, under load behind a readiness-checking balancer. */
+import { History, Linearizability, TestCluster } from "@effect-raft/testing"
+import { assert } from "@effect/vitest"
+import { Cause, Effect, Exit, Fiber, Layer, Logger, Random } from "effect"
+import { Raft } from "effect-raft"
+import { SqlClient } from "effect/sql"
+import { idOf, listOf, nodeOf, type Release, serviceOf } from "./Billing.ts"
+import type { Edit } from "./edits.ts"
+
+export interface Options {
+  readonly nodes: 1 | 3
+  readonly seed: number
+  readonly hasSql?: boolean
+  /** Whether nodes are killed and take snapshots at random. */
+  readonly hasFaults?: boolean
+}
+
+/** A charge, or a read if it has no key. */
+interface Action {
+  readonly name: string
+  readonly key: string | undefined
+}
+
+const classify = History.classify<string, { readonly _tag: string }, string>({
+  result: (ledger) => ledger,
+  didNotHappen: ({ _tag }) => _tag === "Busy" || _tag === "NotLeader"
+})
+
+/** Either release may price a charge, so the model takes each amount from the first result that shows it. */
+const assertLinearizable = (operations: Effect.Success<History.Recorder<Action, string>["operations"]>) => {
+  const words = operations.flatMap(({ outcome }) => outcome._tag === "Ok" ? outcome.result.split(" ") : [])
+  const wordOf = new Map(words.toReversed().map((word) => [word.split("=")[0], word]))
+  const seen = operations.filter(({ action, outcome }) => outcome._tag === "Ok" || wordOf.has(action.key))
+  const verdict = Linearizability.check<string, Action, string>(seen, {
+    initial: "",
+    keyOf: ({ name }) => name,
+    apply: (ledger, { key }) => {
+      const next = key === undefined ? ledger : `${ledger}${wordOf.get(key)} `
+      return [next, next]
+    }
+  })
+  assert.strictEqual(
+    verdict._tag,
+    "Linearizable",
+    "stuck" in verdict ? JSON.stringify([verdict.stuck, verdict.states]) : ""
+  )
+}
+
+class Deployment {
+  readonly releases: Record<string, Release>
+  readonly logs: Array<string> = []
+  readonly failures: Array<string> = []
+  readonly serving = new Set<string>()
+  readonly history = Effect.runSync(History.make<Action, string>())
+  readonly options: Options
+  cluster!: TestCluster.ScenarioCluster<SqlClient.SqlClient>
+  #count = 0
+
+  constructor(first: Release, options: Options) {
+    this.options = options
+    this.releases = Object.fromEntries(["n1", "n2", "n3"].slice(0, options.nodes).map((id) => [id, first]))
+  }
+
+  readonly layer = (options: Raft.Options) =>
+    Layer.provide(
+      nodeOf(this.releases[options.id]!, this.options.hasSql === true, options),
+      Logger.layer([Logger.make(({ logLevel, message }) => {
+        if (logLevel !== "Info") this.logs.push(`${options.id}: ${message}`)
+      })])
+    )
+
+  /** Returns the ledger, or undefined on a failure. */
+  readonly call = Effect.fnUntraced({ self: this }, function*(id: string, name: string, command: string) {
+    const [release, key] = [this.releases[id]!, `k${this.#count++}`]
+    const payload = command === "Read" ? undefined : { key, ...name === "Billing" && release.tip && { tip: 1 } }
+    const sent = Effect.flatMap(serviceOf(idOf(name, release)).client, (client) => client[command]!(payload))
+    const exit = yield* Effect.exit(
+      this.history.record(key, { name, key: payload?.key }, this.cluster.node(id).run(sent), classify)
+    )
+    if (Exit.isSuccess(exit)) return exit.value
+    return void this.failures.push(`${name}.${command} on ${id}: ${Cause.squash(exit.cause)}`)
+  })
+
+  readonly request = Effect.gen({ self: this }, function*() {
+    yield* Effect.sleep(yield* Random.nextIntBetween(50, 600))
+    const [id] = yield* Random.shuffle(this.serving)
+    if (id === undefined) return
+    const release = this.releases[id]!
+    const [name = ""] = yield* Random.shuffle(["Billing", ...listOf(release).filter((each) => /^[BOE]/.test(each))])
+    const [command = ""] = yield* Random.shuffle([
+      "Read",
+      "Charge",
+      name === "Billing" && release.hasRebate ? "Rebate" : "Charge"
+    ])
+    yield* this.call(id, name, command)
+  })
+
+  /** Every ready member accepts a write that the edit does not affect. */
+  readonly assertWritable = Effect.gen({ self: this }, function*() {
+    const isOtherRetired = Object.values(this.releases).some((release) => !listOf(release).includes("Other"))
+    for (const id of this.serving) {
+      assert.isDefined(yield* this.call(id, isOtherRetired ? "Billing" : "Other", "Charge"), this.failures.at(-1))
+      if (!this.options.hasSql) continue
+      yield* this.cluster.node(id).run(
+        SqlClient.SqlClient.use((sql) => sql`CREATE TABLE IF NOT EXISTS t (n); INSERT INTO t VALUES (1)`)
+      )
+    }
+  })
+
+  snapshot(id: string) {
+    return Effect.ignoreCause(this.cluster.node(id).run(Raft.Raft.use((raft) => raft.snapshot)))
+  }
+
+  /** Restarts a node with a release. Returns what it has logged if it does not become ready. */
+  readonly restart = Effect.fnUntraced({ self: this }, function*(id: string, release: Release, isKilled = false) {
+    const node = this.cluster.node(id)
+    this.serving.delete(id)
+    yield* isKilled ? node.kill : Effect.delay(node.stop, 200)
+    this.releases[id] = release
+    const from = this.logs.length
+    const ready = Effect.andThen(Effect.delay(this.cluster.start(id), 500), node.run(Raft.ready))
+    const exit = yield* Effect.exit(Effect.timeout(ready, "10 seconds"))
+    if (Exit.isSuccess(exit)) return void this.serving.add(id)
+    return [...this.logs.slice(from), Cause.squash(exit.cause)].join("\n")
+  })
+
+  /** Deploys a release node by node. With `stops`, the first node must stop with that message, and is reverted. */
+  readonly deploy = Effect.fnUntraced({ self: this }, function*(release: Release, stops: RegExp | undefined) {
+    const { hasFaults = false, nodes } = this.options
+    for (const id of yield* Random.shuffle(Object.keys(this.releases))) {
+      const [former, isKilled] = [this.releases[id]!, hasFaults && (yield* Random.nextBoolean)]
+      if (hasFaults && stops === undefined && (yield* Random.nextBoolean)) yield* this.snapshot(id)
+      let message = yield* this.restart(id, release, isKilled)
+      if (stops !== undefined) {
+        assert.match(message ?? `${id} became ready`, stops)
+        yield* this.assertWritable
+        return assert.isUndefined(yield* this.restart(id, former))
+      }
+      // A killed sole node has no checkpoint, so it may need the remedy that it names.
+      if (message !== undefined && nodes === 1 && isKilled) {
+        assert.match(message, /app\/Billing.*previous version/s)
+        message = (yield* this.restart(id, former)) ?? (yield* this.restart(id, release))
+      }
+      assert.strictEqual(message, undefined, message)
+      yield* Effect.delay(this.assertWritable, yield* Random.nextIntBetween(0, 1500))
+    }
+    const ledger = yield* this.call("n1", "Billing", "Charge")
+    assert.match(ledger ?? this.failures.join(), new RegExp(`=${(release.price ?? 100) + (release.tip ? 1 : 0)} $`))
+    if (listOf(release).includes("Extra")) assert.isDefined(yield* this.call("n1", "Extra", "Charge"))
+  })
+}
+
+export const rollOut = ({ after, before = {}, deploysAlone, isBusy, stops, stopsRollback }: Edit, options: Options) => {
+  const deployment = new Deployment(before, options)
+  const ids = Object.keys(deployment.releases)
+  const scenario = Effect.fnUntraced(function*(cluster: Deployment["cluster"]) {
+    deployment.cluster = cluster
+    for (const id of ids) yield* Effect.map(cluster.node(id).run(Raft.ready), () => deployment.serving.add(id))
+    yield* Effect.andThen(deployment.call("n1", "Billing", "Charge"), deployment.assertWritable)
+    const load = yield* Effect.forkChild(
+      Effect.replicateEffect(Effect.forever(deployment.request), 2, { concurrency: 2 })
+    )
+    const stopsHere = deploysAlone && options.nodes === 1 ? undefined : stops
+    yield* Effect.delay(deployment.deploy(after, stopsHere), 3000)
+    yield* Effect.sleep(2000)
+    for (const id of stopsRollback === undefined ? [] : ids) yield* deployment.snapshot(id)
+    if (stopsHere === undefined) yield* deployment.deploy(before, stopsRollback)
+    yield* Effect.andThen(Fiber.interrupt(load), deployment.assertWritable)
+    for (const id of ids) assert.isDefined(yield* deployment.call(id, "Billing", "Read"))
+    assertLinearizable(yield* deployment.history.operations)
+    if (!isBusy && !stops && !stopsRollback && !options.hasFaults) assert.deepStrictEqual(deployment.failures, [])
+  })
+  const config = { electionTimeout: 1000, heartbeatInterval: 250 }
+  return TestCluster.scenario(deployment.layer, scenario, { nodes: options.nodes, seed: options.seed, config })
+}
