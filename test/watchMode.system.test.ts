@@ -36,7 +36,7 @@ const node = Replicated.node([${services}], { id: "n1", bootstrap: { members: [{
 Effect.gen(function*() {
   yield* Raft.ready
   ${services.includes("billing") ? "" : "return yield* Effect.die('started without its data')"}
-  console.log("step ${step}:", yield* Billing.use((client) => client.Charge({ ${field}: 100 })) )
+  console.log("step ${step}:", yield* Billing.use((client) => client.Charge({ ${field}: 100 })))
   yield* Effect.never
 }).pipe(Effect.provide(node), NodeRuntime.runMain)
 `

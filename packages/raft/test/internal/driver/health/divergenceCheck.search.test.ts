@@ -25,6 +25,9 @@ class Sum extends Replicated.Service<Sum>()("test/Sum", {
 
 const add = Sum.encodeCommand("Add", { amount: 1 })
 
+/** Lets a member restart with an edited handler, which the replay check would stop. */
+const acceptReplay = Number.MAX_SAFE_INTEGER
+
 /** Starts one node per entry of `factors`. Its handler multiplies amounts by that factor. */
 const start = (factors: Readonly<Record<string, number>>, options: TestNodes.Options = {}) =>
   TypedNodes.make((id) => Sum.times(factors[id] ?? 1), { ids: Object.keys(factors), ...options })
@@ -189,7 +192,7 @@ describe("diverged states without a majority", () => {
 it.effect("a diverged learner is blocked, and a member that returns to an idle cluster is also checked", () =>
   seeded(Effect.gen(function*() {
     const factors: Record<string, number> = { n1: 1, n2: 1, n3: 1, n4: 2 }
-    const nodes = yield* start(factors, { ids: ["n1", "n2", "n3"] })
+    const nodes = yield* start(factors, { ids: ["n1", "n2", "n3"], config: { acceptReplay } })
     yield* TypedNodes.propose(nodes, add)
     yield* nodes.start("n4")
     const { raft } = yield* nodes.awaitLeader
@@ -210,7 +213,7 @@ describe("a new version in an idle cluster", () => {
   /** The members have compared state hashes at the last entry. `upgrade` restarts one with a different handler. */
   const quiet = Effect.gen(function*() {
     const factors: Record<string, number> = { n1: 1, n2: 1, n3: 1 }
-    const nodes = yield* start(factors)
+    const nodes = yield* start(factors, { config: { acceptReplay } })
     yield* TypedNodes.propose(nodes, add)
     yield* TestClock.adjust(30_000)
     const { id: leader } = yield* nodes.awaitLeader

@@ -27,9 +27,12 @@ const remoteAdd = { do: [["test/Sum", "Add", {}]], key: "0102030405060708", firs
 const orTag = <A, E extends { readonly _tag: string }>(call: Effect.Effect<A, E>) =>
   Effect.catch(call, ({ _tag }) => Effect.succeed(_tag))
 
+/** Lets a member restart with an edited handler, which the replay check would stop. */
+const acceptReplay = Number.MAX_SAFE_INTEGER
+
 /** n2 is outvoted after the first of two commands. */
 const outvoted = Effect.gen(function*() {
-  const cluster = yield* TypedCluster.make({ snapshotEntries: 20, entriesKept: 1 })
+  const cluster = yield* TypedCluster.make({ snapshotEntries: 20, entriesKept: 1, acceptReplay })
   const start = Effect.fnUntraced(function*(id: string, version: typeof correct) {
     const services = yield* cluster.start(id, version)
     const [sum, raft] = [Context.get(services, Sum), Context.get(services, Raft.Raft)]
@@ -197,7 +200,7 @@ describe("an outvoted member that restarts repaired", () => {
 it.effect("quarantined members confirm each other if they form a majority", () =>
   Effect.gen(function*() {
     const voters = ["n1", "n2", "n3", "n4", "n5"]
-    const cluster = yield* TypedCluster.make({}, voters)
+    const cluster = yield* TypedCluster.make({ acceptReplay }, voters)
     const start = (ids: ReadonlyArray<string>, version: typeof correct) =>
       Effect.forEach(ids, (id) => Effect.map(cluster.start(id, version), Context.get(Sum))).pipe(
         Effect.tap(Effect.sleep("5 seconds"))
