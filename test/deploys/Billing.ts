@@ -1,6 +1,6 @@
 /** The releases of a billing application. Its state lists every charge, so a rewritten one shows. */
 import * as Sql from "@effect-raft/sql"
-import { Effect, Layer, Schema } from "effect"
+import { type Context, Effect, Layer, Schema } from "effect"
 import { type Raft, type RaftError, Replicated } from "effect-raft"
 
 export interface Release {
@@ -27,17 +27,17 @@ export interface Client {
   readonly [name: string]: (payload?: object) => Effect.Effect<string, RaftError.RequestError>
 }
 
-const Ledger = Schema.String
+const Charges = Schema.String
 
-/** Commands and `Read` return the ledger, as `key=amount` words. */
+/** Commands and `Read` return the charges, as `key=amount` words. */
 export const serviceOf = (id: string, release: Release = {}) => {
   const { hasCount, hasRebate, initial = "", isTimed, previous, price = 100, struct, tip, version } = release
-  type State = string | { readonly ledger: string }
-  const read = (state: State) => typeof state === "string" ? state : state.ledger
-  const wrap = (ledger: string): State => struct ? { ledger } : ledger
+  type State = string | { readonly charges: string }
+  const read = (state: State) => typeof state === "string" ? state : state.charges
+  const wrap = (charges: string): State => struct ? { charges } : charges
   const add = (state: State, key: string, amount: number) => {
-    const ledger = `${read(state)}${key}=${amount} `
-    return [wrap(ledger), ledger]
+    const charges = `${read(state)}${key}=${amount} `
+    return [wrap(charges), charges]
   }
   // The price is part of the source, as in a handler that someone has edited.
   const handlerOf = (amount: number) =>
@@ -49,13 +49,13 @@ export const serviceOf = (id: string, release: Release = {}) => {
     ...tip && { tip: tip === "optional" ? Schema.optionalKey(Schema.Int) : Schema.Int }
   }
   const key = Replicated.Service()(id, {
-    state: struct ? Schema.Struct({ ledger: Ledger }) : Ledger,
+    state: struct ? Schema.Struct({ charges: Charges }) : Charges,
     commands: {
-      Charge: Replicated.command({ payload: payload as never, success: Ledger, ...version && { version } }),
-      ...hasRebate && { Rebate: Replicated.command({ payload: { key: Schema.String }, success: Ledger }) }
+      Charge: Replicated.command({ payload: payload as never, success: Charges, ...version && { version } }),
+      ...hasRebate && { Rebate: Replicated.command({ payload: { key: Schema.String }, success: Charges }) }
     },
     queries: {
-      Read: Replicated.query({ success: Ledger }),
+      Read: Replicated.query({ success: Charges }),
       ...hasCount && { Count: Replicated.query({ success: Schema.Int }) }
     }
   })
@@ -67,10 +67,10 @@ export const serviceOf = (id: string, release: Release = {}) => {
   }
   const layer = key.toLayer(wrap(initial), handlers as never, {
     ...previous && { previous: { Charge: handlerOf(previous) } },
-    ...struct === "migrated" && { earlier: [Replicated.migrateFrom(Ledger, wrap)] },
+    ...struct === "migrated" && { earlier: [Replicated.migrateFrom(Charges, wrap)] },
     ...isTimed && { due: () => Infinity, onDue: (state: State) => state }
   } as never)
-  return { client: Effect.service(key) as unknown as Effect.Effect<Client>, layer }
+  return { client: Effect.service(key as Context.Key<never, Client>), layer }
 }
 
 export const listOf = ({ list = ["Billing", "Other"] }: Release) => list

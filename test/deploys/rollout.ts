@@ -22,7 +22,7 @@ interface Action {
 }
 
 const classify = History.classify<string, { readonly _tag: string }, string>({
-  result: (ledger) => ledger,
+  result: (charges) => charges,
   didNotHappen: ({ _tag }) => _tag === "Busy" || _tag === "NotLeader"
 })
 
@@ -34,8 +34,8 @@ const assertLinearizable = (operations: Effect.Success<History.Recorder<Action, 
   const verdict = Linearizability.check<string, Action, string>(seen, {
     initial: "",
     keyOf: ({ name }) => name,
-    apply: (ledger, { key }) => {
-      const next = key === undefined ? ledger : `${ledger}${wordOf.get(key)} `
+    apply: (charges, { key }) => {
+      const next = key === undefined ? charges : `${charges}${wordOf.get(key)} `
       return [next, next]
     }
   })
@@ -69,7 +69,7 @@ class Deployment {
       })])
     )
 
-  /** Returns the ledger, or undefined on a failure. */
+  /** Returns the charges, or undefined on a failure. */
   readonly call = Effect.fnUntraced({ self: this }, function*(id: string, name: string, command: string) {
     const [release, key] = [this.releases[id]!, `k${this.#count++}`]
     const payload = command === "Read" ? undefined : { key, ...name === "Billing" && release.tip && { tip: 1 } }
@@ -144,8 +144,8 @@ class Deployment {
       assert.strictEqual(message, undefined, message)
       yield* Effect.delay(this.assertWritable, yield* Random.nextIntBetween(0, 1500))
     }
-    const ledger = yield* this.call("n1", "Billing", "Charge")
-    assert.match(ledger ?? this.failures.join(), new RegExp(`=${(release.price ?? 100) + (release.tip ? 1 : 0)} $`))
+    const charges = yield* this.call("n1", "Billing", "Charge")
+    assert.match(charges ?? this.failures.join(), new RegExp(`=${(release.price ?? 100) + (release.tip ? 1 : 0)} $`))
     if (listOf(release).includes("Extra")) assert.isDefined(yield* this.call("n1", "Extra", "Charge"))
   })
 }
