@@ -43,6 +43,11 @@ const maxDelay = 60_000
 const isPosition = Schema.is(Schema.Struct({ index: Schema.Natural, term: Schema.Natural }))
 const isNameList = Schema.is(Schema.Array(Schema.String))
 
+const logFailure = (cause: Cause.Cause<unknown>) =>
+  Effect.logError(
+    `a snapshot replaces this node's tied state, which could not be set aside: ${messageOf(Cause.squash(cause))}`
+  )
+
 export class TiedState {
   private readonly options: Options
   /** The state machines that set their state aside themselves. */
@@ -118,19 +123,13 @@ export class TiedState {
   }
 
   /** Stores the tied states, if there are any. The state machine must be idle. */
-  readonly save: Effect.Effect<void> = Effect.suspend(() => {
+  readonly save: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     const [machines, index] = [this.unsaved, this.options.lastApplied()]
-    return (machines.length === 0 || index === 0 ? Effect.void : this.write(machines, index)).pipe(
-      Effect.catchCause((cause) =>
-        Effect.logError(
-          `a snapshot replaces this node's tied state, which could not be set aside: ${messageOf(Cause.squash(cause))}`
-        )
-      ),
-      Effect.map(() => {
-        if (machines.length > 0) this.savedAt = index
-        this.waitingSince = undefined
-      })
-    )
+    if (machines.length > 0) {
+      if (index > 0) yield* Effect.catchCause(this.write(machines, index), logFailure)
+      this.savedAt = index
+    }
+    this.waitingSince = undefined
   })
 
   private readonly write = Effect.fnUntraced({ self: this }, function*(machines: ReadonlyArray<string>, index: Index) {

@@ -12,7 +12,7 @@ const { clearAlarms, run } = MixedCluster
 const wait = TestClock.adjust
 
 /** Three members whose counters differ after `diverge`. The counter of `tied` is then 7777. */
-const make = Effect.fnUntraced(function*(write = (files: NamedFiles) => files.write) {
+const make = Effect.fnUntraced(function*(write: (files: NamedFiles) => NamedFiles["write"] = (files) => files.write) {
   const loaded = { chunks: 0 }
   const steps = new Map<string, number>()
   const cluster = yield* MixedCluster.make({
