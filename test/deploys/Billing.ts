@@ -1,7 +1,7 @@
 /** The releases of a billing application. Its state lists every charge, so a rewritten one shows. */
 import * as Sql from "@effect-raft/sql"
 import { type Context, Effect, Layer, Schema } from "effect"
-import { type Raft, type RaftError, Replicated } from "effect-raft"
+import { type Raft, Replicated } from "effect-raft"
 
 export interface Release {
   /** What `Charge` adds. Default: 100. */
@@ -24,7 +24,7 @@ export interface Release {
 }
 
 export interface Client {
-  readonly [name: string]: (payload?: object) => Effect.Effect<string, RaftError.RequestError>
+  readonly [name: string]: (payload?: object) => Effect.Effect<string, Replicated.RequestError>
 }
 
 const Charges = Schema.String
@@ -70,7 +70,12 @@ export const serviceOf = (id: string, release: Release = {}) => {
     ...struct === "migrated" && { earlier: [Replicated.migrateFrom(Charges, wrap)] },
     ...isTimed && { due: () => Infinity, onDue: (state: State) => state }
   } as never)
-  return { client: Effect.service(key as Context.Key<never, Client>), layer }
+  return {
+    client: Effect.contextWith((context: Context.Context<never>) =>
+      Effect.succeed(context.mapUnsafe.get(id) as Client)
+    ),
+    layer
+  }
 }
 
 export const listOf = ({ list = ["Billing", "Other"] }: Release) => list

@@ -15,7 +15,8 @@ it.each(["DidNotHappen", "MayHaveHappened"] as const)("a command that timed out 
 it.effect("a snapshot request on a blocked node fails with the reason why the node is blocked", () => {
   const version = (amount: typeof Schema.Int) =>
     Replicated.Service()("app/Counter", {
-      state: Schema.Int,
+      // The strict version cannot read the state of another member either.
+      state: Schema.Union([Schema.Literal(0), amount]),
       commands: { Add: Replicated.command({ payload: { amount } }) },
       queries: {}
     })

@@ -71,16 +71,19 @@ it.effect.each([false, true])(
 
 it.effect("a sole member refuses to rebuild with another version, and its advice works", () =>
   inVirtualTime(Effect.gen(function*() {
-    const { everywhere, files, logged, node, start } = yield* makeCluster({ n1: 15 })
+    const { everywhere, files, node, start } = yield* makeCluster({ n1: 15 })
     yield* node("n1").sql.unsafe(insert)
     yield* node("n1").stop
     files.clear()
     // The second start finds the file that the first one has begun.
     for (const _ of [1, 2]) {
       const { sql, stop } = yield* start("n1", 17)
-      yield* Effect.andThen(Effect.flip(sql.unsafe(values)), stop)
+      assert.match(
+        (yield* Effect.flip(sql.unsafe(values))).message,
+        /SQLite version 3.15.*Start this node with Node 15/
+      )
+      yield* stop
     }
-    assert.isNotEmpty(logged(/SQLite version 3.15.*Start this node with Node 15/))
     const { raft, sql, stop } = yield* start("n1", 15)
     yield* Effect.all([sql.unsafe(values), Effect.sleep(3000), raft.snapshot, stop])
     files.clear()
@@ -90,15 +93,15 @@ it.effect("a sole member refuses to rebuild with another version, and its advice
 
 it.effect("a sole member whose file lacks the last transaction does not drop it as a conflict", () =>
   inVirtualTime(Effect.gen(function*() {
-    const { files, logged, node, start } = yield* makeCluster({ n1: 15 })
+    const { files, node, start } = yield* makeCluster({ n1: 15 })
     yield* node("n1").stop
     const before = files.get("n1")!
     const { sql, stop } = yield* start("n1", 15)
     const order = sql.withTransaction(Effect.all([sql`SELECT digits()`, sql`INSERT INTO t VALUES (NULL, 0)`]))
     yield* Effect.andThen(Effect.all([order, order], { concurrency: 2 }), stop)
     files.set("n1", before)
-    yield* Effect.flip((yield* start("n1", 17)).sql.unsafe(values))
-    assert.isNotEmpty(logged(/Start this node with Node 15/))
+    const { message } = yield* Effect.flip((yield* start("n1", 17)).sql.unsafe(values))
+    assert.include(message, "Start this node with Node 15")
     yield* node("n1").stop
     assert.lengthOf(yield* (yield* start("n1", 15)).sql.unsafe(values), 2)
   })))

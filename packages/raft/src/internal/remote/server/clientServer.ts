@@ -195,7 +195,7 @@ const withReason = (
   { isChange }: Truncation
 ): ResponseBody => {
   const { outcomes = [] } = body
-  const isRejected = isBlocked && body.not === "now"
+  const isRejected = body.not === "now" && (isBlocked || (applied < commit && body.pause === undefined))
   const isPending = applied < commit && outcomes.length > 0 && outcomes.every((outcome) => "open" in outcome)
   if (!isRejected && !isPending) return body
   const detail = isBlocked

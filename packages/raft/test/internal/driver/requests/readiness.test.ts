@@ -113,11 +113,11 @@ describe("a remote client", () => {
         const response = Effect.provide(Replicated.answer(JSON.stringify({ ...request, wait: 100 })), services)
         return JSON.parse(yield* yield* TestNodes.result(response))
       })
-      // Another member may be able to serve the query, but no member has more information about the command.
+      // Another member may be able to serve both. This one takes no command until it has checked its replay.
       const query = yield* send({ see: ["test/Counter", "Total", {}], seen: 0 })
       assert.deepInclude(query, { not: "now", pause: 200 })
       const command = yield* send({ do: [["test/Counter", "Add", {}]], key: "0102030405060708", first: 1, speaks: 2 })
-      assert.deepInclude(command, { outcomes: [{ open: true }] })
+      assert.deepInclude(command, { not: "now" })
       for (const { detail } of [query, command]) assert.match(detail, /^it is still applying its log, and has reached/)
       const error = yield* Effect.flip(yield* TestNodes.result(total))
       assert.match(error.message, /n1 .* is still applying its log, and has reached entry 0 of \d/)
