@@ -138,7 +138,7 @@ class Deployment {
       }
       // A killed sole node has no checkpoint, so it may need the remedy that it names.
       if (message !== undefined && nodes === 1 && isKilled) {
-        assert.match(message, /app\/Billing.*previous version/s)
+        assert.match(message, /app\/Billing.*stop it cleanly/s)
         message = (yield* this.restart(id, former)) ?? (yield* this.restart(id, release))
       }
       assert.strictEqual(message, undefined, message)

@@ -5,6 +5,7 @@
  * would not learn the outcome of their commands.
  */
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import * as Engine from "../../engine/Engine.ts"
 import { Fatal } from "../../RaftError.ts"
 import type { Applier } from "../driver/applier.ts"
@@ -17,11 +18,11 @@ import type { Reads } from "../driver/requests/reads.ts"
 export interface Options {
   readonly clock: EngineClock
   readonly current: Current
-  readonly applier: Pick<Applier, "parts" | "replay">
+  readonly applier: Pick<Applier, "forReplay" | "parts" | "replay">
   readonly commands: CommandSource
   readonly reads: Reads
   readonly operations: AdminRequests
-  /** The maximum duration of the shutdown, in milliseconds, not counting a checkpoint. */
+  /** The maximum duration of the shutdown, in milliseconds, not counting a sole member's checkpoint. */
   readonly shutdownTimeout: number
 }
 
@@ -74,5 +75,10 @@ export const shutDownGracefully = Effect.fnUntraced(function*(options: Options) 
   const isDrained = () => callers.every(({ isIdle }) => isIdle) && applier.parts?.queues?.hasWaiters() !== true
   yield* waitUntil(clock, isDrained, end)
   yield* waitUntil(clock, () => confirming.pollUnsafe() !== undefined, confirmBy)
-  yield* applier.replay?.saveCheckpoint ?? Effect.void
+  const { replay } = applier
+  if (replay?.needsReference !== true) return yield* replay?.saveCheckpoint ?? Effect.void
+  yield* waitUntil(clock, () => applier.forReplay.settled() !== undefined, end)
+  const saving = yield* Effect.forkChild(Effect.interruptible(replay.saveReference), { startImmediately: true })
+  yield* waitUntil(clock, () => saving.pollUnsafe() !== undefined, end)
+  yield* Fiber.interrupt(saving)
 })

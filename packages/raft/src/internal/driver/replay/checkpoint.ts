@@ -1,5 +1,5 @@
 /**
- * A checkpoint: the state of the typed services at a sole member's clean shutdown.
+ * A checkpoint: the state of the typed services at a clean shutdown.
  *
  * Unlike a snapshot it leaves the log intact, so a version that cannot read the checkpoint can still replay the log.
  */
@@ -53,6 +53,9 @@ export const load = (
       cause instanceof SnapshotUnsupported ? Effect.succeed(cause.detail) : Effect.die(cause)
     )
   )
+
+/** Whether `load` failed because a migration was rolled back. */
+export const isNewer = (failure: string): boolean => /has state version \d+, but/.test(failure)
 
 /** Deletes all checkpoints but `kept`. After a failure, the next start tries again. */
 export const prune = (files: NamedFiles, kept: Checkpoint | undefined): Effect.Effect<void> =>

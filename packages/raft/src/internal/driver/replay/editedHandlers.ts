@@ -40,6 +40,11 @@ export class EditedHandlers {
     return Math.min(...this.trace.unverified.values())
   }
 
+  /** Whether an edited handler may have changed this service's state. Calls of `onDue` are not traced. */
+  affects(id: string): boolean {
+    return this.trace.edited.has(`${id}.onDue`) || this.unverified.some((name) => name.startsWith(`${id}.`))
+  }
+
   /** Trusts the handlers that ran up to `index`, where the hashes of these services have matched. */
   verify(index: Index, services: ReadonlyArray<string>): void {
     const verified = [...this.trace.unverified]

@@ -3,15 +3,23 @@ import type { Index } from "../../../engine/data/LogPosition.ts"
 
 type Names = ReadonlyArray<string>
 
-export const redeploy = "To keep an edit of a command, run the previous version, stop it cleanly, and deploy again"
-export const memberRemedy = "Roll this node back, or give each edited command a new `version`"
+export const redeploy = "Start the version that ran before this restart, stop it cleanly, and deploy again. " +
+  "That needs a `shutdownTimeout` above 0 and a storage with `files`. " +
+  "If that version uses effect-raft 0.5.0 or older, upgrade the library first, in its own deploy"
+export const memberRemedy = "Start the version that ran before this restart. " +
+  "An edited command needs a new `version`, and its `previous` handler, if any, must be an exact copy"
 
 export const uncheckedSnapshot = "this node has not finished checking its handlers"
 
-export const acceptWith = (index: Index): string => `To accept the different state, set RAFT_ACCEPT_REPLAY=${index}`
+export const acceptWith = (index: Index): string =>
+  `RAFT_ACCEPT_REPLAY=${index} accepts the replay, but a different state changes acknowledged results`
 
 export const differs = (services: Names, index: Index): string =>
   `replaying the log up to entry ${index} gives ${services.join(", ")} a different state than before the restart`
+
+export const unmigrated = (services: Names): string =>
+  `the state schema and the handlers of ${services.join(", ")} have both changed, so the replay cannot be checked. ` +
+  "Start the version that ran before this restart, or add a migration to `earlier`"
 
 export const unusable = (reason: string): string => `The checkpoint from the last shutdown is unusable: ${reason}`
 

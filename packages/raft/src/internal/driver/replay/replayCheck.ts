@@ -2,12 +2,14 @@
  * The replay check keeps a restart with edited handlers from changing what earlier commands did.
  *
  * - A node stores its latest hashes as a baseline, and must reproduce them when it replays its log.
- * - A sole member also saves a checkpoint at a clean shutdown, which overrules a differing replay. The members of a
- *   larger cluster must not: each would switch to the new handlers at a different entry.
+ * - A sole member also saves a checkpoint at a clean shutdown, which overrules a differing replay. In a larger
+ *   cluster, each member would switch to the new handlers at a different entry. There the checkpoint is only a
+ *   reference, with which a replay is compared if a new state schema makes the hashes incomparable.
  * - If an edited handler first runs after the baseline, the node holds its replies until it has compared its state.
  *
- * Only a differing hash stops a node. Where nothing can be compared, the node reports that and continues.
+ * Only a differing hash or a missing migration stops a node. Where nothing can be compared, the node reports that.
  */
+import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as Option from "effect/Option"
@@ -51,7 +53,13 @@ export interface Options extends RecordOptions {
   readonly applier: () => Control
 }
 
-/** The longest wait for a comparison, in milliseconds. A tie is reported after one second if a member is down. */
+interface Comparison {
+  readonly index: Index
+  readonly checkpoint: Checkpoint.Checkpoint
+  readonly services: ReadonlyArray<string>
+}
+
+/** The total wait for comparisons per start, in milliseconds. A tie takes one second if a member is down. */
 const maxHoldMillis = 2000
 
 /** How many captures wait for the other members' hashes. */
@@ -68,6 +76,8 @@ export class ReplayCheck {
   private readonly lastAtStart: Index
   /** The baselines that the replay has not reached yet. */
   private pending: ReadonlyArray<Baseline>
+  /** Set once a baseline has turned out to be incomparable: the reference to reach, and the services to compare. */
+  private comparison: Comparison | undefined
   private captures: ReadonlyArray<readonly [Index, ReplayTrace["latest"]]> = []
   /** `ReplayTrace.activity` at the latest baseline, and at the latest confirmed one. */
   private covered = { latest: 0, confirmed: 0 }
@@ -77,6 +87,7 @@ export class ReplayCheck {
   private readonly reported = { edited: 0, unedited: 0 }
   /** The last index at which this node's state differed from another member's for an unknown reason. */
   private contestedAt: Index = 0
+  private holdMillisLeft = maxHoldMillis
   private readonly hasWork = Latch.makeUnsafe()
 
   constructor(options: Options) {
@@ -94,7 +105,8 @@ export class ReplayCheck {
   readonly prepare = Effect.gen({ self: this }, function*() {
     const { files, record } = this.options
     if (this.isAlone) yield* record.flush
-    if (files !== undefined && this.record.wasStored) yield* Checkpoint.prune(files, this.checkpoint)
+    const kept = this.checkpoint ?? this.record.value.reference?.checkpoint
+    if (files !== undefined && this.record.wasStored) yield* Checkpoint.prune(files, kept)
   })
 
   /** Whether no other member holds a state. */
@@ -110,7 +122,7 @@ export class ReplayCheck {
 
   /** The index at which the applier must call `next`; infinity if there is none. */
   get stop(): Index {
-    return this.pending[0]?.index ?? never
+    return Math.min(this.pending[0]?.index ?? never, this.comparison?.index ?? never)
   }
 
   /** Whether an edited handler has run, and has not matched a hash since. */
@@ -120,7 +132,7 @@ export class ReplayCheck {
 
   /** Whether the state may be written to a snapshot. */
   get isChecked(): boolean {
-    return this.pending.length === 0 && !this.isUnverified
+    return this.stop === never && !this.isUnverified
   }
 
   /** Whether reads must wait. A node without a leader cannot reach its baseline, and still serves stale reads. */
@@ -134,6 +146,7 @@ export class ReplayCheck {
     if (this.isChecked) return undefined
     const [baseline] = this.pending
     if (baseline?.index === applied) return this.check(baseline)
+    if (this.comparison?.index === applied) return this.compare(this.comparison)
     if (!this.isUnverified) return undefined
     if (this.isAlone) return baseline === undefined ? this.continueAlone() : undefined
     if (applied >= Math.min(this.lastAtStart, this.options.current.state.commit)) this.hasWork.openUnsafe()
@@ -143,6 +156,7 @@ export class ReplayCheck {
   /** Must be called when a snapshot has replaced the state. */
   onRestored(index: Index): void {
     this.pending = this.pending.filter((baseline) => baseline.index > index)
+    if (this.comparison !== undefined && this.comparison.index <= index) this.comparison = undefined
     this.captures = []
     this.covered = { latest: 0, confirmed: 0 }
     this.trace.onRestored()
@@ -158,16 +172,18 @@ export class ReplayCheck {
     const replayed = yield* this.hash
     const services = Object.keys(hashes)
     const changed = services.filter((id) => replayed[id] !== hashes[id])
+    // Hashes of different state schemas cannot be compared.
+    const differing = changed.filter((id) => formOf(replayed[id] ?? "") === formOf(hashes[id] ?? ""))
+    const reshaped = changed.filter((id) => replayed[id] !== undefined && !differing.includes(id))
     const needsCheckpoint = skipped !== undefined || (changed.length > 0 && !this.accepts(index))
     let remedy = this.isAlone ? Advice.redeploy : Advice.memberRemedy
     if (needsCheckpoint && checkpoint !== undefined && files !== undefined && this.isAlone) {
       const failure = yield* Checkpoint.load(files, checkpoint, typed)
       if (failure === undefined) return yield* this.adopt(baseline, replayed)
+      if (skipped === undefined && this.blockIfUnmigrated(reshaped, index, failure)) return
       remedy = Advice.unusable(failure)
     }
     if (skipped !== undefined) return this.block(`${skipped}. ${remedy}`)
-    // Hashes of different state schemas cannot be compared.
-    const differing = changed.filter((id) => formOf(replayed[id] ?? "") === formOf(hashes[id] ?? ""))
     if (differing.length > 0) {
       const message = Advice.differs(differing, index)
       if (this.accepts(index)) yield* Effect.logWarning(`${message}. RAFT_ACCEPT_REPLAY accepts that`)
@@ -177,8 +193,38 @@ export class ReplayCheck {
     }
     this.handlers.verify(index, services.filter((id) => !changed.includes(id) || differing.includes(id)))
     if (changed.length === 0) this.cover(this.trace.activity, baseline.isConfirmed)
+    const reference = checkpoint === undefined ? this.record.value.reference : { index, checkpoint }
+    if (reshaped.length > 0 && !this.isAlone && reference !== undefined && reference.index >= index) {
+      this.comparison = { ...reference, services: reshaped }
+    }
     this.pass(baseline, differing.length === 0)
   })
+
+  /** Compares the replay with the reference. Loading migrates it, which makes the hashes comparable. */
+  private readonly compare = Effect.fnUntraced({ self: this }, function*({ checkpoint, index, services }: Comparison) {
+    const { files, typed } = this.options
+    if (files !== undefined && !this.accepts(index)) {
+      const replayed = yield* this.hash
+      const failure = yield* Checkpoint.load(files, checkpoint, typed)
+      if (failure === undefined) {
+        const loaded = yield* this.hash
+        const differing = Object.keys(loaded).filter((id) => loaded[id] !== replayed[id])
+        if (differing.length > 0) {
+          return this.block(`${Advice.differs(differing, index)}. ${Advice.memberRemedy}. ${Advice.acceptWith(index)}`)
+        }
+        this.handlers.verify(index, Object.keys(loaded))
+      } else if (this.blockIfUnmigrated(services, index, failure)) return
+    }
+    this.comparison = undefined
+  })
+
+  /** Without a readable checkpoint, only unchanged handlers show that these services have kept their states. */
+  private blockIfUnmigrated(services: ReadonlyArray<string>, index: Index, failure: string): boolean {
+    const edited = services.filter((id) => this.handlers.affects(id))
+    if (edited.length === 0 || Checkpoint.isNewer(failure)) return false
+    this.block(`${Advice.unmigrated(edited)}. ${Advice.acceptWith(index)}. ${Advice.unusable(failure)}`)
+    return true
+  }
 
   /** Continues from the checkpoint, which has just replaced the replayed state. */
   private readonly adopt = Effect.fnUntraced({ self: this }, function*(baseline: Baseline, replayed: ServiceHashes) {
@@ -228,7 +274,7 @@ export class ReplayCheck {
 
   /** Must be called right after the divergence check has captured the state. */
   onCaptured(index: Index): void {
-    if (this.pending.length === 0) this.captures = [...this.captures.slice(1 - maxCaptures), [index, this.trace.latest]]
+    if (this.stop === never) this.captures = [...this.captures.slice(1 - maxCaptures), [index, this.trace.latest]]
   }
 
   /** Must be called for each hash that another member reports. */
@@ -249,7 +295,8 @@ export class ReplayCheck {
     // The next version must not be blamed for this difference.
     if (this.contestedAt === 0) {
       this.handlers.trust()
-      this.record.update({ handlers: {}, baselines: this.record.value.baselines.filter((each) => each.isConfirmed) })
+      const baselines = this.record.value.baselines.filter((each) => each.isConfirmed)
+      this.record.update({ handlers: {}, baselines, reference: undefined })
       this.options.applier().wake()
     }
     this.contestedAt = Math.max(this.contestedAt, index)
@@ -281,7 +328,10 @@ export class ReplayCheck {
     if (typeof term !== "number") return
     const earlier = fields.isConfirmed || this.isAlone ? [] : this.record.value.baselines
     const kept = earlier.filter((each) => each.isConfirmed && each.index < index)
-    this.record.update({ baselines: [...kept, { ...fields, index, term, code: this.handlers.code }] })
+    this.record.update({
+      baselines: [...kept, { ...fields, index, term, code: this.handlers.code }],
+      reference: undefined
+    })
     this.resolveAlarm()
   }
 
@@ -297,7 +347,9 @@ export class ReplayCheck {
         if (isUnchecked) yield* Effect.logWarning(Advice.unchecked(unverified, since))
       }
     })
-    const result = yield* Effect.timeoutOption(comparing, Math.min(maxHoldMillis, config.requestTimeout / 2))
+    const limit = Math.min(this.holdMillisLeft, config.requestTimeout / 2)
+    const [held, result] = yield* Effect.timed(Effect.timeoutOption(comparing, limit))
+    this.holdMillisLeft = Math.max(0, this.holdMillisLeft - Duration.toMillis(held))
     if (Option.isNone(result) && this.isUnverified && !applier.isBlocked()) {
       yield* Effect.logWarning(Advice.unchecked(handlers.unverified, handlers.since))
       handlers.trust()
@@ -324,6 +376,26 @@ export class ReplayCheck {
     return isDue && !applier().isBlocked()
       ? Effect.andThen(applier().awaitAgreement(applier().settled() ?? current.state.applied), Effect.yieldNow)
       : Effect.void
+  })
+
+  /** Whether this node has peers, an undisputed state, and a baseline that the next start will reach. */
+  get needsReference(): boolean {
+    const { applier, current } = this.options
+    return !this.isAlone && this.checkpoint === undefined && this.contestedAt === 0 && !applier().isBlocked() &&
+      this.record.value.baselines.some(({ index }) => index > current.state.snapshot.index)
+  }
+
+  /** At the end of a shutdown, saves the reference. The caller limits the wait. */
+  readonly saveReference = Effect.gen({ self: this }, function*() {
+    const { applier, current, files, typed } = this.options
+    const index = applier().settled()
+    if (index === undefined || files === undefined || !this.isChecked) return
+    const term = Log.termAt(current.state.log, index)
+    if (typeof term !== "number") return
+    // A later baseline would discard the reference.
+    this.cover(never, true)
+    const checkpoint = yield* Checkpoint.save(files, typed.encode(), this.record.value.reference?.checkpoint)
+    if (checkpoint !== undefined && this.needsReference) this.record.update({ reference: { index, term, checkpoint } })
   })
 
   /** At the end of a shutdown, saves a sole member's checkpoint. */

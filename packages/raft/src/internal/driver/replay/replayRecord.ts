@@ -1,7 +1,7 @@
 /** What the replay check stores between restarts, and when that record is stale. */
 import * as Schema from "effect/Schema"
 import * as Log from "../../../engine/data/Log.ts"
-import type { Term } from "../../../engine/data/LogPosition.ts"
+import type { LogPosition, Term } from "../../../engine/data/LogPosition.ts"
 import { reachable } from "../../../engine/data/membership/Membership.ts"
 import type { State } from "../../../engine/data/State.ts"
 import type { OperatorStore } from "../health/operatorStore.ts"
@@ -20,9 +20,13 @@ const Baseline = Schema.Struct({
 })
 export type Baseline = typeof Baseline.Type
 
+/** The checkpoint of a member that is not alone. It stands in for the baselines if a state schema has changed. */
+const Reference = Schema.Struct({ index: Schema.Natural, term: Schema.Natural, checkpoint: Checkpoint })
+
 const Stored = Schema.Struct({
   /** In log order: at most one that is confirmed, then at most one that is not. */
   baselines: Schema.Array(Baseline),
+  reference: Schema.optional(Reference),
   /** The checksum of each handler when it last matched a hash. */
   handlers: Schema.Record(Schema.String, Schema.Int),
   /** On a cluster's only node: the term of the run that wrote this record. Each start takes one new term. */
@@ -54,8 +58,13 @@ export class ReplayRecord {
     if (followsOlderVersion || (this.isOnlyNode && termAtStart > (stored.term ?? termAtStart))) return
     // A recovery may have replaced the entries that led to a baseline.
     const { log, snapshot } = current.state
-    const baselines = stored.baselines.filter((each) => each.index > snapshot.index && Log.holds(log, each))
-    this.value = { baselines, handlers: stored.handlers }
+    const isReplayed = (position: LogPosition) => position.index > snapshot.index && Log.holds(log, position)
+    const { baselines, handlers, reference } = stored
+    this.value = {
+      baselines: baselines.filter(isReplayed),
+      handlers,
+      ...(reference && isReplayed(reference) && { reference })
+    }
   }
 
   private get isOnlyNode(): boolean {

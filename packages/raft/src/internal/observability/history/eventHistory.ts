@@ -83,10 +83,13 @@ const isSame = (one: HistoryEvent, other: HistoryEvent): boolean =>
 const lastRunEvent = (events: ReadonlyArray<HistoryEvent>, id: NodeId): HistoryEvent | undefined =>
   events.findLast(({ kind, node }) => node === id && ["started", "stopped", "failed"].includes(kind))
 
-/** Whether the node last started with a version before 0.6.0, or so long ago that the event is gone. */
+const lastStart = (events: ReadonlyArray<HistoryEvent>, id: NodeId): HistoryEvent | undefined =>
+  events.findLast(({ kind, node }) => node === id && kind === "started")
+
+/** Whether the node last started with a version before 0.6.0. Only those versions evict their own last start. */
 export const mayFollowOlderVersion = (record: Pick<OperatorStore, "read">, id: NodeId): boolean => {
   const events = Option.getOrElse(decodeStored(record.read("events")), () => [])
-  const started = events.findLast(({ kind, node }) => node === id && kind === "started")
+  const started = lastStart(events, id)
   return started === undefined ? events.length >= maxEvents : / with effect-raft 0\.[0-5]\./.test(started.message)
 }
 
@@ -230,10 +233,10 @@ export class EventHistory {
     // Keep arrival order instead of sorting by time, because the nodes' clocks may differ.
     const all = [...this.events, ...added]
     const requested = all.filter(({ by }) => by !== undefined).slice(-maxEvents)
-    const others = all.filter(({ by }) => by === undefined).slice(-maxEvents)
-    // Crash detection needs this node's last start, however old it is.
-    const own = lastRunEvent(all, this.options.current.state.id)
-    if (own !== undefined && !others.includes(own)) others[0] = own
+    // The next start needs to know this run's version and how it ended, however old those events are.
+    const { id } = this.options.current.state
+    const own = new Set([lastStart(all, id), lastRunEvent(all, id)].filter((event) => event !== undefined))
+    const others = [...all.filter((event) => event.by === undefined && !own.has(event)), ...own].slice(-maxEvents)
     this.events = all.filter((event) => requested.includes(event) || others.includes(event))
     this.down = this.events.filter((event) =>
       downKinds.includes(event.kind) && this.lastLifecycleEventOf(event.node) === event

@@ -1,7 +1,7 @@
 /** Restarts nodes with edited handlers, and checks that acknowledged results stay as they were. */
 import { TestCluster } from "@effect-raft/testing"
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Layer, Logger, Schema } from "effect"
+import { Duration, Effect, Layer, Logger, Schema } from "effect"
 import { MemoryStorage, Raft, RaftConfig, Replicated, Storage } from "effect-raft"
 
 const charge = { payload: { amount: Schema.Int }, success: Schema.Int }
@@ -28,10 +28,15 @@ const original = withFee(() => 0)
 const taxed = Billing.toLayer(0, { Charge: (sum, { amount }) => [sum + amount + 20, amount + 20], Total })
 const minified = Billing.toLayer(0, { Charge: (a, b) => [a + b.amount, b.amount], Total })
 const renamed = Renamed.toLayer(0, { Charge: (sum, { cents }) => [sum + cents, undefined], Total })
-const boxed = Boxed.toLayer(
-  { sum: 0 },
-  { Charge: ({ sum }, { amount }) => [{ sum: sum + amount }, amount], Total: ({ sum }) => sum }
-)
+const boxed = (fee: number, earlier = [Replicated.migrateFrom(Schema.Int, (sum) => ({ sum }))]) =>
+  Boxed.toLayer(
+    { sum: 0 },
+    { Charge: ({ sum }, { amount }) => [{ sum: sum + amount + fee }, amount], Total: ({ sum }) => sum },
+    { earlier }
+  )
+/** Has the handlers of `minified`, but cannot read its state. */
+const quoted = Replicated.Service<Billing>()("app/Billing", { ...definition, state: Schema.FiniteFromString })
+  .toLayer(0, { Charge: (a, b) => [a + b.amount, b.amount], Total })
 
 const makeHost = () => ({ disk: MemoryStorage.makeDisk(), release: original, acceptReplay: 0, canSnapshot: true })
 type Host = ReturnType<typeof makeHost>
@@ -125,13 +130,14 @@ describe("a sole member", () => {
   })
 
   test("keeps its log after an unchanged replay, so that a new state schema needs no migration", function*(n1) {
-    yield* Effect.all([n1.deploy(minified), settle, n1.deploy(boxed)])
+    yield* Effect.all([n1.deploy(minified), settle, n1.deploy(quoted)])
     assert.strictEqual(yield* n1.total, 100)
   })
 
   test("stops after a kill and an edit, and the remedy works", function*(n1) {
     yield* Effect.all([n1.kill, n1.start(taxed)])
     assert.match(String(yield* n1.total), /app\/Billing a different state.*stop it cleanly/)
+    assert.match(String(yield* n1.total), /shutdownTimeout.*upgrade the library first.*changes acknowledged results/)
     yield* n1.deploy(taxed)
     assert.isString(yield* n1.total)
     yield* Effect.all([n1.deploy(original), n1.total, n1.deploy(taxed)])
@@ -173,6 +179,57 @@ describe("a sole member", () => {
   })
 })
 
+describe.each([1, 3])("a new state schema on %i nodes", (nodes) => {
+  const test = on({ nodes })
+
+  test("needs a migration if a handler is edited too", function*(n1) {
+    for (let attempt = 0; attempt < 2; attempt++) {
+      yield* Effect.all([n1.deploy(boxed(20, [])), settle])
+      assert.match(nodes === 1 ? String(yield* n1.total) : yield* n1.alarm, /app\/Billing.*add a migration/)
+    }
+    yield* n1.deploy(boxed(0))
+    assert.strictEqual(yield* n1.total, 100)
+  })
+
+  test("deploys and rolls back with a migration", function*(...all) {
+    for (const release of [boxed(0), original]) {
+      for (const node of all.slice(0, nodes)) {
+        yield* Effect.all([node.deploy(release), settle])
+        assert.strictEqual(yield* node.charge, 100)
+      }
+    }
+    assert.strictEqual(yield* all[0].total, 100 + 200 * nodes)
+  })
+})
+
+on({})("a member checks its replay although others have filled its event history", function*(n1, n2) {
+  for (let count = 0; count < 28; count++) yield* Effect.all([n2.deploy(original), Effect.sleep(1000)])
+  yield* Effect.all([n1.deploy(taxed), settle])
+  assert.match(yield* n1.alarm, /a different state/)
+})
+
+it.effect("all edited handlers together hold replies for two seconds at most", () => {
+  const names = Array.from({ length: 60 }, (_, at) => `Add${at}` as const)
+  const each = <A>(value: A): Record<`Add${number}`, A> => Object.fromEntries(names.map((name) => [name, value]))
+  class Wide extends Replicated.Service<Wide>()("app/Wide", {
+    state: Schema.Int,
+    commands: each(Replicated.command({ success: Schema.Int })),
+    queries: {}
+  }) {}
+  let handler = (sum: number) => [sum + 1, sum] as const
+  const layer = (node: Raft.Options) => Wide.toLayer(0, each(handler))(node)
+  return TestCluster.scenario(layer, (cluster) =>
+    Effect.gen(function*() {
+      const { run, stop } = cluster.node("n1")
+      yield* Effect.all([settle, stop])
+      handler = (sum) => [1 + sum, sum]
+      yield* Effect.all([cluster.start("n1"), cluster.network.change({ delay: [40, 40] }), settle])
+      const callAll = run(Wide.use((wide) => Effect.forEach(names, (name) => wide[name]!())))
+      const millis = Effect.map(Effect.timed(callAll), ([time]) => Duration.toMillis(time))
+      assert.closeTo((yield* millis) - (yield* millis), 2000, 300)
+    })).pipe(Effect.provide(Logger.layer([])))
+})
+
 const witness = { members: { n3: { isWitness: true } } }
 
 describe.each([["three members", {}], ["two members and a witness", witness]])("%s", (_, options) => {
@@ -181,9 +238,19 @@ describe.each([["three members", {}], ["two members and a witness", witness]])("
   test("stop the first edited node until it is rolled back", function*(n1, n2) {
     yield* Effect.all([n1.kill, n1.start(withFee(() => 20)), settle])
     assert.deepStrictEqual([yield* n1.total, yield* n2.charge], ["Busy", 100])
-    assert.match(yield* n1.alarm, /app\/Billing a different state.*new `version`/)
+    assert.match(yield* n1.alarm, /app\/Billing a different state.*before this restart.*new `version`.*`previous`/)
     yield* n1.deploy(original)
     assert.deepStrictEqual([yield* n1.total, yield* n1.alarm], [200, ""])
+  })
+
+  test("stop the first node that has a migration and an edit", function*(n1, n2) {
+    yield* Effect.all([n1.charge, n1.deploy(boxed(20)), settle, n1.deploy(boxed(20)), settle])
+    assert.deepStrictEqual([yield* n1.total, yield* n2.total], ["Busy", 200])
+    assert.match(yield* n1.alarm, /app\/Billing a different state/)
+    yield* n1.deploy(boxed(20), indexIn(yield* n1.alarm))
+    assert.strictEqual(yield* n1.total, 240)
+    yield* n1.deploy(original)
+    assert.strictEqual(yield* n1.total, 200)
   })
 
   test("detect an edit after all stopped right after a write", function*(...nodes) {
