@@ -16,8 +16,6 @@ export interface Options {
   readonly checkFor: StateMachine["Service"]["checkFor"]
   /** The metadata of the other members. Returns a new array after each change. */
   readonly others: () => ReadonlyArray<OtherMember>
-  /** Whether `others` omits a member that has participated in the cluster. */
-  readonly hasUnknownMember?: () => boolean
   /** The capabilities that the cluster has enabled. Returns a new array after each change. */
   readonly agreed?: () => ReadonlyArray<string>
   /** Called with the reason whenever a command is rejected because a member does not support it. */
@@ -74,22 +72,17 @@ export class Admission {
     const obstacle = check.obstacle(command, isKnown)
     if (obstacle === undefined) return undefined
     if (obstacle.isFinal === true) return new TypeError(obstacle.reason)
-    if (this.fallback("forward")?.(command) !== undefined) return undefined
+    if (this.fallback()?.(command) !== undefined) return undefined
     onBusy(obstacle.reason)
     return new Busy({ kind: "Unsupported", retryAfter, reason: obstacle.reason })
   }
 
-  /**
-   * Returns undefined if no command needs to be replaced. Only the leader considers members whose version it does not
-   * know, because it may know them when a follower does not.
-   */
-  fallback(step: "forward" | "append"): Fallback | undefined {
+  /** Returns undefined if no command needs to be replaced. */
+  fallback(): Fallback | undefined {
     const { check, options } = this
-    if (check?.fallback === undefined) return undefined
-    const hasUnknownMember = step === "append" && options.hasUnknownMember?.() === true
-    if (check.isUniform && !hasUnknownMember) return undefined
+    if (check?.fallback === undefined || check.isUniform) return undefined
     return (command) => {
-      const other = check.fallback?.(command, hasUnknownMember)
+      const other = check.fallback?.(command)
       return other !== undefined && other.length <= options.maxCommandBytes ? other : undefined
     }
   }

@@ -195,7 +195,7 @@ export class Proposals {
     const [first] = proposed
     if (first === undefined) return undefined
     const { arrivals } = first
-    const fallback = this.admission.fallback("append")
+    const fallback = this.admission.fallback()
     if (fallback !== undefined || toLog !== undefined) {
       const commands = proposed.map(({ payload }) => fallback?.(payload) ?? payload)
       return Entries.commands(0, 0, toLog === undefined ? commands : commands.map(toLog))

@@ -27,6 +27,8 @@ export interface Applied {
 
 /** The state of the typed services, without the parts; see `stateFetch.ts`. */
 export interface TypedState {
+  /** See `TypedMachine`. */
+  readonly onRolledOut: (listener: (index: Index) => void) => void
   /** Captures the state in the format of a snapshot. */
   readonly snapshot: Effect.Effect<Stream.Stream<Uint8Array>>
   /**

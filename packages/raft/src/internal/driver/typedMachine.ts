@@ -1,6 +1,7 @@
 /** The driver's access to a node's typed services, apart from its parts. */
 import type * as Effect from "effect/Effect"
 import type * as Stream from "effect/Stream"
+import type { Index } from "../../engine/data/LogPosition.ts"
 import type { KeptState, StateMachine } from "../../StateMachine.ts"
 import * as Attachment from "../primitives/attachment.ts"
 import type { ReplayTrace } from "./replay/replayTrace.ts"
@@ -8,6 +9,8 @@ import type { ReplayTrace } from "./replay/replayTrace.ts"
 export interface TypedMachine extends Pick<StateMachine["Service"], "agree" | "restore" | "snapshot"> {
   readonly trace: ReplayTrace
   readonly keep: () => KeptState
+  /** When a command's rollout ends, the listener receives the last index that needs the previous handler. */
+  readonly onRolledOut: (listener: (index: Index) => void) => void
   /** Like `snapshot`, but captures the state synchronously. */
   readonly encode: () => Stream.Stream<Uint8Array>
   /** Restores a state that was encoded at the current log position. */

@@ -41,7 +41,6 @@ const makeAdmission = Effect.fnUntraced(function*({ config, handshake }: Options
     maxCommandBytes: config.maxCommandBytes,
     checkFor,
     others: () => handshake.members,
-    hasUnknownMember: () => handshake.hasUnknownMember,
     agreed: () => sessionTable.agreed,
     onBusy: (reason) => void (handshake.isNew(reason) && run(Effect.logWarning(reason)))
   })

@@ -8,6 +8,7 @@ import { sole } from "../driver/health/machineHashes.ts"
 import type { Current } from "../driver/loop.ts"
 import { partSet } from "../driver/partSet.ts"
 import { type Options, ReplayCheck } from "../driver/replay/replayCheck.ts"
+import { keepingEntries } from "../driver/snapshots/keptEntries.ts"
 import { typedMachine } from "../driver/typedMachine.ts"
 import { mayFollowOlderVersion } from "../observability/history/eventHistory.ts"
 
@@ -15,16 +16,11 @@ import { mayFollowOlderVersion } from "../observability/history/eventHistory.ts"
 const retryDelay = 1000
 
 const compactAll = Effect.fnUntraced(function*(current: Current, takeSnapshot: Effect.Effect<void>, index: Index) {
-  const { settings } = current.state
-  current.state = { ...current.state, settings: { ...settings, entriesKept: 0 } }
   yield* takeSnapshot
   while (current.state.log.boundary.index < index || current.state.snapshotting?.write !== undefined) {
     yield* Effect.delay(takeSnapshot, retryDelay)
   }
-  // The snapshot's result resumes this fiber in the middle of a loop iteration.
-  yield* Effect.yieldNow
-  current.state = { ...current.state, settings }
-})
+}, (effect, current) => keepingEntries(current, 0, effect))
 
 /** Returns undefined if the node runs no command handlers of the application. */
 export const make = Effect.fnUntraced(function*(

@@ -53,9 +53,9 @@ export const checkFor =
       misconfiguration: ofTyped?.misconfiguration
         ?? ofParts.flatMap(({ check }) => check?.misconfiguration ?? [])[0],
       fallback: ofTyped?.fallback &&
-        ((command, hasUnknownMember) =>
+        ((command) =>
           TypedCommands.isTyped(command) && pending(SnapshotSections.typedId) === undefined
-            ? ofTyped.fallback?.(command, hasUnknownMember)
+            ? ofTyped.fallback?.(command)
             : undefined),
       obstacle: (command, isKnown) => {
         if (typed !== undefined && TypedCommands.isTyped(command)) {

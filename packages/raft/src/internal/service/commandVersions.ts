@@ -7,16 +7,15 @@
  */
 import * as PayloadEncoder from "./codec/payloadEncoder.ts"
 import * as StrictDecoder from "./codec/strictDecoder.ts"
+import { nameOf, splitName } from "./codec/versionedNames.ts"
 import type { Described, Operation } from "./registry.ts"
 import { tryOr } from "./resourceErrors.ts"
 
-const nameOf = (tag: string, version: number): string => version === 1 ? tag : `${tag}@${version}`
-
-const versionIn = (name: string): number => Number(name.slice(name.lastIndexOf("@") + 1))
-
 /** Maps `Charge@3` to `Charge@2`, and `Charge@2` to `Charge`. */
-export const previousNameOf = (name: string): string =>
-  nameOf(name.slice(0, name.lastIndexOf("@")), versionIn(name) - 1)
+export const previousNameOf = (name: string): string => {
+  const [tag, version] = splitName(name)
+  return nameOf(tag, version - 1)
+}
 
 /** Keys the commands of a definition by their names in the log. Throws if a version is invalid. */
 export const commandsOf = (
@@ -98,7 +97,7 @@ export const hosted = (
     commands = {
       ...commands,
       [name]: { ...operation, ...conversionsOf(operation.payload, payload) },
-      [previousNameOf(name)]: { ...operation, payload, version: versionIn(name) - 1, isPrevious: true }
+      [previousNameOf(name)]: { ...operation, payload, version: splitName(name)[1] - 1, isPrevious: true }
     }
   }
   return { commands, handlers: Object.fromEntries(handlers) }

@@ -2,7 +2,7 @@
 import { RunningClock } from "@effect-raft/testing"
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Fiber, Layer, Logger, Schema, SchemaTransformation, type Scope, Stream } from "effect"
-import { Locks, MemoryNetwork, type Raft, Replicated } from "effect-raft"
+import { Locks, MemoryNetwork, Raft, Replicated } from "effect-raft"
 import * as Text from "effect-raft/shared/Text"
 import * as CountingPart from "../../../../testing/test/CountingPart.ts"
 import * as TypedCluster from "../../TypedCluster.ts"
@@ -73,6 +73,15 @@ describe("a version", () => {
     assert.throws(() => Replicated.Service()("app/A", { state: Int, commands, queries: {} }), "app/A.A@2 could be")
   })
 
+  it.effect("is named by a node that lacks it", () =>
+    run(Effect.gen(function*() {
+      const { deploy, fees, on, stop } = yield* setUp(first)
+      yield* Effect.andThen(fees(), Effect.forEach(TypedCluster.ids, stop))
+      yield* deploy(edited(3), ...TypedCluster.ids)
+      const { blocked } = yield* Context.get(on("n1"), Raft.Raft).explain()
+      assert.match(blocked ?? "", /no handler for version 1 of Charge.*`previous`/)
+    })))
+
   it("is required for a previous handler", () => {
     assert.throws(() => edited(1), "`previous` lists app/Shop.Charge")
   })
@@ -125,19 +134,70 @@ describe("the previous handler", () => {
   )
 
   it.effect.each(rollouts)(
-    "covers a member that is down, until the rollout ends: %s",
+    "does not cover a member of unknown version, which catches up when it returns: %s",
     ([, old, next, fee]) =>
       run(Effect.gen(function*() {
-        const { deploy, fees, stop } = yield* setUp(old)
-        for (const expected of [fee, fee + 1]) {
-          yield* stop("n3")
-          yield* deploy(next, "n1", "n2")
-          assert.strictEqual(yield* fees(["n1", "n2"]), `${expected}`)
-          yield* deploy(next, "n3")
-          assert.strictEqual(yield* fees(), `${fee + 1}`)
-        }
+        const { deploy, fees, on, stop } = yield* setUp(old)
+        yield* stop("n3")
+        yield* deploy(next, "n1", "n2")
+        assert.strictEqual(yield* fees(["n1", "n2"]), `${fee + 1}`)
+        yield* deploy(old, "n3")
+        assert.strictEqual(yield* Context.get(on("n3"), First).Total(), 3 * (fee + 1))
+        assert.strictEqual(yield* fees(), `${fee}`)
       }))
   )
+
+  /** Charges a total of 12 under two versions. */
+  const rollOut = Effect.fnUntraced(function*(wrap: (layer: typeof first) => Version = (layer) => layer) {
+    const cluster = yield* setUp(wrap(first))
+    yield* cluster.fees()
+    yield* cluster.deploy(wrap(second), ...TypedCluster.ids)
+    yield* Effect.andThen(cluster.fees(), Effect.sleep(2000))
+    return cluster
+  })
+
+  it.effect("stays unused after a restart from a snapshot while a member is down", () =>
+    run(Effect.gen(function*() {
+      const { deploy, fees, rafts, stop } = yield* rollOut()
+      for (const raft of rafts()) yield* raft.snapshot
+      yield* stop("n3")
+      yield* deploy(second, "n1", "n2")
+      assert.strictEqual(yield* fees(["n1", "n2"]), "2")
+    })))
+
+  it.effect.each([afterLocks, withPart])(
+    "can be deleted on all members at once (%#)",
+    (wrap) =>
+      run(Effect.gen(function*() {
+        const { deploy, remote, stop } = yield* rollOut(wrap)
+        yield* Effect.forEach(TypedCluster.ids, stop)
+        yield* deploy(wrap(versionOf(2).toLayer(0, { Charge: withFee(2), Total })), ...TypedCluster.ids)
+        assert.strictEqual(yield* remote.Total(), 12)
+      }))
+  )
+
+  it.effect("does not hide an undeclared edit in the deploy that deletes it", () =>
+    run(Effect.gen(function*() {
+      const { deploy, fees, on } = yield* rollOut()
+      yield* fees()
+      yield* deploy(versionOf(2).toLayer(0, { Charge: withFee(3), Total }), "n1")
+      assert.include((yield* Context.get(on("n1"), Raft.Raft).explain()).blocked ?? "", "app/Shop")
+    })))
+
+  it.effect("lets a member join after a version was rolled back and reused", () =>
+    run(Effect.gen(function*() {
+      const { deploy, lead, on } = yield* rollOut()
+      const fixed = versionOf(2).toLayer(0, { Charge: withFee(3), Total }, { previous: { Charge: withFee(1) } })
+      for (const version of [first, fixed]) yield* deploy(version, ...TypedCluster.ids)
+      yield* deploy(({ id }) => fixed({ id }), "n4")
+      yield* lead("n1")
+      const raft = Context.get(on("n1"), Raft.Raft)
+      yield* raft.addVoter({ id: "n4", address: "n4" })
+      assert.strictEqual(yield* Context.get(on("n4"), First).Total(), 12)
+      // A lagging member can still catch up from the log.
+      const { log } = yield* raft.explain()
+      assert.isBelow(log.first, log.snapshot)
+    })))
 
   it.effect("takes over the commands in flight when the leader is rolled back, in order", () =>
     run(Effect.gen(function*() {

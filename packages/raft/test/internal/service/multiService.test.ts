@@ -133,6 +133,21 @@ describe("a service that is added to a cluster", () => {
     })).pipe(Effect.provide(layer))
   })
 
+  it.effect("is not blamed for a snapshot with a newer state version", () => {
+    const { layer, lines } = logged()
+    return seeded(Effect.gen(function*() {
+      const { rafts, start } = yield* TypedCluster.make()
+      const earlier = [Replicated.migrateFrom(Schema.Int, () => empty)]
+      const migrated = Votes.toLayer(empty, functions(60_000), { ...expiry, earlier })
+      for (const id of ids) yield* start(id, (options) => Replicated.node([migrated, Likes.layer], options))
+      yield* TestClock.adjust("5 seconds")
+      for (const raft of rafts()) yield* settle(raft.snapshot)
+      yield* Effect.andThen(start("n1", both), TestClock.adjust("2 seconds"))
+      assert.include(lines.join(), "it has state version 2")
+      assert.notInclude(lines.join(), "original order")
+    })).pipe(Effect.provide(layer))
+  })
+
   it.effect("must be run by every member once it has had a command", () => {
     const { layer, lines } = logged()
     return seeded(Effect.gen(function*() {

@@ -112,7 +112,7 @@ export class CommandRouter implements CommandSource {
       generateKey,
       order: options.order,
       send: (to, message) => this.send(to, message),
-      fallback: () => options.admission.fallback("forward"),
+      fallback: () => options.admission.fallback(),
       retransmitTimeout: 2 * limits.heartbeatInterval,
       maxMessageBytes: limits.maxMessageBytes,
       maxEntriesPerMessage: limits.maxEntriesPerMessage

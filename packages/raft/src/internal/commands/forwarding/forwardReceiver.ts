@@ -201,7 +201,7 @@ export class ForwardReceiver {
   private admit(from: NodeId, commands: Commands): Rows {
     const { checksCommands, admission, order } = this.options
     const isKnown = checksCommands(from)
-    const fallback = admission.fallback("append")
+    const fallback = admission.fallback()
     // Optimization: skip decoding if the admission check accepts every command of this size.
     if (isKnown && fallback === undefined && admission.admitsAll(commands.bytes.length)) return commands
     const entries = split(commands).map((bytes): Rows => {

@@ -47,6 +47,8 @@ export class TypedGap implements TypedState {
     this.queues = queues
   }
 
+  readonly onRolledOut: TypedState["onRolledOut"] = (listener) => this.typed.onRolledOut(listener)
+
   get snapshot(): Effect.Effect<Stream.Stream<Uint8Array>> {
     return Effect.map(
       SessionTableSnapshot.take(this.typed, this.sessionTable),

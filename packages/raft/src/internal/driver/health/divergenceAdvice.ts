@@ -2,7 +2,7 @@
 import { Busy } from "../../../RaftError.ts"
 
 export const advice = "Run the same version on all nodes, and make sure that handlers are deterministic. " +
-  "A node that still diverges after a restart with that version needs an empty disk"
+  "If a member still diverges after a restart with that version, replace it with a node that has a new ID"
 
 export const tieAdvice = "Run the same version on all nodes, and make sure that handlers are deterministic. " +
   "Then transfer leadership to an up-to-date voter whose state is correct, " +

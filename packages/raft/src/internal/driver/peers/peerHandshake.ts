@@ -152,7 +152,6 @@ export const ignoredBootstrapWarning = ({ id, log }: State, bootstrap: Membershi
 interface PeerMetadata {
   readonly membership: Membership
   readonly met: ReadonlyArray<OtherMember>
-  readonly isUnknown: boolean
   /** The capabilities that this node shares with all of them. */
   readonly common: ReadonlyArray<string>
 }
@@ -262,11 +261,6 @@ export class PeerHandshake {
     return this.others.met
   }
 
-  /** Whether `members` omits a member that has participated in the cluster. */
-  get hasUnknownMember(): boolean {
-    return this.others.isUnknown
-  }
-
   /**
    * Whether a node runs the admission check on the commands that it forwards. Also false if the node lacks one of the
    * `agreed` capabilities that this node has. Its check is then outdated, and may accept a command that no member can
@@ -294,7 +288,7 @@ export class PeerHandshake {
     const common = isUnknown ?
       [] :
       this.abilities.filter((ability) => met.every((peer) => abilitiesOf(peer).includes(wordOf(ability))))
-    this.cached = { membership, met, common, isUnknown }
+    this.cached = { membership, met, common }
     return this.cached
   }
 

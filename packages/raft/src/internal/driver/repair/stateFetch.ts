@@ -19,6 +19,7 @@ import type { DivergenceCheck } from "../health/divergenceCheck.ts"
 import type { OperatorStore } from "../health/operatorStore.ts"
 import { membersOf } from "../health/stateHashes.ts"
 import type { StateMachineLog } from "../health/stateMachineLog.ts"
+import { keepingEntries } from "../snapshots/keptEntries.ts"
 import type { SnapshotExport } from "../snapshots/snapshotExport.ts"
 import type { PeerSnapshots } from "./peerSnapshots.ts"
 import * as StateSource from "./stateSource.ts"
@@ -28,7 +29,7 @@ export interface Parts {
   readonly typed: TypedState
   readonly peers: PeerSnapshots
   readonly exporter: Pick<SnapshotExport, "chunkLimit">
-  readonly current: { readonly state: Pick<State, "commit" | "id" | "leader" | "log" | "snapshot"> }
+  readonly current: { state: State }
   readonly record: Pick<OperatorStore, "flush">
   /** Requests a snapshot, and waits until it is durable or has failed. */
   readonly takeSnapshot: Effect.Effect<unknown>
@@ -77,7 +78,7 @@ const gracePeriod = 500
  */
 const unreadableDelay = 300_000
 
-/** The delay between attempts to store the fetched state, in milliseconds. */
+/** The delay between attempts to take a snapshot, in milliseconds. */
 const snapshotDelay = 100
 
 export class StateFetch {
@@ -87,8 +88,8 @@ export class StateFetch {
   private readonly backoff = new Backoff(backoffLimits)
   private readonly unreadableUntil = new Map<NodeId, number>()
   private gap: Gap | undefined
-  /** The index of the last fetched state. */
-  private fetchedAt: Index = 0
+  /** A snapshot must cover this index, because this version or the next cannot replay the log up to it. */
+  private storeUpTo: Index = 0
 
   constructor(options: Options) {
     this.options = options
@@ -101,6 +102,12 @@ export class StateFetch {
       return { position: { index, term }, bytes: yield* typed.snapshot }
     }))
     peers.typedSource = StateSource.make({ canOffer, capture, chunkLimit })
+    typed.onRolledOut((index) => this.requestSnapshot(index))
+  }
+
+  private requestSnapshot(index: Index): void {
+    this.storeUpTo = Math.max(this.storeUpTo, index)
+    this.isUnstored.openUnsafe()
   }
 
   /** Starts a fetch, because this version cannot apply the entry at `index`. */
@@ -112,7 +119,7 @@ export class StateFetch {
 
   /** Must be called when the applier has reached `end`, or has restored a snapshot. */
   finish(): void {
-    if (this.end !== undefined) this.isUnstored.openUnsafe()
+    if (this.end !== undefined) this.requestSnapshot(this.end.index)
     this.gap = undefined
   }
 
@@ -168,13 +175,19 @@ export class StateFetch {
     yield* Effect.sleep(this.backoff.failed(this.options.clock.now()))
   })
 
-  /** Takes a snapshot, so that a restart does not need the other members' state again. */
+  /**
+   * Takes a snapshot, so that a restart needs no fetch. It also drops the start of the log, so that a new member gets
+   * the snapshot. Dropping more would make a lagging member copy the databases.
+   */
   private readonly store = Effect.gen({ self: this }, function*() {
     const { applier, current, takeSnapshot } = this.options
-    yield* this.isUnstored.await
-    const isDue = current.state.snapshot.index < this.fetchedAt && applier.lastApplied() >= this.fetchedAt
-    if (!isDue) return void this.isUnstored.closeUnsafe()
-    yield* Effect.andThen(takeSnapshot, Effect.sleep(snapshotDelay))
+    // The latch may resume this fiber in the middle of a loop iteration.
+    yield* Effect.andThen(this.isUnstored.await, Effect.yieldNow)
+    if (current.state.snapshot.index >= this.storeUpTo) return void this.isUnstored.closeUnsafe()
+    if (applier.isReleased() && applier.lastApplied() >= this.storeUpTo) {
+      yield* keepingEntries(current, applier.lastApplied() - 1, takeSnapshot)
+    }
+    yield* Effect.sleep(snapshotDelay)
   })
 
   /** Tries each source until the state is replaced. */
@@ -217,7 +230,6 @@ export class StateFetch {
       check.markAsCopy(position.index)
       yield* record.flush
       gap.end = position
-      this.fetchedAt = position.index
       yield* Effect.logInfo(
         `this version cannot apply entry ${gap.index}, so this node has fetched the typed state of ${source} at ` +
           `entry ${position.index}`

@@ -1,4 +1,5 @@
 /** Decides when a command is logged in its previous version; see `CommandCheck.fallback`. */
+import type { Index } from "../../../engine/data/LogPosition.ts"
 import * as Text from "../../../shared/Text.ts"
 import type { CommandCheck } from "../../../StateMachine.ts"
 import { parse } from "../codec/codecs.ts"
@@ -7,26 +8,22 @@ import type { Operation } from "../registry.ts"
 
 export interface Options {
   readonly commands: ReadonlyMap<string, Pick<Operation, "downgrade">>
-  /** The commands that this node has applied since it started. */
-  readonly used?: ReadonlySet<string> | undefined
 }
 
-export const isNeeded = (commands: Options["commands"]): boolean =>
+const isNeeded = (commands: Options["commands"]): boolean =>
   [...commands.values()].some(({ downgrade }) => downgrade !== undefined)
 
 /** `isMissing` returns whether some member is known to lack a command. */
 export const make = (
-  { commands, used }: Options,
+  { commands }: Options,
   isMissing: (name: string) => boolean,
   obstacle: CommandCheck["obstacle"]
 ): CommandCheck["fallback"] =>
-  !isNeeded(commands) ? undefined : (command, hasUnknownMember) => {
+  !isNeeded(commands) ? undefined : (command) => {
     try {
       const [name, json] = parse(typeof command === "string" ? command : Text.decode(command))
       const downgrade = commands.get(name)?.downgrade
-      // A version in the log shows that the rollout has finished, so an outage does not bring back the old behaviour.
-      const mayBeMissing = hasUnknownMember && used?.has(name) !== true
-      if (downgrade === undefined || !(mayBeMissing || isMissing(name))) return undefined
+      if (downgrade === undefined || !isMissing(name)) return undefined
       const previous = JSON.stringify([previousNameOf(name), downgrade(json)])
       return obstacle(previous) === undefined ? Text.encode(previous) : undefined
     } catch {
@@ -34,3 +31,21 @@ export const make = (
       return undefined
     }
   }
+
+/**
+ * Returns a function to call for each applied command. If the command ends a rollout, the function returns the index of
+ * the last entry that needs the previous handler.
+ */
+export const trackRollouts = (commands: Options["commands"]) => {
+  if (!isNeeded(commands)) return undefined
+  const successors = new Map(
+    [...commands].filter(([, { downgrade }]) => downgrade !== undefined).map(([name]) => [previousNameOf(name), name])
+  )
+  const lastFallbacks = new Map<string, Index>()
+  return (name: string, index: Index): Index | undefined => {
+    const [successor, last] = [successors.get(name), lastFallbacks.get(name)]
+    if (successor !== undefined) lastFallbacks.set(successor, index)
+    lastFallbacks.delete(name)
+    return last
+  }
+}
