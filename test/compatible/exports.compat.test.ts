@@ -73,7 +73,10 @@ describe("exports", () => {
     for (const [file, text] of declarationsIn(current)) {
       writeFileSync(
         file,
-        unknown.reduce((rest, value) => rest.replace(new RegExp(` \\| ${value}|, ${value}`, "g"), ""), text)
+        unknown.reduce(
+          (rest, value) => rest.replace(new RegExp(` \\| ${value}|, ${value}|${value} \\| `, "g"), ""),
+          text
+        )
       )
     }
     const packages = globSync("{effect-raft,@effect-raft/*}", { cwd: join(old, "node_modules") })

@@ -30,7 +30,9 @@ const comparable = (text: string): string => withoutRoutine(text).replace(/\bter
 /** Documented output that has changed on purpose, with what is printed now. */
 const changedOutput = new Map([
   // A snapshot also records the capabilities that the cluster has agreed on.
-  ["backed up counters: 1 byte", "backed up counters: 286 byte"],
+  ["backed up counters: 1 byte", "backed up counters: 318 byte"],
+  // A clean shutdown saves a checkpoint.
+  ["[ 'n1.db', 'n1.db-lock' ]", "[ 'n1.db', 'n1.db-checkpoint-a.state', 'n1.db-lock' ]"],
   // Reworded messages.
   [
     "electionTimeout is 500, but must be at least twice heartbeatInterval (400), or one late heartbeat ends a term",

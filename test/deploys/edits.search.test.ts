@@ -1,6 +1,5 @@
-/** Each row of the guide's table of edits, first undisturbed, and then drawn at random with kills and snapshots. */
+/** Each row of the guide's table of edits, first undisturbed, and then with seeded kills and snapshots. */
 import { assert, it } from "@effect/vitest"
-import { Effect, Random } from "effect"
 import { readFileSync } from "node:fs"
 import * as Seeds from "../../packages/raft/test/Seeds.ts"
 import { edits } from "./edits.ts"
@@ -19,9 +18,10 @@ for (const nodes of [1, 3] as const) {
   it.effect.each(Object.keys(edits))(`on ${nodes} nodes: %s`, (name) => rollOut(edits[name]!, { nodes, seed: 1 }))
 }
 
+const names = Object.keys(edits)
 const drawn = Seeds.several(24, 400).map((seed) => {
-  const [name = ""] = Effect.runSync(Random.withSeed(Random.shuffle(Object.keys(edits)), seed))
-  return { seed, name, nodes: seed % 3 === 0 ? 1 as const : 3 as const, hasSql: seed % 2 === 0 }
+  const name = names[seed % names.length]!
+  return { seed, name, nodes: seed % 3 === 0 ? 1 as const : 3 as const, hasSql: seed % 5 < 2 }
 })
 
 it.effect.each(drawn)(

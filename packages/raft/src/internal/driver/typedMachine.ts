@@ -13,6 +13,8 @@ export interface TypedMachine extends Pick<StateMachine["Service"], "agree" | "r
   readonly onRolledOut: (listener: (index: Index) => void) => void
   /** Like `snapshot`, but captures the state synchronously. */
   readonly encode: () => Stream.Stream<Uint8Array>
+  /** Captures the state. After `replace`, the result puts it back if it only fills in new fields. */
+  readonly holdReplay: () => () => void
   /** Restores a state that was encoded at the current log position. */
   readonly replace: <E>(state: Stream.Stream<Uint8Array, E>) => Effect.Effect<void, E>
 }

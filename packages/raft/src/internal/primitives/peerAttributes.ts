@@ -15,3 +15,20 @@ export const digestsAttribute = "effect-raft/digests"
  */
 export const sizeOf = (attributes: Attributes): number =>
   Object.entries(attributes).flat().reduce((sum, text) => sum + 2 + Text.encode(text).length, 0)
+
+/** The attribute in which a node advertises what it supports; see `peerHandshake.ts`. */
+export const libraryAttribute = "effect-raft"
+
+/** Like `capabilitiesOf`, but still URI-encoded. */
+export const abilitiesOf = ({ attributes }: { readonly attributes: Attributes }): ReadonlyArray<string> =>
+  (attributes[libraryAttribute] ?? "").split(" ").slice(2)
+
+/** The capabilities, flags and service kinds that a member advertises. */
+export const capabilitiesOf = (member: { readonly attributes: Attributes }): ReadonlyArray<string> =>
+  abilitiesOf(member).flatMap((word) => {
+    try {
+      return decodeURIComponent(word)
+    } catch {
+      return []
+    }
+  })

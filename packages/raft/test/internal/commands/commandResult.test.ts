@@ -13,14 +13,15 @@ it.each(["DidNotHappen", "MayHaveHappened"] as const)("a command that timed out 
 })
 
 it.effect("a snapshot request on a blocked node fails with the reason why the node is blocked", () => {
-  const version = (amount: typeof Schema.Int) =>
+  const version = (amount: typeof Schema.Int, state: Schema.Codec<number, unknown>) =>
     Replicated.Service()("app/Counter", {
-      // The strict version cannot read the state of another member either.
-      state: Schema.Union([Schema.Literal(0), amount]),
+      state,
       commands: { Add: Replicated.command({ payload: { amount } }) },
       queries: {}
     })
-  const [Current, Strict] = [version(Schema.Int), version(Schema.Int.check(Schema.isGreaterThan(5)))]
+  const Current = version(Schema.Int, Schema.Int)
+  // This version cannot read the state of another member either.
+  const Strict = version(Schema.Int.check(Schema.isGreaterThan(5)), Schema.FiniteFromString)
   const layer = (options: Raft.Options) =>
     (options.id === "n3" ? Strict : Current).toLayer(0, { Add: (total) => [total + 1, undefined] })(options)
   return TestCluster.scenario(layer, (cluster) =>

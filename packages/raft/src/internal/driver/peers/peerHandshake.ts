@@ -20,9 +20,12 @@ import { currentRejections } from "../../../engine/rules/cluster/PeerHandshake.t
 import type { OtherMember } from "../../../StateMachine.ts"
 import type { Connection, Past, Peer, Self } from "../../../Transport.ts"
 import {
+  abilitiesOf,
   type Attributes,
+  capabilitiesOf,
   commandsAttribute,
   digestsAttribute,
+  libraryAttribute,
   requiredAttribute,
   sizeOf
 } from "../../primitives/peerAttributes.ts"
@@ -30,8 +33,6 @@ import { firstIn, isRule } from "../../primitives/serviceCapabilities.ts"
 import { membersOf } from "../health/stateHashes.ts"
 import type { Current } from "../loop.ts"
 import { areDisjoint, type ServiceKind } from "./serviceKinds.ts"
-
-const attribute = "effect-raft"
 
 /**
  * The total attribute size that every transport can carry, in bytes. Above this size, the node shortens or omits the
@@ -77,7 +78,7 @@ const withFormat = (
   if (format === 0) return { attributes: given, omitted: [] }
   const attributes = { ...given }
   const advertise = (capabilities: ReadonlyArray<string>, ...rest: ReadonlyArray<string>) => {
-    attributes[attribute] = [1, electionTimeout, admissionFlag, levelWord, ...capabilities.map(wordOf), ...rest]
+    attributes[libraryAttribute] = [1, electionTimeout, admissionFlag, levelWord, ...capabilities.map(wordOf), ...rest]
       .join(" ")
   }
   const isFull = () => sizeOf(attributes) > maxAttributeBytes
@@ -91,7 +92,7 @@ const withFormat = (
     advertise(kept)
   }
   if (!isFull()) return { attributes, omitted }
-  delete attributes[attribute]
+  delete attributes[libraryAttribute]
   return { attributes, omitted: [...omitted, "its log format, which forwarding and the cluster time need"] }
 }
 
@@ -101,9 +102,9 @@ const sizeWarning = (id: NodeId, omitted: ReadonlyArray<string>): string =>
 
 /** Reads the log format, the election timeout and the feature level from a node's attribute. */
 const readerOf = ({ attributes, id }: Pick<Peer, "attributes" | "id">): Reader => {
-  const [format = 0, electionTimeout] = (attributes[attribute] ?? "").split(" ")
+  const [format = 0, electionTimeout] = (attributes[libraryAttribute] ?? "").split(" ")
     .map((word) => /^\d{1,10}$/.test(word) ? Number(word) : undefined)
-  const level = / @level-(\d{1,4})(?: |$)/.exec(attributes[attribute] ?? "")?.[1]
+  const level = / @level-(\d{1,4})(?: |$)/.exec(attributes[libraryAttribute] ?? "")?.[1]
   return {
     id,
     format,
@@ -112,21 +113,8 @@ const readerOf = ({ attributes, id }: Pick<Peer, "attributes" | "id">): Reader =
   }
 }
 
-const abilitiesOf = ({ attributes }: Pick<OtherMember, "attributes">): ReadonlyArray<string> =>
-  (attributes[attribute] ?? "").split(" ").slice(2)
-
-/** The capabilities, flags and service kinds that a member advertises. */
-export const capabilitiesOf = (member: Pick<OtherMember, "attributes">): ReadonlyArray<string> =>
-  abilitiesOf(member).flatMap((word) => {
-    try {
-      return decodeURIComponent(word)
-    } catch {
-      return []
-    }
-  })
-
 const withoutFormat = (peer: Peer): Peer => {
-  const { [attribute]: _, ...attributes } = peer.attributes
+  const { [libraryAttribute]: _, ...attributes } = peer.attributes
   return { ...peer, attributes }
 }
 

@@ -178,8 +178,12 @@ export class ReplayCheck {
     const needsCheckpoint = skipped !== undefined || (changed.length > 0 && !this.accepts(index))
     let remedy = this.isAlone ? Advice.redeploy : Advice.memberRemedy
     if (needsCheckpoint && checkpoint !== undefined && files !== undefined && this.isAlone) {
+      const keepNewFields = skipped === undefined && differing.length === 0 ? typed.holdReplay() : undefined
       const failure = yield* Checkpoint.load(files, checkpoint, typed)
-      if (failure === undefined) return yield* this.adopt(baseline, replayed)
+      if (failure === undefined) {
+        keepNewFields?.()
+        return yield* this.adopt(baseline, replayed)
+      }
       if (skipped === undefined && this.blockIfUnmigrated(reshaped, index, failure)) return
       remedy = Advice.unusable(failure)
     }

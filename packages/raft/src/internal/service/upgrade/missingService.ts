@@ -1,7 +1,6 @@
 /** Explains why the cluster has not enabled a typed service, based on the commands that a member advertises. */
 import type { OtherMember } from "../../../StateMachine.ts"
-import { capabilitiesOf } from "../../driver/peers/peerHandshake.ts"
-import { commandsAttribute, digestsAttribute } from "../../primitives/peerAttributes.ts"
+import { capabilitiesOf, commandsAttribute, digestsAttribute } from "../../primitives/peerAttributes.ts"
 import { firstIn, isEnabled } from "../../primitives/serviceCapabilities.ts"
 import type { Described } from "../registry.ts"
 import { advertisedNames } from "./commandCompatibility.ts"

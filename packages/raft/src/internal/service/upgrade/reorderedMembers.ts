@@ -1,7 +1,7 @@
 /** The admission check beside members that list another service first, and so advertise commands under other names. */
 import type { CommandCheck, OtherMember } from "../../../StateMachine.ts"
 import * as CommandNames from "../../commands/services/commandNames.ts"
-import { capabilitiesOf } from "../../driver/peers/peerHandshake.ts"
+import { capabilitiesOf } from "../../primitives/peerAttributes.ts"
 import { firstIn } from "../../primitives/serviceCapabilities.ts"
 import * as CommandCompatibility from "./commandCompatibility.ts"
 

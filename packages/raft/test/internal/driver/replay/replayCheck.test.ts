@@ -121,6 +121,23 @@ describe("a sole member", () => {
     })
   }
 
+  for (const [fee, calls] of [[0, 1], [5, 0]] as const) {
+    test(`replays a new field only if the migrated fields match: a fee of ${fee}`, function*(n1) {
+      const state = Schema.Struct({ sum: Schema.Int, calls: Schema.Int })
+      yield* n1.deploy(
+        Replicated.Service<Billing>()("app/Billing", { ...definition, state }).toLayer(
+          { sum: 0, calls: 0 },
+          {
+            Charge: (old, { amount }) => [{ sum: old.sum + amount + fee, calls: old.calls + 1 }, amount],
+            Total: (now) => now.sum + now.calls
+          },
+          { earlier: [Replicated.migrateFrom(Schema.Int, (sum) => ({ sum, calls: 0 }))] }
+        )
+      )
+      assert.strictEqual(yield* n1.total, 100 + calls)
+    })
+  }
+
   test("keeps its checkpoint until a snapshot replaces the log", function*(n1) {
     n1.host.canSnapshot = false
     yield* Effect.all([n1.deploy(taxed), n1.charge, settle, n1.kill, n1.start(taxed)])
