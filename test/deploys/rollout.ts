@@ -63,7 +63,11 @@ class Deployment {
 
   readonly layer = (options: Raft.Options) =>
     Layer.provide(
-      nodeOf(this.releases[options.id]!, this.options.hasSql === true, options),
+      nodeOf(this.releases[options.id]!, this.options.hasSql === true, {
+        ...options,
+        // Only this attribute lets a killed sole node tell a new initial state from a nondeterministic handler.
+        attributes: { ...options.attributes, version: this.releases[options.id]!.initial ?? "1" }
+      }),
       Logger.layer([Logger.make(({ logLevel, message }) => {
         if (logLevel !== "Info") this.logs.push(`${options.id}: ${message}`)
       })])

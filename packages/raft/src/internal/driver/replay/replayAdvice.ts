@@ -19,7 +19,15 @@ export const differs = (services: Names, index: Index): string =>
 
 export const unmigrated = (services: Names): string =>
   `the state schema and the handlers of ${services.join(", ")} have both changed, so the replay cannot be checked. ` +
-  "Start the version that ran before this restart, or add a migration to `earlier`"
+  "Start the version that ran before this restart, or add a migration to `earlier`. " +
+  "To roll back a new state field, accept the replay, which discards the field"
+
+export const reshaped = (services: Names): string =>
+  `the state schema of ${services.join(", ")} has changed without a migration, so the replay cannot be checked. ` +
+  "If a constant or a function that the handlers use has changed too, check the state"
+
+export const unsaved = "`shutdownTimeout` ended before the checkpoint was saved, " +
+  "so the next start cannot check its replay across a change of the state schema"
 
 export const unusable = (reason: string): string => `The checkpoint from the last shutdown is unusable: ${reason}`
 

@@ -184,7 +184,7 @@ export class ReplayCheck {
         keepNewFields?.()
         return yield* this.adopt(baseline, replayed)
       }
-      if (skipped === undefined && this.blockIfUnmigrated(reshaped, index, failure)) return
+      if (skipped === undefined && (yield* this.blockIfUnmigrated(reshaped, index, failure))) return
       remedy = Advice.unusable(failure)
     }
     if (skipped !== undefined) return this.block(`${skipped}. ${remedy}`)
@@ -217,17 +217,18 @@ export class ReplayCheck {
           return this.block(`${Advice.differs(differing, index)}. ${Advice.memberRemedy}. ${Advice.acceptWith(index)}`)
         }
         this.handlers.verify(index, Object.keys(loaded))
-      } else if (this.blockIfUnmigrated(services, index, failure)) return
+      } else if (yield* this.blockIfUnmigrated(services, index, failure)) return
     }
     this.comparison = undefined
   })
 
-  /** Without a readable checkpoint, only unchanged handlers show that these services have kept their states. */
-  private blockIfUnmigrated(services: ReadonlyArray<string>, index: Index, failure: string): boolean {
+  /** Without a readable checkpoint, the node continues only if the handlers of these services are unchanged. */
+  private blockIfUnmigrated(services: ReadonlyArray<string>, index: Index, failure: string): Effect.Effect<boolean> {
     const edited = services.filter((id) => this.handlers.affects(id))
-    if (edited.length === 0 || Checkpoint.isNewer(failure)) return false
+    if (services.length === 0 || Checkpoint.isNewer(failure)) return Effect.succeed(false)
+    if (edited.length === 0) return Effect.as(this.alarm(services, Advice.reshaped(services)), false)
     this.block(`${Advice.unmigrated(edited)}. ${Advice.acceptWith(index)}. ${Advice.unusable(failure)}`)
-    return true
+    return Effect.succeed(true)
   }
 
   /** Continues from the checkpoint, which has just replaced the replayed state. */
@@ -399,6 +400,7 @@ export class ReplayCheck {
     // A later baseline would discard the reference.
     this.cover(never, true)
     const checkpoint = yield* Checkpoint.save(files, typed.encode(), this.record.value.reference?.checkpoint)
+      .pipe(Effect.onInterrupt(() => Effect.logWarning(Advice.unsaved)))
     if (checkpoint !== undefined && this.needsReference) this.record.update({ reference: { index, term, checkpoint } })
   })
 

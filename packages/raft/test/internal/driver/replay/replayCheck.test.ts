@@ -149,6 +149,7 @@ describe("a sole member", () => {
   test("keeps its log after an unchanged replay, so that a new state schema needs no migration", function*(n1) {
     yield* Effect.all([n1.deploy(minified), settle, n1.deploy(quoted)])
     assert.strictEqual(yield* n1.total, 100)
+    assert.match(yield* n1.alarm, /app\/Billing has changed without a migration/)
   })
 
   test("stops after a kill and an edit, and the remedy works", function*(n1) {
