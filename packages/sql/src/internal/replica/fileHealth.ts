@@ -67,6 +67,7 @@ export class FileHealth {
   /** The file metadata at the writer's last successful check. */
   #confirmed: Stamp | undefined
   #repair: RepairControl | undefined
+  #isAlone: FileControl["isAlone"] | undefined
   /** The index of the suspended entry, if the last poll showed that other members had advanced past it. */
   #passed: number | undefined
   /** The disk usage at the last poll, in bytes. */
@@ -142,11 +143,8 @@ export class FileHealth {
   extend(machine: StateMachine["Service"]): StateMachine["Service"] {
     const { file, writer } = this.#options
     const { discard = Effect.void, attach, onRebuilt } = machine.repair ?? {}
-    // While the file is damaged, reply with `CommandUnsupported`, which pauses the apply loop until the restore.
     const orBlocked = <A>(otherwise: () => Effect.Effect<A>) =>
-      this.#found === undefined
-        ? otherwise()
-        : Effect.succeed([new CommandUnsupported({ detail: this.#found.message })])
+      this.#found === undefined ? otherwise() : this.#block(this.#found)
     /** The damage that the next restore repairs. Damage that is found during a restore needs another restore. */
     let discarded: Found | undefined
     const discardDamaged = Effect.suspend(() => {
@@ -200,6 +198,16 @@ export class FileHealth {
   #report(message: string): void {
     this.#reports.push(`${message}. The node sets the file aside and rebuilds it. Check this disk and what uses it`)
     this.#hasReports.openUnsafe()
+  }
+
+  /**
+   * Replies with `CommandUnsupported`, which pauses the apply loop until the restore. A sole member waits for `#watch`
+   * to stop it instead, because that reply would stop it before the file is set aside.
+   */
+  #block(found: Found): Effect.Effect<ReadonlyArray<CommandUnsupported>> {
+    return this.#isAlone?.() === true
+      ? Effect.flatMap(Effect.sleep(pollInterval), () => this.#block(found))
+      : Effect.succeed([new CommandUnsupported({ detail: found.message })])
   }
 
   #reject({ message }: Found): Effect.Effect<never> {
@@ -257,6 +265,7 @@ export class FileHealth {
 
   #watch({ isAlone, raise }: FileControl): Effect.Effect<never> {
     const { check, file, onPoll } = this.#options
+    this.#isAlone = isAlone
     const respond = Effect.gen({ self: this }, function*() {
       yield* this.#hasReports.await
       this.#hasReports.closeUnsafe()
