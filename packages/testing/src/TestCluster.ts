@@ -277,8 +277,9 @@ const verdictOf = <State, Action, Result>(
     ? Linearizability.check(operations, model)
     : RestoreCheck.check(operations, model, restorations)
   if (found._tag === "NotLinearizable") return { verdict: "not linearizable", why: found.picture }
-  if (stuck !== undefined) return { verdict: "stuck", why: stuck }
+  // A diverged node may stop applying entries, so report the cause first.
   if (divergence !== undefined) return { verdict: "unsafe", why: divergence }
+  if (stuck !== undefined) return { verdict: "stuck", why: stuck }
   // A mutated state may keep its hash and fail only when a snapshot encodes it. Search the trace, because a node's
   // status does not report that failure.
   const unencodable = trace.find((line) => /Warn the snapshot .*: the state of .+ cannot be encoded: /.test(line))
