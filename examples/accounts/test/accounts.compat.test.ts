@@ -149,6 +149,5 @@ it.live(
       assert.deepStrictEqual(first!.ids.filter((id) => !unknown.has(id)), [...moved].sort())
       assert.includeMembers(first!.ids, [...nodes.receipts], "only applied transfers have a receipt")
       assert.isAbove(moved.size, 20)
-    }),
-  Seeds.amount(120_000, 1_800_000)
+    })
 )
