@@ -10,11 +10,13 @@
 import * as Effect from "effect/Effect"
 import { denied } from "../determinism/errorClassification.ts"
 import { callsLocale, localeDenial } from "../determinism/searchLocale.ts"
+import { contentDenial, createsContentTable } from "../legacy/format4/contentOption.ts"
+import type { Members } from "../legacy/memberSupport.ts"
 import { textOf, tokensOf } from "../parsing/scanner.ts"
 import { kindOf } from "../parsing/statementKind.ts"
 import type { Outcome, Rejection, Reply, Step } from "../protocol/statement.ts"
 import { schemaDenial } from "../semantics/unsupportedSchema.ts"
-import { type Backend, Transaction } from "./backend.ts"
+import { type Backend, optimisticRead, Transaction } from "./backend.ts"
 import * as CommandChecks from "./commandChecks.ts"
 
 /** Returns a function that builds the statement's probe around an unknown name, if the statement has a probe. */
@@ -44,29 +46,53 @@ const rejectionOf = (step: Step): Rejection | undefined => {
   return message === undefined ? undefined : { errcode: 1, message }
 }
 
-/** Replaces a rejected definition with its probe. Depends only on the SQL, so every member replaces it alike. */
-export const orProbe = (step: Step): Step => {
+const replace = (step: Step, reject: typeof rejectionOf): Step => {
   const template = kindOf(step.sql) === "schema" ? templateOf(step.sql) : undefined
-  const rejection = template && rejectionOf(step)
+  const rejection = template && reject(step)
   if (template === undefined || rejection === undefined) return step
   const reason = `rejected definition (${rejection.errcode}): ${rejection.message}`
   return { ...step, sql: template(`\`${reason.replaceAll("`", "``")}\``), params: [], original: step }
+}
+
+/** Replaces a rejected definition with its probe. Depends only on the SQL, so every member replaces it alike. */
+export const orProbe = (step: Step): Step => replace(step, rejectionOf)
+
+const orContentProbe = (step: Step): Step =>
+  createsContentTable(step.sql) ? replace(step, () => ({ errcode: 1, message: contentDenial })) : orProbe(step)
+
+const needsFinalization: Rejection = {
+  errcode: 1,
+  message: "an FTS5 table with the content option needs feature level 2: upgrade all members, and finalize the upgrade"
 }
 
 /** Converts the error of a probe to the rejection of its definition. */
 export const explainProbe = <A extends Outcome | Reply>(result: A): A | { readonly rejection: Rejection } => {
   if (!("rejection" in result)) return result
   const [, errcode, message] = / rejected definition \((-?\d+)\): (.*)/.exec(result.rejection.message) ?? []
+  if ((message ?? result.rejection.message) === contentDenial) return { rejection: needsFinalization }
   return message === undefined ? result : { rejection: { errcode: Number(errcode), message } }
 }
 
 /** Adds probes to a member's backend. The steps of a `Transaction` are replaced as they are added to it. */
-export const withProbes = (backend: Backend): Backend => ({
-  ...backend,
-  execute: (transaction, request) => Effect.map(backend.execute(transaction, orProbe(request)), explainProbe),
-  commit: (command) =>
-    Effect.map(
-      backend.commit(command instanceof Transaction ? command : { ...command, steps: command.steps.map(orProbe) }),
-      explainProbe
-    )
-})
+export const withProbes = (backend: Backend, { status }: Pick<Members, "status">): Backend => {
+  /** The replacement for these steps. The `content` option of FTS5 is rejected only below feature level 2. */
+  const replacementFor = (steps: ReadonlyArray<Step>) =>
+    steps.some(({ sql }) => createsContentTable(sql))
+      ? Effect.map(
+        Effect.andThen(backend.catchUp(optimisticRead), status),
+        ({ featureLevel = 0 }) => featureLevel < 2 ? orContentProbe : orProbe
+      )
+      : Effect.succeed(orProbe)
+  return {
+    ...backend,
+    execute: (transaction, request) =>
+      Effect.flatMap(replacementFor([request]), (probe) => backend.execute(transaction, probe(request)))
+        .pipe(Effect.map(explainProbe)),
+    commit: (command) =>
+      Effect.flatMap(replacementFor(command.steps), (probe) => {
+        if (!(command instanceof Transaction)) return backend.commit({ ...command, steps: command.steps.map(probe) })
+        if (probe !== orProbe) command.steps.forEach((step, at) => command.steps[at] = probe(step))
+        return backend.commit(command)
+      }).pipe(Effect.map(explainProbe))
+  }
+}

@@ -124,7 +124,7 @@ const open = Effect.fnUntraced(function*(options: Options, runtime: Runtime) {
     const vacuuming = Vacuum.extend(replica.guard?.(local) ?? local, { ...raft, propose }, format)
     yield* Effect.forkScoped(vacuums.run(raft))
     yield* Effect.forkScoped(monitor.run)
-    const backend = statements.wrap(monitor.wrap(yield* reservations.wrap(withProbes(vacuuming), raft, format)))
+    const backend = statements.wrap(monitor.wrap(yield* reservations.wrap(withProbes(vacuuming, raft), raft, format)))
     const client = yield* Effect.provideService(Client.make(backend, options), Reactivity.Reactivity, reactivity)
     const member = ConfirmedWrites.ofRepeats(Deduplication.memberOf(raft, call, backend, format), mixed)
     Route.members.set(client, member)

@@ -14,6 +14,9 @@ const column = "portable_math"
 const storedNames = (database: DatabaseSync) =>
   database.prepare(`PRAGMA table_info(${ownTable})`).all().find(({ name }) => name === column)?.["dflt_value"]
 
+/** Whether the database has switched, which it does in the upgrade to format version 5 or in an import. */
+export const hasSwitchedMath = (database: DatabaseSync): boolean => storedNames(database) !== undefined
+
 /** Functions that must keep returning equal results. */
 const synonyms = [["pow", "power"], ["log", "log10"]]
 
@@ -25,7 +28,7 @@ const storedCalls = (database: DatabaseSync): ReadonlyArray<string> =>
 
 /** Switches all functions except `kept`, unless the database has switched before. */
 export const switchMath = (database: DatabaseSync, kept = storedCalls(database)): void => {
-  if (storedNames(database) !== undefined) return
+  if (hasSwitchedMath(database)) return
   const switched = mathFunctions.filter((name) => !kept.includes(name)).sort()
   database.exec(`ALTER TABLE ${ownTable} ADD COLUMN ${column} TEXT DEFAULT '${switched.join(" ")}'`)
 }

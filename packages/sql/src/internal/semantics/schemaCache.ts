@@ -1,5 +1,5 @@
 /** A cache of table and view metadata, loaded on demand and cleared when the schema changes. */
-import { largestRowId, quote } from "../database/catalog.ts"
+import { definitions as virtualDefinitions, hasContentOption, largestRowId, quote } from "../database/catalog.ts"
 import { foldCase, textOf, tokensOf, unquoted } from "../parsing/scanner.ts"
 import type { Value } from "../protocol/statement.ts"
 import { limitQueries, nearLimit } from "./autoincrement.ts"
@@ -72,6 +72,7 @@ export class SchemaCache {
   #views: Map<string, Array<string>> | undefined
   #limitQueries: ReadonlyMap<string, string> | undefined
   #hasVocabularyTable: boolean | undefined
+  #contentTables: ReadonlyArray<string> | undefined
 
   constructor(internal: Internal) {
     this.#internal = internal
@@ -79,7 +80,17 @@ export class SchemaCache {
 
   clear(): void {
     this.#tables.clear()
-    this.#views = this.#limitQueries = this.#hasVocabularyTable = undefined
+    this.#views =
+      this.#limitQueries =
+      this.#hasVocabularyTable =
+      this.#contentTables =
+        undefined
+  }
+
+  /** The FTS5 tables with the `content` option. */
+  get contentTables(): ReadonlyArray<string> {
+    return this.#contentTables ??= this.#internal.rows(virtualDefinitions)
+      .filter(({ sql }) => hasContentOption(String(sql))).map(({ name }) => String(name))
   }
 
   /** Whether the schema may have an `fts5vocab` table. */

@@ -22,6 +22,8 @@ export const isExplain = (sql: string): boolean => firstWords(sql)[0] === "expla
 /** Whether the SQL may be the `EXPLAIN` of a write, which resets `changes()` to 0. */
 export const explainsWrite = memoize((sql) => isExplain(sql) && /\b(?:delete|insert|replace|update)\b/i.test(sql))
 
+export const isDrop = (sql: string): boolean => firstWords(sql)[0] === "drop"
+
 export const isDropTable = (sql: string): boolean => firstWords(sql).join(" ") === "drop table"
 
 export const counterDenial = (name: string): string =>

@@ -1,5 +1,4 @@
 /** Rejects a definition that SQLite would accept, but that would make later statements fail or differ between nodes. */
-import { hasContentOption } from "../database/catalog.ts"
 import { functionDenial, tableDenial } from "../determinism/authorizer.ts"
 import { timeZoneDenial } from "../determinism/sqlFunctions.ts"
 import { type Token, tokensOf, unquoted } from "../parsing/scanner.ts"
@@ -27,12 +26,7 @@ const localUse = (tokens: ReadonlyArray<Token>): string | undefined => {
 export const schemaDenial = (sql: string): string | undefined => {
   const tokens = tokensOf(sql)
   const [verb, object] = tokens.slice(0, 2).map(({ word }) => word)
-  if (verb !== "create" && verb !== "alter") return undefined
-  if (object === "virtual") {
-    return hasContentOption(sql)
-      ? "an FTS5 table with the content option could diverge between nodes: create it without that option"
-      : undefined
-  }
+  if (verb !== "create" && verb !== "alter" || object === "virtual") return undefined
   if (rowExpressions(tokens).flatMap(dateCalls).some(readsClock)) return clockDenial
   const zoned = dateCalls(tokens).find(usesTimeZone)
   if (zoned !== undefined) return timeZoneDenial(zoned.name)

@@ -46,7 +46,7 @@ const optionOf = ({ sql }: Definition, option: string): string | undefined => {
 }
 
 const isContentless = (definition: Definition): boolean =>
-  moduleOf(definition) === "fts4" && optionOf(definition, "content") === ""
+  /^fts[45]$/.test(moduleOf(definition)) && optionOf(definition, "content") === ""
 
 /**
  * Reads every term of the FTS3 and FTS4 indexes, and describes the indexes that cannot be read. SQLite's integrity
@@ -66,7 +66,7 @@ export const findUnreadableIndexes = (database: DatabaseSync): ReadonlyArray<str
     }
   })
 
-/** The names of the FTS4 tables whose `content` option is empty. */
+/** The names of the full-text tables whose `content` option is empty. */
 export const contentlessTables = (database: DatabaseSync): ReadonlyArray<string> =>
   definitionsIn(database).filter(isContentless).map(({ name }) => name)
 

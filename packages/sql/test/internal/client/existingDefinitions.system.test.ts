@@ -1,7 +1,8 @@
 /** Definitions that format version 1 accepted can be repeated after the upgrade, but cannot create anything. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { orProbe } from "../../../src/internal/client/existingDefinitions.ts"
+import { Transaction } from "../../../src/internal/client/backend.ts"
+import { orProbe, withProbes } from "../../../src/internal/client/existingDefinitions.ts"
 import { TransactionCache } from "../../../src/internal/remote/transactionCache.ts"
 import { backends } from "../../backends.ts"
 import { command, OneDatabase, request, summarize } from "../../OneDatabase.ts"
@@ -13,7 +14,6 @@ const definitions = [
   ["CREATE TABLE IF NOT EXISTS main.\"A b\"", "(at)", `(at DEFAULT (${local}))`, "datetime: the localtime"],
   ["create table /**/ if not exists b", "(v)", "(v DEFAULT (sqlite_version()))", "sqlite_version() may"],
   ["CREATE TABLE IF NOT EXISTS c", "(v)", "(v REFERENCES effect_raft_x)", "names that start"],
-  ["CREATE VIRTUAL TABLE IF NOT EXISTS f USING fts5", "(at)", "(at, content = t)", "an FTS5 table"],
   ["CREATE VIEW IF NOT EXISTS v AS SELECT", "1", local, "datetime: the localtime"],
   ["CREATE VIEW IF NOT EXISTS w AS SELECT", "1", "fts5_locale('a', 'b')", "the result of fts5_locale()"],
   ["CREATE UNIQUE INDEX IF NOT EXISTS i ON t", "(at)", "(date(at, 'utc'))", "date: the localtime"],
@@ -49,6 +49,37 @@ it("a startup schema does nothing on upgraded data, and its logged rejections re
   assert.include(String(summarize(one.run(...schema)[1])), "localtime")
 })
 
+it.effect("below feature level 2, an FTS5 table with the content option can be repeated but not created", () =>
+  Effect.gen(function*() {
+    const create = (name: string) => `CREATE VIRTUAL TABLE ${name} USING fts5(a, content = '')`
+    const one = new OneDatabase()
+    one.run(create("f"))
+    one.upgrade(4)
+    const unused = () => Effect.die("unused")
+    const { commit } = withProbes(
+      {
+        catchUp: () => Effect.void,
+        commit: (logged) => {
+          const [result] = one.apply(logged)
+          assert(result !== undefined && ("resultSets" in result || "rejection" in result))
+          return Effect.succeed(result)
+        },
+        read: unused,
+        execute: unused,
+        check: unused,
+        forget: unused,
+        view: unused
+      },
+      { status: Effect.succeed({ id: "n1", members: [], featureLevel: 1 }) }
+    )
+    const remote = new Transaction(false)
+    remote.steps.push(request(create("IF NOT EXISTS f")))
+    for (const each of [command(...remote.steps), remote]) assert.property(yield* commit(each), "resultSets")
+    for (const name of ["g", "IF NOT EXISTS g"]) {
+      assert.include(summarize(yield* commit(command(request(create(name))))), "finalize")
+    }
+  }))
+
 it("a member that takes over a remote transaction replays its probes", () => {
   const steps = schema.map((sql) => request(sql))
   const transaction = new TransactionCache("n2", () => Effect.void).take({ base: 0, ignoresForeignKeys: false }, steps)
@@ -56,6 +87,19 @@ it("a member that takes over a remote transaction replays its probes", () => {
 })
 
 describe.each(backends)("on %s", (_, start) => {
+  it.live("an FTS5 table with the content option is created, and a stale index fails only its statement", () =>
+    Effect.gen(function*() {
+      const sql = yield* start
+      yield* sql.withTransaction(sql`CREATE VIRTUAL TABLE IF NOT EXISTS f USING fts5(a, content = t, columnsize = 0)`)
+      yield* sql`CREATE TABLE t (a); INSERT INTO t VALUES ('word'); INSERT INTO f (rowid, a) VALUES (2, 'word')`
+      const search = sql`SELECT a FROM f('word') ORDER BY rank`
+      for (const run of [search, sql.withTransaction(search), sql`INSERT INTO t ${search}`]) {
+        assert.include((yield* Effect.flip(run)).message, "INSERT INTO f (f) VALUES ('rebuild')")
+      }
+      yield* sql`INSERT INTO f (f) VALUES ('rebuild')`
+      assert.deepEqual(yield* search, [{ a: "word" }])
+    }))
+
   it.live("a definition is rejected only if its object is new", () =>
     Effect.gen(function*() {
       const sql = yield* start

@@ -159,7 +159,6 @@ describe("an import and an export", () => {
 
 describe("an import", () => {
   it.effect.each<[string, string]>([
-    ["CREATE VIRTUAL TABLE s USING fts5(a, content = t)", "table s: an FTS5 table with the content option"],
     ["CREATE TABLE u (at DEFAULT (datetime('now', 'localtime')))", "table u: datetime: the localtime and utc"],
     ["CREATE TRIGGER g AFTER INSERT ON t BEGIN SELECT total_changes(); END", "trigger g: total_changes()"],
     ["CREATE TABLE Effect_Raft_jobs (a)", "table Effect_Raft_jobs: names that start with effect_raft"],

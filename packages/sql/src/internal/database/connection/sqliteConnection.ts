@@ -12,6 +12,7 @@ import {
   type Source
 } from "../../determinism/authorizer.ts"
 import { denied, indexedClock, rejectionOf } from "../../determinism/errorClassification.ts"
+import * as SearchContent from "../../determinism/searchContent.ts"
 import { SearchState, withoutCursorId } from "../../determinism/searchState.ts"
 import { dateFunctions, install } from "../../determinism/sqlFunctions.ts"
 import { TimeAndSeed } from "../../determinism/timeAndSeed.ts"
@@ -19,14 +20,15 @@ import { conversions } from "../../legacy/format1/functions.ts"
 import * as Format1 from "../../legacy/format1/statements.ts"
 import { findVersion1Dependencies } from "../../legacy/format1/upgradeCheck.ts"
 import { OpenedIndexes } from "../../legacy/format2/openedIndexes.ts"
+import { contentDenial, createsContentTable, rejectWrite } from "../../legacy/format4/contentOption.ts"
 import { kindOf, type StatementKind } from "../../parsing/statementKind.ts"
 import type { FormatVersion, Outcome, Rejection, Request, Row, Value } from "../../protocol/statement.ts"
 import { keepingCounters } from "../../semantics/counters.ts"
 import { LoggedStatements } from "../../semantics/loggedStatements.ts"
-import { portableFunctions } from "../../semantics/mathSwitch.ts"
+import { hasSwitchedMath, portableFunctions } from "../../semantics/mathSwitch.ts"
 import { SchemaCache } from "../../semantics/schemaCache.ts"
-import { counterDenial, isExplain, rejectText } from "../../semantics/textRules.ts"
-import { definitions, hasContentOption, hasStatistics, quote, virtualTables } from "../catalog.ts"
+import { counterDenial, isDrop, isExplain, rejectText } from "../../semantics/textRules.ts"
+import { hasStatistics, quote, virtualTables } from "../catalog.ts"
 import { storedVersion, upgradeContent } from "../formatVersion.ts"
 import { PreparedStatement } from "./preparedStatement.ts"
 import { type Chunk, maxResultBytes, take } from "./rowChunks.ts"
@@ -63,6 +65,8 @@ export const rolledBack: { readonly rejection: Rejection } = {
 export class SqliteConnection {
   readonly database: DatabaseSync
   #version: FormatVersion
+  /** Whether FTS5 tables may have the `content` option. See `formatVersion.ts`. */
+  #allowsContent = false
   /** The schema version that a read connection's caches belong to. */
   #schemaVersion: Value | undefined
   #timeAndSeed = new TimeAndSeed(internalRequest)
@@ -80,7 +84,10 @@ export class SqliteConnection {
   /** Whether the current statement is an `EXPLAIN`, which compiles a write without running it. */
   #isExplaining = false
   #hasChangedPlans = false
-  /** Whether a full-text option may have been set. The connection keeps a new option even if it is rolled back. */
+  /**
+   * Whether a virtual table may have cached something that other nodes lack: a full-text option, which survives a
+   * rollback, or a query on its content that only a read may compile.
+   */
   #hasSetOption = false
   #openedIndexes = new OpenedIndexes()
   /** The tables that statements have changed. */
@@ -112,6 +119,7 @@ export class SqliteConnection {
   }
 
   #installFunctions(version: FormatVersion): void {
+    this.#allowsContent = hasSwitchedMath(this.database)
     install(
       this.database,
       () => this.#timeAndSeed,
@@ -145,6 +153,7 @@ export class SqliteConnection {
       this.#denial = denial
       return constants.SQLITE_DENY
     }
+    this.#hasSetOption ||= source === "query" && this.#running !== undefined && denialOf("log", compiled) !== undefined
     this.#compiling?.record(compiled)
     return this.#logged.ignores(compiled) ? constants.SQLITE_IGNORE : constants.SQLITE_OK
   }
@@ -292,6 +301,7 @@ export class SqliteConnection {
   /** Commits the SQLite transaction. Returns any error, such as a deferred foreign key violation. */
   commit(): { readonly rejection: Rejection } | undefined {
     try {
+      if (this.#contentTables().length > 0) SearchContent.clearCaches(this.#internal)
       // Make a dummy schema change, so that other connections reload the statistics. That change may allocate a page,
       // and page numbers are visible to applications, so this condition must be deterministic.
       if (this.#hasChangedPlans && hasStatistics(this.database)) this.database.exec(changeSchema)
@@ -328,7 +338,10 @@ export class SqliteConnection {
           restart: () => this.#timeAndSeed = new TimeAndSeed(request)
         })
     )
-    if (kind === "schema" && "rows" in outcome) this.#openedIndexes.afterSchemaChange(sql)
+    if (kind === "schema" && "rows" in outcome) {
+      this.#openedIndexes.afterSchemaChange(sql)
+      if (isDrop(sql) && this.#contentTables().length > 0) SearchContent.clearCaches(this.#internal)
+    }
     return this.#version >= 4 && "rejection" in outcome ? { rejection: withoutCursorId(outcome.rejection) } : outcome
   }
 
@@ -416,11 +429,16 @@ export class SqliteConnection {
 
   #during(timeAndSeed: TimeAndSeed, source: Source, work: () => Outcome): Outcome {
     this.#timeAndSeed = timeAndSeed
-    const outcome = this.#attempt(source, work)
-    if (this.#denial !== readOnlyDenial) return outcome
-    this.#connectVirtualTables()
-    return this.#attempt(source, work)
+    let outcome = this.#attempt(source, work)
+    if (this.#denial === readOnlyDenial) {
+      this.#connectVirtualTables()
+      outcome = this.#attempt(source, work)
+    }
+    if ("rows" in outcome) return outcome
+    return { rejection: SearchContent.afterFailure(this.#internal, this.#contentTables, outcome.rejection) }
   }
+
+  readonly #contentTables = (): ReadonlyArray<string> => this.#allowsContent ? this.schema.contentTables : []
 
   /** Opens every virtual table. On first use, an R*Tree table compiles writes, which a query may not do. */
   #connectVirtualTables(): void {
@@ -435,13 +453,23 @@ export class SqliteConnection {
     try {
       return work()
     } catch (error) {
-      return { rejection: this.rejectionOf(error) }
+      return { rejection: this.#staleRank(error) ?? this.rejectionOf(error) }
     } finally {
       this.#source = "node"
       this.#running = undefined
       this.#isNearRowIdLimit = never
       this.#isExplaining = false
     }
+  }
+
+  #staleRank(error: unknown): Rejection | undefined {
+    const ranked = SearchContent.mayBeStaleRank(error) ? [...this.#running?.access.ranked ?? []] : []
+    if (!ranked.some((name) => this.#contentTables().includes(name))) return undefined
+    if (this.#source !== "query") {
+      this.#hasSetOption = true
+      this.#asNode(() => SearchContent.confirmStaleRank(this.database))
+    }
+    return SearchContent.staleRank
   }
 
   /** Converts a deterministic error to a `Rejection`. Rethrows node-local errors. */
@@ -461,6 +489,7 @@ export class SqliteConnection {
     const rules = version === 1 ? Format1 : { kindOf, rejectText }
     const kind = rules.kindOf(sql)
     rules.rejectText(sql, source)
+    if (!this.#allowsContent && version >= 2 && createsContentTable(sql)) throw new Error(contentDenial)
     const isExplained = isExplain(sql)
     this.#isExplaining = isExplained && version >= 2
     // Refresh the schema with a dummy query, because `EXPLAIN` does not check for schema changes.
@@ -471,7 +500,7 @@ export class SqliteConnection {
     if (version >= 4 && [...made.access.inserted].some((name) => name.endsWith("_rowid"))) {
       made = this.#compile(sql, kind)
     }
-    if (kind === "change") this.#rejectContentOption(made.access.tables)
+    if (!this.#allowsContent && kind === "change") rejectWrite(this.schema.contentTables, made.access.tables)
     if (kind === "schema" || kind === "savepoint" && this.#hasChangedPlans) {
       // Do not cache: the effect of IF EXISTS depends on the schema. Also clear the cache, because triggers determine
       // which tables other statements change. Rolling back to a savepoint can change the schema too.
@@ -492,18 +521,6 @@ export class SqliteConnection {
       return new PreparedStatement(this.database.prepare(sql), kind, access)
     } finally {
       this.#compiling = undefined
-    }
-  }
-
-  /**
-   * Rejects writes to an FTS5 table with the `content` option. That table does not store the indexed text, so an
-   * application can make the index inconsistent. Which statement then fails depends on what the connection has read
-   * before.
-   */
-  #rejectContentOption(tables: ReadonlySet<string>): void {
-    for (const { name, sql } of this.#internal.rows(definitions)) {
-      if (!tables.has(String(name)) || !hasContentOption(String(sql))) continue
-      throw new Error(`${name} could diverge between nodes: create this FTS5 table without the content option`)
     }
   }
 }

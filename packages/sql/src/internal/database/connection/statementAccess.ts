@@ -33,6 +33,8 @@ export class StatementAccess {
   writesStatistics = false
   /** Whether it reads the commit table, or the page numbers in the schema table, also through a view or a trigger. */
   readsInternals = false
+  /** The tables whose `rank` column it reads. */
+  readonly ranked = new Set<string>()
 
   record({ action, first, second, trigger }: Action): void {
     const name = first ?? ""
@@ -46,6 +48,7 @@ export class StatementAccess {
         if (action === SQLITE_UPDATE) this.updated.add(`${name}.${second?.toLowerCase()}`)
         return this.#recordWrite(action, name)
       case constants.SQLITE_READ:
+        if (second === "rank") this.ranked.add(name)
         this.readsInternals ||= internalTable.test(name)
         return
       case constants.SQLITE_ANALYZE:
