@@ -71,6 +71,8 @@ export interface View {
 }
 
 export interface Backend {
+  /** The size limit of a transaction. Only a member has it. */
+  readonly maxCommandBytes?: number
   /** Waits until the node has applied enough of the log to satisfy the read consistency in `options`. */
   readonly catchUp: (options: ReadOptions) => Effect.Effect<void, Failure>
   readonly read: (request: Request, options: ReadOptions) => Effect.Effect<Outcome, Failure>

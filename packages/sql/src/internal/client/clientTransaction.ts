@@ -16,6 +16,7 @@ import { nestingOf } from "../parsing/savepoints.ts"
 import { kindOf } from "../parsing/statementKind.ts"
 import { isDigestOfError } from "../protocol/resultDigest.ts"
 import type { Request, ResultSet } from "../protocol/statement.ts"
+import { sizeOfAll } from "../transactions/optimisticExecution.ts"
 import { Permit } from "../transactions/permit.ts"
 import type { Backend, Failure, Transaction } from "./backend.ts"
 import * as Errors from "./errors.ts"
@@ -63,7 +64,7 @@ export class ClientTransaction {
 
   /** Executes statements with no other statement between them. */
   executeAll(requests: ReadonlyArray<Request>): Effect.Effect<ReadonlyArray<ResultSet>, SqlError.SqlError> {
-    return this.#inOrder(Effect.forEach(requests, (request) => this.#execute(request)))
+    return this.#inOrder(this.#executeEach(requests))
   }
 
   /** Executes statements with no other statement between them, and undoes all of them if one fails. */
@@ -71,7 +72,7 @@ export class ClientTransaction {
     const [first] = requests
     const kinds = new Set(requests.map(({ sql }) => kindOf(sql)))
     if (first === undefined || !kinds.has("change") && !kinds.has("schema")) return this.executeAll(requests)
-    const all = Effect.forEach(requests, (request) => this.#execute(request))
+    const all = this.#executeEach(requests)
     // If the statements leave a savepoint open or refer to an outer savepoint, they cannot be wrapped in a savepoint of
     // their own, so a failure aborts the whole transaction.
     if (!nestingOf(requests).isBalanced) return this.#inOrder(Effect.onError(all, this.#abort))
@@ -164,6 +165,16 @@ export class ClientTransaction {
 
   #check(options: ReadOptions): Effect.Effect<void, SqlError.SqlError> {
     return Effect.catch(this.#backend.check(this.state, options), this.#fail)
+  }
+
+  /** Runs none of several statements if they exceed the size limit together. */
+  #executeEach(requests: ReadonlyArray<Request>): Effect.Effect<ReadonlyArray<ResultSet>, SqlError.SqlError> {
+    return Effect.suspend(() => {
+      const { maxCommandBytes = Number.POSITIVE_INFINITY } = this.#backend
+      return requests.length > 1 && this.state.size + sizeOfAll(requests) > maxCommandBytes
+        ? this.#whileOpen(() => Errors.rejected(Errors.transactionTooLarge(maxCommandBytes).rejection))
+        : Effect.forEach(requests, (request) => this.#execute(request))
+    })
   }
 
   #execute(request: Request): Effect.Effect<ResultSet, SqlError.SqlError> {

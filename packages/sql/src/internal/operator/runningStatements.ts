@@ -140,7 +140,7 @@ export class RunningStatements {
       })
   }
 
-  /** Wraps the outermost backend of a member, so that a statement's time includes all its waits. */
+  /** Wraps a member's backend, so that a statement's time includes all its waits after `withLimits`. */
   wrap(backend: Backend): Backend {
     return {
       ...backend,

@@ -18,6 +18,7 @@ import {
   timeoutHeader
 } from "./messages.ts"
 import * as Server from "./server.ts"
+import * as Uploads from "./uploads.ts"
 
 export interface Options {
   /**
@@ -51,42 +52,48 @@ const decoded = (bytes: ArrayBuffer) => {
   }
 }
 
-const handleRequest = Effect.fnUntraced(function*(member: Member, { handle }: Server.Server, { allows }: Options) {
-  const request = yield* HttpServerRequest.HttpServerRequest
-  // Reject requests with an Origin header, which browsers send, so that a web page cannot run SQL on behalf of its
-  // visitors.
-  if (request.headers["origin"] !== undefined) return yield* reject(403, "browser clients cannot use this route")
-  if (request.headers["content-type"] !== "application/octet-stream") {
-    return yield* reject(415, "this route is for Sql.layerHttp")
+const handleRequest = Effect.fnUntraced(
+  function*(member: Member, { handle }: Server.Server, inTurn: Uploads.InTurn, { allows }: Options) {
+    const request = yield* HttpServerRequest.HttpServerRequest
+    // Reject requests with an Origin header, which browsers send, so that a web page cannot run SQL on behalf of its
+    // visitors.
+    if (request.headers["origin"] !== undefined) return yield* reject(403, "browser clients cannot use this route")
+    if (request.headers["content-type"] !== "application/octet-stream") {
+      return yield* reject(415, "this route is for Sql.layerHttp")
+    }
+    const body = Effect.provideService(
+      request.arrayBuffer,
+      HttpIncomingMessage.MaxBodySize,
+      ByteSize.bytes(maxRequestBytes)
+    )
+    const bytes = yield* Effect.option(inTurn(Number(request.headers["content-length"]), body))
+    if (bytes._tag === "None") return yield* reject(413, `the request exceeds the maximum of ${maxRequestBytes} bytes`)
+    const message = decoded(bytes.value)
+    if (message === undefined) {
+      return yield* reject(400, "the request is from an incompatible version of @effect-raft/sql")
+    }
+    const allowed = Effect.isEffect(allows) ? yield* allows : allows
+    const rejection = allowed && rejectionOf(allowed, message.head, message.items)
+    if (rejection !== undefined) {
+      return HttpServerResponse.uint8Array(responseCodec.encode({ _tag: "Done", refusal: rejection }, []))
+    }
+    const timeout = Number(request.headers[timeoutHeader])
+    const handled = handle(message.head, message.items, mayReserve(allowed))
+    const limited = timeout > 0 ? Effect.provideService(handled, StatementTimeout, timeout) : handled
+    const response = Effect.map(limited, (reply) => encodeReply(message.head, reply))
+    return yield* withKeepalives(response, Number(request.headers[keepaliveHeader]), member.hasLeader)
   }
-  const body = Effect.provideService(
-    request.arrayBuffer,
-    HttpIncomingMessage.MaxBodySize,
-    ByteSize.bytes(maxRequestBytes)
-  )
-  const bytes = yield* Effect.option(body)
-  if (bytes._tag === "None") return yield* reject(413, `the request exceeds the maximum of ${maxRequestBytes} bytes`)
-  const message = decoded(bytes.value)
-  if (message === undefined) {
-    return yield* reject(400, "the request is from an incompatible version of @effect-raft/sql")
-  }
-  const allowed = Effect.isEffect(allows) ? yield* allows : allows
-  const rejection = allowed && rejectionOf(allowed, message.head, message.items)
-  if (rejection !== undefined) {
-    return HttpServerResponse.uint8Array(responseCodec.encode({ _tag: "Done", refusal: rejection }, []))
-  }
-  const timeout = Number(request.headers[timeoutHeader])
-  const handled = handle(message.head, message.items, mayReserve(allowed))
-  const limited = timeout > 0 ? Effect.provideService(handled, StatementTimeout, timeout) : handled
-  const response = Effect.map(limited, (reply) => encodeReply(message.head, reply))
-  return yield* withKeepalives(response, Number(request.headers[keepaliveHeader]), member.hasLeader)
-})
+)
 
 export const layer = (path: HttpRouter.PathInput, options: Options) =>
   Layer.unwrap(Effect.gen(function*() {
     const member = members.get(yield* SqlClient.SqlClient)
     if (member === undefined) return yield* Effect.die(new Error("Sql.route needs the SqlClient of Sql.layer"))
     const server = yield* Server.make(member)
-    const handler = Effect.provideService(handleRequest(member, server, options), TimeoutLimit, limitOf(options))
+    const handler = Effect.provideService(
+      handleRequest(member, server, Uploads.make(), options),
+      TimeoutLimit,
+      limitOf(options)
+    )
     return HttpRouter.add("POST", path, handler)
   }))

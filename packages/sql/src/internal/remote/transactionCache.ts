@@ -3,7 +3,7 @@ import * as Effect from "effect/Effect"
 import { type Backend, type Contention, Transaction } from "../client/backend.ts"
 import { orProbe } from "../client/existingDefinitions.ts"
 import type { Step } from "../protocol/statement.ts"
-import { sizeOf } from "../transactions/optimisticExecution.ts"
+import { sizeOfAll } from "../transactions/optimisticExecution.ts"
 
 /** The oldest transactions are evicted beyond this count or total size. */
 const [maxEntries, maxBytes] = [1000, 64 * 1024 * 1024] as const
@@ -39,7 +39,7 @@ export class TransactionCache {
     if (known !== undefined) return this.#remove(known)
     const transaction = new Transaction(ignoresForeignKeys)
     for (const step of steps) transaction.steps.push(orProbe(step))
-    transaction.size = steps.reduce((sum, step) => sum + sizeOf(step), 0)
+    transaction.size = sizeOfAll(steps)
     return transaction
   }
 

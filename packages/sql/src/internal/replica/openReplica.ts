@@ -4,7 +4,6 @@ import { Failed, StorageError } from "effect-raft/Storage"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
-import { availableParallelism } from "node:os"
 import { resolve } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import type { Backend } from "../client/backend.ts"
@@ -17,6 +16,7 @@ import type { Request } from "../protocol/statement.ts"
 import { version } from "../runtimes/runtime.ts"
 import { orBusy } from "../transactions/optimisticExecution.ts"
 import { inThread } from "../workers/calls.ts"
+import * as ReaderCount from "../workers/readerCount.ts"
 import * as ReaderPool from "../workers/readerPool.ts"
 import * as WorkerProcess from "../workers/workerProcess.ts"
 import * as Writer from "../workers/writer.ts"
@@ -65,11 +65,8 @@ const openInMemory = Effect.fnUntraced(function*(sqlite: string): Effect.fn.Retu
 
 // A file database has one writer process and a pool of reader processes.
 
-/** The number of reader processes. It is at least two, so that one slow query does not block all others. */
-const size = Math.min(4, Math.max(2, availableParallelism()))
-
 const openInFile = Effect.fnUntraced(
-  function*(path: string, timeout: number): Effect.fn.Return<Replica, StorageError, Scope> {
+  function*(path: string, timeout: number, size: number): Effect.fn.Return<Replica, StorageError, Scope> {
     const writer = yield* Writer.open(resolve(path), timeout)
     const file = targetOf(resolve(path))
     const { call, pipeline, stuck, worker } = writer
@@ -110,7 +107,12 @@ const reject = (path: string, message: string) =>
   Effect.fail(new StorageError({ reason: new Failed({ operation: "open", path, cause: new Error(message) }) }))
 
 /** `timeout` is the default statement timeout, in milliseconds. */
-export const open = (file: string, timeout: number, sqlite = version): Effect.Effect<Replica, StorageError, Scope> => {
+export const open = (
+  file: string,
+  timeout: number,
+  sqlite = version,
+  readers = ReaderCount.byDefault()
+): Effect.Effect<Replica, StorageError, Scope> => {
   if (!("setAuthorizer" in DatabaseSync.prototype)) {
     return reject(
       file,
@@ -118,5 +120,5 @@ export const open = (file: string, timeout: number, sqlite = version): Effect.Ef
     )
   }
   if (file === ":memory:") return openInMemory(sqlite)
-  return file === "" ? reject(file, "the option `file` is empty") : openInFile(file, timeout)
+  return file === "" ? reject(file, "the option `file` is empty") : openInFile(file, timeout, readers)
 }

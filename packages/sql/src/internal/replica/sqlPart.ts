@@ -13,6 +13,7 @@ import { SqlClient } from "effect/sql"
 import { withProbes } from "../client/existingDefinitions.ts"
 import * as LocalBackend from "../client/localBackend.ts"
 import * as Client from "../client/sqlClient.ts"
+import { withLimits } from "../client/writeLimits.ts"
 import * as SqliteVersions from "../determinism/sqliteVersions.ts"
 import * as ConfirmedWrites from "../divergence/confirmedWrites.ts"
 import { SelfRepair } from "../divergence/selfRepair.ts"
@@ -34,6 +35,7 @@ import { runtime as loaded } from "../runtimes/runtime.ts"
 import * as Transition from "../runtimes/transition.ts"
 import { VersionGate } from "../runtimes/versionGate.ts"
 import * as Reservations from "../transactions/reservations.ts"
+import * as ReaderCount from "../workers/readerCount.ts"
 import * as Timeout from "../workers/statementTimeout.ts"
 import { LogBinding } from "./logBinding.ts"
 import * as Replica from "./openReplica.ts"
@@ -46,6 +48,7 @@ export const id = partId
 interface Options extends Client.Options, Reservations.Options, Monitor.Options {
   readonly file: string
   readonly statementTimeout?: Duration.Input | undefined
+  readonly readers?: number | undefined
   readonly allows?: Allowed | undefined
   readonly maxStatementTimeout?: Duration.Input | undefined
 }
@@ -61,7 +64,8 @@ const sharedReactivity = Effect.gen(function*() {
 })
 
 const openMachine = Effect.fnUntraced(function*(options: Options, runtime: Runtime) {
-  const replica = yield* Replica.open(options.file, yield* Timeout.fromOption(options.statementTimeout), runtime.sqlite)
+  const timeout = yield* Timeout.fromOption(options.statementTimeout)
+  const replica = yield* Replica.open(options.file, timeout, runtime.sqlite, yield* ReaderCount.of(options.readers))
   const { call, health } = replica
   const reactivity = yield* sharedReactivity
   const reservations = yield* Reservations.make(options)
@@ -124,7 +128,8 @@ const open = Effect.fnUntraced(function*(options: Options, runtime: Runtime) {
     const vacuuming = Vacuum.extend(replica.guard?.(local) ?? local, { ...raft, propose }, format)
     yield* Effect.forkScoped(vacuums.run(raft))
     yield* Effect.forkScoped(monitor.run)
-    const backend = statements.wrap(monitor.wrap(yield* reservations.wrap(withProbes(vacuuming, raft), raft, format)))
+    const tracked = statements.wrap(monitor.wrap(yield* reservations.wrap(withProbes(vacuuming, raft), raft, format)))
+    const backend = withLimits(tracked, config)
     const client = yield* Effect.provideService(Client.make(backend, options), Reactivity.Reactivity, reactivity)
     const member = ConfirmedWrites.ofRepeats(Deduplication.memberOf(raft, call, backend, format), mixed)
     Route.members.set(client, member)

@@ -1,8 +1,9 @@
 /** Executes optimistic transactions on the local database. They take no locks and are validated at commit. */
 import { Busy } from "effect-raft/RaftError"
 import * as Effect from "effect/Effect"
+import { Buffer } from "node:buffer"
 import type { Transaction } from "../client/backend.ts"
-import { tooLarge } from "../client/errors.ts"
+import { transactionTooLarge } from "../client/errors.ts"
 import type { Database } from "../database/database.ts"
 import { Conflict, type TransactionState, unknownTransaction } from "../database/openTransaction.ts"
 import type { Outcome, Request } from "../protocol/statement.ts"
@@ -13,9 +14,12 @@ import { GroupCommit } from "./groupCommit.ts"
 /** A lower bound on the size of a statement in the log, in bytes. */
 export const sizeOf = ({ params, sql }: Request): number =>
   params.reduce<number>(
-    (sum, value) => sum + (typeof value === "string" || value instanceof Uint8Array ? value.length : 1),
-    sql.length
+    (sum, value) => sum + (typeof value === "string" || value instanceof Uint8Array ? Buffer.byteLength(value) : 1),
+    Buffer.byteLength(sql)
   )
+
+export const sizeOfAll = (requests: ReadonlyArray<Request>): number =>
+  requests.reduce((sum, request) => sum + sizeOf(request), 0)
 
 /**
  * Whether a statement ends a savepoint. It is exempt from the size limit, so that a nested transaction can always roll
@@ -53,9 +57,7 @@ export class OptimisticExecution {
     return Effect.suspend(() => {
       const size = transaction.size + sizeOf(request)
       if (size > this.#maxBytes && !endsSavepoint(request.sql)) {
-        return Effect.succeed(
-          tooLarge(`the statements of this transaction exceed the maximum of ${this.#maxBytes} bytes`)
-        )
+        return Effect.succeed(transactionTooLarge(this.#maxBytes))
       }
       const finished = this.#finished
       this.#finished = []

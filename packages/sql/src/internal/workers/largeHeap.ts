@@ -17,14 +17,15 @@ export interface LargeHeap {
   readonly maxReplyBytes: number
 }
 
+/** The memory of the machine or container, in bytes. `constrainedMemory` returns 0 if the limit is unknown. */
+export const memoryLimit = (): number => Math.min(totalmem(), process.constrainedMemory?.() || Number.POSITIVE_INFINITY)
+
 /** The large heap is `maxGrowth` times the node's heap limit, but at most `maxMemoryShare` of the available memory. */
 const [maxGrowth, maxMemoryShare] = [8, 0.5] as const
 
 /** The result is never below the node's own limit. */
 export const largeHeapFor = (call?: number): LargeHeap => {
   const normal = getHeapStatistics().heap_size_limit
-  // `constrainedMemory` returns 0 if the limit is unknown.
-  const memory = Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY)
-  const bytes = Math.max(normal, Math.min(normal * maxGrowth, memory * maxMemoryShare))
+  const bytes = Math.max(normal, Math.min(normal * maxGrowth, memoryLimit() * maxMemoryShare))
   return { call, megabytes: Math.floor(bytes / 2 ** 20), maxReplyBytes: defaultLimit }
 }

@@ -176,12 +176,11 @@ class Pool {
     }
   })
 
-  /** A background loop that stops idle readers. It keeps one query reader, because process startup is slow. */
+  /** A background loop that stops idle readers. */
   readonly retire: Effect.Effect<never> = Effect.forever(Effect.delay(
     Effect.suspend(() => {
-      const candidates = this.#readers.filter((reader) => reader !== this.#queryReaders[0])
-      const idle = candidates.filter(({ views, wasUsed, worker }) => !wasUsed && views.size + worker.load === 0)
-      for (const reader of candidates) reader.wasUsed = reader.views.size > 0
+      const idle = this.#readers.filter(({ views, wasUsed, worker }) => !wasUsed && views.size + worker.load === 0)
+      for (const reader of this.#readers) reader.wasUsed = reader.views.size > 0
       this.#queryReaders = this.#queryReaders.filter((reader) => !idle.includes(reader))
       this.#viewReaders = this.#viewReaders.filter((reader) => !idle.includes(reader))
       if (idle.some((reader) => reader === this.#judgeReader)) this.#judgeReader = undefined

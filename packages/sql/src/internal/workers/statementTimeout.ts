@@ -92,7 +92,11 @@ export const timedOut = (millis: number): Rejection => ({
     + "Over HTTP, the route's maxStatementTimeout also applies"
 })
 
+const heapAdvice = "Each call of a date, math or random function uses heap until its statement ends. " +
+  "Process fewer rows per statement, or raise --max-old-space-size"
+
 export const crashed = (cause: string): Rejection => ({
   errcode: 1,
-  message: `the statement crashed SQLite or ran out of memory, and changed nothing (${cause})`
+  message: `the statement crashed SQLite or ran out of memory, and changed nothing (${cause})` +
+    (cause.includes("out of memory") ? `. ${heapAdvice}` : "")
 })

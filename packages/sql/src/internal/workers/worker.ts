@@ -102,8 +102,19 @@ if (sqliteVersion !== nodeSqlite) {
 
 const watchdog = new Watchdog()
 
+/** The bytes received and sent since the last garbage collection. */
+let transferred = 0
+
+/** V8 lets 64 MB of dead buffers accumulate, and does not count the memory of dead prepared statements at all. */
+const collectIfDue = (): void => {
+  if (transferred < 8 * 2 ** 20) return
+  transferred = 0
+  globalThis.gc?.()
+}
+
 /** Writes synchronously, because the next call may never return to the event loop. */
 const write = (frame: Uint8Array): void => {
+  transferred += frame.length
   for (let at = 0; at < frame.length;) at += writeSync(Frames.descriptors.responses, frame, at)
 }
 
@@ -296,7 +307,12 @@ class Server {
 
 try {
   const { serve } = new Server(JSON.parse(encodedRole))
-  new Socket({ fd: Frames.descriptors.calls, writable: false }).on("data", Frames.decoder(serve))
+  const receive = Frames.decoder(serve)
+  new Socket({ fd: Frames.descriptors.calls, writable: false }).on("data", (chunk: Buffer) => {
+    transferred += chunk.length
+    receive(chunk)
+    collectIfDue()
+  })
   send([{ id: 0, value: undefined }])
 } catch (error) {
   send([failureOf(0, error)])

@@ -67,7 +67,7 @@ it.effect("a queued query runs when a reader is free, unless it was interrupted"
     assert.deepStrictEqual(processes.map(({ received }) => received), [["slow"], ["slow", "queued"]])
   }).pipe(Effect.scoped))
 
-it.effect("readers start on demand, and idle ones stop except for one", () =>
+it.effect("readers start on demand, and idle ones stop", () =>
   Effect.gen(function*() {
     const { alive, fork, pool, processes, read } = yield* make
     assert.strictEqual(alive(), 0)
@@ -79,8 +79,9 @@ it.effect("readers start on demand, and idle ones stop except for one", () =>
       assert.deepStrictEqual(yield* view.read(request("fast")), { rows: [] })
     }))
     processes[0]!.respond(processes[0]!.slow!)
-    yield* TestClock.adjust("1 minute")
-    assert.deepStrictEqual([processes.length, alive()], [3, 1])
+    for (let period = 0; period < 4; period++) yield* TestClock.adjust("15 seconds")
+    assert.deepStrictEqual([processes.length, alive()], [3, 0])
+    assert.deepStrictEqual(yield* read("fast"), { rows: [] })
   }).pipe(Effect.scoped))
 
 it.effect("an abandoned statement in a shared process gets 5 seconds, and the other view then fails", () =>

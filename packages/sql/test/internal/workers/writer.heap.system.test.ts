@@ -42,6 +42,7 @@ it.live.each([
     ], { concurrency: 3 })
     assert.include(applied, "10000")
     assert.include(String(trial), "out of memory")
+    assert.include(String(trial), "fewer rows per statement")
     assert.include(next, "10001")
   }).pipe(Effect.scoped))
 

@@ -40,6 +40,9 @@ const internalRequest = { at: 0, seed: "" }
 /** The size of each prepared statement cache. */
 const maxPrepared = 500
 
+/** The maximum total length of the SQL in each cache. A compiled statement takes many times the size of its SQL. */
+const maxPreparedLength = 512 * 1024
+
 /** Increments the schema version and changes nothing else. */
 const changeSchema = `CREATE VIEW ${ownTable}_version AS SELECT 1; DROP VIEW ${ownTable}_version`
 
@@ -508,7 +511,9 @@ export class SqliteConnection {
       return made
     }
     if (isExplained || !isCached) return made
-    if (cache.size >= maxPrepared) cache.clear()
+    let { length } = sql
+    for (const each of cache.keys()) length += each.length
+    if (cache.size >= maxPrepared || length > maxPreparedLength) cache.clear()
     cache.set(sql, made)
     return made
   }

@@ -1,0 +1,109 @@
+import { assert, it } from "@effect/vitest"
+import { Deferred, Effect, Fiber } from "effect"
+import { RaftConfig } from "effect-raft"
+import { Unknown } from "effect-raft/RaftError"
+import { type Backend, type Failure, Transaction } from "../../../src/internal/client/backend.ts"
+import { ClientTransaction } from "../../../src/internal/client/clientTransaction.ts"
+import { withLimits } from "../../../src/internal/client/writeLimits.ts"
+import { encodeV2 } from "../../../src/internal/protocol/commandCodec.ts"
+import { command, request } from "../../OneDatabase.ts"
+
+/** The backend records each write that reaches it, and holds it until `end` completes. */
+const make = (limits: Partial<RaftConfig.Options> = {}) => {
+  const started: Array<string | undefined> = []
+  const end = Deferred.makeUnsafe<void, Failure>()
+  const hold = (sql?: string) => Effect.andThen(Effect.sync(() => started.push(sql)), Deferred.await(end))
+  const unused = () => Effect.die("unused")
+  const inner: Backend = {
+    catchUp: unused,
+    check: unused,
+    forget: unused,
+    read: unused,
+    view: unused,
+    execute: (_, { sql }) => Effect.as(hold(sql), { rows: [] }),
+    commit: ({ steps }) => Effect.as(hold(steps[0]?.sql), { resultSets: [] })
+  }
+  const backend = withLimits(inner, { ...RaftConfig.defaults, ...limits })
+  const write = (sql: string) => fork(backend.commit(command(request(sql))))
+  return { backend, end, started, write, finish: Deferred.succeed(end, undefined) }
+}
+
+const fork = <A, E extends object>(effect: Effect.Effect<A, E>) =>
+  Effect.forkChild(
+    Effect.match(effect, { onSuccess: () => "ok", onFailure: (error) => "_tag" in error && error._tag }),
+    { startImmediately: true }
+  )
+
+const numbers = (length: number) => Array.from({ length }, (_, number) => String(number))
+
+it.effect.each(
+  [
+    ["long SQL", command(request("x".repeat(1000)))],
+    ["multi-byte text", command({ ...request("x"), params: ["€".repeat(10_000)] })],
+    ["many numbers", command({ ...request("x"), params: numbers(1000).map(BigInt) })],
+    ["many statements", command(...numbers(1000).map((sql) => request(sql)))]
+  ] as const
+)("a command with %s starts only if its encoding fits", ([, large]) =>
+  Effect.gen(function*() {
+    const { length } = encodeV2(large)
+    for (const maxCommandBytes of [100, length - 1, length]) {
+      const { backend, finish, started } = make({ maxCommandBytes })
+      yield* finish
+      const isRejected = JSON.stringify(yield* backend.commit(large)).includes(`which is ${maxCommandBytes}`)
+      assert.deepStrictEqual([isRejected, started.length], maxCommandBytes < length ? [true, 0] : [false, 1])
+    }
+  }))
+
+it.effect("an oversized batch in a transaction runs none of its statements", () =>
+  Effect.gen(function*() {
+    const { backend, finish, started } = make({ maxCommandBytes: 100 })
+    yield* finish
+    const batch = new ClientTransaction(backend, new Transaction(false)).executeAll(numbers(99).map((n) => request(n)))
+    assert.include((yield* Effect.flip(batch)).message, "100 bytes")
+    assert.isEmpty(started)
+  }))
+
+it.effect("writes above maxRequests fail at once, and the others start in order, 1024 at a time", () =>
+  Effect.gen(function*() {
+    const { finish, started, write } = make()
+    const fibers = yield* Effect.forEach(numbers(16_384), write)
+    assert.strictEqual(yield* Fiber.join(yield* write("late")), "Busy")
+    assert.lengthOf(started, 1024)
+    yield* finish
+    yield* Effect.forEach(fibers, Fiber.join)
+    assert.deepStrictEqual(started, numbers(16_384))
+  }))
+
+it.effect("writes and transaction statements share maxRequestBytes, and an interrupted write frees its share", () =>
+  Effect.gen(function*() {
+    const { backend, finish, started, write } = make()
+    const large = "x".repeat(2 ** 20)
+    const execute = fork(backend.execute(new Transaction(false), request(large)))
+    const fibers = yield* Effect.forEach(numbers(16), () => write(large))
+    assert.strictEqual(yield* Fiber.join(yield* execute), "Busy")
+    yield* Fiber.interrupt(fibers[15]!)
+    const admitted = yield* execute
+    assert.lengthOf(started, 4)
+    yield* finish
+    assert.strictEqual(yield* Fiber.join(admitted), "ok")
+    assert.lengthOf(started, 16)
+  }))
+
+it.effect("a transaction with a reservation passes the writes that wait for it", () =>
+  Effect.gen(function*() {
+    const { backend, started, write } = make({ maxRequests: 1 })
+    yield* write("waits")
+    const reserved = new Transaction(false, { name: "r", conflicts: 0, lease: 1000 })
+    yield* fork(backend.execute(reserved, request("reserved")))
+    yield* fork(backend.commit(reserved))
+    assert.lengthOf(started, 3)
+  }))
+
+it.effect("in an outage, a waiting write fails as not written", () =>
+  Effect.gen(function*() {
+    const { end, started, write } = make()
+    const fibers = yield* Effect.forEach(numbers(1025), write)
+    yield* Deferred.fail(end, new Unknown({ position: undefined, reason: "timeout" }))
+    assert.deepStrictEqual(yield* Effect.forEach(fibers.slice(-2), Fiber.join), ["Unknown", "Busy"])
+    assert.lengthOf(started, 1024)
+  }))
