@@ -1,31 +1,27 @@
 /** Checks that the schema of an imported database works on the members, and behaves the same on all of them. */
 import { DatabaseSync } from "node:sqlite"
-import { quote } from "../database/catalog.ts"
+import { hasContentOption, quote } from "../database/catalog.ts"
 import { ownTable, tableDenial } from "../determinism/authorizer.ts"
+import { isDeterministic } from "../determinism/errorClassification.ts"
 import { localReadDenial } from "../determinism/unreportedReads.ts"
 import { inexactColumns, inexactDefaultDenial } from "../files/inexactDefault.ts"
 import { tokensOf, unquoted } from "../parsing/scanner.ts"
 import { schemaDenial } from "../semantics/unsupportedSchema.ts"
+import { adviceFor, type Definition, howToEdit, howToRebuild } from "./advice.ts"
 import { isInternal, isReplica } from "./internalTables.ts"
 import { isCausedByContent, listOf, messageOf, Rejection } from "./rejection.ts"
 
-interface Definition {
-  readonly type: string
-  readonly name: string
-  readonly sql: string
-  readonly isVirtual: boolean
-}
-
 /** Selects all definitions except shadow tables, which their virtual table's module manages. */
-const definitionsQuery = `SELECT type, name, rootpage, sql FROM sqlite_schema WHERE sql NOT NULL
+const definitionsQuery = `SELECT type, name, tbl_name AS owner, rootpage, sql FROM sqlite_schema WHERE sql NOT NULL
   AND NOT (type = 'table' AND name IN (SELECT name FROM temp.pragma_table_list WHERE type = 'shadow'))`
 
 const definitionsIn = (database: DatabaseSync): ReadonlyArray<Definition> => {
   const hasInternalTables = isReplica(database)
   return database.prepare(definitionsQuery).all()
-    .map(({ name, rootpage, sql, type }) => ({
+    .map(({ name, owner, rootpage, sql, type }) => ({
       type: String(type),
       name: String(name),
+      owner: String(owner),
       sql: String(sql),
       isVirtual: type === "table" && rootpage === 0
     }))
@@ -65,6 +61,21 @@ export const findUnreadableIndexes = (database: DatabaseSync): ReadonlyArray<str
       database.exec(`DROP TABLE ${terms}`)
     }
   })
+
+/** Compares the FTS5 indexes with their external content, which SQLite's integrity check does not do. */
+export const findStaleIndexes = (database: DatabaseSync): ReadonlyArray<string> =>
+  definitionsIn(database).filter(({ isVirtual, sql }) => isVirtual && hasContentOption(sql))
+    .filter((each) => !isContentless(each)).flatMap(({ name }) => {
+      try {
+        database.exec(`INSERT INTO ${quote(name)} (${quote(name)}, rank) VALUES ('integrity-check', 1)`)
+        return []
+      } catch (error) {
+        if (!isDeterministic(error)) throw error
+        return [
+          `the full-text index ${name} does not match its content. To repair it, run ${howToRebuild(quote(name))}`
+        ]
+      }
+    })
 
 /** The names of the full-text tables whose `content` option is empty. */
 export const contentlessTables = (database: DatabaseSync): ReadonlyArray<string> =>
@@ -132,10 +143,13 @@ const triggerWarningsOf = (database: DatabaseSync, view: string): ReadonlyArray<
     }
   })
 
-/** Detects legacy syntax that SQLite loads from an existing file but cannot recreate, such as double-quoted strings. */
-const creationErrorsOf = (definitions: ReadonlyArray<Definition>): ReadonlyMap<Definition, string> => {
+/** Detects what SQLite loads from an existing file but cannot recreate, such as a `CHECK` with an unknown function. */
+const creationErrorsOf = (
+  definitions: ReadonlyArray<Definition>,
+  isSource: boolean
+): ReadonlyMap<Definition, string> => {
   const errors = new Map<Definition, string>()
-  const empty = new DatabaseSync(":memory:")
+  const empty = new DatabaseSync(":memory:", { enableDoubleQuotedStringLiterals: isSource })
   for (const definition of definitions) {
     if (definition.isVirtual || definition.type !== "table" && definition.type !== "index") continue
     try {
@@ -151,12 +165,13 @@ const creationErrorsOf = (definitions: ReadonlyArray<Definition>): ReadonlyMap<D
 
 /**
  * Throws a `Rejection` that lists the unsupported definitions. Returns only warnings for broken views, because such a
- * view fails only the queries that use it. The connection must enforce foreign keys, as members do.
+ * view fails only the queries that use it. The connection must enforce foreign keys, as members do. The source
+ * may have strings in double quotes, which `quotedStrings.ts` rewrites in the copy.
  */
-export const checkSchema = (database: DatabaseSync): ReadonlyArray<string> => {
+export const checkSchema = (database: DatabaseSync, isSource = false): ReadonlyArray<string> => {
   const definitions = definitionsIn(database)
   if (definitions.length === 0) throw new Rejection("Source", "the database has no tables")
-  const creationErrors = creationErrorsOf(definitions)
+  const creationErrors = creationErrorsOf(definitions, isSource)
   const problems = inexactColumns(database).map(({ column, table }) =>
     `table ${table}, column ${column}: ${inexactDefaultDenial}`
   )
@@ -165,12 +180,14 @@ export const checkSchema = (database: DatabaseSync): ReadonlyArray<string> => {
     const subject = `${definition.type} ${definition.name}`
     const denial = denialOf(definition) ?? creationErrors.get(definition)
     const error = denial === undefined ? compileErrorOf(database, definition) : undefined
-    if (denial !== undefined) problems.push(`${subject}: ${denial}`)
+    const advised = (cause: string) => `${cause}. ${adviceFor(definition, cause, definitions)}`
+    if (denial !== undefined) problems.push(`${subject}: ${advised(denial)}`)
     else if (error !== undefined && definition.type === "view") warnings.push(`queries on ${subject} fail: ${error}`)
-    else if (error !== undefined) problems.push(`${subject}, or an index, trigger or foreign key of it: ${error}`)
-    else if (definition.type === "view") warnings.push(...triggerWarningsOf(database, definition.name))
+    else if (error !== undefined) {
+      problems.push(`${subject}, or an index, trigger or foreign key of it: ${advised(error)}`)
+    } else if (definition.type === "view") warnings.push(...triggerWarningsOf(database, definition.name))
   }
   if (problems.length === 0) return warnings
-  const advice = "the schema cannot be replicated. Change or drop these in a copy of the file, and import the copy"
-  throw new Rejection("Schema", `${advice}:${listOf(problems)}`)
+  const advice = "the schema cannot be replicated. Change these in a copy of the file, and import the copy"
+  throw new Rejection("Schema", `${advice}:${listOf(problems)}\n${howToEdit}`)
 }

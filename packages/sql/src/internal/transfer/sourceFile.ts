@@ -77,7 +77,7 @@ export const withSource = <A>(path: string, read: (database: DatabaseSync) => A)
   }
   const url = pathToFileURL(file)
   url.search = parameter
-  const database = new DatabaseSync(url, { readOnly: true, timeout })
+  const database = new DatabaseSync(url, { readOnly: true, timeout, enableDoubleQuotedStringLiterals: true })
   const main = openSync(file, "r")
   try {
     // Use exclusive mode, in which SQLite keeps the WAL index in memory instead of creating a -shm file.

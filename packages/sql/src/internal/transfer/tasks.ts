@@ -11,10 +11,12 @@ import { inexactIndexes } from "../files/inexactDefault.ts"
 import { type Check, findCorruption, findingsOf, isCorruption, uncheckedTable } from "../files/integrity.ts"
 import { findTruncation } from "../files/truncation.ts"
 import { findVersion1Dependencies } from "../legacy/format1/upgradeCheck.ts"
+import { howToCorrect, howToRepairIndex } from "./advice.ts"
 import { addInternalTables, isDiverged, isReplica, markAsReplicated, removeInternalTables } from "./internalTables.ts"
+import { requoteStrings } from "./quotedStrings.ts"
 import { isCausedByContent, listOf, maxListed, messageOf, type Reason, Rejection } from "./rejection.ts"
 import { assertSameRowIds } from "./renumberedRows.ts"
-import { checkSchema, contentlessTables, findUnreadableIndexes } from "./schemaCheck.ts"
+import { checkSchema, contentlessTables, findStaleIndexes, findUnreadableIndexes } from "./schemaCheck.ts"
 import { withSource } from "./sourceFile.ts"
 import { findWrongTypes } from "./wrongTypes.ts"
 
@@ -30,7 +32,8 @@ const attempt = (task: () => ReadonlyArray<string>): TaskResult => {
     if (error instanceof Rejection) return { reason: error.reason, detail }
     // 11 is `SQLITE_CORRUPT`, which includes a corrupt virtual table.
     if (isCorruption(error) || (errcodeOf(error) & 0xff) === 11) {
-      return { reason: "Corrupt", detail: `the database is corrupt: ${detail}` }
+      const advice = isCorruption(error) ? "" : `. ${howToRepairIndex}`
+      return { reason: "Corrupt", detail: `the database is corrupt: ${detail}${advice}` }
     }
     return { reason: isCausedByContent(error) ? "Schema" : "Failed", detail }
   }
@@ -82,6 +85,13 @@ const reindex = (database: DatabaseSync) =>
 
 const cannotRebuild = ({ cause, name }: { readonly cause: string; readonly name: string }): Rejection =>
   new Rejection("Schema", `the index ${name} cannot be rebuilt: ${cause}`)
+
+const reindexAll = (database: DatabaseSync): void => {
+  const [broken] = reindex(database)
+  if (broken === undefined) return
+  const fix = broken.sql === undefined ? "correct the rows" : `run \`DROP INDEX ${quote(broken.name)};\``
+  throw cannotRebuild({ ...broken, cause: `${broken.cause}. In a copy, ${fix}, and import the copy` })
+}
 
 /** Returns the findings of an integrity check. It ignores `CHECK` violations, which are not corruption. */
 const problemsIn = (database: DatabaseSync, check: Check): ReadonlyArray<string> => {
@@ -150,8 +160,8 @@ const assertImportable = (database: DatabaseSync): ReadonlyArray<string> => {
   if (problems.length === 0) return findings
   throw new Rejection(
     "Corrupt",
-    "the database fails PRAGMA integrity_check. In a copy, correct the values or rebuild the full-text index, "
-      + `run REINDEX, and import the copy:${listOf(problems)}`
+    `the database fails PRAGMA integrity_check. Correct these in a copy, and import the copy:${listOf(problems)}\n`
+      + howToCorrect
   )
 }
 
@@ -174,7 +184,7 @@ export class TransferTasks {
   copySource(source: string, target: string): TaskResult {
     return attempt(() =>
       withSource(source, (database) => {
-        checkSchema(database)
+        checkSchema(database, true)
         assertPagesIntact(database)
         compactInto(database, target)
         using(target, (copy) => assertSameRowIds(database, copy))
@@ -185,20 +195,21 @@ export class TransferTasks {
 
   /** Checks the copy of an application's database, whose schema may have changed since `copySource` checked it. */
   checkCopy(file: string): TaskResult {
-    return attempt(() =>
-      using(file, (database) => {
-        const warnings = [...checkSchema(database), ...isDiverged(database) ? [divergedWarning] : []]
+    return attempt(() => {
+      const requoted = requoteStrings(file)
+      return using(file, (database) => {
+        const warnings = [...requoted, ...checkSchema(database), ...isDiverged(database) ? [divergedWarning] : []]
         // Rebuild the computed indexes, because the application's SQLite version may have computed different entries.
-        const [broken] = reindex(database)
-        if (broken !== undefined) throw cannotRebuild(broken)
+        reindexAll(database)
         return [
           ...warnings,
           ...formatWarnings(database),
           ...assertImportable(database),
+          ...findStaleIndexes(database),
           ...foreignKeyWarnings(database)
         ]
       })
-    )
+    })
   }
 
   /** Turns a plain database into a replica that has applied `position`. */
@@ -207,8 +218,7 @@ export class TransferTasks {
       using(file, (database) => {
         removeInternalTables(database)
         addInternalTables(database, position)
-        const [broken] = reindex(database)
-        if (broken !== undefined) throw cannotRebuild(broken)
+        reindexAll(database)
       })
       using(file, markAsReplicated)
       return []

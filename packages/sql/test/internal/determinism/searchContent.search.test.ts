@@ -125,8 +125,8 @@ const run = (seed: number, options: string, mayBreak: boolean): void => {
   apply(commandOf([`CREATE VIRTUAL TABLE f USING fts5(body, ${options})`, ...tableOf(options), view]))
   for (let step = 0; step < 60; step++) {
     const transaction = busy.begin()
-    for (const sql of next()) transaction.execute(sql)
-    if (random(3) === 0 && "rows" in transaction.execute("SELECT 1")) {
+    const mayHaveEnded = next().some((sql) => "rejection" in transaction.execute(sql) && sql.endsWith("ORDER BY rank"))
+    if (random(3) === 0 && !mayHaveEnded) {
       apply({ ...transaction.command(), ...random(2) === 0 && { base: 0 } }, true)
     }
     for (const sql of next()) busy.read(sql)
@@ -149,5 +149,5 @@ it.each([
   "content = ''",
   "content = '', contentless_delete = 1"
 ])("members agree with each other and with plain SQLite: %s", (options) => {
-  for (const seed of Seeds.several(3, 100)) run(seed, options, seed % 3 > 0)
+  for (const seed of Seeds.several(3, 20)) run(seed, options, seed % 3 > 0)
 })

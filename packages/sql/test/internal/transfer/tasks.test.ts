@@ -165,11 +165,9 @@ describe("an import", () => {
     ["CREATE TABLE effect_raft (a)", "table effect_raft: names that start with effect_raft"],
     ["CREATE VIRTUAL TABLE pages USING dbstat", "table pages: the table dbstat is different on each node"],
     ["CREATE INDEX i ON t (custom(a))", "index i: no such function: custom"],
-    ["CREATE TABLE u (a CHECK (a <> \"text\"))", "table u: no such column: \"text\""],
     ["CREATE TABLE u (a DEFAULT (custom(1)))", "unknown function: custom()"],
     ["CREATE TABLE u (a CHECK (custom(a)))", "custom"],
     ["CREATE TRIGGER g AFTER UPDATE OF a ON t BEGIN SELECT custom(1); END", "table t, or an index, trigger"],
-    ["CREATE TRIGGER g AFTER DELETE ON t BEGIN SELECT \"text\"; END", "no such column"],
     ["CREATE TABLE u (a REFERENCES t (a))", "foreign key mismatch"],
     [
       "CREATE TABLE u (a COLLATE RTRIM); UPDATE sqlite_schema SET sql = replace(sql, 'RTRIM', 'ICU')",
