@@ -121,8 +121,8 @@ export const cancel = (operator: Operator.Connected, node: string, id: string): 
   call(operator, node, Operations.cancel, id)
 
 /**
- * Makes every member hash all its rows. One of `nodes` proposes the command. Returns the command's log index,
- * for `hashAt`. Both writes and this call wait for one scan of the database, so give the call a timeout.
+ * Makes every member hash all its rows. One of `nodes` proposes a command for each key range, and SQL requests run
+ * between the ranges. Returns the log index of the first range, for `hashAt`. The call lasts for the whole scan.
  *
  * @category comparison
  * @since 0.1.0
@@ -136,7 +136,7 @@ export const hashRows = Effect.fnUntraced(function*(
 })
 
 /**
- * Returns a member's hash from `hashRows`, or null if the member has no hash: it skipped that position by restoring a
+ * Returns a member's hash from `hashRows`, or null if the member has no hash: it skipped a range by restoring a
  * snapshot, or it has restarted since. The call waits for as long as the member is behind, so give it a timeout.
  *
  * @category comparison

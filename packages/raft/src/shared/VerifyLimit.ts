@@ -1,7 +1,4 @@
 /** The size limit for routine runs of `Repair.verify`. */
 
-/**
- * All writes wait while a command hashes the whole state. After a routine event (a restart or a snapshot install), a
- * single command may therefore hash at most this many bytes.
- */
+/** A state of up to this many bytes is small: a scan of it is short enough to need no scheduling or warning. */
 export const maxRoutineBytes = 16 * 1024 * 1024

@@ -36,7 +36,7 @@ export const parameters = {
   ),
   skipsCompare: Flag.Boolean("skip-compare").pipe(
     Flag.withDescription(
-      "Let --keep delete backups without first comparing the members' SQL rows, which delays SQL requests by one scan"
+      "Let --keep delete backups without first comparing the members' SQL rows"
     ),
     Flag.withDefault(false)
   ),

@@ -11,7 +11,7 @@ import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import type { Cluster } from "../connection/connect.ts"
 import * as PollNodes from "../connection/pollNodes.ts"
-import { judge, type MemberHash, seeAlarms } from "../console/compare.ts"
+import { judge, type MemberHash, scanTimeout, seeAlarms } from "../console/compare.ts"
 import * as DataMembers from "../console/dataMembers.ts"
 import { sqlPart } from "../sql/recoveryReach.ts"
 
@@ -39,9 +39,6 @@ const failed = (reason: string): Comparison => ({ _tag: "Failed", reason })
 const unsupported = (reason: string): Comparison => ({ _tag: "Unsupported", reason })
 
 export const ofDirectory = unsupported("only a network backup can compare them")
-
-/** How long to wait for the first member's scan. */
-const scanTimeout = "30 minutes"
 
 /** The other members get twice the duration of the first scan, plus this many milliseconds. */
 const catchUpMillis = 20_000

@@ -1,5 +1,6 @@
-/** `effect-raft compare`: compares all rows of all members at one log position. */
+/** `effect-raft compare`: compares all rows of all members. */
 import * as Command from "effect/cli/Command"
+import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Connect from "../connection/connect.ts"
 import * as Timeout from "../flags/timeout.ts"
@@ -52,8 +53,12 @@ const passed = "it has passed the entry by a snapshot or a restart. Run the comm
 
 const notCompared = (reason: string) => new Failure({ code: 2, sentence: `The comparison failed: ${reason}` })
 
-const unfinished = "Not compared: the scan has not finished within --timeout. The members continue it. "
-  + "Afterwards, run the command again with a longer --timeout"
+const unfinished = "Not compared: the scan has not finished within --timeout"
+
+export const scanTimeout = "360 minutes"
+
+/** How long to wait for a member that is behind, in milliseconds: a minute, plus twice the duration of the scan. */
+const catchUpMillis = (scan: Duration.Duration): number => 60_000 + 2 * Duration.toMillis(scan)
 
 /**
  * Selects the tables that members do not hash:
@@ -83,11 +88,14 @@ const findUnhashed = Effect.fnUntraced(function*(cluster: Connect.Cluster, nodes
 const collect = Effect.fnUntraced(function*(cluster: Connect.Cluster, limit: number) {
   const { hashAt, hashRows, StatementTimeout } = yield* DataMembers.loadSqlOperator
   const nodes = yield* DataMembers.find(cluster)
-  const unhashed = yield* Effect.provideService(findUnhashed(cluster, nodes), StatementTimeout, limit)
-  const index = yield* Effect.mapError(
+  const unhashed = yield* Effect.provideService(findUnhashed(cluster, nodes), StatementTimeout, Math.min(limit, 60_000))
+  const [elapsed, index] = yield* Effect.mapError(
     hashRows(cluster.operator, nodes),
     (error) => notCompared(DataMembers.describe(error))
-  ).pipe(Effect.timeoutOrElse({ duration: limit, orElse: () => new Failure({ code: 1, sentence: unfinished }) }))
+  ).pipe(
+    Effect.timeoutOrElse({ duration: limit, orElse: () => new Failure({ code: 1, sentence: unfinished }) }),
+    Effect.timed
+  )
   // Find the members again, because the node that responded the first time may have had an outdated membership.
   const ids = new Set([...yield* DataMembers.find(cluster)].sort())
   const hashOf = (id: string): Effect.Effect<MemberHash> =>
@@ -97,8 +105,8 @@ const collect = Effect.fnUntraced(function*(cluster: Connect.Cluster, limit: num
         onFailure: (error) => ({ id, error: DataMembers.describe(error) })
       }),
       Effect.timeoutOrElse({
-        duration: limit,
-        orElse: () => Effect.succeed({ id, error: "it has not reached the entry within --timeout" })
+        duration: Math.min(limit, catchUpMillis(elapsed)),
+        orElse: () => Effect.succeed({ id, error: "it has not finished the scan in time" })
       })
     )
   return { index, unhashed, members: yield* Effect.forEach(ids, hashOf, { concurrency: "unbounded" }) }
@@ -108,7 +116,7 @@ export const command = Command.make(
   "compare",
   {
     json: Output.flag,
-    timeout: Timeout.flag("How long to wait for the scan, and then for members that are behind"),
+    timeout: Timeout.flag("How long to wait for the scan", scanTimeout),
     ...Connect.flags
   },
   Effect.fnUntraced(function*({ json, timeout, ...connection }) {
@@ -125,8 +133,8 @@ export const command = Command.make(
 ).pipe(
   Command.withShortDescription("Compare all SQL rows of all members"),
   Command.withDescription(
-    "Makes every member hash all rows of its SQL database at one log position, and names the members that differ. "
-      + "SQL requests wait for one scan of the database. Exit codes: 0 all members are equal, 1 a member differs or "
+    "Makes every member hash all rows of its SQL database, range by range, and names the members that differ. "
+      + "SQL requests continue, unless a member runs 0.5.0. Exit codes: 0 all members are equal, 1 a member differs or "
       + "was not compared, 2 the comparison could not start."
   )
 )

@@ -5,7 +5,7 @@ import * as Effect from "effect/Effect"
 import type { SqlError } from "effect/sql"
 import { escaped, escapedLines } from "../terminal/escape.ts"
 import * as Formats from "./formats.ts"
-import { type OutputFailed, type Streams, write } from "./streams.ts"
+import { type OutputFailed, Streams, write } from "./streams.ts"
 
 export class InvalidCommand extends Data.TaggedError("InvalidCommand")<{ readonly message: string }> {}
 
@@ -66,6 +66,7 @@ export class Runner {
   readonly session: Session
   readonly #output: Streams["output"]
   #print: Formats.Printer
+  readonly #announced = new Set<string>()
 
   constructor(session: Session, format: Formats.Name, output: Streams["output"]) {
     this.session = session
@@ -77,9 +78,19 @@ export class Runner {
 
   run({ kind, text }: Item): Effect.Effect<void, RunError> {
     const { session } = this
-    if (kind === "statement") return session.run(text, this.onRows)
+    if (kind === "statement") return Effect.andThen(this.#announce(text), session.run(text, this.onRows))
     if (kind === "dot") return Effect.suspend(() => this.#runDot(text))
     return { begin: session.begin, commit: session.commit, rollback: session.rollBack }[kind]
+  }
+
+  /** Prints each notice once, because a script may create many indexes. */
+  #announce(statement: string): Effect.Effect<void> {
+    return Streams.use(({ prompts }) => {
+      const notice = this.session.noticeOf(statement)
+      if (notice === undefined || this.#announced.has(notice)) return Effect.void
+      this.#announced.add(notice)
+      return Effect.ignore(write(prompts, `Note: ${notice}.\n`))
+    })
   }
 
   #runDot(text: string): Effect.Effect<void, RunError> {

@@ -4,9 +4,7 @@ import * as Flag from "effect/cli/Flag"
 import * as Effect from "effect/Effect"
 import { Failure } from "../terminal/failure.ts"
 
-const defaultTimeout = "60 s"
-
-export const flag = (description: string) =>
+export const flag = (description: string, defaultTimeout = "60 s") =>
   Flag.String("timeout").pipe(
     Flag.withMetavar("TIME"),
     Flag.withDescription(`${description}, such as 90s or 5min (default: ${defaultTimeout})`),

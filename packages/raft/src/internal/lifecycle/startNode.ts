@@ -192,7 +192,7 @@ const exportChunk = (
   })
 
 const watchStuck = (
-  { alarms, current, tail }: NodeContext,
+  { alarms, current, record, tail }: NodeContext,
   storage: Storage["Service"],
   stuck: StuckEntries | undefined,
   parts: StuckEntry.Options["parts"]
@@ -201,6 +201,7 @@ const watchStuck = (
     stuck,
     parts,
     alarms,
+    record,
     storage,
     tail,
     commit: () => current.state.commit,

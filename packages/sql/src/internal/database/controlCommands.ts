@@ -1,5 +1,6 @@
 /** Applies the commands that have no statements. The caller provides the SQLite transaction. */
 import type { RowHash } from "../divergence/rowHash.ts"
+import { endsScan } from "../protocol/commandCodec.ts"
 import type { ControlCommand, Reply } from "../protocol/statement.ts"
 import type { AppliedIndex } from "./appliedIndex.ts"
 import type { CommitTable } from "./commitTable.ts"
@@ -21,6 +22,7 @@ export const changesData = ({ kind }: ControlCommand): boolean => kind === "upgr
 
 /** `index` is the command's log index. */
 export const apply = ({ appliedIndex, commits, rows }: Target, command: ControlCommand, index: number): Reply => {
+  if (endsScan(command)) appliedIndex.isUnverified = false
   switch (command.kind) {
     // The skip command has no effect at its own index, only when `Database` runs it in place of the skipped entry.
     case "skip": {
@@ -32,7 +34,6 @@ export const apply = ({ appliedIndex, commits, rows }: Target, command: ControlC
       return firstReply ?? skipped
     }
     case "verify":
-      appliedIndex.isUnverified = false
       return { resultSets: [{ rows: [{ hash: rows.ofDatabase() }] }] }
     case "verifyRange":
       return { resultSets: [{ rows: rows.ofRange(command) }] }

@@ -6,11 +6,9 @@
  * member. The file is not treated as damaged, because the external transaction may be harmless, or may have run on
  * every member.
  */
-import type { Raft } from "effect-raft/Raft"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import type { Options } from "./confirmedWrites.ts"
-import { verifyAtOnce } from "./rangeVerify.ts"
 
 /** The delay before each comparison of all rows, in milliseconds. It doubles while the file keeps changing. */
 const [firstDelay, maxDelay] = [100, 60_000] as const
@@ -34,11 +32,9 @@ export class ExternalWrites {
    * Compares all rows after each external write. Format version 1 has no command for that comparison, so the file stays
    * suspect until the upgrade.
    */
-  run(raft: Pick<Raft["Service"], "propose">, { awaitAgreement, format }: Options): Effect.Effect<never> {
-    const compare = Effect.orElseSucceed(
-      Effect.andThen(Effect.suspend(() => verifyAtOnce(raft)), awaitAgreement),
-      () => false
-    )
+  run<E>(scan: Effect.Effect<unknown, E>, { awaitAgreement, format }: Options): Effect.Effect<never> {
+    // The scan dies if the database is being replaced.
+    const compare = Effect.catchCause(Effect.andThen(scan, awaitAgreement), () => Effect.succeed(false))
     return Effect.forever(Effect.gen({ self: this }, function*() {
       yield* this.#isSuspect.await
       yield* Effect.logWarning(warning)

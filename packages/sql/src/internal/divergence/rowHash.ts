@@ -1,7 +1,7 @@
 /**
  * Hashes rows exactly: all rows of the database, a key range, or the rows that one command writes.
  *
- * The hash is a sum over rows, so it does not depend on the order in which a SQLite version visits them. Written rows
+ * Rows in no key order are summed, so that it does not matter in which order a SQLite version visits them. Written rows
  * are collected by temporary triggers, because SQLite's session extension ignores tables without a primary key.
  */
 import { hash } from "node:crypto"
@@ -13,8 +13,9 @@ import type { ControlFields, Value } from "../protocol/statement.ts"
 import { written } from "../protocol/valueCodec.ts"
 import { storedColumns, tablesOf } from "./contentSample.ts"
 import { cursorColumns, type KeyColumn, keyOf, queriesAfter, rowIdName } from "./keyRange.ts"
+import { rowText, textOf } from "./rowText.ts"
 
-/** The SQL function that adds its arguments to the sum. It returns NULL, so it reveals nothing to applications. */
+/** The SQL function that adds its arguments to the sum. To applications it returns NULL, so it reveals nothing. */
 const add = rowHasher
 
 /**
@@ -22,6 +23,15 @@ const add = rowHasher
  * arguments.
  */
 const maxColumns = 60
+
+const chunksOf = <A>(columns: ReadonlyArray<A>): ReadonlyArray<ReadonlyArray<A>> =>
+  Array.from(
+    { length: Math.ceil(columns.length / maxColumns) },
+    (_, at) => columns.slice(at * maxColumns, (at + 1) * maxColumns)
+  )
+
+/** The text of a range is replaced by its hash whenever it exceeds this length. */
+const maxTextLength = 64 * 1024
 
 /**
  * Selects the shadow tables that hold the rows of full-text tables. Full-text indexes are left out, because they may
@@ -91,10 +101,17 @@ export class RowHash {
   #sum = 0n
   /** The bytes hashed in the current range, plus `callBytes` per call. */
   #bytes = 0
+  /** The rows of the current range, while they are read with `rowText`. */
+  #text: string | undefined
 
   constructor(connection: SqliteConnection) {
     this.#connection = connection
     connection.database.function(add, { varargs: true, useBigIntArguments: true }, (...values) => {
+      if (this.#text !== undefined) {
+        const [value = null] = values
+        if (value instanceof Uint8Array) this.#bytes += value.length
+        return textOf(value)
+      }
       const bytes = written((writer) => values.forEach((value) => writer.value(normalized(value))))
       this.#sum = BigInt.asUintN(64, this.#sum + hash("sha256", bytes, "buffer").readBigUInt64LE())
       this.#bytes += bytes.length + callBytes
@@ -102,7 +119,7 @@ export class RowHash {
     })
   }
 
-  /** The hash of all rows of all application tables. */
+  /** The hash of all rows of all application tables, for the `verify` command of 0.5.0. */
   ofDatabase(): string {
     this.#emptyCache()
     return this.ofTables(comparedTables(this.#connection))
@@ -127,15 +144,37 @@ export class RowHash {
 
   #addRange(table: Table, { after, maxBytes, maxKeyBytes }: ControlFields["verifyRange"]): ReadonlyArray<Value> {
     const [source, key] = this.#orderedSource(table)
-    const select = `SELECT ${[this.#selectList(table), ...cursorColumns(key, maxKeyBytes)].join()} FROM ${source}`
-    for (const [clauses, values] of queriesAfter(key, after)) {
-      for (const row of this.#connection.iterate(`${select} ${clauses}`, ...values)) {
-        if (this.#bytes < maxBytes || key.length === 0) continue
-        const cursor = key.map((_, at) => row[`k${at}`] ?? null)
-        if (!cursor.includes(null)) return cursor
+    const texts = this.#connection.version >= 5 && key.length > 0 ? this.#texts(table, key) : []
+    const names = texts.map((_, at) => `x${at}`)
+    const list = texts.length > 0 ? texts.map((text, at) => `${text} AS ${names[at]}`) : [this.#selectList(table)]
+    const select = `SELECT ${[...list, ...cursorColumns(key, maxKeyBytes)].join()} FROM ${source}`
+    if (texts.length > 0) this.#text = ""
+    try {
+      for (const [clauses, values] of queriesAfter(key, after)) {
+        for (const row of this.#connection.iterate(`${select} ${clauses}`, ...values)) {
+          for (const name of names) this.#addText(String(row[name]))
+          if (this.#bytes < maxBytes || key.length === 0) continue
+          const cursor = key.map((_, at) => row[`k${at}`] ?? null)
+          if (!cursor.includes(null)) return cursor
+        }
       }
+      return []
+    } finally {
+      if (this.#text !== undefined) this.#sum = hash("sha256", this.#text, "buffer").readBigUInt64LE()
+      this.#text = undefined
     }
-    return []
+  }
+
+  /** The expressions that together encode a row, including its row ID. */
+  #texts({ name, wr }: Table, key: ReadonlyArray<KeyColumn>): ReadonlyArray<string> {
+    const stored = storedColumns(this.#connection, String(name)).map((column) => `t.${column}`)
+    return chunksOf([...wr === 1 ? [] : key.map(({ sql }) => sql), ...stored]).map(rowText)
+  }
+
+  #addText(text: string): void {
+    this.#bytes += text.length + callBytes
+    const all = `${this.#text};${text}`
+    this.#text = all.length > maxTextLength ? hash("sha256", all) : all
   }
 
   /** A table's `FROM` clause and key. An R*Tree has no key order, so its shadow table supplies the row IDs. */
@@ -217,9 +256,6 @@ export class RowHash {
       `CASE typeof(${value}) WHEN 'text' THEN CAST(${value} AS BLOB) ELSE ${value} END`
     ])
     const label = [`x'${Buffer.from(`${event} ${name}`).toString("hex")}'`, wr === 1 ? "NULL" : `${row}_rowid_`]
-    return Array.from(
-      { length: Math.ceil(values.length / maxColumns) },
-      (_, at) => [...label, String(at), ...values.slice(at * maxColumns, (at + 1) * maxColumns).flat()]
-    )
+    return chunksOf(values).map((chunk, at) => [...label, String(at), ...chunk.flat()])
   }
 }

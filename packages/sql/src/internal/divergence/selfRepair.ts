@@ -3,14 +3,16 @@
  * snapshot. See `StateMachine.Repair`.
  */
 import type { Raft } from "effect-raft/Raft"
+import { Busy } from "effect-raft/RaftError"
 import * as Text from "effect-raft/shared/Text"
 import { maxRoutineBytes } from "effect-raft/shared/VerifyLimit"
-import type { KeptState, RepairControl, StateMachine, VerifyPlan } from "effect-raft/StateMachine"
+import type { KeptState, RepairControl, StateMachine } from "effect-raft/StateMachine"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Latch from "effect/Latch"
 import * as Stream from "effect/Stream"
+import type { Failure } from "../client/backend.ts"
 import { logSetAside } from "../replica/logSetAside.ts"
 import type { Replica } from "../replica/replica.ts"
 import * as RangeVerify from "./rangeVerify.ts"
@@ -28,11 +30,15 @@ const withOutcomes = ({ bytes, form }: KeptState, call: Replica["call"]): KeptSt
   return { form, ready: Fiber.join(reading), bytes: () => [...bytes(), Text.encode(outcomes)] }
 }
 
+type Node = RangeVerify.Options & { readonly raft: Pick<Raft["Service"], "status"> }
+
+const replaced = new Busy({ kind: "Unavailable", retryAfter: 250, reason: "a snapshot has replaced the database" })
+
 export class SelfRepair {
   readonly #call: Replica["call"]
   readonly #hasFile: boolean
   readonly #needsSample = Latch.makeUnsafe()
-  readonly #node = Deferred.makeUnsafe<RangeVerify.Options>()
+  readonly #node = Deferred.makeUnsafe<Node>()
   #restores = 0
   #isTied: (() => boolean) | undefined
   control: RepairControl | undefined
@@ -47,22 +53,15 @@ export class SelfRepair {
     this.control?.awaitAgreement ?? Effect.succeed(false)
   )
 
-  /**
-   * See `Repair.verify`. Compares all rows, because samples can miss wrong rows. Format version 1 has no command for
-   * that comparison.
-   */
-  readonly verify: Effect.Effect<boolean> = Effect.gen({ self: this }, function*() {
+  /** Compares all rows, because samples can miss wrong rows. Format version 1 has no command for that comparison. */
+  readonly compare: (key?: string) => Effect.Effect<void, Failure> = Effect.fnUntraced({ self: this }, function*(key) {
     const node = yield* Deferred.await(this.#node)
-    if ((yield* this.#call("format")).version === 1) return true
+    if ((yield* this.#call("format")).version === 1) return
     const restores = this.#restores
+    yield* RangeVerify.verify(node, key)
     // If a restore has replaced the database meanwhile, the cursors may have skipped rows.
-    return (yield* RangeVerify.verify(node)) && restores === this.#restores
+    if (restores !== this.#restores) return yield* replaced
   })
-
-  /** See `Repair.planVerify`. */
-  readonly planVerify: Effect.Effect<VerifyPlan> = RangeVerify.logPostponed(
-    Effect.flatMap(Deferred.await(this.#node), RangeVerify.plan)
-  )
 
   /**
    * Makes the current restore set the database aside, if it is tied or may be the last copy that is independent of the
@@ -76,23 +75,14 @@ export class SelfRepair {
   })
 
   /**
-   * Wraps `propose` for commands that only start a comparison. A follower with `forwards: false` cannot propose them,
-   * so the leader compares all rows instead, if `isAffordable` allows that scan.
+   * Wraps an effect that only starts a comparison. A follower with `forwards: false` cannot propose commands, so the
+   * leader compares all rows instead, if `isAffordable` allows that scan.
    */
-  orVerifyOnLeader(
-    { propose }: Pick<Raft["Service"], "propose">,
-    isAffordable = () => true
-  ): Pick<Raft["Service"], "propose"> {
-    return {
-      propose: (command) =>
-        Effect.catchTag(propose(command), "NotLeader", (error) => {
-          const verify = isAffordable() ? this.control?.verifyOnLeader : undefined
-          return Effect.flatMap(
-            verify ?? Effect.succeed(false),
-            (isApplied) => isApplied ? Effect.void : Effect.fail(error)
-          )
-        })
-    }
+  orVerifyOnLeader(start: Effect.Effect<unknown, Failure>, isAffordable = () => true): Effect.Effect<unknown, Failure> {
+    return Effect.catchTag(start, "NotLeader", (error) => {
+      const verify = isAffordable() ? this.control?.verifyOnLeader : undefined
+      return Effect.filterOrFail(verify ?? Effect.succeed(false), (isApplied) => isApplied, () => error)
+    })
   }
 
   extend(machine: StateMachine["Service"]): StateMachine["Service"] {
@@ -132,12 +122,13 @@ export class SelfRepair {
   }
 
   /** Triggers a comparison after each rebuild, and at startup if the file `hadContent`. */
-  run(node: RangeVerify.Options, hadContent: boolean, diskBytes: () => number): Effect.Effect<never> {
+  run(node: Node, hadContent: boolean, diskBytes: () => number): Effect.Effect<never> {
     Deferred.doneUnsafe(this.#node, Effect.succeed(node))
     if (hadContent) this.#needsSample.openUnsafe()
     const next = Effect.andThen(this.#needsSample.await, this.#needsSample.close)
     // If the database is too large to scan, the comparison waits for the next write's sample.
-    const sampler = this.orVerifyOnLeader(node.raft, () => diskBytes() <= maxRoutineBytes)
+    const sampler = (command: Uint8Array) =>
+      this.orVerifyOnLeader(node.raft.propose(command), () => diskBytes() <= maxRoutineBytes)
     return Effect.forever(Effect.andThen(next, StartupSample.request(sampler, node.awaitTurn)))
   }
 }

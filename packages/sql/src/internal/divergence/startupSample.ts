@@ -2,15 +2,14 @@
  * Triggers a divergence check when a node starts with an existing file, which another process may have modified. Only
  * commands take samples, so the node proposes a no-op command.
  */
-import type { Raft } from "effect-raft/Raft"
 import * as Effect from "effect/Effect"
 import { encode } from "../protocol/commandCodec.ts"
 
 /** The delay before each attempt, in milliseconds. At most one sample is taken per second. */
 const delay = 1000
 
-export const request = (
-  { propose }: Pick<Raft["Service"], "propose">,
+export const request = <E>(
+  propose: (command: Uint8Array) => Effect.Effect<unknown, E>,
   awaitTurn: Effect.Effect<void>
 ): Effect.Effect<void> =>
   Effect.flatMap(awaitTurn, () => propose(encode({ base: 0, ignoresForeignKeys: false, steps: [] }))).pipe(

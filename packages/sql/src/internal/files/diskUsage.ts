@@ -20,10 +20,15 @@ export const diskUsage = (file: string): number => {
 
 const inMebibytes = (bytes: number): string => `${Math.floor(bytes / 1024 / 1024)} MiB`
 
+/** The free space on the database's volume. */
+export const freeBytes = (file: string): number => {
+  const { bavail, bsize } = statfsSync(dirname(file))
+  return bavail * bsize
+}
+
 /** Returns a warning if the database's volume cannot take the second copy that a restore or `VACUUM` writes. */
 export const lackOfSpace = (file: string): string | undefined => {
-  const { bavail, bsize } = statfsSync(dirname(file))
-  const [free, needed] = [bavail * bsize, sizeOfFile(file) + sizeOfFile(`${file}-wal`) + reserve]
+  const [free, needed] = [freeBytes(file), sizeOfFile(file) + sizeOfFile(`${file}-wal`) + reserve]
   return free >= needed
     ? undefined
     : `the disk of ${file} is almost full: ${inMebibytes(free)} free, and another copy of the database needs ${

@@ -1,8 +1,11 @@
 /** Finds the members that may run 0.4.0, which stops applying at any command that is not encoded in version 1. */
 import * as Effect from "effect/Effect"
 
-/** The peer metadata that 0.5.0 reads. It is frozen: new behaviour depends on the cluster's feature level. */
-export const attributes = { "sql-format": "4", "sql-vacuum": "1", "sql-verify-range": "1" }
+/**
+ * The peer metadata that 0.5.0 reads, and `sql-compare`, which 0.5.0 lacks. New replicated behaviour depends on the
+ * cluster's feature level instead.
+ */
+export const attributes = { "sql-format": "4", "sql-vacuum": "1", "sql-verify-range": "1", "sql-compare": "1" }
 
 interface Member {
   readonly id: string
@@ -16,6 +19,17 @@ export interface Members {
   >
   readonly peers: Effect.Effect<ReadonlyArray<Member & { readonly attributes: Readonly<Record<string, string>> }>>
 }
+
+/** The other members with a database that run 0.5.0 or older. They keep no hashes of ranges, and ignore notes. */
+export const olderMembers = ({ peers, status }: Members): Effect.Effect<ReadonlyArray<string>> =>
+  Effect.zipWith(
+    status,
+    peers,
+    ({ id: own, members }, peers) =>
+      members.filter(({ id, isWitness }) =>
+        id !== own && isWitness !== true && peers.some((peer) => peer.id === id && !("sql-compare" in peer.attributes))
+      ).map(({ id }) => id)
+  )
 
 /** The other members that apply commands, and either run 0.4.0 (`isOlder`) or have not connected. */
 export const lacking = (

@@ -12,6 +12,7 @@ import { noOp } from "../client/harmlessPragmas.ts"
 import { assignedTo } from "../client/keyPragmas.ts"
 import { isAdded } from "../client/scriptTransactions.ts"
 import { isArray } from "../database/connection/preparedStatement.ts"
+import { noticeOf } from "../parsing/maintenance.ts"
 import { wellFormedPragmaOf } from "../parsing/pragma.ts"
 import { Savepoints } from "../parsing/savepoints.ts"
 import { scan, tokensOf } from "../parsing/scanner.ts"
@@ -97,6 +98,8 @@ const stream = Effect.fnUntraced(function*<E>(view: View, request: Request, onRo
 
 /** A console session, which runs an operator's statements and has at most one open transaction. */
 export class Session {
+  /** Returns a warning if a statement blocks the database, such as `VACUUM`. */
+  readonly noticeOf: (statement: string) => string | undefined = noticeOf
   readonly #backend: Backend
   readonly #makeRequests: MakeRequests
   readonly #readOptions: ReadOptions

@@ -53,11 +53,8 @@ export const list = operation("list", Null, Struct({ statements: List(Listed), t
 
 export const cancel = operation("cancel", Text, Literals(["cancelled", "proposed", "notRunning"]))
 
-/** Appends a `verify` command with this unique key, and returns its log index. */
+/** Compares all rows under this unique key, and returns the log index at which the comparison started. */
 export const verify = operation("verify", Key, Natural)
 
-/**
- * Returns the member's hash from the `verify` command at this index, or null if the member is past that index and has
- * no hash.
- */
+/** Returns the member's hash from the comparison that started at this index, or null if the member has none. */
 export const hashAt = operation("hashAt", Natural, NullOr(Text))

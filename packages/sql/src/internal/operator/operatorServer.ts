@@ -8,6 +8,7 @@ import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import type { Backend, Failure } from "../client/backend.ts"
+import type { Members } from "../legacy/memberSupport.ts"
 import * as ClientConnection from "../remote/clientConnection.ts"
 import type { Member } from "../remote/deduplication.ts"
 import { maxRequestBytes } from "../remote/messages.ts"
@@ -18,7 +19,7 @@ import { type RunningStatements, Source } from "./runningStatements.ts"
 
 export interface Options {
   readonly member: Member
-  readonly raft: Pick<Raft["Service"], "propose" | "read">
+  readonly raft: Members & Pick<Raft["Service"], "propose" | "read">
   readonly statements: RunningStatements
   readonly hashes: RecentHashes
 }

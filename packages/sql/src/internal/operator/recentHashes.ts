@@ -1,6 +1,6 @@
 /**
- * A cache of this member's row hashes from recent `verify` commands, for `effect-raft compare`. It is in memory, so it
- * survives the rebuild of a diverged database.
+ * This member's hashes from the recent comparisons of `effect-raft compare`. They are in memory, so they survive the
+ * rebuild of a diverged database.
  */
 import type { Raft } from "effect-raft/Raft"
 import { Busy } from "effect-raft/RaftError"
@@ -9,61 +9,76 @@ import * as Effect from "effect/Effect"
 import type { Failure } from "../client/backend.ts"
 import { replyOf } from "../client/localBackend.ts"
 import type { FormatUpgrade } from "../legacy/formatUpgrade.ts"
-import { decode, encodeV2, isVerify } from "../protocol/commandCodec.ts"
-import { Pending } from "../workers/applyPipeline.ts"
+import { type Members, olderMembers } from "../legacy/memberSupport.ts"
+import { encodeV2, endsScan, isVerify, tryDecode } from "../protocol/commandCodec.ts"
+import type { Value } from "../protocol/statement.ts"
 
-const maxEntries = 16
+const maxScans = 16
 
-interface CacheEntry {
+/** The commands that share one key. A retry on another member continues the same scan. */
+interface Scan {
+  /** The index of the first command. */
   readonly index: number
-  /** The ID of the command. Members do not deduplicate it. */
-  readonly key: string | undefined
-  readonly reply: unknown
-  /** Set once a snapshot has replaced the database. From then on, a failed reply is permanent. */
-  readonly isFinal?: true
+  readonly key: string
+  /** The sum of the ranges' hashes. Null if this member has no result for a range. */
+  sum: bigint | null
+  /** A diverged member applies no further range, so its hash covers only the ranges so far. */
+  isEnded: boolean
 }
 
-const unavailable = (reason: string) => new Busy({ kind: "Unavailable", retryAfter: 250, reason })
-
-/** Returns the hash in a reply. Returns null if the command was skipped, failed, or was applied before a restart. */
-const hashOf = ({ isFinal, reply }: CacheEntry): Effect.Effect<string | null, Failure> =>
-  Effect.map(
-    reply instanceof Pending && isFinal !== true
-      ? replyOf(reply)
-      : Effect.orElseSucceed(replyOf(reply), () => undefined),
-    (reply) => {
-      const row = reply !== undefined && "resultSets" in reply ? reply.resultSets[0]?.rows[0] : undefined
-      return row !== undefined && "hash" in row ? String(row["hash"]) : null
-    }
-  )
+/** The hashes of a range: of its rows, and of the table names. Undefined if it was skipped or already applied. */
+const hashesIn = (reply: unknown): Effect.Effect<ReadonlyArray<Value> | undefined> =>
+  Effect.match(replyOf(reply), {
+    onFailure: () => undefined,
+    onSuccess: (reply) => "resultSets" in reply ? Object.values<Value>(reply.resultSets[0]?.rows[0] ?? []) : undefined
+  })
 
 export class RecentHashes {
-  #entries: ReadonlyArray<CacheEntry> = []
+  readonly #compare: (key: string) => Effect.Effect<void, Failure>
+  #scans: ReadonlyArray<Scan> = []
+
+  constructor(compare: (key: string) => Effect.Effect<void, Failure>) {
+    this.#compare = compare
+  }
 
   observe(machine: StateMachine["Service"]): StateMachine["Service"] {
+    const { repair } = machine
+    const endAll = (fields: Partial<Scan>) =>
+      Effect.sync(() => {
+        for (const scan of this.#scans) if (!scan.isEnded) Object.assign(scan, fields, { isEnded: true })
+      })
     return {
       ...machine,
       apply: (commands) =>
         commands.some(({ payload }) => isVerify(payload))
-          ? Effect.tap(machine.apply(commands), (replies) => Effect.sync(() => this.#record(commands, replies)))
+          ? Effect.tap(
+            machine.apply(commands),
+            (replies) => Effect.forEach(commands, (command, at) => this.#record(command, replies[at]))
+          )
           : machine.apply(commands),
-      restore: (snapshot) =>
-        Effect.map(machine.restore(snapshot), () => {
-          this.#entries = this.#entries.map((entry) => ({ ...entry, isFinal: true }))
-        })
+      restore: (snapshot) => Effect.andThen(endAll({ sum: null }), machine.restore(snapshot)),
+      repair: repair && { ...repair, discard: Effect.andThen(endAll({}), repair.discard) }
     }
   }
 
-  #record(commands: ReadonlyArray<Command>, replies: ReadonlyArray<unknown>): void {
-    const added = commands.slice(0, replies.length).flatMap(({ payload, position: { index } }, at) =>
-      isVerify(payload) ? [{ index, key: decode(payload)?.id, reply: replies[at] }] : []
-    )
-    this.#entries = [...this.#entries, ...added].slice(-maxEntries)
+  #record({ payload, position: { index } }: Command, reply: unknown): Effect.Effect<void> {
+    const command = isVerify(payload) ? tryDecode(payload) : undefined
+    if (command?.id === undefined) return Effect.void
+    const key = command.id
+    const scan = this.#scans.find((each) => each.key === key) ?? { index, key, sum: 0n, isEnded: false }
+    if (!this.#scans.includes(scan)) this.#scans = [...this.#scans, scan].slice(-maxScans)
+    return Effect.map(hashesIn(reply), (hashes) => {
+      if (scan.isEnded) return
+      scan.isEnded = endsScan(command)
+      scan.sum = scan.sum === null || hashes === undefined
+        ? null
+        : hashes.reduce<bigint>((sum, each) => BigInt.asUintN(64, sum + BigInt(`0x${each}`)), scan.sum)
+    })
   }
 
-  /** Appends a `verify` command, and returns its index once this member has its hash. */
+  /** Compares all rows, and returns the index that identifies the comparison. */
   readonly verify: (
-    raft: Pick<Raft["Service"], "propose">,
+    raft: Members & Pick<Raft["Service"], "propose">,
     format: FormatUpgrade,
     key: string
   ) => Effect.Effect<number, Failure> = Effect.fnUntraced(
@@ -74,20 +89,24 @@ export class RecentHashes {
         const reason = "a comparison needs format version 2: upgrade all members, and start each at least once"
         return yield* new Busy({ kind: "Unsupported", retryAfter: 1000, reason })
       }
-      yield* replyOf(yield* raft.propose(encodeV2({ kind: "verify", id: key })))
-      const cached = this.#entries.findLast((each) => each.key === key)
-      return cached === undefined ? yield* unavailable("too many comparisons are running") : cached.index
+      if ((yield* olderMembers(raft)).length === 0) yield* this.#compare(key)
+      else {
+        yield* Effect.logWarning("a member runs 0.5.0, so SQL requests wait until all rows are compared")
+        yield* replyOf(yield* raft.propose(encodeV2({ kind: "verify", id: key })))
+      }
+      return this.#scans.find((each) => each.key === key)?.index ??
+        (yield* new Busy({ kind: "Unavailable", retryAfter: 250, reason: "too many comparisons are running" }))
     }
   )
 
-  /** Returns the hash from the committed `verify` command at `index`, or null if this member has none. */
+  /** Returns the hash of the finished comparison that started at `index`, or null if this member has none. */
   hashAt(raft: Pick<Raft["Service"], "read">, index: number): Effect.Effect<string | null, Failure> {
     const cachedOr = (otherwise: Effect.Effect<string | null, Failure>) =>
       Effect.suspend(() => {
-        const cached = this.#entries.find((each) => each.index === index)
-        return cached === undefined ? otherwise : hashOf(cached)
+        const scan = this.#scans.find((each) => each.index === index)
+        return scan?.isEnded === true ? Effect.succeed(scan.sum?.toString(16) ?? null) : otherwise
       })
-    // The read waits for the command. A diverged member rejects the read but may have the hash, so check again.
+    // The read waits for the last range. A diverged member rejects the read but may have the hash, so check again.
     return cachedOr(Effect.flatMap(Effect.exit(raft.read(undefined, {})), (read) => cachedOr(Effect.as(read, null))))
   }
 }

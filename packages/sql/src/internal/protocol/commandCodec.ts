@@ -233,7 +233,21 @@ export const isAboutVersions = (bytes: Uint8Array): boolean =>
 
 export const isVacuum = (bytes: Uint8Array): boolean => bytes[3] === controls.vacuum.code && versionOf(bytes) === 2
 
-export const isVerify = (bytes: Uint8Array): boolean => bytes[3] === controls.verify.code && versionOf(bytes) === 2
+/** Whether the command hashes rows: a range, or all rows in a log of 0.5.0. */
+export const isVerify = (bytes: Uint8Array): boolean =>
+  (bytes[3] === controls.verify.code || bytes[3] === controls.verifyRange.code) && versionOf(bytes) === 2
+
+/** The empty range that ends a comparison of all rows. */
+export const scanEnd = { kind: "verifyRange", table: "", after: [], maxBytes: 0, maxKeyBytes: 0 } as const
+
+export const endsScan = (command: LogCommand): boolean =>
+  "kind" in command && (command.kind === "verify" || command.kind === "verifyRange" && command.maxBytes === 0)
+
+/** Encodes a message to all members, as a skip of no entry, which changes nothing in any release. */
+export const encodeNote = (text: string): Uint8Array => encodeV2({ kind: "skip", term: 0, index: 0, id: text })
+
+export const decodeNote = (bytes: Uint8Array): string | undefined =>
+  bytes[3] === controls.skip.code && versionOf(bytes) === 2 ? tryDecode(bytes)?.id : undefined
 
 /** Decodes a reservation command. Returns undefined for any other bytes, without decoding them. */
 export const decodeReservation = (bytes: Uint8Array): ControlCommand<"reservation"> | undefined => {

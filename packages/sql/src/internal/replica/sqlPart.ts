@@ -37,6 +37,7 @@ import { VersionGate } from "../runtimes/versionGate.ts"
 import * as Reservations from "../transactions/reservations.ts"
 import * as ReaderCount from "../workers/readerCount.ts"
 import * as Timeout from "../workers/statementTimeout.ts"
+import { withNotices } from "./blockingNotices.ts"
 import { LogBinding } from "./logBinding.ts"
 import * as Replica from "./openReplica.ts"
 import { SlowApply } from "./slowApply.ts"
@@ -75,8 +76,7 @@ const openMachine = Effect.fnUntraced(function*(options: Options, runtime: Runti
     feed.record(tables)
     reactivity.invalidateUnsafe(tables)
   })
-  const hashes = new RecentHashes()
-  const vacuums = new Vacuum.SnapshotAfterVacuum()
+  const vacuums = new Vacuum.Vacuums()
   const binding = new LogBinding(options.file, replica)
   const gate = new VersionGate(call, runtime)
   // Reload the content sample each time the node reads the position. That read happens whenever the database may have
@@ -84,11 +84,12 @@ const openMachine = Effect.fnUntraced(function*(options: Options, runtime: Runti
   const position = Effect.tap(binding.position, database.loadSample)
   const disk = gate.extendDisk({ bind: binding.bind, reset: binding.reset, position })
   const repair = new SelfRepair(call, health !== undefined)
-  const repaired = repair.extend(reservations.intercept(slowApply.observe(vacuums.observe(hashes.observe(database)))))
+  const hashes = new RecentHashes(repair.compare)
+  const repaired = hashes.observe(repair.extend(reservations.intercept(slowApply.observe(vacuums.observe(database)))))
   const gated = gate.extend(repaired)
   const guarded = health?.extend(gated) ?? gated
   // Omit `verify` for an in-memory database, which cannot change without a command.
-  const hooks = health && { verify: repair.verify, planVerify: repair.planVerify }
+  const hooks = health && { verify: Effect.isSuccess(repair.compare()) }
   const machine: Part.Machine = { ...guarded, disk, repair: guarded.repair && { ...guarded.repair, ...hooks } }
   return { binding, feed, gate, hashes, machine, reactivity, repair, replica, reservations, slowApply, vacuums }
 })
@@ -106,10 +107,10 @@ const open = Effect.fnUntraced(function*(options: Options, runtime: Runtime) {
     const format = yield* FormatUpgrade.make(raft, call, runtime)
     const config = yield* RaftConfig
     const propose = statements.trackProposals(slowApply.extend(raft.propose, config.requestTimeout, replica.isOverdue))
-    // Repair commands ignore the statement timeout. A scan of all rows may outlast it, and a retry would scan again.
+    // Repair commands ignore the statement timeout. A scan must outlast a slow write.
     const untimed = { ...raft, propose: slowApply.extend(raft.propose, config.requestTimeout) }
     const { awaitTurn } = reservations
-    const inTurn: typeof propose = (command) => Effect.flatMap(awaitTurn, () => untimed.propose(command))
+    const compareInTurn = Effect.andThen(awaitTurn, repair.compare())
     const node = { raft: untimed, call, awaitTurn, maxCommandBytes: config.maxCommandBytes }
     yield* Effect.forkScoped(repair.run(node, binding.hadContent, () => health?.diskBytes ?? Infinity))
     const { awaitAgreement } = repair
@@ -119,16 +120,17 @@ const open = Effect.fnUntraced(function*(options: Options, runtime: Runtime) {
     if (isFromOtherVersion && gate.record === undefined) yield* Effect.forkScoped(Format4.snapshotAfterChange(raft))
     const mixed = { ...transition, format, awaitAgreement, isSuspect, timeout: config.requestTimeout }
     if (health !== undefined) {
-      yield* Effect.forkScoped(health.externalWrites.run(repair.orVerifyOnLeader({ propose: inTurn }), mixed))
+      yield* Effect.forkScoped(health.externalWrites.run(repair.orVerifyOnLeader(compareInTurn), mixed))
     }
     const read = ConfirmedWrites.readOf(mixed)
     const unchecked = LocalBackend.make({ ...raft, propose, read }, call, readers, config, format)
     const local = ConfirmedWrites.of(unchecked, mixed)
-    yield* Effect.forkScoped(Format4.verifyWhenEqual({ ...raft, propose: inTurn }, call))
-    const vacuuming = Vacuum.extend(replica.guard?.(local) ?? local, { ...raft, propose }, format)
-    yield* Effect.forkScoped(vacuums.run(raft))
+    yield* Effect.forkScoped(Format4.verifyWhenEqual(raft, call, compareInTurn))
+    const vacuuming = vacuums.extend(replica.guard?.(local) ?? local, { ...raft, propose }, format)
+    const announcing = withNotices(vacuuming, () => health?.diskBytes ?? 0)
+    yield* Effect.forkScoped(vacuums.run(raft, call, health?.file))
     yield* Effect.forkScoped(monitor.run)
-    const tracked = statements.wrap(monitor.wrap(yield* reservations.wrap(withProbes(vacuuming, raft), raft, format)))
+    const tracked = statements.wrap(monitor.wrap(yield* reservations.wrap(withProbes(announcing, raft), raft, format)))
     const backend = withLimits(tracked, config)
     const client = yield* Effect.provideService(Client.make(backend, options), Reactivity.Reactivity, reactivity)
     const member = ConfirmedWrites.ofRepeats(Deduplication.memberOf(raft, call, backend, format), mixed)

@@ -13,7 +13,7 @@ import * as Stream from "effect/Stream"
 import { type Position, type Sampled, secondOf } from "../database/appliedIndex.ts"
 import { type Applied, batchOf, type Result } from "../database/database.ts"
 import { scrubImage } from "../files/scrub.ts"
-import { hasMagic, isSupported, isVacuum } from "../protocol/commandCodec.ts"
+import { hasMagic, isSupported, isVacuum, isVerify } from "../protocol/commandCodec.ts"
 import { headBytes, headOf, indexIn, startsSnapshot } from "../protocol/snapshotHeader.ts"
 import { Pending } from "../workers/applyPipeline.ts"
 import type { Image } from "../workers/snapshotProcess.ts"
@@ -75,8 +75,12 @@ const receive = Effect.fnUntraced(function*<E>(call: Replica["call"], snapshot: 
 
 const replacesFile = ({ payload }: Command): boolean => isVacuum(payload)
 
-/** The node must stop at an unsupported command, and must know when a `VACUUM` has replaced the file. */
-const mayBePipelined = (command: Command): boolean => isSupported(command.payload) && !replacesFile(command)
+/**
+ * The node must stop at an unsupported command, must know when a `VACUUM` has replaced the file, and records the hashes
+ * of ranges.
+ */
+const mayBePipelined = ({ payload }: Command): boolean =>
+  isSupported(payload) && !isVacuum(payload) && !isVerify(payload)
 
 type Parts = Pick<Replica, "call" | "exclusively" | "image" | "onReplaced" | "pipeline" | "stuck" | "untilImageOpen">
 

@@ -3,7 +3,7 @@
  *
  * Members use `VACUUM INTO`, which keeps row IDs, whereas a plain `VACUUM` would renumber them. `VACUUM INTO` still
  * changes the page numbers and the row order of `sqlite_schema`. Statements can read both, so all members must vacuum
- * at the same log position.
+ * at the same log position. A member that cannot would diverge, so each member first reports whether it has the space.
  */
 import type { Raft } from "effect-raft/Raft"
 import type { StateMachine } from "effect-raft/StateMachine"
@@ -11,13 +11,16 @@ import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import type { Backend, Failure } from "../client/backend.ts"
 import { replyOf } from "../client/localBackend.ts"
+import type { Database } from "../database/database.ts"
+import { freeBytes } from "../files/diskUsage.ts"
 import type { FormatUpgrade } from "../legacy/formatUpgrade.ts"
-import { lacking } from "../legacy/memberSupport.ts"
+import { lacking, olderMembers } from "../legacy/memberSupport.ts"
 import { tokensOf, unquoted } from "../parsing/scanner.ts"
-import { encodeV2, isVacuum } from "../protocol/commandCodec.ts"
+import { decodeNote, encodeNote, encodeV2, isVacuum } from "../protocol/commandCodec.ts"
 import type { Command, Reply } from "../protocol/statement.ts"
+import type { Call } from "../workers/calls.ts"
 
-type Node = Pick<Raft["Service"], "peers" | "propose" | "status">
+type Node = Pick<Raft["Service"], "peers" | "propose" | "snapshot" | "status">
 
 /** The arguments of a command that is a single `VACUUM`. SQLite itself rejects `VACUUM` in a transaction. */
 const argumentsOf = ({ steps }: Command): ReadonlyArray<string> | undefined => {
@@ -32,48 +35,88 @@ const argumentsOf = ({ steps }: Command): ReadonlyArray<string> | undefined => {
 
 const rejected = (message: string): Reply => ({ rejection: { errcode: 1, message } })
 
-/**
- * Adds `VACUUM` to a member's backend. A repeat of the command only rewrites the files again, so it is not
- * deduplicated.
- */
-export const extend = (backend: Backend, raft: Node, format: FormatUpgrade): Backend => {
-  const vacuum = Effect.fnUntraced(function*(words: ReadonlyArray<string>): Effect.fn.Return<Reply, Failure> {
-    if (words.includes("into")) return rejected("VACUUM INTO is not supported: run `effect-raft sql export`")
-    if (words.length > 0 && words.join() !== "main") return rejected("only the database main can be vacuumed")
-    yield* backend.catchUp({ consistency: "lease" })
-    const older = (yield* lacking(raft)).map(({ id }) => id)
-    if (older.length > 0) {
-      return rejected(`VACUUM needs every member: ${older.join(", ")} has not connected, or runs an older version`)
-    }
-    yield* format.ensure
-    if (format.version === 1) return rejected("VACUUM needs format version 2, which this database has not reached")
-    return yield* Effect.flatMap(raft.propose(encodeV2({ kind: "vacuum" })), replyOf)
-  })
-  return {
-    ...backend,
-    commit: (command) => {
-      const words = argumentsOf(command)
-      return words === undefined ? backend.commit(command) : vacuum(words)
+/** The note that requests reports. A report is one of the two prefixes, followed by the member's ID. */
+const [request, hasSpace, lacksSpace] = ["space?", "space+", "space-"] as const
+
+/** How long `VACUUM` waits for a member's report, and how often it checks, in milliseconds. */
+const [reportTimeout, pollInterval] = [3000, 20] as const
+
+export class Vacuums {
+  readonly #isSnapshotDue = Latch.makeUnsafe()
+  readonly #isReportDue = Latch.makeUnsafe()
+  /** The reports since the last request. */
+  readonly #reports = new Set<string>()
+
+  /** Adds `VACUUM` to a member's backend. A repeat only rewrites the files again, so it is not deduplicated. */
+  extend(backend: Backend, raft: Node, format: FormatUpgrade): Backend {
+    const findFull = this.#findFull(raft)
+    const vacuum = Effect.fnUntraced(function*(words: ReadonlyArray<string>): Effect.fn.Return<Reply, Failure> {
+      if (words.includes("into")) return rejected("VACUUM INTO is not supported: run `effect-raft sql export`")
+      if (words.length > 0 && words.join() !== "main") return rejected("only the database main can be vacuumed")
+      yield* backend.catchUp({ consistency: "lease" })
+      const older = (yield* lacking(raft)).map(({ id }) => id)
+      if (older.length > 0) {
+        return rejected(`VACUUM needs every member: ${older.join(", ")} has not connected, or runs an older version`)
+      }
+      yield* format.ensure
+      if (format.version === 1) return rejected("VACUUM needs format version 2, which this database has not reached")
+      const full = (yield* findFull).join(", ")
+      if (full !== "") return rejected(`VACUUM changed nothing: free up space for a copy of the database on ${full}`)
+      return yield* Effect.flatMap(raft.propose(encodeV2({ kind: "vacuum" })), replyOf)
+    })
+    return {
+      ...backend,
+      commit: (command) => {
+        const words = argumentsOf(command)
+        return words === undefined ? backend.commit(command) : vacuum(words)
+      }
     }
   }
-}
 
-/** Replaces the node's snapshot after each `vacuum` command, because the snapshot still has the old size. */
-export class SnapshotAfterVacuum {
-  readonly #isDue = Latch.makeUnsafe()
+  /** Returns the members that report too little space. A member that does not report, such as a stopped one, passes. */
+  readonly #findFull = Effect.fnUntraced({ self: this }, function*(raft: Node) {
+    const [{ members }, older] = [yield* raft.status, yield* olderMembers(raft)]
+    const ids = members.filter(({ id, isWitness }) => isWitness !== true && !older.includes(id)).map(({ id }) => id)
+    const isFull = (id: string) => this.#reports.has(lacksSpace + id)
+    const hasReported = (id: string) => isFull(id) || this.#reports.has(hasSpace + id)
+    yield* raft.propose(encodeNote(request))
+    for (let waited = 0; waited < reportTimeout && !ids.every(hasReported); waited += pollInterval) {
+      yield* Effect.sleep(pollInterval)
+    }
+    return ids.filter(isFull)
+  })
 
   observe(machine: StateMachine["Service"]): StateMachine["Service"] {
     return {
       ...machine,
       apply: (commands) => {
-        if (commands.some(({ payload }) => isVacuum(payload))) this.#isDue.openUnsafe()
+        for (const { payload } of commands) {
+          if (isVacuum(payload)) this.#isSnapshotDue.openUnsafe()
+          const note = decodeNote(payload)
+          if (note === request) {
+            this.#reports.clear()
+            this.#isReportDue.openUnsafe()
+          } else if (note !== undefined) this.#reports.add(note)
+        }
         return machine.apply(commands)
       }
     }
   }
 
-  /** Takes each due snapshot. A failure is ignored, because the node itself logs it and retries. */
-  run({ snapshot }: Pick<Raft["Service"], "snapshot">): Effect.Effect<never> {
-    return Effect.forever(Effect.all([this.#isDue.await, this.#isDue.close, Effect.ignore(snapshot)]))
+  /**
+   * Sends this member's reports, and replaces the snapshot after each `VACUUM`, because it still has the old size. The
+   * node itself logs and retries a failed snapshot.
+   */
+  run(raft: Node, call: Call<Database>, file: string | undefined): Effect.Effect<never> {
+    const report = Effect.gen(function*() {
+      const fits = file === undefined || freeBytes(file) >= (yield* call("contents")).bytes
+      yield* raft.propose(encodeNote((fits ? hasSpace : lacksSpace) + (yield* raft.status).id))
+    })
+    const whenDue = <A, E>(isDue: Latch.Latch, work: Effect.Effect<A, E>) =>
+      Effect.forever(Effect.all([isDue.await, isDue.close, Effect.ignoreCause(work)]))
+    return Effect.raceFirst(
+      whenDue(this.#isReportDue, Effect.andThen(Effect.yieldNow, report)),
+      whenDue(this.#isSnapshotDue, raft.snapshot)
+    )
   }
 }

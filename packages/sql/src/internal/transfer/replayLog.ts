@@ -7,6 +7,7 @@ import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { batchOf, type Database } from "../database/database.ts"
+import { encodeV2, isVerify, scanEnd } from "../protocol/commandCodec.ts"
 import { runtime } from "../runtimes/runtime.ts"
 import { refusalIn, runsOf } from "../runtimes/versionGate.ts"
 import { ofCopy } from "../runtimes/versionRecord.ts"
@@ -27,20 +28,26 @@ interface Options {
 }
 
 /**
- * The entries that an operator has skipped. A skip command comes later in the log than the entry that it skips,
- * possibly after `last`.
+ * Finds the entries that an operator has skipped, and whether members have voted on outcome hashes. A skip command
+ * comes later in the log than the entry that it skips, possibly after `last`.
  */
-const skippedIn = ({ base, last, retained }: Options) =>
-  retained.entries(base + 1, retained.log.last).pipe(
-    Stream.map((entries) =>
-      Entries.commandsIn(entries).map(sqlCommandOf).flatMap((command) =>
-        command !== undefined && "kind" in command && command.kind === "skip" ? [command.index] : []
-      )
-    ),
-    Stream.flattenIterable,
-    Stream.filter((index) => index > base && index <= last),
-    Stream.runCollect
-  )
+const survey = Effect.fnUntraced(function*({ base, last, retained }: Options) {
+  const skipped = new Set<number>()
+  let hasVotes = false
+  yield* Stream.runForEach(retained.entries(base + 1, retained.log.last), (entries) =>
+    Effect.sync(() => {
+      for (const command of Entries.commandsIn(entries).map(sqlCommandOf)) {
+        if (command === undefined || !("kind" in command)) continue
+        if (command.kind === "skip" && command.index > base && command.index <= last) skipped.add(command.index)
+        hasVotes ||= command.kind === "vote" && command.index <= last
+      }
+    }))
+  return { skipped: [...skipped], hasVotes }
+})
+
+/** Empties a comparison of rows. It changes only the outcome hash, which only a vote reads. */
+const withoutScan = (command: Command): Command =>
+  isVerify(command.payload) ? { ...command, payload: encodeV2(scanEnd) } : command
 
 const hasStatements = (command: Command): boolean => "steps" in (sqlCommandOf(command) ?? {})
 
@@ -57,7 +64,7 @@ const maxBatch = 256
 /** Applies the SQL commands after `base` up to `last`, and returns warnings about the result. */
 export const replayLog = Effect.fnUntraced(function*({ report }: Workspace, options: Options) {
   const { base, file, last, replay, retained } = options
-  const skipped = [...new Set(yield* skippedIn(options))]
+  const { hasVotes, skipped } = yield* survey(options)
   const reportEntry = (index: number) => index > 0 && report({ step: `applying entry ${index} of ${last}` })
   // A member that runs out of heap retries in a new process with a larger heap. The replay has no such retry, so it
   // starts with the larger heap.
@@ -65,7 +72,7 @@ export const replayLog = Effect.fnUntraced(function*({ report }: Workspace, opti
   const call = yield* TaskProcess.start<Database>(role, reportEntry)
   let unrecorded = 0
   const apply = Effect.fnUntraced(function*(commands: ReadonlyArray<Command>) {
-    const batch = batchOf(commands)
+    const batch = batchOf(hasVotes ? commands : commands.map(withoutScan))
     reportEntry(batch.indexes[0] ?? 0)
     const record = yield* call("versions")
     const refusal = refusalIn(record && ofCopy(record, runtime.sqlite), commands, runtime)

@@ -10,12 +10,16 @@
  */
 import type { SlowEntry, StuckEntries } from "effect-raft/StateMachine"
 import type { Batch } from "../database/database.ts"
-import { decode, encodeV4 } from "../protocol/commandCodec.ts"
+import { maintenanceOf } from "../parsing/maintenance.ts"
+import { encodeV4, tryDecode } from "../protocol/commandCodec.ts"
 import { unpack } from "../protocol/packedCommands.ts"
 import type { LogCommand } from "../protocol/statement.ts"
 
-/** An entry counts as stuck after `statementTimeout`, clamped to this range of milliseconds. */
-const [minStuckMillis, maxStuckMillis] = [1000, 15_000] as const
+/** An entry counts as stuck after `statementTimeout`, the limit of its trial, clamped to this range of milliseconds. */
+const [minStuckMillis, maxStuckMillis] = [1000, 600_000] as const
+
+/** Maintenance, such as `VACUUM`, counts as stuck only after this many milliseconds. */
+const maintenanceMillis = 3_600_000
 
 /** After a crash, a new process retries the batch. The entry is stuck once this many retries have crashed too. */
 const maxCrashes = 2
@@ -33,6 +37,7 @@ interface Running {
   /** The distinct SQL strings of the entry. */
   readonly statements: ReadonlyArray<string>
   readonly sql: string
+  readonly stuckAfter: number
   millis: number
   crashes: number
   cause?: string
@@ -45,16 +50,15 @@ interface Worker {
   readonly restartDuring: (call: number) => void
 }
 
-const decodeOrIgnore = (bytes: Uint8Array | undefined): LogCommand | undefined => {
-  try {
-    return bytes && decode(bytes)
-  } catch {
-    return undefined
-  }
-}
-
 const statementsOf = (command: LogCommand | undefined): ReadonlyArray<string> =>
   command === undefined || "kind" in command ? [] : [...new Set(command.steps.map(({ sql }) => sql))]
+
+/** A migration may have other statements next to its index. Only a `WITH` clause can make those endless. */
+const isMaintenance = (command: LogCommand | undefined): boolean => {
+  if (command !== undefined && "kind" in command) return command.kind === "vacuum" || command.kind === "verify"
+  const statements = statementsOf(command)
+  return statements.some(maintenanceOf) && !statements.some((sql) => /\bwith\b/i.test(sql))
+}
 
 /** Returns a command's SQL for an alarm. Omits the parameters, because alarms are stored and shown to operators. */
 const sqlOf = (command: LogCommand | undefined): string => {
@@ -101,15 +105,15 @@ export class StuckApply implements StuckEntries {
   readonly current = (): SlowEntry | undefined => {
     const running = this.#running
     if (running === undefined) return undefined
-    const { cause, position, sql } = running
+    const { cause, position, sql, stuckAfter } = running
     const description = cause === undefined ? sql : `${cause}: ${sql}`
-    return { position, description, isStuck: this.millis >= this.stuckMillis }
+    return { position, description, isStuck: this.millis >= stuckAfter, stuckAfter, mayFinish: cause === undefined }
   }
 
   readonly skipCommand = ({ index, term }: SlowEntry["position"]): Uint8Array => encodeV4({ kind: "skip", index, term })
 
   readonly lookAhead = (payload: Uint8Array): void => {
-    const [running, command] = [this.#running, decodeOrIgnore(payload)]
+    const [running, command] = [this.#running, tryDecode(payload)]
     if (running === undefined || command === undefined || !("kind" in command) || command.kind !== "skip") return
     if (command.index !== running.position.index || command.term !== running.position.term) return
     this.skipped.push(command.index)
@@ -174,12 +178,13 @@ export class StuckApply implements StuckEntries {
     const offset = batch?.indexes.indexOf(index) ?? -1
     if (batch === undefined || offset < 0 || this.skipped.includes(index)) return undefined
     const position = { term: batch.terms[offset] ?? 0, index }
-    const command = decodeOrIgnore(unpack(batch)[offset])
+    const command = tryDecode(unpack(batch)[offset] ?? new Uint8Array())
     this.#last = {
       call,
       position,
       statements: statementsOf(command),
       sql: sqlOf(command),
+      stuckAfter: isMaintenance(command) ? maintenanceMillis : this.stuckMillis,
       millis: 0,
       crashes: 0
     }

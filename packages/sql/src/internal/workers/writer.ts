@@ -27,6 +27,9 @@ const statements: ReadonlySet<string> = new Set<NameIn<Database>>(
   ["execute", "check", "speculate", "trial", "format", "commitSequence", "firstReply"]
 )
 
+/** The longest speculation, in milliseconds. */
+const maxSpeculation = 15_000
+
 /** The delay before a process that has crashed repeatedly is replaced, in milliseconds. */
 const restartDelay = 1000
 
@@ -186,10 +189,10 @@ export class Writer {
   }
 
   /**
-   * The timeout of a call. Speculation times out after `stuckMillis`, so that it cannot hide a stuck entry for long.
+   * The timeout of a call. Speculation times out early, so that it cannot hide a stuck entry for long.
    */
   #timeoutOf(name: NameIn<Database>, fiber: Fiber.Fiber<unknown, unknown>): number {
-    return name === "speculate" ? this.stuck.stuckMillis : timeoutIn(fiber, this.#timeout)
+    return name === "speculate" ? Math.min(maxSpeculation, this.stuck.stuckMillis) : timeoutIn(fiber, this.#timeout)
   }
 
   #enqueue<A>(

@@ -1,9 +1,8 @@
 import { assert, it } from "@effect/vitest"
-import { Effect, Fiber, Logger } from "effect"
+import { Effect, Fiber } from "effect"
 import { Unknown } from "effect-raft/RaftError"
 import { TestClock } from "effect/testing"
 import * as RangeVerify from "../../../src/internal/divergence/rangeVerify.ts"
-import { attributes } from "../../../src/internal/legacy/memberSupport.ts"
 import { decode } from "../../../src/internal/protocol/commandCodec.ts"
 import { inThread } from "../../../src/internal/workers/calls.ts"
 import { OneDatabase } from "../../OneDatabase.ts"
@@ -18,14 +17,11 @@ const twoMembers = (count = 17) => {
       INSERT INTO t SELECT i, zeroblob(1 << 20) FROM n UNION ALL VALUES (0, zeroblob(300000)), (0.5, 'small')`
   )
   const kinds: Array<string> = []
-  const peers = [{ id: "n2", attributes }]
   const optionsOf = (afterSecond: Effect.Effect<void, Unknown> = Effect.void): RangeVerify.Options => ({
     call: inThread(own.database),
     maxCommandBytes: 1024,
     awaitTurn: Effect.void,
     raft: {
-      status: Effect.succeed({ id: "n1", members: [{ id: "n1" }, { id: "n2" }] }),
-      peers: Effect.succeed(peers),
       propose: (bytes) =>
         Effect.suspend(() => {
           const command = typeof bytes === "string" ? undefined : decode(bytes)
@@ -36,7 +32,7 @@ const twoMembers = (count = 17) => {
     }
   })
   const areEqual = () => own.database.outcomeHash() === other.database.outcomeHash()
-  return { own, other, run, kinds, peers, optionsOf, areEqual }
+  return { own, other, run, kinds, optionsOf, areEqual }
 }
 
 it.effect("a large database is scanned in ranges, and a range with a lost reply is repeated", () =>
@@ -44,8 +40,8 @@ it.effect("a large database is scanned in ranges, and a range with a lost reply 
     const { areEqual, kinds, optionsOf } = twoMembers()
     const scan = yield* Effect.forkChild(RangeVerify.verify(optionsOf(new Unknown({ position: undefined }))))
     yield* TestClock.adjust(1000)
-    assert.isTrue(yield* Fiber.join(scan))
-    assert.deepStrictEqual(kinds, Array(6).fill("verifyRange"))
+    yield* Fiber.join(scan)
+    assert.deepStrictEqual(kinds, Array(11).fill("verifyRange"))
     assert.isTrue(areEqual())
   }))
 
@@ -70,44 +66,23 @@ it.effect.each(
       run(...statements)
       assert.isTrue(areEqual())
     })
-    assert.isTrue(yield* RangeVerify.verify(optionsOf(change)))
+    yield* RangeVerify.verify(optionsOf(change))
     assert.isFalse(areEqual())
   }))
 
-it.effect("no range is proposed while a member may lack the command", () =>
+it.effect("a small database is scanned in ranges too", () =>
   Effect.gen(function*() {
-    const { kinds, optionsOf, peers } = twoMembers()
-    assert.strictEqual(yield* RangeVerify.plan(optionsOf()), "run")
-    Object.assign(peers[0]!, { attributes: {} })
-    assert.strictEqual(yield* RangeVerify.plan(optionsOf()), "skip")
-    assert.isTrue(yield* RangeVerify.verify(optionsOf()))
-    peers.pop()
-    assert.strictEqual(yield* RangeVerify.plan(optionsOf()), "wait")
-    assert.deepStrictEqual(kinds, ["verify"])
+    const { kinds, optionsOf } = twoMembers(5)
+    yield* RangeVerify.verify(optionsOf())
+    assert.deepStrictEqual(kinds, Array(4).fill("verifyRange"))
   }))
 
-it.effect("a small database is verified by one command, which every member supports", () =>
+it.effect("a member without tables detects another member's table", () =>
   Effect.gen(function*() {
-    const { kinds, optionsOf, peers } = twoMembers(1)
-    assert.isTrue(yield* RangeVerify.verify(optionsOf()))
-    assert.deepStrictEqual(kinds, ["verify"])
-    peers.pop()
-    assert.strictEqual(yield* RangeVerify.plan(optionsOf()), "run")
+    const { areEqual, optionsOf, other, own } = twoMembers(1)
+    own.run("DROP TABLE t")
+    other.run("DROP TABLE IF EXISTS u")
+    assert.isTrue(areEqual())
+    yield* RangeVerify.verify(optionsOf())
+    assert.isFalse(areEqual())
   }))
-
-it.effect.each([1, 17])("a comparison that waits for a reservation or a member is logged once: %s MiB", (size) => {
-  const lines: Array<unknown> = []
-  return Effect.gen(function*() {
-    const { optionsOf, peers } = twoMembers(size)
-    const plan = RangeVerify.logPostponed(
-      RangeVerify.plan({ ...optionsOf(), awaitTurn: size === 1 ? Effect.never : Effect.void })
-    )
-    yield* plan
-    yield* TestClock.adjust(5000)
-    assert.isEmpty(lines)
-    peers.pop()
-    yield* Effect.forkChild(Effect.all([plan, plan]))
-    yield* TestClock.adjust(5000)
-    assert.lengthOf(lines, 1)
-  }).pipe(Effect.provide(Logger.layer([Logger.make(({ message }) => lines.push(message))])))
-})

@@ -47,8 +47,7 @@ it.effect("scans leave a reserved transaction open, and finish although a reserv
       yield* Effect.sleep(500)
       const [repair] = repairs
       assert(repair instanceof SelfRepair)
-      const scan = yield* Effect.forkChild(repair.verify)
-      assert.strictEqual(yield* repair.planVerify, "run")
+      const scan = yield* Effect.forkChild(Effect.isSuccess(repair.compare()))
       assert.isTrue(yield* Effect.timeout(Fiber.join(scan), 30_000))
       yield* Effect.sleep(1000)
       // Only the size check at the start of the scan does not wait.
@@ -66,7 +65,7 @@ it.effect("the comparison of a small database does not wait for a reservation", 
       yield* Effect.sleep(2000)
       const [repair] = repairs
       assert(repair instanceof SelfRepair)
-      assert.isTrue(yield* Effect.timeout(repair.verify, 1000))
+      assert.isTrue(yield* Effect.timeout(Effect.isSuccess(repair.compare()), 1000))
     }))
 })
 
@@ -77,7 +76,7 @@ it.live("the scan after an external write ignores the statement timeout", () =>
     vi.spyOn(SlowApply.prototype, "extend").mockImplementation(function(this: SlowApply, propose, timeout, isOverdue) {
       return (bytes) => {
         const command = typeof bytes === "string" ? undefined : decode(bytes)
-        const isScan = command !== undefined && "kind" in command && command.kind === "verify"
+        const isScan = command !== undefined && "kind" in command && command.kind === "verifyRange"
         if (isScan) Deferred.doneUnsafe(isTimed, Effect.succeed(isOverdue !== undefined))
         return extend.call(this, propose, timeout, isOverdue)(bytes)
       }

@@ -13,7 +13,7 @@ it.effect("a node proposes an empty command after one second, and retries until 
       assert.deepPropertyVal(decode(Buffer.from(bytes)), "steps", [])
       if (times.push(yield* Clock.currentTimeMillis) < 3) return yield* new NotLeader({ leader: undefined })
     })
-    const fiber = yield* Effect.forkChild(StartupSample.request({ propose }, Effect.void), { startImmediately: true })
+    const fiber = yield* Effect.forkChild(StartupSample.request(propose, Effect.void), { startImmediately: true })
     yield* TestClock.adjust("1 minute")
     yield* Fiber.join(fiber)
     assert.deepStrictEqual(times, [1000, 2000, 3000])

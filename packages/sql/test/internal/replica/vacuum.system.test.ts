@@ -1,7 +1,7 @@
 /** `VACUUM` returns space, and changes no row ID. */
 import * as Sql from "@effect-raft/sql"
 import { assert, it, vi } from "@effect/vitest"
-import { Effect, Layer, Stream } from "effect"
+import { Effect, Layer, Logger, Stream } from "effect"
 import { MemoryNetwork } from "effect-raft"
 import { SqlClient } from "effect/sql"
 import fs, { readFileSync, statSync, writeFileSync } from "node:fs"
@@ -10,6 +10,7 @@ import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { FileStore } from "../../../src/internal/database/fileStore.ts"
 import { MemoryStore } from "../../../src/internal/database/memoryStore.ts"
+import * as DiskUsage from "../../../src/internal/files/diskUsage.ts"
 import { encodeV2 } from "../../../src/internal/protocol/commandCodec.ts"
 import { headBytes } from "../../../src/internal/protocol/snapshotHeader.ts"
 import * as Replica from "../../../src/internal/replica/openReplica.ts"
@@ -50,6 +51,24 @@ it.live(
       }
     }).pipe(Effect.scoped)
 )
+
+it.live("no member vacuums while one lacks the space, and a large database announces the wait", () => {
+  const lines: Array<string> = []
+  return Effect.gen(function*() {
+    const directory = yield* temporaryDirectory
+    const network = Layer.succeedContext(yield* Layer.build(MemoryNetwork.layer()))
+    using _usage = vi.spyOn(DiskUsage, "diskUsage").mockReturnValue(1e9)
+    using free = vi.spyOn(DiskUsage, "freeBytes").mockImplementation((file) => file.endsWith("n3.db") ? 1000 : 1e9)
+    const { sql } = (yield* Effect.forEach(members, ({ id }) => start(directory, network, id), { concurrency: 3 }))[0]!
+    yield* sql.unsafe(`${createDocs}; ${thinOut}`)
+    assert.match((yield* Effect.flip(sql`VACUUM`)).message, /changed nothing: .* on n3$/)
+    free.mockReturnValue(1e9)
+    yield* sql`VACUUM`
+    yield* sql.withTransaction(sql`CREATE INDEX later ON docs (id)`)
+    const announced = lines.flatMap((line) => /^(.*) makes SQL requests wait/.exec(line)?.[1] ?? [])
+    assert.deepStrictEqual(announced.slice(-3), ["VACUUM", "VACUUM", "building an index"])
+  }).pipe(Effect.scoped, Effect.provide(Logger.layer([Logger.make(({ message }) => lines.push(String(message)))])))
+})
 
 it.live("a remote client vacuums an in-memory database, but not in a transaction or into a file", () =>
   Effect.gen(function*() {

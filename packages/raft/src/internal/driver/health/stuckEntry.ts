@@ -7,6 +7,7 @@
  * as an entry is slow, before the entry counts as stuck.
  */
 import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
 import type { Index } from "../../../engine/data/LogPosition.ts"
 import * as Entries from "../../../Entries.ts"
 import type { SlowEntry, StuckEntries } from "../../../StateMachine.ts"
@@ -14,11 +15,13 @@ import type { Storage } from "../../../Storage.ts"
 import type { LogCache } from "../logCache.ts"
 import type { PartSet, RunningCall } from "../partSet.ts"
 import type { Alarms } from "./alarms.ts"
+import type { OperatorStore } from "./operatorStore.ts"
 
 export interface Options {
   readonly stuck: StuckEntries | undefined
   readonly parts?: PartSet | undefined
   readonly alarms: Pick<Alarms, "all" | "has" | "raise" | "resolve">
+  readonly record: Pick<OperatorStore, "read" | "write">
   readonly storage: Pick<Storage["Service"], "read">
   readonly tail: Pick<LogCache, "read" | "start">
   readonly commit: () => Index
@@ -56,10 +59,19 @@ interface StuckAlarm {
   readonly about: string
   readonly problem: string
   readonly advice: string
+  /** Logged in place of an error. */
+  readonly warning?: string | undefined
 }
 
-const alarmOfEntry = ({ description, position: { index } }: SlowEntry, snapshot: Index): StuckAlarm => ({
-  about: `entry ${index}`,
+export const aboutEntry = (index: Index): string => `entry ${index}`
+
+const alarmOfEntry = ({ description, mayFinish, position: { index } }: SlowEntry, snapshot: Index): StuckAlarm => ({
+  about: aboutEntry(index),
+  warning: mayFinish === true
+    ? `entry ${index} is still running, and later entries wait: ${
+      description.slice(0, maxLength)
+    }. See \`effect-raft alarms\``
+    : undefined,
   problem: `entry ${index} is stuck, and no later entry can be applied: ${description.slice(0, maxLength)}`,
   advice: index <= snapshot ? restartAdvice : `run \`effect-raft skip ${index}\``
 })
@@ -82,11 +94,32 @@ const setAlarms = (
     const isCurrent = current.some((each) => each.about === about && each.advice === advice)
     if (kind === "stuck" && !isCurrent) alarms.resolve("stuck", about)
   }
-  return Effect.forEach(current.filter(({ about }) => !alarms.has("stuck", about)), ({ about, advice, problem }) => {
+  const added = current.filter(({ about }) => !alarms.has("stuck", about))
+  return Effect.forEach(added, ({ about, advice, problem, warning }) => {
     const message = `${problem}. If it will not finish, ${advice}`
     alarms.raise("stuck", about, message)
-    return Effect.logError(message)
+    return warning === undefined ? Effect.logError(message) : Effect.logWarning(warning)
   }, { discard: true })
+}
+
+const isAge = Schema.is(Schema.Struct({ index: Schema.Natural, millis: Schema.Natural, isStuck: Schema.Boolean }))
+
+/**
+ * Returns a function that counts one poll of a slow entry, and returns whether the entry is stuck. The count is stored,
+ * because an application whose requests fail may restart before the entry is stuck in any one process.
+ */
+const ageCounter = (record: Options["record"]) => {
+  const stored = record.read("slowEntry")
+  let age = isAge(stored) ? stored : { index: 0, millis: 0, isStuck: false }
+  return ({ isStuck, position: { index }, stuckAfter = Infinity }: SlowEntry): boolean => {
+    // After a restart, earlier entries can run again.
+    if (index < age.index) return isStuck
+    if (index === age.index && age.isStuck) return true
+    const millis = (index === age.index ? age.millis : 0) + pollInterval
+    age = { index, millis, isStuck: isStuck || millis > stuckAfter }
+    if (age.isStuck || millis % 1000 === 0) record.write({ slowEntry: age })
+    return age.isStuck
+  }
 }
 
 export const run = Effect.fnUntraced(function*(options: Options) {
@@ -97,15 +130,17 @@ export const run = Effect.fnUntraced(function*(options: Options) {
   /** How long each call to a part has been running, in milliseconds. */
   let ages = new Map<RunningCall, number>()
   let raised: ReadonlyArray<StuckAlarm> = []
+  const countPoll = ageCounter(options.record)
   while (true) {
     yield* Effect.sleep(pollInterval)
     const found = stuck?.current()
-    if (found?.isStuck === true && found.position.index <= snapshot()) stuck?.abandon?.(found.position)
+    const isStuck = found !== undefined && countPoll(found)
+    if (isStuck && found.position.index <= snapshot()) stuck?.abandon?.(found.position)
     const entry = stuck?.current()
     const before = ages
     ages = new Map(parts?.running().map((call) => [call, (before.get(call) ?? -pollInterval) + pollInterval]))
     const current = [
-      ...entry?.isStuck === true ? [alarmOfEntry(entry, snapshot())] : [],
+      ...isStuck && entry?.position.index === found.position.index ? [alarmOfEntry(entry, snapshot())] : [],
       ...[...ages].flatMap(([call, age]) => age >= 1000 * stuckSeconds ? [alarmOfCall(call)] : [])
     ]
     yield* setAlarms(alarms, raised, current)

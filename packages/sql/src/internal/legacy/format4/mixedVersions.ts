@@ -7,7 +7,6 @@ import * as Effect from "effect/Effect"
 import { closeSync, openSync, readSync } from "node:fs"
 import type { Database } from "../../database/database.ts"
 import { versionsOf } from "../../determinism/sqliteVersions.ts"
-import { verifyAtOnce } from "../../divergence/rangeVerify.ts"
 import { storesQuery } from "../../divergence/writtenRows.ts"
 import { kindOf } from "../../parsing/statementKind.ts"
 import type { Command } from "../../protocol/statement.ts"
@@ -15,7 +14,7 @@ import { version } from "../../runtimes/runtime.ts"
 import type { Call } from "../../workers/calls.ts"
 import { hideTemporarySchema } from "./temporarySchema.ts"
 
-type Node = Pick<Raft["Service"], "peers" | "propose" | "status">
+type Node = Pick<Raft["Service"], "peers" | "status">
 
 /** The interval at which the leader checks whether a comparison of all rows is due, in milliseconds. */
 const pollInterval = 1000
@@ -35,11 +34,15 @@ export const awaitQuorum = ({ status }: Node, awaitAgreement: Effect.Effect<bool
   })
 
 /** On the leader, compares all rows once the versions are equal after checked writes. */
-export const verifyWhenEqual = (raft: Node, call: Call<Database>): Effect.Effect<never> =>
+export const verifyWhenEqual = <E>(
+  raft: Node,
+  call: Call<Database>,
+  scan: Effect.Effect<void, E>
+): Effect.Effect<never> =>
   Effect.gen(function*() {
     const { id, leader } = yield* raft.status
     if (leader !== id || !(yield* versionsOf(raft)).every((each) => each === version)) return
-    if (yield* call("isUnverified")) yield* verifyAtOnce(raft)
+    if (yield* call("isUnverified")) yield* scan
   }).pipe(Effect.ignoreCause, Effect.delay(pollInterval), Effect.forever)
 
 /**

@@ -1,0 +1,36 @@
+/** The alarm for a slow entry, across restarts. */
+import { assert, it } from "@effect/vitest"
+import { Clock, Effect, Fiber, Logger } from "effect"
+import { TestClock } from "effect/testing"
+import { Alarms } from "../../../../src/internal/driver/health/alarms.ts"
+import { OperatorStore } from "../../../../src/internal/driver/health/operatorStore.ts"
+import * as StuckEntry from "../../../../src/internal/driver/health/stuckEntry.ts"
+
+it.effect("a slow entry's time adds up over restarts, and its alarm is logged as a warning", () => {
+  const levels: Array<string> = []
+  const record = new OperatorStore({ storage: {}, kept: undefined })
+  const isStuckAfter = Effect.fnUntraced(function*(index: number, millis: number) {
+    const alarms = new Alarms({ record, clock: yield* Clock.Clock, id: "n1" })
+    const entry = { position: { term: 1, index }, description: "", isStuck: false, stuckAfter: 8000, mayFinish: true }
+    const monitor = yield* Effect.forkChild(StuckEntry.run({
+      stuck: { current: () => entry, skipCommand: () => new Uint8Array(), lookAhead: () => {} },
+      alarms,
+      record,
+      storage: { read: () => Effect.never },
+      tail: { read: () => undefined, start: 0 },
+      commit: () => index,
+      snapshot: () => 0,
+      commandsIn: () => []
+    }))
+    yield* Effect.andThen(TestClock.adjust(millis), Fiber.interrupt(monitor))
+    return alarms.all.length > 0
+  })
+  return Effect.gen(function*() {
+    assert.isFalse(yield* isStuckAfter(5, 5000))
+    assert.isTrue(yield* isStuckAfter(5, 5000))
+    assert.isFalse(yield* isStuckAfter(4, 1000))
+    assert.isTrue(yield* isStuckAfter(5, 500))
+    assert.isFalse(yield* isStuckAfter(6, 5000))
+    assert.deepStrictEqual(levels, ["Warn", "Warn"])
+  }).pipe(Effect.provide(Logger.layer([Logger.make(({ logLevel }) => levels.push(logLevel))])))
+})

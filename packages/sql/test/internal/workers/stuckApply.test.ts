@@ -1,0 +1,24 @@
+/** When a slow entry counts as stuck. */
+import { assert, it } from "@effect/vitest"
+import { batchOf } from "../../../src/internal/database/database.ts"
+import { encodeV2 } from "../../../src/internal/protocol/commandCodec.ts"
+import { StuckApply } from "../../../src/internal/workers/stuckApply.ts"
+import { command, request } from "../../OneDatabase.ts"
+
+const [index, insert] = [request("CREATE UNIQUE INDEX i ON t (a)"), request("INSERT INTO t SELECT * FROM u")]
+
+it.each(
+  [
+    ["a bulk insert", 30_000, command(insert)],
+    ["VACUUM", 3_600_000, { kind: "vacuum" }],
+    ["a migration with an index", 3_600_000, command(index, insert)],
+    ["an index next to a recursion", 30_000, command(index, request("WITH n AS (SELECT 1) DELETE FROM t"))]
+  ] as const
+)("%s is stuck after %i ms", (_, millis, logged) => {
+  const batch = batchOf([{ position: { term: 1, index: 1 }, payload: encodeV2(logged) }])
+  const stuck = new StuckApply({ batchOf: () => batch, restartDuring: () => {} }, 30_000)
+  stuck.onProgress(1, 1, millis - 1)
+  assert.isFalse(stuck.current()?.isStuck)
+  stuck.onProgress(1, 1, millis)
+  assert.deepInclude(stuck.current(), { isStuck: true, mayFinish: true })
+})
