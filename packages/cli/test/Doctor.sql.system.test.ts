@@ -52,7 +52,11 @@ it.live(
   () =>
     Effect.gen(function*() {
       const { path, run, start, succeed } = yield* SqlNodes.make
-      const { directory, raft, sql } = yield* start("app", { snapshotsKept: 3, config: { entriesKept: 3 } })
+      const { directory, raft, sql } = yield* start("app", {
+        recoveryWindow: 0,
+        snapshotsKept: 3,
+        config: { entriesKept: 3 }
+      })
       yield* sql.unsafe(createDocs)
       // The log must be compacted, or recovery would replay it from the first entry.
       for (const _ of Array(4)) yield* sql`UPDATE docs SET id = 1 WHERE id = 1`

@@ -19,6 +19,7 @@ export interface Options {
   readonly layer?: typeof Sql.layer
   readonly config?: Partial<RaftConfig.Options>
   readonly snapshotsKept?: number
+  readonly recoveryWindow?: number
   readonly storage?: "file" | "sqlite"
 }
 
@@ -38,7 +39,7 @@ export const make = Effect.gen(function*() {
     const directory = path(cluster, id)
     const bootstrap = { members: members.map((member) => ({ ...member, address: `${member.id}:1` })) }
     const file = path(id === "n1" ? `${cluster}.replica` : `${cluster}-${id}.replica`)
-    const node = layer({ id, cluster, bootstrap, file }).pipe(Layer.provide([
+    const node = layer({ id, cluster, bootstrap, file, recoveryWindow: options.recoveryWindow }).pipe(Layer.provide([
       storage === "sqlite"
         ? SqliteStorage.layer({ file: join(directory, "node.db") })
         : FileStorage.layer({ directory, snapshotsKept }),

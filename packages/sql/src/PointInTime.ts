@@ -29,7 +29,9 @@ export type { Point } from "./internal/transfer/recoveryBase.ts"
  * @since 0.1.0
  */
 export const writes = (retained: RetainedLog): Stream.Stream<Write, SqlFileError | StorageError> =>
-  Stream.unwrap(Effect.as(assertHasCommands(retained), writesIn(retained)))
+  Stream.fromIterableEffect(Effect.as(assertHasCommands(retained), [...retained.earlier ?? [], retained])).pipe(
+    Stream.flatMap(writesIn)
+  )
 
 /**
  * Options for `recover`.
@@ -64,16 +66,15 @@ export interface Recovered extends Created {
  * @category constructors
  * @since 0.1.0
  */
-export const recover = Effect.fnUntraced(function*(retained: RetainedLog, options: Options) {
-  yield* assertHasCommands(retained)
+export const recover = Effect.fnUntraced(function*(log: RetainedLog, options: Options) {
+  yield* assertHasCommands(log)
   const workspace = yield* Workspace.make(options.file, options.onProgress)
-  const { backup } = options
-  const bases = backup === undefined ? retained.snapshots : [yield* RecoveryBase.fromBackup(retained, backup)]
-  const before = yield* workspace.step("reading the log", RecoveryBase.indexOf(retained, bases, options.before))
+  const locating = RecoveryBase.locate(log, options.before, options.backup)
+  const { bases, before, retained, warnings: ofLog } = yield* workspace.step("reading the log", locating)
   const file = workspace.path("replica")
   const { base, replay, warnings: ofBase } = yield* RecoveryBase.restoreBase(workspace, retained, bases, before, file)
   const ofReplay = yield* replayLog(workspace, { retained, replay, base, last: before - 1, file })
   const { size, warnings } = yield* exportFile(workspace, file)
-  const recovered: Recovered = { size, warnings: [...ofBase, ...ofReplay, ...warnings], before, base }
+  const recovered: Recovered = { size, warnings: [...ofLog, ...ofBase, ...ofReplay, ...warnings], before, base }
   return recovered
 }, Effect.scoped)

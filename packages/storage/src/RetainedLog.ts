@@ -1,5 +1,6 @@
 /**
- * Read-only access to a node's retained snapshots and log entries, for tools that replay the log.
+ * Read-only access to a node's retained snapshots and log entries, including its archive, for tools that replay the
+ * log.
  *
  * The node may be running: the lock is ignored, and the files stay readable after the node has compacted them. The
  * commit index is not stored, so the last entries may be uncommitted.
@@ -7,14 +8,16 @@
  * @since 0.1.0
  */
 import type { Log, LogPosition } from "effect-raft/engine"
-import * as Entries from "effect-raft/Entries"
+import type * as Entries from "effect-raft/Entries"
 import { type Identity, type RetainedSnapshot, snapshotBytes, type StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
-import * as Option from "effect/Option"
 import type { Scope } from "effect/Scope"
-import * as Stream from "effect/Stream"
+import type * as Stream from "effect/Stream"
 import { resolve } from "node:path"
+import * as EntriesFile from "./internal/archive/entriesFile.ts"
+import * as ReadArchive from "./internal/archive/readArchive.ts"
 import * as Divergence from "./internal/backup/divergence.ts"
+import { Disk } from "./internal/disk/disk.ts"
 import * as Inspect from "./internal/inspection/inspect.ts"
 import { NotAStorage } from "./internal/inspection/inspectionResult.ts"
 
@@ -49,8 +52,15 @@ export interface RetainedLog {
   readonly corruption: string | undefined
   /** The snapshots from which the log can be replayed without a gap, oldest first. */
   readonly snapshots: ReadonlyArray<Snapshot>
-  /** Streams the entries from `from` to `to`, inclusive, in batches of 1 MiB. The range must be in the log. */
+  /** Streams the entries from `from` to `to`, inclusive, in batches of up to 1 MiB. The range must be in the log. */
   readonly entries: (from: Index, to: Index) => Stream.Stream<Entries.Entries, StorageError>
+  /**
+   * The archived parts of the log that end in a gap, oldest first. For example, a node lacks the entries that it
+   * received only as a snapshot. The last entries of each part may be uncommitted.
+   */
+  readonly earlier?: ReadonlyArray<RetainedLog>
+  /** The errors of the archived files that were omitted. */
+  readonly unreadable?: ReadonlyArray<string>
 }
 
 const batchBytes = 1024 * 1024
@@ -66,8 +76,9 @@ export const open = Effect.fnUntraced(function*(
 ): Effect.fn.Return<RetainedLog, NotAStorage | StorageError, Scope> {
   const path = resolve(directory)
   const found = yield* Inspect.inspect(path)
-  const { alarms, lost, olderSnapshots, owner, read, recovered, snapshots, startupErrors, takenAt } = found
-  if (owner === undefined || read === undefined) {
+  const { alarms, archiveDirectory, lost, olderSnapshots, owner, read, recovered, snapshots, startupErrors, takenAt } =
+    found
+  if (owner === undefined || read === undefined || archiveDirectory === undefined) {
     return yield* startupErrors.at(-1) ?? new NotAStorage({ path, detail: "cannot determine which node owns it" })
   }
   const { log, snapshot } = recovered
@@ -75,17 +86,23 @@ export const open = Effect.fnUntraced(function*(
     ? []
     : [{ index: snapshot.index, takenAt, bytes: snapshotBytes(snapshots, snapshot) }]
   const suspectUpTo = Divergence.suspectUpTo(owner.node, alarms, log)
-  const batchFrom = (to: Index) => (from: Index) =>
-    Effect.map(read(from, to, batchBytes), (batch) => {
-      const last = Entries.last(batch)
-      return [[batch], last < to ? Option.some(last + 1) : Option.none()] as const
-    })
-  return {
+  const live = [...(yield* olderSnapshots), ...current]
+  const { bases, earlier, latest, unreadable } = yield* ReadArchive.open(
+    { disk: yield* Disk, directory: archiveDirectory, incarnation: owner.incarnation },
+    { log, entries: EntriesFile.batchesOf(read, batchBytes) }
+  )
+  const all = [...bases.filter((base) => !live.some(({ index }) => index === base.index)), ...live]
+    .map((each) => ({ ...each, isSuspect: each.index <= suspectUpTo })).sort((one, other) => one.index - other.index)
+  const partOf = (range: EntriesFile.Range, last: Index): RetainedLog => ({
+    ...range,
     owner,
-    log,
+    corruption: undefined,
+    snapshots: all.filter(({ index }) => index >= range.log.boundary.index && index <= last)
+  })
+  return {
+    ...partOf(latest, Number.POSITIVE_INFINITY),
     corruption: (lost?.found ?? startupErrors.at(-1))?.message,
-    snapshots: [...(yield* olderSnapshots), ...current].filter(({ index }) => index >= log.boundary.index)
-      .map((each) => ({ ...each, isSuspect: each.index <= suspectUpTo })),
-    entries: (from, to) => from > to ? Stream.empty : Stream.paginate(from, batchFrom(to))
+    earlier: earlier.map((range) => partOf(range, range.log.last)),
+    unreadable
   }
 })

@@ -4,6 +4,7 @@ import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
 import { join, sep } from "node:path"
+import * as ArchiveNames from "./archive/archiveNames.ts"
 import { DirectoryLock } from "./disk/directoryLock.ts"
 import { Disk, makeDirectory } from "./disk/disk.ts"
 import * as FileStats from "./disk/fileStats.ts"
@@ -54,6 +55,9 @@ export const make: (
       write: (writes, writeOptions) => WriteAheadLog.append(session, writes, writeOptions),
       file: () => session.segments.at(-1)?.file,
       read: (from, to, maxBytes) => WriteAheadLog.read(session, from, to, maxBytes),
+      recovered: () => session.recovered,
+      archiveDirectory: ArchiveNames.inDirectory(directory),
+      snapshotPath: (snapshot) => join(directory, nameOf(snapshot.index, snapshot)),
       takeSnapshot: session.snapshots.take,
       readSnapshot: session.snapshots.readSnapshot,
       snapshots: session.snapshots.retained,

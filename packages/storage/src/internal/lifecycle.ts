@@ -2,6 +2,7 @@
  * The lifecycle shared by both storage backends: `open` succeeds once, all calls fail after a failed write, and closing
  * waits for in-flight calls.
  */
+import type { Retention } from "effect-raft/StateMachine"
 import {
   type Identity,
   type Loaded,
@@ -13,10 +14,13 @@ import {
   type Write,
   type WriteOptions
 } from "effect-raft/Storage"
+import { Clock } from "effect/Clock"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
+import { Archive, type Source } from "./archive/archive.ts"
+import { Disk } from "./disk/disk.ts"
 import * as DiskMonitor from "./disk/diskMonitor.ts"
 import { failed } from "./disk/file.ts"
 import { realPathOf } from "./disk/lockFile.ts"
@@ -24,7 +28,8 @@ import { realPathOf } from "./disk/lockFile.ts"
 type Calls = Storage["Service"]
 
 /** An open storage. */
-export interface Session extends Omit<Calls, "open" | "watch" | "files"> {
+export interface Session extends Source {
+  readonly archiveDirectory: string
   readonly loaded: Loaded
   /** The file currently being written. */
   readonly file: DiskMonitor.Watched["file"]
@@ -34,7 +39,6 @@ export interface Session extends Omit<Calls, "open" | "watch" | "files"> {
    */
   readonly write: Calls["write"]
   readonly keepAlarms: NonNullable<Calls["keepAlarms"]>
-  readonly snapshots: NonNullable<Calls["snapshots"]>
 }
 
 class InFlightCalls {
@@ -76,6 +80,36 @@ const guarded = (files: NamedFiles, guard: Guard): NamedFiles => ({
   remove: (name) => guard(() => files.remove(name))
 })
 
+/** The calls that concern disk space. `size` excludes the archive, which shrinks before the disk is almost full. */
+const makeSpace = Effect.fnUntraced(function*(path: string, size: () => number, session: () => Session | undefined) {
+  const [disk, clock, freeBytesAt] = [yield* Disk, yield* Clock, yield* DiskMonitor.FreeBytes]
+  let retention: Retention | undefined
+  let archive: Archive | undefined
+  let stateSize: (() => number) | undefined
+  const dataSize = () => size() + (stateSize?.() ?? 0)
+  const spareBytes = Effect.map(freeBytesAt(path), (free) => DiskMonitor.spareOf(free, dataSize()))
+  const withArchive = (source: Session): Effect.Effect<Session> => {
+    if (retention === undefined) return Effect.succeed(source)
+    const { archiveDirectory: directory, loaded: { incarnation } } = source
+    archive = new Archive({ disk, directory, incarnation, source, retention, clock, spareBytes })
+    const { start, takeSnapshot, write } = archive
+    return Effect.as(Effect.provideService(start, Disk, disk), { ...source, takeSnapshot, write })
+  }
+  const calls: Pick<Calls, "archive" | "size" | "watch"> = {
+    archive: {
+      enable: (requested) => void (retention = requested),
+      startFor: (index) => archive !== undefined && archive.reach.last >= index ? archive.reach.start : undefined
+    },
+    size: () => size() + (archive?.bytes ?? 0),
+    watch: (warn, stateBytes) => {
+      stateSize = stateBytes
+      const prune = Effect.suspend(() => (session() && archive?.prune()) ?? Effect.void)
+      return DiskMonitor.run({ file: () => session()?.file(), size: dataSize, prune }, warn)
+    }
+  }
+  return { withArchive, calls }
+})
+
 /**
  * Builds a `Storage` for `path` from a backend's `open` function. One write can hold up to `maxEntryBytes` of entries.
  * Closing the scope cancels any snapshot or named file in progress, waits for all other calls, and closes the storage.
@@ -91,6 +125,7 @@ export const make: (
   const calls = new InFlightCalls()
   const closing = yield* Deferred.make<never, StorageError>()
   let session: Session | undefined
+  const space = yield* makeSpace(path, size, () => session)
   let unavailable = failed("use", path, new Error("the storage is not open"))
 
   const disable = (detail: string): void => {
@@ -136,7 +171,7 @@ export const make: (
         return Effect.andThen(Deferred.fail(closing, unavailable), calls.drain)
       })
     )
-    session = opened
+    session = yield* space.withArchive(opened)
     return opened.loaded
   }, Effect.uninterruptible)
 
@@ -150,9 +185,7 @@ export const make: (
     readSnapshot: (snapshot, offset, length) =>
       withSession((current) => current.readSnapshot(snapshot, offset, length)),
     keepAlarms: (text) => withSession((current) => current.keepAlarms(text)),
-    size,
     snapshots: () => session?.snapshots() ?? [],
-    watch: (warn, stateBytes = () => 0) =>
-      DiskMonitor.run({ file: () => session?.file(), size: () => size() + stateBytes() }, warn)
+    ...space.calls
   })
 })

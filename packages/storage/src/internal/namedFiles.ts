@@ -7,17 +7,17 @@ import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { dirname } from "node:path"
 import type { Disk } from "./disk/disk.ts"
-import { failed } from "./disk/file.ts"
+import { failed, type File } from "./disk/file.ts"
 import * as SnapshotFile from "./snapshots/snapshotFile.ts"
 
-const seed = 0
+const ownSeed = 0
 const syncBytes = 16 * 1024 * 1024
 const chunkBytes = 4 * SnapshotFile.blockSize
 
 const write = <E>(disk: Disk, path: string, bytes: Stream.Stream<Uint8Array, E>) => {
   const tempPath = `${path}.draft`
   return Effect.scoped(Effect.gen(function*() {
-    const writer = new SnapshotFile.SnapshotWriter(yield* disk.open(tempPath, "empty"), seed, syncBytes)
+    const writer = new SnapshotFile.SnapshotWriter(yield* disk.open(tempPath, "empty"), ownSeed, syncBytes)
     yield* Stream.runForEach(bytes, (chunk) => writer.write(chunk))
     yield* writer.complete(0)
   })).pipe(
@@ -28,10 +28,13 @@ const write = <E>(disk: Disk, path: string, bytes: Stream.Stream<Uint8Array, E>)
 }
 
 export const read = Effect.fnUntraced(function*(disk: Disk, path: string) {
-  if (!(yield* disk.exists(path))) return Stream.empty
-  const file = yield* disk.open(path, "read")
+  return (yield* disk.exists(path)) ? yield* contentsOf(yield* disk.open(path, "read"), ownSeed, 0) : Stream.empty
+})
+
+/** Streams a file in the snapshot format, whose size is known only from its header. */
+export const contentsOf = Effect.fnUntraced(function*(file: File, seed: number, index: number) {
   const stated = yield* SnapshotFile.statedBy(file)
-  yield* SnapshotFile.verify(file, seed, 0, stated)
+  yield* SnapshotFile.verify(file, seed, index, stated)
   const { size } = stated
   return Stream.iterate(0, (offset) => offset + chunkBytes).pipe(
     Stream.takeWhile((offset) => offset < size),

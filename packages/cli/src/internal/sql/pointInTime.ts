@@ -36,15 +36,24 @@ const reading = Effect.succeed("reading the log")
 const opening = <A, E>(open: Effect.Effect<A, E, Scope.Scope>, message: Effect.Effect<string>) =>
   Effect.flatMap(Effect.scope, (scope) => Progress.during(Scope.provide(open, scope), message))
 
+const openLog = (path: string) =>
+  Effect.tap(
+    opening(RetainedLog.open(path), reading),
+    ({ unreadable = [] }) =>
+      Effect.forEach(unreadable, (error) => Output.complain(`Warning: an archived file was not used: ${error}`))
+  )
+
 /** Returns a negative number if the write is before `point`, and a positive number if it is after `point`. */
 const compare = ({ index, time }: Write, point: Point): number =>
   "index" in point ? index - point.index : time - point.time
 
-const reachOf = ({ log: { boundary, last }, snapshots: [oldest] }: RetainedLog.RetainedLog): string => {
+const reachOf = ({ earlier = [], log: { boundary, last }, snapshots: [oldest] }: RetainedLog.RetainedLog): string => {
   const base = boundary.index === 0 ? 0 : oldest?.index
   const range = last > boundary.index ? FormatUnits.entries({ first: boundary.index + 1, last }) : "no entries"
   const reach = base === undefined ? "" : ` Without a backup, recovery reaches back to before entry ${base + 1}.`
-  return `The log has ${range}.${reach}`
+  const parts = earlier.map(({ log }) => FormatUnits.entries({ first: log.boundary.index + 1, last: log.last }))
+  const archived = parts.length === 0 ? "" : ` Before a gap, the archive also has ${parts.join(", and ")}.`
+  return `The log has ${range}.${reach}${archived}`
 }
 
 const defaultLimit = 50
@@ -77,7 +86,7 @@ export const logCommand = Command.make(
   Effect.fnUntraced(function*({ directory, json, limit, search, since, until }) {
     if (limit < 0) return yield* new Failure({ code: 2, sentence: "--limit must be at least 0" })
     const { writes } = yield* loadPointInTime
-    const retained = yield* opening(RetainedLog.open(directory), reading)
+    const retained = yield* openLog(directory)
     const matches = WriteText.matcher(search)
     const found = Stream.filter(
       Stream.mapError(writes(retained), toFailure),
@@ -131,7 +140,7 @@ export const recoverCommand = Command.make(
   },
   Effect.fnUntraced(function*({ backup: backupFile, before: point, directory, file }) {
     const { recover } = yield* loadPointInTime
-    const retained = yield* opening(RetainedLog.open(directory), reading)
+    const retained = yield* openLog(directory)
     const backup = Option.isNone(backupFile)
       ? undefined
       : yield* opening(Backup.open(backupFile.value), Effect.succeed("checking the backup"))

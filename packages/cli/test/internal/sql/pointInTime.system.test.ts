@@ -16,10 +16,59 @@ import * as SqlNodes from "../../SqlNodes.ts"
 
 const namesIn = (file: string) => contentOf(file).rows["accounts"].map(([, name]: ReadonlyArray<unknown>) => name)
 
+it.live.each(["file", "sqlite"] as const)(
+  "by default, a mistake in a restored cluster is undone after backups, VACUUM and a restart (%s storage)",
+  (storage) =>
+    Effect.gen(function*() {
+      const { path, start, succeed } = yield* SqlNodes.make
+      using plain = new DatabaseSync(path("plain.db"))
+      plain.exec("CREATE TABLE accounts AS SELECT 'imported' AS name")
+      yield* succeed("sql", "import", path("plain.db"), path("plain.backup"))
+      const target = ["--cluster", "app", "--members", "n1=n1:1", "--storage", storage]
+      yield* succeed("restore", path("plain.backup"), path("app"), ...target)
+      const options = { storage, config: { entriesKept: 1 } }
+      const { directory, flags, raft, sql, stop } = yield* start("app", options)
+      const { recoverableFrom } = yield* raft.status
+      yield* Effect.andThen(sql`INSERT INTO accounts VALUES ('added')`, succeed("backup", path("app.backup"), ...flags))
+      yield* Effect.andThen(sql`DELETE FROM accounts`, sql`VACUUM`)
+      for (const _ of Array(5)) yield* Effect.andThen(sql`INSERT INTO accounts VALUES ('later')`, raft.snapshot)
+      yield* stop
+      const restarted = yield* start("app", options)
+      assert.deepStrictEqual((yield* restarted.raft.status).recoverableFrom, recoverableFrom)
+      const { index, time } = JSON.parse(yield* succeed("sql", "log", directory, "--search", "delete", "--json"))
+      for (const [name, ...rest] of [["time.db", time], ["entry.db", `${index}`, "--backup", path("app.backup")]]) {
+        yield* succeed("sql", "recover", directory, path(name), "--before", ...rest)
+        assert.deepStrictEqual(namesIn(path(name)), ["imported", "added"])
+      }
+    })
+)
+
+it.live("a mistake before a gap in the archive is undone, and a point in the gap is rejected", () =>
+  Effect.gen(function*() {
+    const { path, reject, run, start, succeed } = yield* SqlNodes.make
+    const { directory, raft, sql } = yield* start("app", { config: { entriesKept: 1 } })
+    yield* sql`CREATE TABLE accounts AS SELECT 'first' AS name`
+    const last = yield* Effect.andThen(sql`DELETE FROM accounts`, raft.snapshot)
+    const time = new Date(yield* Clock.currentTimeMillis).toISOString()
+    for (const _ of Array(4)) yield* sql`INSERT INTO accounts VALUES ('later')`
+    yield* raft.snapshot
+    const archive = `${directory}/archive`
+    corrupt(archive, readdirSync(archive).find((name) => name.startsWith(`${last}-`) && name.endsWith("entries"))!, 40)
+    const { index } = JSON.parse(yield* succeed("sql", "log", directory, "--search", "delete", "--json"))
+    const recover = ["sql", "recover", directory, path("before.db"), "--before"]
+    for (const point of [`${last + 2}`, time]) yield* reject(/has a gap after entry/, ...recover, point)
+    assert.match((yield* run(...recover, `${index}`)).err, /archived file was not used.*has a gap/s)
+    assert.deepStrictEqual(namesIn(path("before.db")), ["first"])
+  }))
+
 it.live("the database before a mistake is recovered by entry and by time, after a later snapshot", () =>
   Effect.gen(function*() {
     const { path, reject, run, start, succeed } = yield* SqlNodes.make
-    const { directory, raft, sql } = yield* start("app", { snapshotsKept: 2, config: { entriesKept: 5 } })
+    const { directory, raft, sql } = yield* start("app", {
+      recoveryWindow: 0,
+      snapshotsKept: 2,
+      config: { entriesKept: 5 }
+    })
     yield* sql`CREATE TABLE accounts (name)`
     for (const _ of Array(8)) yield* sql`UPDATE accounts SET name = 1`
     yield* sql`INSERT INTO accounts VALUES ('in the snapshot')`
@@ -64,7 +113,7 @@ it.live(
   () =>
     Effect.gen(function*() {
       const { path, run, start } = yield* SqlNodes.make
-      const { directory, raft, sql, stop } = yield* start("app", { snapshotsKept: 2 })
+      const { directory, raft, sql, stop } = yield* start("app", { recoveryWindow: 0, snapshotsKept: 2 })
       yield* Effect.andThen(sql`CREATE TABLE accounts AS SELECT 'first' AS name`, raft.snapshot)
       const last = yield* Effect.andThen(sql`INSERT INTO accounts VALUES ('second')`, raft.snapshot)
       yield* Effect.andThen(sql`DELETE FROM accounts`, stop)
@@ -86,7 +135,11 @@ it.live(
   () =>
     Effect.gen(function*() {
       const { path, run, start, succeed } = yield* SqlNodes.make
-      const { directory, raft, sql, stop } = yield* start("app", { snapshotsKept: 2, config: { entriesKept: 3 } })
+      const { directory, raft, sql, stop } = yield* start("app", {
+        recoveryWindow: 0,
+        snapshotsKept: 2,
+        config: { entriesKept: 3 }
+      })
       yield* sql`CREATE TABLE accounts AS SELECT 'first' AS name`
       for (const _ of Array(4)) yield* sql`UPDATE accounts SET name = name`
       yield* raft.snapshot
@@ -110,7 +163,11 @@ it.live(
 it.live("a backup replaces the snapshot that a SqliteStorage no longer has, if the log continues it", () =>
   Effect.gen(function*() {
     const { path, reject, start, succeed } = yield* SqlNodes.make
-    const { directory, flags, raft, sql, stop } = yield* start("app", { storage: "sqlite", config: { entriesKept: 3 } })
+    const { directory, flags, raft, sql, stop } = yield* start("app", {
+      recoveryWindow: 0,
+      storage: "sqlite",
+      config: { entriesKept: 3 }
+    })
     yield* sql`CREATE TABLE accounts (name)`
     yield* succeed("backup", path("old.backup"), ...flags)
     for (const _ of Array(4)) yield* sql`UPDATE accounts SET name = 1`
@@ -146,7 +203,7 @@ it.live("a backup of an earlier cluster with the same name is rejected, although
 it.live("a recovery does not start from an empty database if the node was started on an existing file", () =>
   Effect.gen(function*() {
     const { path, reject, start, succeed } = yield* SqlNodes.make
-    const first = yield* start("app")
+    const first = yield* start("app", { recoveryWindow: 0 })
     yield* first.sql`CREATE TABLE IF NOT EXISTS accounts (name)`
     yield* first.sql`INSERT INTO accounts VALUES ('in the log')`
     const recover = ["sql", "recover", first.directory, "--before", `${yield* first.raft.snapshot}`]
@@ -155,7 +212,7 @@ it.live("a recovery does not start from an empty database if the node was starte
     const database = new DatabaseSync(path("app.replica"), { defensive: false })
     database.exec("PRAGMA writable_schema = ON; UPDATE sqlite_schema SET rowid = 100 WHERE name = 'effect_raft'")
     database.close()
-    const { raft, sql } = yield* start("app")
+    const { raft, sql } = yield* start("app", { recoveryWindow: 0 })
     yield* Effect.andThen(sql`DELETE FROM accounts`, raft.snapshot)
     yield* reject(/whose rows are not in the log/, ...recover, path("partial.db"))
   }))

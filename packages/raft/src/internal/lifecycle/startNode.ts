@@ -74,6 +74,8 @@ const recover = Effect.fnUntraced(function*(options: Options, settings: Config, 
   const { attributes: { version }, bootstrap, cluster, id } = options
   const storage = yield* Storage
   const disk = yield* UniqueIds.generateNumber(`the disk of ${id}`)
+  const machine = yield* StateMachine
+  if (machine.files?.retention !== undefined) storage.archive?.enable(machine.files.retention)
   const recovered = yield* OpenStorage.open(storage, { cluster, node: id, incarnation: disk })
   // Use a new seed at each start. Request IDs derive from it, and must not match responses from before a restart.
   const seed = (yield* UniqueIds.generateNumber(id)) % 0x7fff_ffff
@@ -82,7 +84,6 @@ const recover = Effect.fnUntraced(function*(options: Options, settings: Config, 
   const bootstrapOptions = bootstrap && { bootstrap, founders: crc32(MembershipCodec.encode(bootstrap)) || 1 }
   const origin = yield* UniqueIds.generateNumber(`a cluster that ${id} founds`, 2)
   const now = clock.now()
-  const machine = yield* StateMachine
   const stored = { incarnation, recovered, applied: partSet.find(machine)?.stored() }
   const started = Engine.start({ id, settings, seed, now, ...stored, drawn: origin, ...bootstrapOptions })
   const warning = ignoredBootstrapWarning(started[0], bootstrap)

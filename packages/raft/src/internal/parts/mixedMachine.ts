@@ -149,6 +149,7 @@ const filesOf = ({ queues }: Options): StateFiles | undefined => {
   return all.length === 0 ? undefined : {
     paths: all.flatMap(({ paths }) => paths),
     size: () => all.reduce((sum, { size }) => sum + size(), 0),
+    retention: all.flatMap(({ retention }) => retention ?? []).sort((one, other) => other.window - one.window)[0],
     watch: (control) => Effect.raceAllFirst(all.map(({ watch }) => watch(control)))
   }
 }

@@ -40,13 +40,14 @@ import * as Timeout from "../workers/statementTimeout.ts"
 import { withNotices } from "./blockingNotices.ts"
 import { LogBinding } from "./logBinding.ts"
 import * as Replica from "./openReplica.ts"
+import * as Retention from "./retention.ts"
 import { SlowApply } from "./slowApply.ts"
 import * as Machine from "./stateMachine.ts"
 import * as Vacuum from "./vacuum.ts"
 
 export const id = partId
 
-interface Options extends Client.Options, Reservations.Options, Monitor.Options {
+interface Options extends Client.Options, Reservations.Options, Monitor.Options, Retention.Options {
   readonly file: string
   readonly statementTimeout?: Duration.Input | undefined
   readonly readers?: number | undefined
@@ -65,6 +66,7 @@ const sharedReactivity = Effect.gen(function*() {
 })
 
 const openMachine = Effect.fnUntraced(function*(options: Options, runtime: Runtime) {
+  const retention = Retention.of(options)
   const timeout = yield* Timeout.fromOption(options.statementTimeout)
   const replica = yield* Replica.open(options.file, timeout, runtime.sqlite, yield* ReaderCount.of(options.readers))
   const { call, health } = replica
@@ -90,7 +92,9 @@ const openMachine = Effect.fnUntraced(function*(options: Options, runtime: Runti
   const guarded = health?.extend(gated) ?? gated
   // Omit `verify` for an in-memory database, which cannot change without a command.
   const hooks = health && { verify: Effect.isSuccess(repair.compare()) }
-  const machine: Part.Machine = { ...guarded, disk, repair: guarded.repair && { ...guarded.repair, ...hooks } }
+  const barrier = () => gate.record?.since ?? 0
+  const files = guarded.files && { ...guarded.files, retention: { ...retention, barrier } }
+  const machine: Part.Machine = { ...guarded, disk, files, repair: guarded.repair && { ...guarded.repair, ...hooks } }
   return { binding, feed, gate, hashes, machine, reactivity, repair, replica, reservations, slowApply, vacuums }
 })
 

@@ -31,7 +31,7 @@ const outOfRange = (detail: string) => new SqlFileError({ reason: "OutOfRange", 
 const tryOthers = "Try another node, or start from an older backup that the log still reaches"
 
 /** Returns a backup as a snapshot, if the log reaches back to the backup's last entry. */
-export const fromBackup = (
+const fromBackup = (
   { log, owner }: RetainedLog,
   { bytes, description: { cluster, index, madeAt, origin, term } }: Backup
 ): Effect.Effect<Snapshot, SqlFileError> => {
@@ -74,7 +74,7 @@ const indexAt = Effect.fnUntraced(function*(retained: RetainedLog, bases: Readon
 })
 
 /** The first entry that the recovered database excludes. */
-export const indexOf = Effect.fnUntraced(function*(
+const indexOf = Effect.fnUntraced(function*(
   retained: RetainedLog,
   bases: ReadonlyArray<Snapshot>,
   point: Point
@@ -86,6 +86,27 @@ export const indexOf = Effect.fnUntraced(function*(
     return yield* new SqlFileError({ reason: "Corrupt", detail: `${corruption}. Use another node` })
   }
   return index <= last + 1 ? index : yield* outOfRange(`the log ends at entry ${last}`)
+})
+
+const beforeGap = (last: number) =>
+  `this node's log has a gap after entry ${last}. If the node was partitioned then, its last entries before the gap `
+  + "may never have been committed"
+
+/** Finds the gapless part of the log that has `point`, its snapshots, and the first entry to exclude. */
+export const locate = Effect.fnUntraced(function*(whole: RetainedLog, point: Point, backup: Backup | undefined) {
+  const startsEarlier = (part: RetainedLog) => {
+    if (backup !== undefined) return Log.holds(part.log, backup.description)
+    return "index" in point ? part.log.boundary.index < point.index : startsBefore(part, [], point.time)
+  }
+  const retained = [...whole.earlier ?? [], whole].findLast(startsEarlier) ?? whole
+  const bases = backup === undefined ? retained.snapshots : [yield* fromBackup(retained, backup)]
+  if (retained === whole) return { retained, bases, before: yield* indexOf(retained, bases, point), warnings: [] }
+  const { last } = retained.log
+  const isInGap = "index" in point && point.index > last + 1
+  const before = isInGap ? point.index : yield* indexOf(retained, bases, point)
+  return isInGap || ("time" in point && before > last)
+    ? yield* outOfRange(`this node's log has a gap after entry ${last}. Try another node`)
+    : { retained, bases, before, warnings: [beforeGap(last)] }
 })
 
 /**

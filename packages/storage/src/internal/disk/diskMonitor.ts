@@ -8,6 +8,7 @@
  * Files are identified by device and inode. A file that never existed, as on a simulated disk, is not reported missing.
  */
 import { type StorageError } from "effect-raft/Storage"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as fs from "node:fs"
 import { failed } from "./file.ts"
@@ -32,6 +33,8 @@ export interface Watched {
   readonly file: () => { readonly path: string } | undefined
   /** The size of the node's data in bytes. */
   readonly size: () => number
+  /** Deletes dispensable files. Runs before each check of the free space. */
+  readonly prune?: Effect.Effect<void>
 }
 
 /** Returns a file's device and inode, undefined if it does not exist, or `"unknown"` after any other error. */
@@ -43,22 +46,28 @@ const fileIdOf = (path: string): Effect.Effect<string | undefined | "unknown"> =
     })
   )
 
-/** Returns the bytes available to this user, or infinity if that is unknown. */
-const freeBytesAt = (path: string): Effect.Effect<number> =>
-  Effect.callback((resume) =>
-    fs.statfs(path, (error, stats) => {
-      resume(Effect.succeed(error === null ? stats.bavail * stats.bsize : Number.POSITIVE_INFINITY))
-    })
-  )
+/** Returns the bytes available to this user, or infinity if that is unknown. Tests substitute a small volume. */
+export const FreeBytes = Context.Reference<(path: string) => Effect.Effect<number>>("@effect-raft/storage/FreeBytes", {
+  defaultValue: () => (path) =>
+    Effect.callback((resume) =>
+      fs.statfs(path, (error, stats) => {
+        resume(Effect.succeed(error === null ? stats.bavail * stats.bsize : Number.POSITIVE_INFINITY))
+      })
+    )
+})
+
+/** The free bytes that dispensable files may use. They stay one `reserve` away from the warning. */
+export const spareOf = (free: number, size: number): number => free - size - 2 * reserve
 
 const inMebibytes = (bytes: number): string => `${Math.floor(bytes / 1024 / 1024)} MiB`
 
 /** Runs until the data file is lost, then fails. Calls `warn` on every check that finds too little free space. */
 export const run = (
-  { file, size }: Watched,
+  { file, prune = Effect.void, size }: Watched,
   warn: (message: string) => Effect.Effect<void>
 ): Effect.Effect<never, StorageError> =>
   Effect.gen(function*() {
+    const freeBytesAt = yield* FreeBytes
     let watched: ReturnType<Watched["file"]>
     let expectedId: string | undefined
     let misses = 0
@@ -80,6 +89,7 @@ export const run = (
           new Error(`${detail} while the node was using it, so its writes are lost`)
         )
       }
+      yield* prune
       const free = current === undefined ? Number.POSITIVE_INFINITY : yield* freeBytesAt(current.path)
       if (free < reserve + size()) {
         const usage = `this node's data uses ${inMebibytes(size())}`

@@ -5,6 +5,7 @@ import { Corrupt, StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import { existsSync, realpathSync, statSync } from "node:fs"
 import { basename } from "node:path"
+import * as ArchiveNames from "../archive/archiveNames.ts"
 import { corruptRow } from "../sqlite/corruptRows.ts"
 import { Databases, type View } from "../sqlite/database.ts"
 import { lockOf } from "../sqlite/databaseFiles.ts"
@@ -52,6 +53,7 @@ export const inspect: Inspect = Effect.fnUntraced(function*(file) {
   return {
     ...emptyResult,
     ...contents,
+    archiveDirectory: ArchiveNames.besideDatabase(path),
     startupErrors: failsStartup
       ? [...startupErrors, ...pages.map((reason) => new StorageError({ reason }))]
       : startupErrors,

@@ -3,6 +3,7 @@ import * as Recovery from "effect-raft/Recovery"
 import type { Identity, StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import { basename } from "node:path"
+import * as ArchiveNames from "../archive/archiveNames.ts"
 import { readAlarms } from "../directoryStorage.ts"
 import { Disk } from "../disk/disk.ts"
 import { blockSize } from "../snapshots/snapshotFile.ts"
@@ -85,6 +86,7 @@ const read = Effect.fnUntraced(function*(directory: string) {
     verifyOlderSnapshots: OlderSnapshots.verify(yield* Disk, directory, seed, recovered.snapshot?.index ?? 0),
     read: log && readerOf({ index: log.index, segments }, directory),
     blockSize,
+    archiveDirectory: ArchiveNames.inDirectory(directory),
     startupErrors
   } satisfies InspectionResult
 })

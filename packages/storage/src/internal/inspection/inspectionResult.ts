@@ -59,6 +59,7 @@ export interface InspectionResult {
   readonly olderSnapshots: Effect.Effect<ReadonlyArray<OlderSnapshot>, StorageError, Scope>
   /** Reads the older snapshots, and returns the first corruption in each. */
   readonly verifyOlderSnapshots: Effect.Effect<ReadonlyArray<StorageError>, StorageError>
+  readonly archiveDirectory?: string
   /** The checksum seed of a `FileStorage`. Undefined if no segment header is readable. */
   readonly seed?: number
   /** Reads entries from the intact part of the log. Undefined if no part could be recovered. */

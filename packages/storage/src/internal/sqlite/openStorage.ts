@@ -12,7 +12,9 @@ import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import * as Semaphore from "effect/Semaphore"
+import * as ArchiveNames from "../archive/archiveNames.ts"
 import { failed } from "../disk/file.ts"
+import { realPathOf } from "../disk/lockFile.ts"
 import * as FileVersions from "../fileVersions.ts"
 import type * as Lifecycle from "../lifecycle.ts"
 import { corruptRow } from "./corruptRows.ts"
@@ -68,6 +70,8 @@ export const open = Effect.fnUntraced(function*(path: string, identity: Identity
       ...(since !== undefined && { snapshotAge: (yield* Clock.currentTimeMillis) - since })
     },
     file: () => database,
+    recovered: () => storage.state.recovered,
+    archiveDirectory: ArchiveNames.besideDatabase(realPathOf(path)),
     write: (writes) => write(storage, writes),
     read: (from, to, maxBytes) => read(storage, from, to, maxBytes),
     takeSnapshot: (index, bytes) => Effect.onExit(storage.snapshots.take(index, bytes), () => removeUnused(storage)),

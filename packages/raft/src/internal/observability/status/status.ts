@@ -36,7 +36,7 @@ export interface Status extends ProcessInfo {
   readonly snapshot: Index
   /**
    * The oldest snapshot from which point-in-time recovery can replay the log. Its index is 0 while the
-   * log has all entries. Absent if the storage does not list its snapshots, and on older versions.
+   * log and its archive have all entries. Absent if the storage does not list its snapshots, and on older versions.
    */
   readonly recoverableFrom?: RetainedSnapshot
   readonly members: ReadonlyArray<MemberStatus>
