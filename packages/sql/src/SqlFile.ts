@@ -43,9 +43,9 @@ export interface Created {
 }
 
 /**
- * Converts the SQLite file at `source` to a backup. To create a cluster from that backup, use `Restoration` of
- * `@effect-raft/storage`. The backup has the transactions that were committed when the copy started, including those in
- * a WAL. Fails with the reason `Schema` if a definition cannot be replicated.
+ * Converts the SQLite file or SQL dump at `source` to a backup. To create a cluster from that backup, use `Restoration`
+ * of `@effect-raft/storage`. The backup has the transactions that were committed when the copy started, including those
+ * in a WAL. Fails with the reason `Schema` if a definition cannot be replicated.
  *
  * @category constructors
  * @since 0.1.0

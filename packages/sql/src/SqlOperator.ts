@@ -15,6 +15,8 @@ import * as Schedule from "effect/Schedule"
 import type { Scope } from "effect/Scope"
 import type { Failure } from "./internal/client/backend.ts"
 import * as EncodeRequest from "./internal/client/encodeRequest.ts"
+import { CascadeGuard } from "./internal/operator/cascadeGuard.ts"
+import * as ConsoleDump from "./internal/operator/consoleDump.ts"
 import * as ConsoleScript from "./internal/operator/consoleScript.ts"
 import { Session } from "./internal/operator/consoleSession.ts"
 import * as Operations from "./internal/operator/operations.ts"
@@ -48,6 +50,11 @@ export interface SessionOptions {
   readonly nodes: readonly [string, ...Array<string>]
   /** Allows writes. Otherwise the member rejects every statement that is not a query. Default: `false`. */
   readonly mayWrite?: boolean | undefined
+  /**
+   * Until the session sets `PRAGMA foreign_keys`, rejects a write whose cascade would delete rows, and lets a
+   * transaction rebuild a parent table. Default: `false`.
+   */
+  readonly guardsCascades?: boolean | undefined
   /** The read consistency. Default: linearizable. */
   readonly consistency?: ReadOptions["consistency"] | undefined
 }
@@ -61,10 +68,15 @@ export interface SessionOptions {
  */
 export const session = Effect.fnUntraced(function*(
   operator: Operator.Connected,
-  { consistency = "linearizable", mayWrite = false, nodes }: SessionOptions
+  { consistency = "linearizable", guardsCascades = false, mayWrite = false, nodes }: SessionOptions
 ): Effect.fn.Return<Session, never, Scope> {
   const backend = yield* RemoteBackend.make(failoverOf(remoteOf(operator, nodes, mayWrite)))
-  return new Session(backend, yield* EncodeRequest.make, { consistency })
+  return new Session(
+    backend,
+    yield* EncodeRequest.make,
+    { consistency },
+    guardsCascades ? new CascadeGuard() : undefined
+  )
 })
 
 /**
@@ -74,6 +86,16 @@ export const session = Effect.fnUntraced(function*(
  * @since 0.1.0
  */
 export const split: (script: string) => ReadonlyArray<ConsoleScript.Item> = ConsoleScript.split
+
+/**
+ * Rewrites the statements of `sqlite3 .dump` that members reject, and keeps all other items. Throws if the dump has a
+ * virtual table that only an import can restore.
+ *
+ * @category parsing
+ * @since 0.6.0
+ */
+export const adaptDump: (items: ReadonlyArray<ConsoleScript.Item>) => ReadonlyArray<ConsoleScript.Item> =
+  ConsoleDump.adaptDump
 
 /**
  * Returns whether the lines that a shell has read end with a complete statement or a dot command.

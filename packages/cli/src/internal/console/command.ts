@@ -61,12 +61,13 @@ export const command = Command.make(
     const limit = yield* Timeout.readPositive(timeout)
     const SqlOperator = yield* DataMembers.loadSqlOperator
     const script = yield* scriptOf(sql, file)
-    const steps = script === undefined ? undefined : yield* Script.plan(SqlOperator.split(script))
+    const steps = script === undefined ? undefined : yield* Script.plan(script, SqlOperator)
     const streams = yield* Streams
     const use = Effect.fnUntraced(function*(cluster: Connect.Cluster) {
       const nodes = yield* DataMembers.find(cluster, Option.getOrUndefined(from))
       const consistency = stale ? "stale" : "linearizable"
-      const session = yield* SqlOperator.session(cluster.operator, { nodes, mayWrite: write, consistency })
+      const options = { nodes, mayWrite: write, guardsCascades: write, consistency } as const
+      const session = yield* SqlOperator.session(cluster.operator, options)
       const runner = new Runner(session, json ? "json" : csv ? "csv" : "table", streams.output)
       if (steps !== undefined) return yield* Script.run(runner, steps)
       yield* Output.complain(`Connected to ${cluster.name}, ${write ? "with writes" : "read-only"}. See .help`)

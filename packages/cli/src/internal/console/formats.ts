@@ -121,11 +121,17 @@ const json = (): Printer => {
  */
 const needsApostrophe = /^(?:['\t\r\n]|[\s\p{Cc}\p{Cf}]*[=+\-@＝＋－＠])/u
 
+/**
+ * The same inside a text, where a spreadsheet that splits at semicolons or tabs ignores the quotes and starts a cell.
+ */
+const innerFormula = /[;\t\r\n](?='|(?:(?![\t\r\n])["\s\p{Cc}\p{Cf}])*[=+\-@＝＋－＠])/gu
+
 /** Text is always quoted, and NULL is an empty field. */
 const csv = (isTerminal: boolean): Printer => {
   const fieldOf = (value: Value): string => {
     if (typeof value !== "string") return value === null ? "" : literalOf(value)
-    const field = `"${needsApostrophe.test(value) ? "'" : ""}${value.replaceAll("\"", "\"\"")}"`
+    const text = value.replaceAll(innerFormula, (separator) => `${separator}'`)
+    const field = `"${needsApostrophe.test(value) ? "'" : ""}${text.replaceAll("\"", "\"\"")}"`
     return isTerminal ? escapedLines(field) : field
   }
   return ({ columns, isFirst, rows }) =>

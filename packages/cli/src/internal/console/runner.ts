@@ -4,6 +4,7 @@ import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
 import type { SqlError } from "effect/sql"
 import { escaped, escapedLines } from "../terminal/escape.ts"
+import * as Output from "../terminal/output.ts"
 import * as Formats from "./formats.ts"
 import { type OutputFailed, Streams, write } from "./streams.ts"
 
@@ -46,6 +47,11 @@ const objectsLike = (
 export const isInDoubt = (error: RunError): boolean =>
   error._tag === "SqlError" && error.reason._tag === "ConnectionError"
 
+export const useImport = "To start a cluster from a dump, use `effect-raft sql import`"
+
+const replacedBytes = "Warning: a text contains U+FFFD, which may replace bytes that are not valid UTF-8. "
+  + "For the exact bytes, select CAST(column AS BLOB)"
+
 /** Returns the message for an error, with the next step. */
 export const describe = (error: RunError): string => {
   if (error._tag === "OutputFailed") return "the output was closed"
@@ -57,6 +63,8 @@ export const describe = (error: RunError): string => {
   if (_tag === "StatementTimeoutError") {
     return `${text.replace(/\. To allow .*/, "")}. To allow more time, pass --timeout`
   }
+  if (/maxCommandBytes|request exceeds the maximum/.test(text)) return `${text}. ${useImport}`
+  if (text.includes("sqlite_master may not be modified")) return `${text}. To load a dump, pass it with --file`
   return _tag === "AuthorizationError" && text.includes("does not allow")
     ? `the console is read-only without --write, so ${text}`
     : text
@@ -67,6 +75,7 @@ export class Runner {
   readonly #output: Streams["output"]
   #print: Formats.Printer
   readonly #announced = new Set<string>()
+  #hasWarned = false
 
   constructor(session: Session, format: Formats.Name, output: Streams["output"]) {
     this.session = session
@@ -74,7 +83,12 @@ export class Runner {
     this.#print = Formats.make(format, output.isTTY === true)
   }
 
-  readonly onRows: OnRows<OutputFailed> = (chunk) => write(this.#output, this.#print(chunk))
+  readonly onRows: OnRows<OutputFailed> = (chunk) => {
+    const text = this.#print(chunk)
+    if (this.#hasWarned || !text.includes("\ufffd")) return write(this.#output, text)
+    this.#hasWarned = true
+    return Effect.andThen(write(this.#output, text), Output.complain(replacedBytes))
+  }
 
   run({ kind, text }: Item): Effect.Effect<void, RunError> {
     const { session } = this

@@ -17,7 +17,7 @@ import { describe, isQuit, parseDot, type Runner } from "./runner.ts"
 import { interrupted } from "./script.ts"
 import type { Streams } from "./streams.ts"
 
-type Parser = Pick<typeof SqlOperator, "isComplete" | "isHarmless" | "split">
+type Parser = Pick<typeof SqlOperator, "adaptDump" | "isComplete" | "isHarmless" | "split">
 
 interface Options {
   /** The cluster's name, for the prompt. */
@@ -172,7 +172,7 @@ export const run = Effect.fnUntraced(function*(runner: Runner, streams: Streams,
     if (line === undefined) break
     input.buffer += line
     if (!line.endsWith("\n") || !parser.isComplete(input.buffer)) continue
-    const items = parser.split(input.buffer)
+    const items = parser.split(input.buffer).flatMap((item) => parser.adaptDump([item]))
     input.buffer = ""
     const quit = items.findIndex(isQuit)
     if ((yield* runItems(runner, input, parser, quit < 0 ? items : items.slice(0, quit))) && quit >= 0) break

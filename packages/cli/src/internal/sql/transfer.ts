@@ -23,7 +23,7 @@ const loadSqlFile = load(() => import("@effect-raft/sql/SqlFile"))
 export const importCommand = Command.make(
   "import",
   {
-    source: Paths.argument("source").pipe(Argument.withDescription("SQLite file. It is only read")),
+    source: Paths.argument("source").pipe(Argument.withDescription("SQLite file or SQL dump. It is only read")),
     file: Paths.argument("backup").pipe(Argument.withDescription("Backup file to create"))
   },
   Effect.fnUntraced(function*({ file, source }) {
@@ -35,7 +35,7 @@ export const importCommand = Command.make(
     )
   })
 ).pipe(
-  Command.withShortDescription("Convert a SQLite file to a backup, to start a cluster from it"),
+  Command.withShortDescription("Convert a SQLite file or dump to a backup, to start a cluster from it"),
   Command.withDescription(
     "Checks a SQLite file and its schema, and converts it to a backup. `effect-raft restore` then creates the data "
       + `directories of a new cluster. Stop the application first, or its later writes are missing. ${HelpText.exitCodes}`

@@ -106,7 +106,7 @@ it.live("a script runs with its triggers and transactions, and its exit code say
     assert.include(yield* succeed("sql", ".schema child"), `text);\n${trigger}\n`)
     const add = "INSERT INTO log VALUES ('a');\n"
     yield* fail(2, /line 2: BEGIN has no COMMIT/, "sql", "--write", `${add}BEGIN; ${add}`)
-    yield* fail(2, /lines 1 to 2: no such table/, "sql", "--write", `BEGIN; ${add}DELETE FROM missing; COMMIT`)
+    yield* fail(2, /line 2: no such table/, "sql", "--write", `BEGIN; ${add}DELETE FROM missing; COMMIT`)
     yield* fail(2, /run BEGIN first/, "sql", "--write", `SAVEPOINT a; ${add}ROLLBACK TO a`)
     yield* fail(1, /line 2: FOREIGN KEY.*\nSo far: 1 transaction/, "sql", "--write", `${add}DELETE FROM parent; ${add}`)
     assert.deepStrictEqual(yield* node(0).sql`SELECT text FROM log`.values, [[";"], ["a"]])

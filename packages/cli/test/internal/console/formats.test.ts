@@ -46,6 +46,10 @@ it("CSV keeps text from being a formula, and tells NULL from an empty string", (
   assert.strictEqual(print("csv", [], [[-1n, -0.5, null, "", "a,\"\n"]]), `-1,-0.5,,"","a,""\n"\n`)
 })
 
+it("CSV starts no formula in a spreadsheet that splits at semicolons or tabs", () => {
+  assert.strictEqual(print("csv", [], [["a;=1\n @b\t\"+c;'d;e"]]), `"a;'=1\n' @b\t'""+c;''d;e"\n`)
+})
+
 it("a table tells text from the values that it resembles, and aligns wide characters", () => {
   const rows = [[null, 1n], ["NULL", 1], ["x'00'", new Uint8Array(1)], ["日本", ""]]
   assert.deepStrictEqual(print("table", ["a", "b"], rows).split("\n"), [

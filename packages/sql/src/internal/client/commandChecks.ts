@@ -16,6 +16,7 @@ import { finalNameOf, scan, textOf, tokensOf, unquoted } from "../parsing/scanne
 import { kindOf } from "../parsing/statementKind.ts"
 import { digest, isDigestOfError } from "../protocol/resultDigest.ts"
 import type { Command, Rejection, Reply, Step } from "../protocol/statement.ts"
+import { rejectionAt } from "../protocol/statementLabel.ts"
 import { forbidden } from "../remote/authorization.ts"
 import { cascades } from "../semantics/foreignKeys.ts"
 import { counterDenial, counterIn, explainsWrite, isDropTable } from "../semantics/textRules.ts"
@@ -66,18 +67,19 @@ export const definitionRejectionOf = (step: Step): Rejection | undefined => {
   return isInexact ? { errcode: forbidden, message: inexactDefaultDenial } : undefined
 }
 
+const misread = { errcode: forbidden, message: "unsupported syntax: use PRAGMA foreign_keys = ON" }
+
 /**
  * Applies the checks above to a command. Also rejects a misread pragma, and a standalone statement that calls
  * `last_insert_rowid()` or `changes()` in a CTE.
  */
 export const rejectionOf = ({ steps }: Command): Rejection | undefined => {
-  const rejected = steps.find(statementRejectionOf)
-  if (rejected !== undefined) return statementRejectionOf(rejected)
+  for (const step of steps) {
+    const rejection = statementRejectionOf(step) ?? (isMisread(step) ? misread : definitionRejectionOf(step))
+    if (rejection !== undefined) return rejectionAt(step, rejection)
+  }
   const counter = standaloneCounter(steps)
-  if (counter !== undefined) return { errcode: 1, message: counterDenial(counter) }
-  if (steps.some(isMisread)) return { errcode: forbidden, message: "unsupported syntax: use PRAGMA foreign_keys = ON" }
-  const definition = steps.find(definitionRejectionOf)
-  return definition && definitionRejectionOf(definition)
+  return counter === undefined ? undefined : { errcode: 1, message: counterDenial(counter) }
 }
 
 /** The comments that identify the assertions in a conflict. */

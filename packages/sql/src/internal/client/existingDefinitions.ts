@@ -69,8 +69,10 @@ const needsFinalization: Rejection = {
 export const explainProbe = <A extends Outcome | Reply>(result: A): A | { readonly rejection: Rejection } => {
   if (!("rejection" in result)) return result
   const [, errcode, message] = / rejected definition \((-?\d+)\): (.*)/.exec(result.rejection.message) ?? []
-  if ((message ?? result.rejection.message) === contentDenial) return { rejection: needsFinalization }
-  return message === undefined ? result : { rejection: { errcode: Number(errcode), message } }
+  if ((message ?? result.rejection.message) === contentDenial) {
+    return { rejection: { ...result.rejection, ...needsFinalization } }
+  }
+  return message === undefined ? result : { rejection: { ...result.rejection, errcode: Number(errcode), message } }
 }
 
 /** Adds probes to a member's backend. The steps of a `Transaction` are replaced as they are added to it. */

@@ -33,6 +33,7 @@ import type {
   ResultSet,
   Step
 } from "../protocol/statement.ts"
+import { rejectionAt } from "../protocol/statementLabel.ts"
 import * as FormattedReads from "../runtimes/formattedReads.ts"
 import { isInTransition } from "../runtimes/versionRecord.ts"
 import { explainsWrite } from "../semantics/textRules.ts"
@@ -576,7 +577,7 @@ export class Executor {
         this.#connection.control(`ROLLBACK TO ${ownTable}`)
         this.#connection.control(`RELEASE ${ownTable}`)
       }
-      return reply
+      return "rejection" in reply ? { rejection: rejectionAt(step, reply.rejection) } : reply
     }
     if (this.#isTransaction) this.#connection.control(`RELEASE ${ownTable}`)
     return { resultSets }

@@ -1,5 +1,6 @@
 /** The node-side state of an open optimistic transaction, and the conflict that can abort it. */
 import { isDeepStrictEqual } from "node:util"
+import { redact } from "../observability/redaction.ts"
 import type { Command, Outcome, Request, Step } from "../protocol/statement.ts"
 
 /** The statements that a transaction has executed so far. */
@@ -63,14 +64,19 @@ export const unknownTransaction = "the database does not have this transaction"
 
 /** A serialization conflict: another transaction changed the result that `statement` had returned. */
 export class Conflict extends Error {
-  readonly statement: string
+  /** Private, because it has parameter values and applications log this error. */
+  readonly #statement: string
   constructor(statement: string) {
-    super(`another transaction changed the result of: ${statement}`)
-    this.statement = statement
+    super(`another transaction changed the result of: ${redact(statement.split(" [", 1)[0] ?? "")}`)
+    this.#statement = statement
+  }
+
+  get statement(): string {
+    return this.#statement
   }
 }
 
-/** Formats a statement and its parameters for an error message. */
+/** Formats a statement and its parameters for a conflict. The commit table stores this text, so it cannot change. */
 export const describeStatement = ({ params, sql }: Request): string => {
   const values = params.map((value) => value instanceof Uint8Array ? `${value.length} bytes` : String(value))
   return `${sql.trim()} [${values.join(", ")}]`.slice(0, 300)

@@ -3,6 +3,7 @@ import type { DatabaseSync } from "node:sqlite"
 import { kindOf } from "../parsing/statementKind.ts"
 import { tokenize } from "../parsing/tokenizer.ts"
 import type { Command } from "../protocol/statement.ts"
+import { rejectionAt } from "../protocol/statementLabel.ts"
 import { computesKeys } from "../semantics/autoincrement.ts"
 import { bytecodeOf, hasBoundedPlan } from "./connection/boundedPlan.ts"
 import { hasBoundedValues } from "./connection/boundedValues.ts"
@@ -27,7 +28,7 @@ export const runTrial = (
     for (const step of steps) {
       const start = process.hrtime.bigint()
       const executed = executor.execute(transaction, step)
-      if ("rejection" in executed) return executed
+      if ("rejection" in executed) return { rejection: rejectionAt(step, executed.rejection) }
       const { hasEnded, outcome, resultDigest } = executed
       // Stop at the first failure, as the logged command would.
       const fails = step.resultDigest === undefined ? "rejection" in outcome : resultDigest !== step.resultDigest

@@ -18,6 +18,8 @@ import { Savepoints } from "../parsing/savepoints.ts"
 import { scan, tokensOf } from "../parsing/scanner.ts"
 import { kindOf } from "../parsing/statementKind.ts"
 import type { Rejection, Request, ResultSet, Row, Value } from "../protocol/statement.ts"
+import { labelled, labelOf } from "../protocol/statementLabel.ts"
+import { type CascadeGuard, type Guarded, isGuard, isStructural, schemaQuery } from "./cascadeGuard.ts"
 
 /** Consecutive rows of a result. Integers are `bigint`, so a `number` is a real. */
 export interface Rows {
@@ -62,7 +64,7 @@ type Results = ReadonlyArray<readonly [Request, ResultSet]>
 const resultsOf = (requests: ReadonlyArray<Request>, resultSets: ReadonlyArray<ResultSet>): Results =>
   requests.flatMap((request, at) => {
     const resultSet = resultSets[at]
-    return resultSet === undefined || isAdded(request) ? [] : [[request, resultSet] as const]
+    return resultSet === undefined || isAdded(request) || isGuard(request) ? [] : [[request, resultSet] as const]
   })
 
 /** Adds the changed rows to the count `before`. `ROLLBACK TO` restores the count that its savepoint has stored. */
@@ -96,6 +98,16 @@ const stream = Effect.fnUntraced(function*<E>(view: View, request: Request, onRo
   }
 })
 
+interface OpenTransaction {
+  readonly transaction: ClientTransaction
+  readonly savepoints: Savepoints<number>
+  changes: number
+  /** The operator's schema and savepoint statements, and the definitions if they were read after the last one. */
+  readonly structural: Array<Request>
+  definitions?: ReadonlyArray<string> | undefined
+  readonly checks: Array<Request>
+}
+
 /** A console session, which runs an operator's statements and has at most one open transaction. */
 export class Session {
   /** Returns a warning if a statement blocks the database, such as `VACUUM`. */
@@ -103,16 +115,17 @@ export class Session {
   readonly #backend: Backend
   readonly #makeRequests: MakeRequests
   readonly #readOptions: ReadOptions
-  #open:
-    | { readonly transaction: ClientTransaction; readonly savepoints: Savepoints<number>; changes: number }
-    | undefined
+  readonly #guard: CascadeGuard | undefined
+  #open: OpenTransaction | undefined
+  #failedStatement: number | undefined
   /** `PRAGMA foreign_keys = OFF` lasts for the session, as on a SQLite connection. */
   #ignoresForeignKeys = false
   #totals: Totals = { commits: 0, changes: 0 }
   #isCommitting = false
   #mayHaveKeptRows = false
 
-  constructor(backend: Backend, makeRequests: MakeRequests, readOptions: ReadOptions) {
+  constructor(backend: Backend, makeRequests: MakeRequests, readOptions: ReadOptions, guard?: CascadeGuard) {
+    this.#guard = guard
     this.#backend = backend
     this.#makeRequests = makeRequests
     this.#readOptions = readOptions
@@ -147,6 +160,11 @@ export class Session {
     return this.#mayHaveKeptRows
   }
 
+  /** The offset of the statement at which `runAtomically` failed. Members before 0.6.0 do not report it. */
+  get failedStatement(): number | undefined {
+    return this.#failedStatement
+  }
+
   /**
    * Runs a SQL string atomically, in the open transaction if there is one. Outside a transaction, a string that
    * consists of only `PRAGMA foreign_keys` changes the setting for the session.
@@ -160,9 +178,12 @@ export class Session {
         if (kindOf(sql) === "savepoint") return yield* Errors.invalid("no transaction is open: run BEGIN first")
         return yield* this.#autocommit(sql, requests, onRows)
       }
-      const [{ transaction }, steps] = [open, requests.map(withDistinctNames)]
+      const [{ transaction }, { checks, steps }] = [open, yield* this.#guarded(requests.map(withDistinctNames))]
       const executed = steps.length > 1 ? transaction.executeAtomically(steps) : transaction.executeAll(steps)
       const results = resultsOf(steps, yield* executed)
+      open.checks.push(...checks)
+      open.structural.push(...requests.filter(isStructural))
+      if (requests.some(isStructural)) open.definitions = undefined
       open.changes = changesOf(results, open.changes, open.savepoints)
       for (const each of results) yield* emit(...each, onRows)
     })
@@ -182,18 +203,19 @@ export class Session {
     if (this.#open !== undefined) return yield* Errors.invalid("a transaction is already open")
     // The transaction opens before `catchUp` can fail, so that statements after a failed BEGIN do not autocommit.
     const transaction = new ClientTransaction(this.#backend, new Transaction(this.#ignoresForeignKeys))
-    this.#open = { transaction, savepoints: new Savepoints(), changes: 0 }
+    this.#open = { transaction, savepoints: new Savepoints(), changes: 0, structural: [], checks: [] }
     yield* Effect.catch(this.#backend.catchUp(this.#readOptions), Errors.unavailable)
   })
 
-  readonly commit: Running<void> = this.#end(({ changes, transaction }) => {
+  readonly commit: Running<void> = this.#end(({ changes, checks, transaction }) => {
     const commit = transaction.commit(this.#readOptions)
-    return transaction.state.steps.every(isRead) ? commit : this.#committing(commit, () => changes)
+    if (transaction.state.steps.every(isRead)) return commit
+    return Effect.andThen(transaction.executeAll(checks), this.#committing(commit, () => changes))
   })
 
   readonly rollBack: Running<void> = this.#end(({ transaction }) => transaction.close())
 
-  #end(end: (open: { readonly transaction: ClientTransaction; changes: number }) => Running<void>): Running<void> {
+  #end(end: (open: OpenTransaction) => Running<void>): Running<void> {
     return Effect.suspend(() => {
       const open = this.#open
       this.#open = undefined
@@ -216,13 +238,35 @@ export class Session {
   #requestsOf(statements: ReadonlyArray<string>): Running<ReadonlyArray<Request>> {
     return Effect.suspend(() => {
       this.#isCommitting = false
+      this.#failedStatement = undefined
       const enclosing = this.#open?.transaction.enclosing ??
         { earlier: () => [], ignoresForeignKeys: this.#ignoresForeignKeys }
       return requestsOfBatch(this.#makeRequests, statements.map((sql) => [sql, []] as const), "raw", enclosing)
     }).pipe(
-      Effect.map((requests) => requests.flat()),
+      Effect.map((strings) => strings.flatMap((requests, at) => requests.map((each) => labelled(each, at)))),
       Effect.provideService(SqlClient.SafeIntegers, true)
     )
+  }
+
+  /** Returns the first column of an internal query, which sees the open transaction. */
+  #texts(sql: string): Running<ReadonlyArray<string>> {
+    const read = (request: Request) =>
+      this.#open?.transaction.execute(request) ??
+        Effect.flatMap(Effect.catch(this.#backend.read(request, {}), Errors.unavailable), Errors.resultSetOf)
+    return this.#makeRequests(sql, [], "values").pipe(
+      Effect.flatMap(Effect.forEach(read)),
+      Effect.map((results) => results.flatMap(({ rows }) => rows.map((row) => String(valuesOf(row)[0]))))
+    )
+  }
+
+  #guarded(steps: ReadonlyArray<Request>): Running<Guarded> {
+    return Effect.gen({ self: this }, function*() {
+      const [guard, open] = [this.#ignoresForeignKeys ? undefined : this.#guard, this.#open]
+      if (guard === undefined || !steps.some((step) => guard.covers(step))) return { steps, checks: [] }
+      const definitions = open?.definitions ?? (yield* this.#texts(schemaQuery))
+      if (open !== undefined) open.definitions = definitions
+      return guard.protect(steps, definitions, open?.structural ?? [])
+    })
   }
 
   #autocommit<E>(text: string, requests: ReadonlyArray<Request>, onRows: OnRows<E>): Running<void, E> {
@@ -234,6 +278,7 @@ export class Session {
         return onRows({ columns: [pragma.name], rows, isFirst: true, isLast: true })
       }
       this.#ignoresForeignKeys = settings[0] === false
+      this.#guard?.choose(this.#ignoresForeignKeys)
       return Effect.void
     }
     return this.#ignoresForeignKeys && settings.includes(true)
@@ -243,10 +288,15 @@ export class Session {
 
   #runAll<E>(requests: ReadonlyArray<Request>, onRows: OnRows<E>): Running<void, E> {
     if (requests.every(({ sql }) => sql === noOp)) return Effect.void
-    if (!requests.every(isRead)) return this.#write(requests.map(withDistinctNames), onRows)
+    if (!requests.every(isRead)) {
+      const guarded = this.#guarded(requests.map(withDistinctNames))
+      return Effect.flatMap(guarded, ({ checks, steps }) => this.#write([...steps, ...checks], onRows))
+    }
+    const query = (view: View, request: Request) =>
+      Effect.tapError(stream(view, request, onRows), () => Effect.sync(() => this.#failedStatement = labelOf(request)))
     return Effect.scoped(Effect.flatMap(
       Effect.catch(this.#backend.view(this.#readOptions), Errors.unavailable),
-      (view) => Effect.forEach(requests, (request) => stream(view, request, onRows), { discard: true })
+      (view) => Effect.forEach(requests, (request) => query(view, request), { discard: true })
     ))
   }
 
@@ -260,6 +310,7 @@ export class Session {
   }
 
   #rejected([step, ...others]: ReadonlyArray<Request>, rejection: Rejection): Running<never> {
+    this.#failedStatement = rejection.label
     const isLoneViolation = step !== undefined && others.length === 0 && (rejection.errcode & 0xff) === constraint
     if (!isLoneViolation) return Errors.rejected(rejection)
     return Effect.flatMap(this.#mayUseFailClause(step), (mayHaveKeptRows) => {
@@ -275,13 +326,8 @@ export class Session {
    */
   #mayUseFailClause({ sql }: Request): Effect.Effect<boolean> {
     if (hasFailClause(sql)) return Effect.succeed(true)
-    return this.#makeRequests("SELECT sql FROM sqlite_schema WHERE sql LIKE '%fail%'", [], "values").pipe(
-      Effect.flatMap(Effect.forEach((request) => this.#backend.read(request, { consistency: "linearizable" }))),
-      Effect.map((outcomes) =>
-        outcomes.some((outcome) =>
-          "rejection" in outcome || outcome.rows.some((row) => hasFailClause(String(valuesOf(row)[0])))
-        )
-      ),
+    return this.#texts("SELECT sql FROM sqlite_schema WHERE sql LIKE '%fail%'").pipe(
+      Effect.map((definitions) => definitions.some(hasFailClause)),
       Effect.orElseSucceed(() => true)
     )
   }

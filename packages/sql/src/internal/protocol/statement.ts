@@ -37,6 +37,8 @@ export interface Rejection {
   /** The SQLite result code. */
   readonly errcode: number
   readonly message: string
+  /** See `statementLabel.ts`. It is neither stored nor hashed. */
+  readonly label?: number | undefined
 }
 
 /** A row in the requested `Form`. */

@@ -49,7 +49,10 @@ const hasCode = (reply: Reply, code: number): boolean => "rejection" in reply &&
 const settle = Effect.fnUntraced(function*({ backend, firstReply }: Member, id: string, rejected: Reply) {
   const recorded = yield* Effect.orElseSucceed(firstReply(id), () => undefined)
   const first = recorded ?? (yield* backend.commit({ id, steps: [], base: 0, ignoresForeignKeys: false }))
-  return hasCode(first, commitCodes.cancelled) ? rejected : first
+  // Prefer an equal rejection to its record, which lacks the statement's label.
+  const isSame = "rejection" in first && "rejection" in rejected &&
+    first.rejection.message === rejected.rejection.message
+  return isSame || hasCode(first, commitCodes.cancelled) ? rejected : first
 })
 
 const notUpgraded = new Busy({

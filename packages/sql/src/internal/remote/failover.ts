@@ -110,19 +110,14 @@ const retryDelay = ({ head }: MemberResponse, isCommand: boolean): number | unde
   return head.error._tag === "NotLeader" || !isCommand ? 0 : undefined
 }
 
-/** The client abandons an attempt after `silence` milliseconds without data, or at the monotonic time `end`. */
-interface Limits {
-  readonly silence: number
-  readonly end: number
-}
-
 /**
- * Returns a function that makes one attempt. `wasAlive` is set if the member has sent any data. `hasUncertainCopy` is
- * set if the request was denied after a redirect, and so may already have been applied.
+ * Returns a function that makes one attempt, and abandons it after `silence` milliseconds without data. `wasAlive` is
+ * set if the member has sent any data. `hasUncertainCopy` is set if the request was denied after a redirect, and so may
+ * already have been applied.
  */
 const attemptWith = (headers: NonNullable<HttpClientOptions["headers"]>) =>
   Effect.fnUntraced(
-    function*(member: string, body: Uint8Array<ArrayBuffer>, { end, silence }: Limits, canRepeat: boolean) {
+    function*(member: string, body: Uint8Array<ArrayBuffer>, silence: number, canRepeat: boolean) {
       const clock = yield* Clock.Clock
       let [last, wasAlive, hasUncertainCopy] = [Monotonic.nowOf(clock), false, false]
       const onData = () => {
@@ -141,7 +136,7 @@ const attemptWith = (headers: NonNullable<HttpClientOptions["headers"]>) =>
         return first.isCertain || canRepeat ? once : Effect.succeed(first)
       })
       const watchdog: Effect.Effect<SendFailure> = Effect.suspend(() => {
-        const left = Math.min(last + silence, end) - Monotonic.nowOf(clock)
+        const left = last + silence - Monotonic.nowOf(clock)
         return left > 0 ? Effect.delay(watchdog, Math.ceil(left)) : Effect.succeed(timedOut)
       })
       const bytes = yield* Effect.raceFirst(twice, watchdog)
@@ -157,9 +152,6 @@ const isDenied = (result: object): boolean =>
  * may have tried another server first.
  */
 const ofOtherServers: ReadonlyArray<number | undefined> = [400, 404, 405, 415, 421]
-
-/** The requests that time out after `requestTimeout` plus any `StatementTimeout`, even while the member is working. */
-const queries: ReadonlySet<RequestHead["_tag"]> = new Set(["Read", "ReadKept", "NextPiece"])
 
 const wasNotSent = ({ isCertain, status }: SendFailure): boolean => isCertain && !ofOtherServers.includes(status)
 
@@ -191,15 +183,14 @@ export const make = (options: HttpClientOptions<Duration.Input>): Failover => {
     const isCommand = head._tag === "Commit"
     let end = (yield* Monotonic.now) + requestTimeout
     let [denials, isInDoubt, canExtend] = [0, false, !isCommand]
-    const queryEnd = queries.has(head._tag) ? end + ((yield* currentOverride) ?? 0) : Infinity
     // Leave time to fail over from a silent member, but only once: the silence may just mean that the request is slow.
     let canFailOver = !isCommand && only === undefined && urls.length > 1
     for (let failures = 0;; failures++) {
       const at = current
       const member = only ?? urls[at % urls.length] ?? "the cluster"
       const left = end - (yield* Monotonic.now)
-      const limits = { silence: canFailOver ? left / 2 : left, end: queryEnd }
-      const { hasUncertainCopy, result, wasAlive } = yield* attempt(member, body, limits, !isCommand)
+      const silence = canFailOver ? left / 2 : left
+      const { hasUncertainCopy, result, wasAlive } = yield* attempt(member, body, silence, !isCommand)
       isInDoubt ||= head._tag === "CommitOnce" && (hasUncertainCopy || leavesDoubt(result))
       const response = { ..."head" in result ? result : failed(member, result, isCommand), isInDoubt }
       const minDelay = retryDelay(response, isCommand)
@@ -210,7 +201,7 @@ export const make = (options: HttpClientOptions<Duration.Input>): Failover => {
       if (result === timedOut) canFailOver = false
       if (canExtend && wasAlive && !("head" in result)) {
         // The member was lost during a long request. Extend the deadline once, so that another member can respond.
-        end = Math.min((yield* Monotonic.now) + requestTimeout, queryEnd)
+        end = (yield* Monotonic.now) + requestTimeout
         canExtend = false
       }
       const delay = Backoff.after(backoff, Math.floor(failures / urls.length))

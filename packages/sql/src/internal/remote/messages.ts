@@ -72,7 +72,7 @@ const ResponseHead = Union([
   TaggedStruct("NeedsAll", {}),
   TaggedStruct("Done", {
     /** The `Rejection`, if the statement failed. */
-    refusal: optional(Struct({ errcode: Int, message: Text })),
+    refusal: optional(Struct({ errcode: Int, message: Text, label: optional(Int) })),
     /**
      * Set after a statement in a transaction. `saw` is the result digest, and `isOver` means that the transaction
      * rolled back.

@@ -45,10 +45,10 @@ const writeBackup = Effect.fnUntraced(function*(database: string, file: string, 
 export const importFile = Effect.fnUntraced(function*({ path, publish, step }: Workspace, source: string) {
   const [database, backup] = [path("database"), path("backup")]
   const run = yield* startTasks(database)
-  yield* step("copying the database", run("copySource", resolve(source), database), database)
+  const ofSource = yield* step("copying the database", run("copySource", resolve(source), database), database)
   const warnings = yield* step("checking the database", run("checkCopy", database))
   yield* step("rebuilding indexes", run("makeReplica", database, position))
   let written = 0
   yield* step("writing the backup", writeBackup(database, backup, (length) => written += length), () => written)
-  return { size: yield* publish(backup), warnings }
+  return { size: yield* publish(backup), warnings: [...ofSource, ...warnings] }
 })

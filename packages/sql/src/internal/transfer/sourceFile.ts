@@ -33,7 +33,7 @@ const examine = (path: string): { readonly file: string; readonly isWal: boolean
     const header = headerOf(file)
     if (header.length === 0) throw new Error("it is empty")
     if (!SqliteHeader.hasMagic(header)) {
-      throw new Error("it is not a SQLite database. Decrypt an encrypted one, or load a SQL dump with sqlite3, first")
+      throw new Error("it is not a SQLite database or a SQL dump. If it is encrypted or compressed, unpack it first")
     }
     if (hasMismatchedWal(file)) throw new Error("its -wal file belongs to another copy of the database")
     return { file, isWal: header[journalModeOffset] === 2 || existsSync(`${file}-wal`) }

@@ -12,6 +12,7 @@ import { type Check, findCorruption, findingsOf, isCorruption, uncheckedTable } 
 import { findTruncation } from "../files/truncation.ts"
 import { findVersion1Dependencies } from "../legacy/format1/upgradeCheck.ts"
 import { howToCorrect, howToRepairIndex } from "./advice.ts"
+import { isDump, loadDump } from "./dumpFile.ts"
 import { addInternalTables, isDiverged, isReplica, markAsReplicated, removeInternalTables } from "./internalTables.ts"
 import { requoteStrings } from "./quotedStrings.ts"
 import { isCausedByContent, listOf, maxListed, messageOf, type Reason, Rejection } from "./rejection.ts"
@@ -180,8 +181,9 @@ const formatWarnings = (database: DatabaseSync): ReadonlyArray<string> =>
   isReplica(database) && storedVersion(database) === 1 ? findVersion1Dependencies(database) : []
 
 export class TransferTasks {
-  /** Copies an application's database. Its schema is checked first, so that a large file is rejected quickly. */
+  /** Loads a dump, or copies a database. Its schema is checked first, so that a large file is rejected quickly. */
   copySource(source: string, target: string): TaskResult {
+    if (isDump(source)) return attempt(() => loadDump(source, target))
     return attempt(() =>
       withSource(source, (database) => {
         checkSchema(database, true)

@@ -90,8 +90,8 @@ describe("Sql.layerClient", () => {
         const { sql } = yield* connect(network)
         for (const statement of [sql`SELECT n FROM t`, sql`INSERT INTO t VALUES (1)`]) {
           const { message, reason } = yield* Effect.flip(statement)
-          assert.strictEqual(reason._tag, "LockTimeoutError")
-          assert.include(message, "accepts no requests for effect-raft/Sql")
+          assert.strictEqual(reason._tag, "AuthorizationError")
+          assert.include(message, "`allows`")
         }
       })))
 

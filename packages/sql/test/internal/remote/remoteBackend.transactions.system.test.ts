@@ -128,7 +128,7 @@ it.live("a write may take longer than requestTimeout, and is sent once", () =>
     assert.deepStrictEqual([commits, yield* rows], [1, [1]])
   }).pipe(Effect.scoped))
 
-it.live("a slow query runs on one member, and is interrupted when its client disconnects", () =>
+it.live("a slow query outlasts requestTimeout on one member, and is interrupted when its client disconnects", () =>
   Effect.gen(function*() {
     const { member } = yield* setup
     let reads = 0
@@ -138,9 +138,10 @@ it.live("a slow query runs on one member, and is interrupted when its client dis
       Effect.suspend(() => serveWith(member, () => ({ read: () => endless }))),
       3
     )
-    const error = yield* Effect.flip((yield* clientOf({ urls, requestTimeout: 3000 }))`SELECT 1`)
+    const sql = yield* clientOf({ urls, requestTimeout: 3000 })
+    const error = yield* Effect.flip(Effect.timeout(sql`SELECT 1`, 4000))
     yield* interrupted.await
-    assert.deepStrictEqual([error.reason._tag, reads], ["LockTimeoutError", 1])
+    assert.deepStrictEqual([error._tag, reads], ["TimeoutError", 1])
   }).pipe(Effect.scoped))
 
 it.live.each(["commits", "is interrupted"])(

@@ -214,7 +214,7 @@ describe("an import", () => {
   it.effect.each<[string, (file: string) => void]>([
     ["Source: .* does not exist", (file) => fs.rmSync(file)],
     ["Source: .* is empty", (file) => fs.truncateSync(file)],
-    ["Source: .* not a SQLite database", (file) => fs.writeFileSync(file, "CREATE TABLE t (a);")],
+    ["Source: .* not a SQLite database", (file) => fs.writeFileSync(file, "id,name")],
     ["Source: the database has no tables", (file) => exec(file, "DROP TABLE t")],
     ["Corrupt: ", (file) => fs.truncateSync(file, 3 * 4096)],
     // A leaf page that claims to have one row: a copy would be intact, and lack the other rows.
