@@ -5,6 +5,7 @@
 import { DatabaseSync, type SQLInputValue, type SQLOutputValue, type StatementSync } from "node:sqlite"
 import { clockSwitch } from "./authorizer.ts"
 import { type MathLibrary, portableMath } from "./portableMath.ts"
+import { shared } from "./repeatedStrings.ts"
 import type { TimeAndSeed } from "./timeAndSeed.ts"
 
 /** The maximum size of a `randomblob`, in bytes. */
@@ -145,7 +146,7 @@ const installMath = (database: DatabaseSync, portable: ReadonlyArray<string>, co
 }
 
 /**
- * The functions that use more heap with each call, typically 25 to 250 bytes. Node retains the arguments and the result
+ * The functions that use more heap with each call, typically 25 to 100 bytes. Node retains the arguments and the result
  * of a JavaScript function until the statement returns a row or ends.
  */
 export const retainingFunctions: ReadonlySet<string> = new Set(
@@ -174,7 +175,7 @@ export const install = (
   database.function("current_time", () => current().format("time"))
   for (const name of dateFunctions) {
     const options = { varargs: true, deterministic: true, useBigIntArguments }
-    database.function(name, options, (...args) => conversions.callDate(name, args, current()))
+    database.function(name, options, (...args) => shared(conversions.callDate(name, args.map(shared), current())))
   }
   installMath(database, portable, conversions)
   if (conversions !== exact) return

@@ -1,4 +1,4 @@
-/** Limits the large request bodies that a route reads at once. The others wait in their sockets, and take no memory. */
+/** Limits the large request bodies that a route reads concurrently. The others wait in their sockets. */
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Semaphore from "effect/Semaphore"

@@ -98,5 +98,5 @@ const heapAdvice = "Each call of a date, math or random function uses heap until
 export const crashed = (cause: string): Rejection => ({
   errcode: 1,
   message: `the statement crashed SQLite or ran out of memory, and changed nothing (${cause})` +
-    (cause.includes("out of memory") ? `. ${heapAdvice}` : "")
+    `${cause.includes("out of memory") ? `. ${heapAdvice}` : ""}`
 })

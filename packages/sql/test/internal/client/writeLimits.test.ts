@@ -63,7 +63,7 @@ it.effect("an oversized batch in a transaction runs none of its statements", () 
     assert.isEmpty(started)
   }))
 
-it.effect("writes above maxRequests fail at once, and the others start in order, 1024 at a time", () =>
+it.effect("writes above maxRequests fail immediately, and the others start in order, 1024 at a time", () =>
   Effect.gen(function*() {
     const { finish, started, write } = make()
     const fibers = yield* Effect.forEach(numbers(16_384), write)

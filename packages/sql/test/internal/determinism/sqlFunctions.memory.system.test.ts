@@ -5,6 +5,7 @@ import { spawnSync } from "node:child_process"
 it.each([
   ["REPLACE INTO t (id, n, at) SELECT i, i, 0 FROM source", 400_000, false],
   ["INSERT INTO t (n) SELECT i FROM source", 600_000, false],
+  ["INSERT INTO t (at) SELECT strftime(hex(zeroblob(120)) || '%F', i, 'unixepoch') FROM source", 100_000, false],
   ["INSERT INTO t (n) SELECT 'a' || i FROM source", 60_000, true]
 ])("%s writes %i rows in a small heap (checked: %s)", (sql, rows, isChecked) => {
   const program = `
