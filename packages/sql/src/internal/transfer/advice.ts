@@ -18,9 +18,9 @@ const inSchema = (sql: string): string => `PRAGMA writable_schema = ON; ${sql}; 
  * Edits in place, because recreating a table loses its triggers and row IDs, and can delete the rows of its children.
  */
 export const howToEdit = "Open the copy with sqlite3, and enter `.dbconfig defensive off`. To replace the text <old> "
-  + "with <new> in the definition of <name>, double any single quotes in both, and run `"
-  + inSchema("UPDATE sqlite_schema SET sql = replace(sql, '<old>', '<new>') WHERE name = '<name>'")
-  + "`. Keep all columns, their order, and their PRIMARY KEY, UNIQUE and AS clauses. After the last change, run `REINDEX;`"
+  + "with <new> in the definition of <name>, double any single quotes in both, and run "
+  + `\`${inSchema("UPDATE sqlite_schema SET sql = replace(sql, '<old>', '<new>') WHERE name = '<name>'")}\`. `
+  + "Keep all columns, their order, and their PRIMARY KEY, UNIQUE and AS clauses. After the last change, run `REINDEX;`"
 
 export const howToRebuild = (index: string): string => `\`INSERT INTO ${index} (${index}) VALUES ('rebuild');\``
 
@@ -29,8 +29,8 @@ export const howToRepairIndex = `For a full-text index, run ${howToRebuild("<tab
 
 /** `IS NULL` would not do, because SQLite optimizes it to false for a `NOT NULL` column. */
 export const howToCorrect = "For a NULL, run `UPDATE <table> SET <column> = <value> WHERE typeof(<column>) = 'null';`. "
-  + "For a wrong type, drop the column's indexes, run `UPDATE <table> SET <column> = <column>;`, and create them again. "
-  + howToRepairIndex
+  + "For a wrong type, drop the column's indexes, run `UPDATE <table> SET <column> = <column>;`, "
+  + `and create them again. ${howToRepairIndex}`
 
 const edits: ReadonlyArray<readonly [cause: RegExp, edit: string]> = [
   [/localtime and utc/, "Remove the modifier. New times are then in UTC, so convert the stored ones"],

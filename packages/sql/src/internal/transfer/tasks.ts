@@ -161,8 +161,8 @@ const assertImportable = (database: DatabaseSync): ReadonlyArray<string> => {
   if (problems.length === 0) return findings
   throw new Rejection(
     "Corrupt",
-    `the database fails PRAGMA integrity_check. Correct these in a copy, and import the copy:${listOf(problems)}\n`
-      + howToCorrect
+    "the database fails PRAGMA integrity_check. Correct these in a copy, and import the copy:"
+      + `${listOf(problems)}\n${howToCorrect}`
   )
 }
 
