@@ -13,7 +13,7 @@ import type { Connection } from "../../Transport.ts"
 import type { CommandRouter } from "../commands/forwarding/commandRouter.ts"
 import type { Proposals } from "../commands/proposals.ts"
 import type { Applier } from "../driver/applier.ts"
-import { aboutEntry } from "../driver/health/stuckEntry.ts"
+import { countsAsStuck } from "../driver/health/stuckEntry.ts"
 import type { Contacts } from "../driver/peers/contacts.ts"
 import type { AdminRequests, ChangeOptions } from "../driver/requests/adminRequests.ts"
 import type { SnapshotRepair } from "../driver/snapshots/snapshotRepair.ts"
@@ -143,8 +143,7 @@ export const make = (
       ),
     skipEntry: Effect.fnUntraced(function*(index: Index, by: string) {
       const entry = stuck?.current()
-      const isStuck = entry?.isStuck === true || alarms.has("stuck", aboutEntry(index))
-      if (stuck === undefined || !isStuck || entry?.position.index !== index) {
+      if (stuck === undefined || entry?.position.index !== index || !countsAsStuck(entry, alarms)) {
         return yield* new Busy({ retryAfter: 1000, reason: `${current.state.id} is not stuck at entry ${index}` })
       }
       yield* record(`skipping entry ${index} was requested: ${entry.description}`, by)

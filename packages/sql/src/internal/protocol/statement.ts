@@ -100,7 +100,7 @@ export interface ControlFields {
     readonly member: string
     readonly runtime: Runtime
   }
-  /** Hashes all rows at once, as 0.5.0 does. The reply is one row with the column `hash`. */
+  /** Hashes all rows in one entry, as 0.5.0 does. The reply is one row with the column `hash`. */
   readonly verify: unknown
   /** Hashes the rows of one table that follow the cursor `after`. See `RowHash.ofRange`. */
   readonly verifyRange: {

@@ -63,7 +63,11 @@ interface StuckAlarm {
   readonly warning?: string | undefined
 }
 
-export const aboutEntry = (index: Index): string => `entry ${index}`
+const aboutEntry = (index: Index): string => `entry ${index}`
+
+/** The alarm also covers an entry that became stuck over several restarts. */
+export const countsAsStuck = ({ isStuck, position }: SlowEntry, alarms: Pick<Alarms, "has">): boolean =>
+  isStuck || alarms.has("stuck", aboutEntry(position.index))
 
 const alarmOfEntry = ({ description, mayFinish, position: { index } }: SlowEntry, snapshot: Index): StuckAlarm => ({
   about: aboutEntry(index),
