@@ -97,6 +97,12 @@ export class Runner {
     return { begin: session.begin, commit: session.commit, rollback: session.rollBack }[kind]
   }
 
+  runAtomically(items: ReadonlyArray<Item>): Effect.Effect<void, RunError> {
+    const statements = items.map(({ text }) => text)
+    const announced = Effect.forEach(statements, (text) => this.#announce(text), { discard: true })
+    return Effect.andThen(announced, this.session.runAtomically(statements, this.onRows))
+  }
+
   /** Prints each notice once, because a script may create many indexes. */
   #announce(statement: string): Effect.Effect<void> {
     return Streams.use(({ prompts }) => {

@@ -100,10 +100,10 @@ const failureOf = (error: RunError, step: Step, { failedStatement, mayHaveKeptRo
 }
 
 export const run = (runner: Runner, steps: ReadonlyArray<Step>): Effect.Effect<void, Failure> => {
-  const { onRows, session } = runner
+  const { session } = runner
   const runStep = (step: Step, at: number) =>
     Effect.catch(
-      "item" in step ? runner.run(step.item) : session.runAtomically(step.batch.map(({ text }) => text), onRows),
+      "item" in step ? runner.run(step.item) : runner.runAtomically(step.batch),
       // An output error in the last step is ignored, because a reader such as `head` may exit early.
       (error: RunError) =>
         error._tag === "OutputFailed" && at === steps.length - 1

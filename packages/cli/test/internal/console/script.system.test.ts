@@ -9,26 +9,30 @@ import * as SqlNodes from "../../SqlNodes.ts"
 const setup = Effect.gen(function*() {
   const nodes = yield* SqlNodes.make
   const { flags, sql } = yield* nodes.start("app")
+  const prompts = new PassThrough().resume()
   const runWith = (input: Streams["input"], ...args: ReadonlyArray<string>) =>
     nodes.run("sql", "--write", ...args, ...flags).pipe(
       Effect.provideService(Streams, {
         input,
         output: new PassThrough().resume(),
-        prompts: new PassThrough().resume()
+        prompts
       }),
       Effect.map(({ err }) => err)
     )
   const run = (...args: ReadonlyArray<string>) => runWith(Readable.from([]), ...args)
   const pipe = (text: string) => runWith(Readable.from([Buffer.from(text)]))
   const type = (text: string) => runWith(Object.assign(new PassThrough(), { isTTY: true }).end(`${text};\n`))
-  return { pipe, run, sql, type }
+  return { pipe, prompts, run, sql, type }
 })
 
 it.live.each(Dumps.versions)("the console loads a dump of sqlite3 %s", (version) =>
   Effect.gen(function*() {
-    const { run, sql } = yield* setup
+    const { prompts, run, sql } = yield* setup
+    let notices = ""
+    prompts.on("data", (chunk) => notices += chunk)
     assert.match(yield* run("--file", Dumps.dumpOf(version)), /^1 transaction committed/)
     assert.deepStrictEqual(yield* sql.unsafe(Dumps.query).values, [Dumps.expected])
+    assert.match(notices, /^Note: /)
   }))
 
 const [on, off] = ["PRAGMA foreign_keys=ON;", "PRAGMA foreign_keys=OFF;"]
