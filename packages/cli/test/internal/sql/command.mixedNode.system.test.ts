@@ -20,10 +20,11 @@ it.live("a mixed node starts from an import, and its database is exported and re
         (services) =>
           Effect.sync(() => add = Effect.provide(Counter.use((counter) => counter.Add({ amount: 1 })), services))
       )
-    const { directory, flags, raft, sql } = yield* start("app", { layer, snapshotsKept: 2 })
+    const { directory, flags, raft, sql } = yield* start("app", { layer })
+    const base = (yield* raft.status).snapshot
     assert.strictEqual(yield* add, 1)
     yield* sql`INSERT INTO notes VALUES ('in the snapshot')`
-    const base = yield* raft.snapshot
+    yield* raft.snapshot
     yield* add
     yield* sql`INSERT INTO notes VALUES ('in the log')`
     yield* sql`UPDATE notes SET text = 'mistake'`
