@@ -182,8 +182,10 @@ export class Links {
       socket.off("data", listen)
       const node = connect(portOf(address.listen), "127.0.0.1")
       this.#track(node)
-      const outbound = new Pipe(socket, node, this.of(caller, address.id))
-      const inbound = new Pipe(node, socket, this.of(address.id, caller))
+      // A caller that is not a node, such as the CLI, is never cut or throttled.
+      const isNode = this.#ids.includes(caller)
+      const outbound = new Pipe(socket, node, isNode ? this.of(caller, address.id) : new Link())
+      const inbound = new Pipe(node, socket, isNode ? this.of(address.id, caller) : new Link())
       for (const bytes of buffered) outbound.take(bytes)
       inbound.flow()
     }

@@ -15,6 +15,7 @@ export const sources = {
   maelstrom: join(root, "examples/maelstrom/src/main.ts"),
   member: join(root, "test/upgrade/Member.ts"),
   mixed: join(root, "test/mixed/Member.ts"),
+  routine: join(root, "test/routine/App.ts"),
   server: join(root, "test/signals/Server.ts")
 }
 

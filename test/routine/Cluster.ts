@@ -1,0 +1,145 @@
+/** Three processes of `App.ts` behind a balancer, with 2 ms round trips, and what an operator does with them. */
+import { Deferred, Effect, Random } from "effect"
+import { execFile, spawn } from "node:child_process"
+import { once } from "node:events"
+import { closeSync, mkdirSync, openSync, renameSync, rmSync } from "node:fs"
+import { join } from "node:path"
+import { DatabaseSync } from "node:sqlite"
+import { temporaryDirectory } from "../../packages/sql/test/temporaryDirectory.ts"
+import { freePorts } from "../freePorts.ts"
+import { Links } from "../Links.ts"
+import type { Settings } from "./App.ts"
+import * as Balancer from "./Balancer.ts"
+import type { Library } from "./Library.ts"
+
+/** What a member runs. */
+export interface Image {
+  readonly library: Library
+  /** The path of Node's executable. */
+  readonly node: string
+  readonly isEdited: boolean
+}
+
+export interface Options {
+  readonly megabytes: number
+  readonly config: Settings["config"]
+  /** The directory for the members' logs. */
+  readonly logs: string
+}
+
+/** Runs the CLI. Succeeds or fails with its output. */
+const runCli = ({ library, node }: Image, ...args: ReadonlyArray<string>) =>
+  Effect.callback<string, string>((resume, signal) => {
+    execFile(
+      node,
+      [library.cli, ...args],
+      { signal },
+      (error, out, err) =>
+        resume(
+          error
+            ? Effect.fail(`effect-raft ${args.join(" ")} exited with ${error.code}:\n${out}${err}`)
+            : Effect.succeed(out)
+        )
+    )
+  })
+
+/** Imports a generated database, and restores it to a data directory for each member. Returns its number of rows. */
+const seed = Effect.fnUntraced(function*(image: Image, root: string, megabytes: number, members: ReadonlyArray<Host>) {
+  const [file, backup, restored] = [join(root, "seed.db"), join(root, "seed.backup"), join(root, "restored")]
+  const products = Math.ceil(megabytes * 1900)
+  const db = new DatabaseSync(file)
+  db.exec(`
+    CREATE TABLE products (id INTEGER PRIMARY KEY, sku TEXT UNIQUE, sold INTEGER NOT NULL, description TEXT);
+    CREATE TABLE orders (id INTEGER PRIMARY KEY, key TEXT, product INTEGER REFERENCES products);
+    CREATE TABLE mails (job TEXT PRIMARY KEY, key TEXT);
+    WITH RECURSIVE ids(id) AS (SELECT 1 UNION ALL SELECT id + 1 FROM ids WHERE id < ${products})
+    INSERT INTO products SELECT id, printf('%08d', id), 0, hex(randomblob(240)) FROM ids`)
+  db.close()
+  yield* runCli(image, "sql", "import", file, backup)
+  yield* runCli(image, "restore", backup, restored, "--cluster", "shop", "--members", listOf(members))
+  for (const { directory, id } of members) renameSync(join(restored, id), join(directory, "raft"))
+  for (const path of [file, backup]) rmSync(path)
+  return products
+})
+
+const makeHost = Effect.fnUntraced(function*(root: string, id: string) {
+  const [raft, listen, port] = yield* freePorts(3)
+  mkdirSync(join(root, id))
+  return { id, raft: `127.0.0.1:${raft}`, listen: `127.0.0.1:${listen}`, port: port!, directory: join(root, id) }
+})
+
+type Host = Effect.Success<ReturnType<typeof makeHost>>
+
+const listOf = (hosts: ReadonlyArray<Host>) => hosts.map(({ id, raft }) => `${id}=${raft}`).join()
+
+/** Starts a process. `crashed` fails if it ends in any other way than by a graceful `stop`. */
+const launch = Effect.fnUntraced(
+  function*(image: Image, settings: Settings, logs: string, crashed: Deferred.Deferred<never, string>) {
+    const log = openSync(join(logs, `${settings.id}.log`), "a")
+    const child = spawn(image.node, [image.library.app, JSON.stringify(settings)], { stdio: ["pipe", log, log] })
+    closeSync(log)
+    const exited = once(child, "exit").then(([code, signal]) => {
+      if (!child.killed || code !== 0) {
+        Deferred.doneUnsafe(crashed, Effect.fail(`${settings.id} exited with ${code ?? signal}`))
+      }
+    })
+    const end = (signal: NodeJS.Signals) => Effect.promise(() => (child.kill(signal), exited))
+    yield* Effect.addFinalizer(() => end("SIGKILL"))
+    return { pid: child.pid!, stop: end("SIGTERM") }
+  }
+)
+
+type Member =
+  & Effect.Success<ReturnType<typeof launch>>
+  & Effect.Success<ReturnType<ReturnType<typeof Balancer.make>["register"]>>
+
+/** Starts a cluster on `library`, with data that `importer` has created. */
+export const make = Effect.fnUntraced(
+  function*({ config, logs, megabytes }: Options, importer: Library, library: Library) {
+    const root = yield* temporaryDirectory
+    const initial = yield* Effect.forEach(["n1", "n2", "n3"], (id) => makeHost(root, id))
+    const spare = yield* makeHost(root, "n4")
+    yield* (yield* Links.between([...initial, spare])).slow(1, Number.POSITIVE_INFINITY)
+    let image: Image = { library, node: process.execPath, isEdited: false }
+    const products = yield* seed({ ...image, library: importer }, root, megabytes, initial)
+    const balancer = Balancer.make()
+    const crashed = yield* Deferred.make<never, string>()
+    const members = new Map<Host, Member>()
+
+    const cli = (...args: ReadonlyArray<string>) =>
+      Effect.suspend(() => runCli(image, ...args, "--cluster", "shop", "--nodes", listOf([...members.keys()])))
+
+    const start = Effect.fnUntraced(function*(host: Host) {
+      const child = yield* launch(image, { ...host, products, config, isEdited: image.isEdited }, logs, crashed)
+      const member = { ...child, ...yield* balancer.register(host.id, host.port) }
+      members.set(host, member)
+      return member
+    })
+
+    /** Restarts the members one at a time, with a changed image. */
+    const roll = Effect.fnUntraced(function*(change: Partial<Image>) {
+      image = { ...image, ...change }
+      for (const [host, { drain, stop }] of yield* Random.shuffle(members)) {
+        yield* Effect.andThen(drain, stop)
+        yield* (yield* start(host)).ready
+      }
+    })
+
+    /** Replaces a running member with the spare host. */
+    const replace = Effect.gen(function*() {
+      const [host, old] = yield* Effect.orDie(Random.choice(members))
+      const added = yield* start(spare)
+      yield* old.drain
+      yield* cli("replace", host.id, spare.id, spare.raft)
+      yield* old.stop
+      members.delete(host)
+      yield* added.ready
+    })
+
+    const started = yield* Effect.forEach(initial, start)
+    const ready = Effect.forEach(started, (member) => member.ready)
+    return { root, products, members, cli, roll, replace, ready, send: balancer.send, crashed: Deferred.await(crashed) }
+  }
+)
+
+export type Cluster = Effect.Success<ReturnType<typeof make>>

@@ -1,0 +1,82 @@
+/** The routine operations, as the guide describes them. Each fails unless it has had its effect. */
+import { Effect, Random, Schedule, type Scope } from "effect"
+import { randomUUID } from "node:crypto"
+import { join } from "node:path"
+import { DatabaseSync } from "node:sqlite"
+import type { Cluster } from "./Cluster.ts"
+import type { Library } from "./Library.ts"
+
+export const names = [
+  "upgrade",
+  "finalize",
+  "node",
+  "restart",
+  "deploy",
+  "rollback",
+  "migration",
+  "backup",
+  "compare",
+  "export",
+  "replace"
+] as const
+
+export type Name = typeof names[number]
+
+/** Shuffles events. The library upgrade comes first, so that the other events measure this checkout. */
+export const shuffle = Effect.fnUntraced(function*(chosen: ReadonlyArray<Name>) {
+  const order = yield* Random.shuffle(new Set<Name>(chosen.includes("rollback") ? [...chosen, "deploy"] : chosen))
+  for (const [first, second] of [["finalize", "node"], ["deploy", "rollback"]] as const) {
+    const [late, early] = [order.indexOf(first), order.indexOf(second)]
+    if (early >= 0 && early < late) [order[early], order[late]] = [first, second]
+  }
+  return order.toSorted((one, other) => Number(other === "upgrade") - Number(one === "upgrade"))
+})
+
+/** Adds a column to the large table, and rebuilds the table that receives the writes. */
+const migration = `
+  PRAGMA foreign_keys = OFF;
+  BEGIN;
+  ALTER TABLE products ADD COLUMN category TEXT;
+  CREATE TABLE new_orders (id INTEGER PRIMARY KEY, key TEXT NOT NULL, product INTEGER REFERENCES products, note TEXT);
+  INSERT INTO new_orders (id, key, product) SELECT id, key, product FROM orders;
+  DROP TABLE orders;
+  ALTER TABLE new_orders RENAME TO orders;
+  CREATE INDEX orders_by_product ON orders (product);
+  COMMIT;`
+
+const expect = (output: Effect.Effect<string, string>, pattern: RegExp) =>
+  Effect.filterOrFail(output, (text) => pattern.test(text), (text) => `expected ${pattern}, but got: ${text}`)
+
+const deploy = Effect.fnUntraced(function*(cluster: Cluster, isEdited: boolean) {
+  yield* cluster.roll({ isEdited })
+  const cents = Effect.suspend(() => Effect.map(cluster.send("command", randomUUID()), ({ body }) => body))
+  yield* Effect.retry(expect(cents, isEdited ? /^105$/ : /^100$/), { schedule: Schedule.spaced(200), times: 150 })
+})
+
+const exportFile = Effect.fnUntraced(function*({ cli, products, root }: Cluster) {
+  const file = join(root, "export.db")
+  yield* cli("sql", "export", file)
+  const db = new DatabaseSync(file)
+  const last = db.prepare("SELECT max(id) AS id FROM products").get()?.["id"]
+  db.close()
+  if (last !== products) return yield* Effect.fail(`the export ends at product ${last} of ${products}`)
+})
+
+/** `library` and `node` are the targets of the upgrades. */
+export const on = (
+  cluster: Cluster,
+  library: Library,
+  node: string
+): Record<Name, Effect.Effect<unknown, string, Scope.Scope>> => ({
+  upgrade: cluster.roll({ library }),
+  finalize: expect(cluster.cli("finalize"), /is now at feature level 2/),
+  node: cluster.roll({ node }),
+  restart: cluster.roll({}),
+  deploy: deploy(cluster, true),
+  rollback: deploy(cluster, false),
+  migration: cluster.cli("sql", "--write", migration),
+  backup: cluster.cli("backup", join(cluster.root, "shop-{time}.backup"), "--keep", "14"),
+  compare: cluster.cli("compare"),
+  export: exportFile(cluster),
+  replace: cluster.replace
+})

@@ -1,0 +1,105 @@
+/** Sends requests at a fixed rate during events, and checks every member for lost and doubled writes after each. */
+import { Effect, Fiber, FiberSet, Schedule, Schema, type Scope } from "effect"
+import { until } from "./Balancer.ts"
+import type { Cluster } from "./Cluster.ts"
+import * as Memory from "./Memory.ts"
+import { faultsOf, type Row } from "./Report.ts"
+
+const kinds = ["read", "insert", "transaction", "command", "lock", "job"] as const
+
+export interface Options {
+  /** Requests per second. */
+  readonly rate: number
+  /** No request is sent while this many are in flight, so that a slow machine builds no endless backlog. */
+  readonly maxInFlight: number
+  /** The time for which an event is still observed after its operation has returned. */
+  readonly pauseMillis: number
+  /** The time after which an operation counts as stalled. */
+  readonly limitMillis: number
+}
+
+export type Event = readonly [name: string, operation: Effect.Effect<unknown, string, Scope.Scope>]
+
+const decodeKeys = Schema.decodeSync(Schema.fromJsonString(Schema.Array(Schema.String)))
+
+/** Compares each member's keys with the acknowledged ones. A failed write may be stored, but only once. */
+const compare = Effect.fnUntraced(function*({ members }: Cluster, acknowledged: ReadonlyArray<string>) {
+  const [lost, doubled] = [new Set<string>(), new Set<string>()]
+  for (const { ready, send } of members.values()) {
+    const { body, isOk, member } = yield* Effect.andThen(ready, send("keys"))
+    if (!isOk) return yield* Effect.fail(`cannot read the keys on ${member}: ${body}`)
+    const stored = new Set<string>()
+    for (const key of decodeKeys(body)) (stored.has(key) ? doubled : stored).add(key)
+    for (const key of acknowledged) if (!stored.has(key)) lost.add(key)
+  }
+  return { lost, doubled }
+})
+
+const rowOf = (event: string): Row => ({ event, millis: 0, requests: [], lost: [], doubled: [], peakBytes: 0 })
+
+/** Runs the events in order, up to the first whose operation fails. */
+export const during = Effect.fnUntraced(function*(cluster: Cluster, events: ReadonlyArray<Event>, options: Options) {
+  const rows = events.map(([name]) => rowOf(name))
+  const acknowledged = new Set<string>()
+  let [position, sent] = [0, 0]
+
+  const request = Effect.gen(function*() {
+    const [row, kind, sentAt, start] = [rows[position]!, kinds[sent % kinds.length]!, new Date(), performance.now()]
+    const key = `${kind}-${sent++}`
+    const response = yield* cluster.send(kind, key)
+    row.requests.push({ ...response, kind, sentAt, millis: performance.now() - start })
+    if (response.isOk && kind !== "read") acknowledged.add(key)
+  })
+
+  const sample = Effect.promise(async () => {
+    const row = rows[position]!
+    for (const { pid } of cluster.members.values()) row.peakBytes = Math.max(row.peakBytes, await Memory.ofTree(pid))
+  })
+
+  const audit = Effect.fnUntraced(function*(row: Row) {
+    // A job is acknowledged before it runs, so it has two minutes to appear. Any other write must be there already.
+    const isJob = (key: string) => key.startsWith("job")
+    const { doubled, lost } = yield* compare(cluster, [...acknowledged]).pipe(
+      Effect.retry({ schedule: Schedule.spaced(500), times: 10 }),
+      Effect.tap(({ lost }) =>
+        Effect.sync(() => row.lost.push(...[...lost].filter((key) => !isJob(key) && acknowledged.delete(key))))
+      ),
+      Effect.repeat({ while: ({ lost }) => [...lost].some(isJob), schedule: Schedule.spaced(500), times: 240 })
+    )
+    row.lost.push(...[...lost].filter((key) => acknowledged.delete(key)))
+    row.doubled.push(...[...doubled].filter((key) => !rows.some((each) => each.doubled.includes(key))))
+  })
+
+  const inFlight = yield* FiberSet.make()
+  const send = Effect.flatMap(
+    FiberSet.size(inFlight),
+    (size) => size < options.maxInFlight ? FiberSet.run(inFlight, request) : Effect.void
+  )
+  const load = yield* Effect.forkChild(Effect.repeat(send, Schedule.fixed(1000 / options.rate)))
+  const sampler = yield* Effect.forkChild(Effect.repeat(sample, Schedule.spaced(500)))
+  const finish = Effect.andThen(Fiber.interruptAll([load, sampler]), FiberSet.awaitEmpty(inFlight))
+
+  /** Waits for the pause, and for a new request of each kind. */
+  const observe = Effect.suspend(() => {
+    const wanted = sent + kinds.length
+    return Effect.andThen(Effect.sleep(options.pauseMillis), until(() => sent >= wanted))
+  })
+
+  for (const [at, [name, operation]] of events.entries()) {
+    const [row, start] = [rows[position = at]!, performance.now()]
+    yield* Effect.log(name)
+    yield* operation.pipe(
+      Effect.ensuring(Effect.sync(() => row.millis = performance.now() - start)),
+      Effect.andThen(observe),
+      Effect.andThen(at === events.length - 1 ? finish : Effect.void),
+      Effect.andThen(audit(row)),
+      Effect.raceFirst(cluster.crashed),
+      Effect.timeout(options.limitMillis),
+      Effect.catch((error) => Effect.sync(() => row.error = String(error)))
+    )
+    for (const fault of faultsOf(row)) yield* Effect.logWarning(fault)
+    if (row.error !== undefined) break
+  }
+  yield* finish
+  return rows.slice(0, position + 1)
+})

@@ -1,0 +1,72 @@
+/** The measurements of each event, as Markdown. */
+import type { Response } from "./Balancer.ts"
+
+export interface Request extends Response {
+  readonly kind: string
+  readonly sentAt: Date
+  readonly millis: number
+}
+
+export interface Row {
+  readonly event: string
+  /** The duration of the operation itself. */
+  millis: number
+  /** The requests that were sent between the start of this event and that of the next. */
+  readonly requests: Array<Request>
+  /** The keys that were first found missing after this event. */
+  readonly lost: Array<string>
+  readonly doubled: Array<string>
+  /** The highest PSS of one member's process tree. */
+  peakBytes: number
+  /** Why the operation failed. */
+  error?: string
+}
+
+const slowMillis = 1000
+
+const failedIn = ({ requests }: Row) => requests.filter(({ isOk }) => !isOk)
+
+const longest = (requests: ReadonlyArray<Request>) =>
+  `${Math.round(requests.reduce((most, { millis }) => Math.max(most, millis), 0))} ms`
+
+const summaryOf = (requests: ReadonlyArray<Request>) => {
+  const times = requests.map(({ sentAt }) => sentAt.toISOString().slice(11, 23)).sort()
+  const distinct = (field: "kind" | "member") => [...new Set(requests.map((each) => each[field]))].sort().join("/")
+  return `${requests.length} × ${distinct("kind")} on ${distinct("member")}, sent ${times[0]} to ${
+    times.at(-1)
+  } UTC, ` +
+    `up to ${longest(requests)}`
+}
+
+/** Everything that fails a run. Causes that differ only in their numbers share a line. */
+export const faultsOf = (row: Row): ReadonlyArray<string> =>
+  [
+    ...row.error === undefined ? [] : [row.error],
+    ...[...Map.groupBy(failedIn(row), ({ body }) => body.replace(/\d+/g, "")).values()]
+      .map((group) => `failed: ${summaryOf(group)}: ${group[0]?.body}`),
+    ...row.lost.length === 0 ? [] : [`lost: ${row.lost.join(" ")}`],
+    ...row.doubled.length === 0 ? [] : [`doubled: ${row.doubled.join(" ")}`]
+  ].map((line) => `${row.event}: ${line}`)
+
+/** One line for each series of slow requests that were sent less than a second apart. */
+export const stallsOf = ({ event, requests }: Row): ReadonlyArray<string> => {
+  const slow = requests.filter(({ millis }) => millis > slowMillis).sort((one, other) => +one.sentAt - +other.sentAt)
+  const starts = slow.flatMap(({ sentAt }, at) => at === 0 || +sentAt - +slow[at - 1]!.sentAt > slowMillis ? [at] : [])
+  return starts.map((start, at) => `${event}: slow: ${summaryOf(slow.slice(start, starts[at + 1]))}`)
+}
+
+export const tableOf = (rows: ReadonlyArray<Row>): string =>
+  [
+    ["event", "duration", "requests", "failed", "longest request", "lost", "doubled", "peak memory"],
+    ["---", ...Array.from({ length: 7 }, () => "---:")],
+    ...rows.map((row) => [
+      row.event,
+      `${(row.millis / 1000).toFixed(1)} s`,
+      row.requests.length,
+      failedIn(row).length,
+      longest(row.requests),
+      row.lost.length,
+      row.doubled.length,
+      row.peakBytes === 0 ? "not measured" : `${Math.round(row.peakBytes / 1e6)} MB`
+    ])
+  ].map((cells) => `| ${cells.join(" | ")} |`).join("\n")

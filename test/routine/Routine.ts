@@ -1,0 +1,35 @@
+/** Takes a serving cluster through routine operations in a seeded order. */
+import { Effect, Random } from "effect"
+import { mkdirSync, rmSync } from "node:fs"
+import * as Binaries from "../runtimes/binaries.ts"
+import * as Cluster from "./Cluster.ts"
+import * as Events from "./Events.ts"
+import * as Library from "./Library.ts"
+import type * as Load from "./Load.ts"
+
+export interface Options extends Cluster.Options, Load.Options {
+  readonly seed: number
+  readonly events: ReadonlyArray<Events.Name>
+  /** This checkout. */
+  readonly library: Library.Library
+}
+
+/**
+ * Returns a ready cluster and its events. Without `upgrade`, the cluster starts on this checkout. Without `finalize`
+ * too, it starts at the newest feature level.
+ */
+export const prepare = Effect.fnUntraced(function*(options: Options) {
+  const { events, library, logs, seed } = options
+  rmSync(logs, { recursive: true, force: true })
+  mkdirSync(logs, { recursive: true })
+  const node = events.includes("node") ? Binaries.node(Binaries.nodeVersions.newest) : process.execPath
+  const importer = events.includes("upgrade") || events.includes("finalize") ? yield* Library.released : library
+  const cluster = yield* Cluster.make(options, importer, events.includes("upgrade") ? importer : library)
+  yield* Effect.timeout(Effect.raceFirst(cluster.ready, cluster.crashed), options.limitMillis)
+  const operations = Events.on(cluster, library, node)
+  const order = yield* Random.withSeed(Events.shuffle(events), seed)
+  return {
+    cluster,
+    events: order.map((name): Load.Event => [name, Random.withSeed(operations[name], `${seed} ${name}`)])
+  }
+})

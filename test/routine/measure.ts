@@ -1,0 +1,37 @@
+/** The measurement of `pnpm torture --only routine`: default settings, and the packages as they are installed. */
+import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
+import { Console, Effect, Schema } from "effect"
+import { join } from "node:path"
+import { results } from "../released/Release.ts"
+import * as Events from "./Events.ts"
+import * as Library from "./Library.ts"
+import * as Load from "./Load.ts"
+import * as Report from "./Report.ts"
+import * as Routine from "./Routine.ts"
+
+const Positive = Schema.FiniteFromString.check(Schema.isGreaterThan(0))
+
+const Flags = Schema.Struct({
+  seed: Schema.FiniteFromString,
+  megabytes: Positive,
+  rate: Positive,
+  events: Schema.Array(Schema.Literals(Events.names))
+})
+
+/** Prints the table, the slow requests and the faults. The exit code is 1 if there is a fault. */
+export const measure = (given: Partial<Record<keyof typeof Flags.Type, string>>): void =>
+  Effect.gen(function*() {
+    const chosen = given.events?.split(",") ?? Events.names
+    const flags = yield* Schema.decodeUnknownEffect(Flags)({ megabytes: "20", rate: "60", ...given, events: chosen })
+    const logs = join(results, "routine", `${flags.megabytes}MB-${flags.seed}`)
+    yield* Console.log(`Seed ${flags.seed}, ${flags.megabytes} MB, ${flags.rate} requests per second. Logs: ${logs}`)
+    const library = yield* Library.built
+    const options = { ...flags, logs, library, config: {}, maxInFlight: 32, pauseMillis: 3000, limitMillis: 1_800_000 }
+    const { cluster, events } = yield* Routine.prepare(options)
+    const idle = Effect.sleep("5 seconds")
+    const rows = yield* Load.during(cluster, [["before", idle], ...events, ["after", idle]], options)
+    const faults = rows.flatMap(Report.faultsOf)
+    yield* Console.log(`\n${Report.tableOf(rows)}\n`)
+    for (const line of [...rows.flatMap(Report.stallsOf), ...faults]) yield* Console.log(`- ${line}`)
+    if (faults.length > 0) process.exitCode = 1
+  }).pipe(Effect.scoped, NodeRuntime.runMain)

@@ -1,0 +1,54 @@
+/** A short run of `pnpm torture --only routine`, which asserts counts and no times. */
+import { assert, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { join } from "node:path"
+import { busyMachine } from "../busyMachine.ts"
+import { results } from "../released/Release.ts"
+import * as Events from "./Events.ts"
+import * as Library from "./Library.ts"
+import * as Load from "./Load.ts"
+import * as Report from "./Report.ts"
+import * as Routine from "./Routine.ts"
+
+const optionsOf = (name: string, events: ReadonlyArray<Events.Name>): Routine.Options => ({
+  events,
+  seed: Number(process.env["SEED"] ?? 1),
+  library: Library.bundled(),
+  logs: join(results, "routine", name),
+  config: busyMachine,
+  megabytes: 1,
+  rate: 12,
+  maxInFlight: 3,
+  pauseMillis: 0,
+  limitMillis: 300_000
+})
+
+it.live("no routine operation fails a request, or loses or doubles a write", () =>
+  Effect.gen(function*() {
+    const options = optionsOf("short", Events.names)
+    const { cluster, events } = yield* Routine.prepare(options)
+    const rows = yield* Load.during(cluster, events, options)
+    yield* Effect.log(`\n${Report.tableOf(rows)}`)
+
+    assert.strictEqual(rows.flatMap(Report.faultsOf).join("\n"), "", `logs: ${options.logs}`)
+    assert.sameMembers(rows.map(({ event }) => event), [...Events.names])
+    for (const { event, requests } of rows) assert.isNotEmpty(requests, event)
+  }).pipe(Effect.scoped), 900_000)
+
+it.live("reports a lost write, a doubled write and failed requests under the event that caused them", () =>
+  Effect.gen(function*() {
+    const options = optionsOf("faulty", [])
+    const { cluster } = yield* Routine.prepare(options)
+    const write = (text: string) => cluster.cli("sql", "--write", text)
+    const deletion = write("DELETE FROM orders WHERE key = 'insert-1' RETURNING key")
+    const rows = yield* Load.during(cluster, [
+      ["delete", Effect.repeat(deletion, { until: (output) => output.includes("insert-1") })],
+      ["repeat", Effect.replicateEffect(cluster.send("command", "twice"), 2)],
+      ["break", write("ALTER TABLE products DROP COLUMN sold")]
+    ], options)
+
+    const [lost, doubled, ...failed] = rows.flatMap(Report.faultsOf)
+    assert.deepStrictEqual([lost, doubled], ["delete: lost: insert-1", "repeat: doubled: twice"])
+    assert.match(failed.join("\n"), /break: failed: \d+ × .*no such column/)
+    assert.match(Report.tableOf(rows), /^\| delete \| [\d.]+ s \| \d+ \| 0 \| \d+ ms \| 1 \| 0 \|/m)
+  }).pipe(Effect.scoped))
