@@ -160,6 +160,22 @@ describe("effect-raft", () => {
       assert.include(plain((yield* effectRaft("members")).out), " n4 n4:1 yes 2 zone=b")
     })))
 
+  it.effect.each([["remove"], ["replace", "n4", "n4:1"]].map(([command = "", ...rest]) => ({ command, rest })))(
+    "transfers leadership before it removes the leader: $command",
+    ({ command, rest }) =>
+      seeded(Effect.gen(function*() {
+        const { effectRaft, leader, start: run, votes } = yield* start()
+        yield* run("n4")
+
+        const { code, err } = yield* effectRaft(command, leader, ...rest)
+
+        assert.strictEqual(code, 0, err)
+        yield* TestClock.adjust(3000)
+        assert.notInclude(yield* votes, leader)
+        assert.include((yield* effectRaft("history")).out, `${leader} transferred leadership`)
+      }))
+  )
+
   it.effect("rejects an invalid change with the leader's reason and the next step", () =>
     seeded(Effect.gen(function*() {
       const { effectRaft, leader, stop } = yield* start()

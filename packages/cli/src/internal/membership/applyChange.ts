@@ -6,9 +6,9 @@
  * index, and the leader rejects a stale retry. `Operator` retries in the same way, but against one node and for a
  * limited time.
  */
-import type { LogPosition, Membership } from "effect-raft/engine"
+import { type LogPosition, Membership } from "effect-raft/engine"
 import type { RaftStatus } from "effect-raft/Raft"
-import type { Fatal, MembershipError, NotLeader, Unknown, Unreachable } from "effect-raft/RaftError"
+import { type Fatal, type MembershipError, NotLeader, type Unknown, type Unreachable } from "effect-raft/RaftError"
 import * as Flag from "effect/cli/Flag"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
@@ -53,15 +53,45 @@ const isRetryable = (error: Failure | ChangeError, isPending: boolean): boolean 
   }
 }
 
+const removesVoter = (change: Membership.Change, id: LogPosition.NodeId): boolean =>
+  change._tag === "Replace" ? !change.voters.includes(id) : change._tag === "Remove" && change.id === id
+
+/**
+ * Transfers leadership to a voter that remains after the change, because requests wait for an election timeout when a
+ * leader removes itself. Returns the new leader, or `undefined` if the transfer fails or a candidate is unreachable.
+ */
+const transferAway = Effect.fnUntraced(
+  function*(
+    cluster: Cluster,
+    leader: FindLeader.FindLeader,
+    current: Membership.Membership,
+    change: Membership.Change
+  ) {
+    const candidates = current.voters.filter((id) => !removesVoter(change, id) && Membership.mayLead(current, id))
+    const statuses = yield* Effect.forEach(candidates, (id) => cluster.operator.node(id).status)
+    const [best] = statuses.sort((one, other) => other.applied - one.applied)
+    return best && (yield* leader.node.transfer(best.id))
+  },
+  Effect.orElseSucceed(() => undefined)
+)
+
 const submit = (cluster: Cluster, choose: Choose, ignoresHealth: boolean): Effect.Effect<LogPosition.Index, Failure> =>
   Effect.suspend(() => {
     /** Set when an attempt first fails with `Unknown`. Holds the membership index that this attempt expected. */
     let before: LogPosition.Index | undefined
+    let hasTriedTransfer = false
     const attempt = Effect.gen(function*() {
-      const { node, status } = yield* FindLeader.find(cluster)
+      const found = yield* FindLeader.find(cluster)
+      const { node, status } = found
       const seen = before ?? status.membershipIndex
-      const change = choose((yield* node.summary).membership)
+      const { membership } = yield* node.summary
+      const change = choose(membership)
       if (change._tag === "Failure") return yield* change
+      if (!hasTriedTransfer && removesVoter(change, found.id)) {
+        hasTriedTransfer = true
+        const leader = yield* transferAway(cluster, found, membership, change)
+        if (leader !== undefined) return yield* new NotLeader({ leader })
+      }
       return yield* node.changeMembership(change, { expected: seen, ignoresHealth }).pipe(
         Effect.tapError(({ _tag }) => Effect.sync(() => void (_tag === "Unknown" && (before = seen))))
       )
