@@ -51,7 +51,7 @@ export interface SessionOptions {
   /** Allows writes. Otherwise the member rejects every statement that is not a query. Default: `false`. */
   readonly mayWrite?: boolean | undefined
   /**
-   * Until the session sets `PRAGMA foreign_keys`, rejects a write whose cascade would delete rows, and lets a
+   * Until the session sets `PRAGMA foreign_keys`, rejects a write whose cascade would change rows, and lets a
    * transaction rebuild a parent table. Default: `false`.
    */
   readonly guardsCascades?: boolean | undefined

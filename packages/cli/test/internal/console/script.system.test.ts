@@ -1,6 +1,7 @@
 /** Scripts and dumps that were written for the `sqlite3` shell. */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { DatabaseSync } from "node:sqlite"
 import { PassThrough, Readable } from "node:stream"
 import * as Dumps from "../../../../sql/test/dumps/dumps.ts"
 import { Streams } from "../../../src/internal/console/streams.ts"
@@ -27,12 +28,9 @@ const setup = Effect.gen(function*() {
 
 it.live.each(Dumps.versions)("the console loads a dump of sqlite3 %s", (version) =>
   Effect.gen(function*() {
-    const { prompts, run, sql } = yield* setup
-    let notices = ""
-    prompts.on("data", (chunk) => notices += chunk)
+    const { run, sql } = yield* setup
     assert.match(yield* run("--file", Dumps.dumpOf(version)), /^1 transaction committed/)
     assert.deepStrictEqual(yield* sql.unsafe(Dumps.query).values, [Dumps.expected])
-    assert.match(notices, /^Note: /)
   }))
 
 const [on, off] = ["PRAGMA foreign_keys=ON;", "PRAGMA foreign_keys=OFF;"]
@@ -45,6 +43,16 @@ const rebuild = (
   DROP TABLE p; ALTER TABLE x RENAME TO p;`
 const child = (action: string) => `DROP TABLE c; CREATE TABLE c (id REFERENCES p ${action}); INSERT INTO c VALUES (1);`
 const [cascade, orphans, accepted] = [/would delete rows of c/, /rows of c would refer/, /^(?!.*(?:Error|line))/s]
+const [setNull, unlinks] = [child("ON DELETE SET NULL ON UPDATE CASCADE"), /would change rows of c/]
+
+/** The number of child rows that keep their key in plain SQLite, with foreign keys off as in its shell. */
+const keptBySqlite = (script: string): number => {
+  const database = new DatabaseSync(":memory:", { enableForeignKeyConstraints: false })
+  database.exec(`${reset}; ${script}`)
+  const { length } = database.prepare("SELECT 1 FROM c WHERE id = 1").all()
+  database.close()
+  return length
+}
 
 /** A script, its messages, and the number of child rows that still have their key. */
 const scripts: ReadonlyArray<readonly [string, RegExp, number]> = [
@@ -54,6 +62,11 @@ const scripts: ReadonlyArray<readonly [string, RegExp, number]> = [
   [`BEGIN; ${child("ON DELETE SET NULL")} ${rebuild()} COMMIT`, accepted, 1],
   [`${child("")} BEGIN; ${rebuild()} COMMIT`, accepted, 1],
   [`BEGIN; ${rebuild("id = 2")} COMMIT`, orphans, 1],
+  [`${setNull} REPLACE INTO p VALUES (1, 1)`, unlinks, 1],
+  [`${child("ON DELETE SET DEFAULT")} BEGIN; DELETE FROM p; INSERT INTO p VALUES (1, 1); COMMIT`, unlinks, 1],
+  [`${setNull} UPDATE p SET id = 3 WHERE id = 1; DELETE FROM p WHERE id = 2`, accepted, 1],
+  [`${setNull} BEGIN; ${off} DELETE FROM p; COMMIT; UPDATE c SET rowid = 5, id = NULL`, accepted, 0],
+  [`${setNull} ${on} DELETE FROM p`, accepted, 0],
   ["DROP TABLE p", orphans, 1],
   ["DELETE FROM p", cascade, 1],
   ["REPLACE INTO p VALUES (1, 1)", cascade, 1],
@@ -83,9 +96,27 @@ it.live.each(["pipe", "type"] as const)(
         yield* sql.unsafe(reset)
         assert.match(yield* run(script), message, script)
         assert.deepStrictEqual(yield* left, [[rows, 0]], script)
+        assert.isAtLeast(rows, keptBySqlite(script), script)
       }
     })
 )
+
+it.live("a rebuild that first renames the original is told the order that works", () =>
+  Effect.gen(function*() {
+    const { pipe } = yield* setup
+    const message = yield* pipe(`${reset}; BEGIN; ALTER TABLE p RENAME TO x;
+      CREATE TABLE p (id INTEGER PRIMARY KEY, u); INSERT INTO p SELECT * FROM x; DROP TABLE x; COMMIT`)
+    assert.include(message, "fill a new one, drop the original, and only then rename")
+  }))
+
+it.live("the console announces each kind of blocking statement once", () =>
+  Effect.gen(function*() {
+    const { pipe, prompts } = yield* setup
+    let notices = ""
+    prompts.on("data", (chunk) => notices += chunk)
+    yield* pipe("CREATE TABLE t (a); CREATE INDEX i ON t (a); BEGIN; CREATE INDEX j ON t (a); ANALYZE; COMMIT")
+    assert.deepStrictEqual(notices.match(/(?<=Note: ).*(?= makes)/g)?.slice(), ["building an index", "ANALYZE"])
+  }))
 
 it.live("the console names the failed line, replaced bytes, and the way to load a large dump", () =>
   Effect.gen(function*() {

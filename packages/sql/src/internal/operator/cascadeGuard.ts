@@ -2,7 +2,8 @@
  * Keeps a console script from deleting rows that it would keep in the `sqlite3` shell, where foreign keys start off.
  *
  * - `DROP TABLE` runs without foreign keys, and its transaction fails if it ends with orphan rows.
- * - Any other statement fails if it cascades. A trigger detects that, and exists only inside the transaction.
+ * - Any other statement fails if an `ON DELETE` action changes a row. A trigger detects that, and exists only inside
+ *   the transaction.
  *
  * The guards are ordinary SQL, so they are atomic with the write, on members of any version. A local copy of the
  * schema shows which statements need them.
@@ -34,30 +35,38 @@ const keys = "sqlite_schema AS child CROSS JOIN pragma_foreign_key_list(child.na
 
 const keysTo = (table: string): string => `child.type = 'table' AND key."table" = ${literal(table)} COLLATE NOCASE`
 
-/** Selects each key with `ON DELETE CASCADE`, and the conditions that a deleted row has a key and has its parent. */
-const cascadingKeys = `SELECT child.name AS child, key.id, key."table" AS parent,
+/** Selects each key whose `ON DELETE` action changes rows, with the parts of its trigger. */
+const cascadingKeys = `SELECT child.name AS child, key.id, key."table" AS parent, key.on_delete AS action,
+    group_concat(format('"%w"', key."from")) AS columns,
+    group_concat(format('new."%w" ISNULL', key."from"), ' AND ') AS isCleared,
     group_concat(format('old."%w" NOTNULL', key."from"), ' AND ') AS hasKey,
     group_concat(format('parent."%w" = old."%w"', coalesce(key."to", target.name), key."from"), ' AND ') AS matches
   FROM ${keys} LEFT JOIN pragma_table_info(key."table") AS target ON target.pk = key.seq + 1
-  WHERE child.type = 'table' AND key.on_delete = 'CASCADE' GROUP BY 1, 2`
+  WHERE child.type = 'table' AND key.on_delete IN ('CASCADE', 'SET NULL', 'SET DEFAULT') GROUP BY 1, 2`
 
-/** A cascade deletes a row after its parent, which distinguishes it from the script's own `DELETE`. */
-const triggerOf = ({ child, hasKey, id, matches, parent }: Readonly<Record<string, unknown>>) => {
+/** An action changes a row after its parent is gone, which distinguishes it from the script's own write. */
+const triggerOf = (key: Readonly<Record<string, unknown>>) => {
+  const { action, child, columns, hasKey, id, isCleared, matches, parent } = key
+  const [code, event, verb] = action === "CASCADE"
+    ? [SQLITE_DELETE, "DELETE", "delete"]
+    : [SQLITE_UPDATE, `UPDATE OF ${columns}`, "change"]
   const name = quote(`cascade guard ${id} ${child}`)
-  const message = `ON DELETE CASCADE would delete rows of ${child}, which the sqlite3 shell would keep. ` +
-    "First run PRAGMA foreign_keys = ON to delete them, or OFF to keep them, outside a transaction"
-  const sql = `CREATE TRIGGER ${name} BEFORE DELETE ON ${quote(String(child))}
-    WHEN ${hasKey} AND NOT EXISTS (SELECT 1 FROM ${quote(String(parent))} AS parent WHERE ${matches})
+  const message = `ON DELETE ${action} would ${verb} rows of ${child}, but the sqlite3 shell ignores that clause. ` +
+    `First run PRAGMA foreign_keys = ON to ${verb} them, or OFF to keep them, outside a transaction`
+  const sql = `CREATE TRIGGER ${name} BEFORE ${event} ON ${quote(String(child))}
+    WHEN ${hasKey} ${action === "SET NULL" ? `AND ${isCleared}` : ""}
+      AND NOT EXISTS (SELECT 1 FROM ${quote(String(parent))} AS parent WHERE ${matches})
     BEGIN SELECT RAISE(ABORT, ${literal(message)}); END`
-  return { child, name, sql }
+  return { name, sql, write: `${code} ${child}` }
 }
 
 /** Fails if a row refers to a missing row of the table. `errors.ts` takes the message from the invalid JSON path. */
 const orphanCheck = (
   table: string
 ): string => `SELECT json_extract(0, 'FOREIGN KEY constraint failed: after DROP TABLE, rows of ' || child.name
-    || ' would refer to missing rows of ' || key."table" || '. Rebuild the table between BEGIN and COMMIT, '
-    || 'delete those rows first, or keep them with PRAGMA foreign_keys = OFF')
+    || ' would refer to missing rows of ' || key."table" || '. To rebuild a table, fill a new one, '
+    || 'drop the original, and only then rename, all between BEGIN and COMMIT. '
+    || 'To leave rows without a parent, first run PRAGMA foreign_keys = OFF')
   FROM ${keys} CROSS JOIN pragma_foreign_key_check(child.name) AS orphan
   WHERE ${keysTo(table)} AND orphan.fkid = key.id`
 
@@ -88,15 +97,17 @@ class LocalSchema {
     const triggers = this.#triggers ??= this.database.prepare(cascadingKeys).all().map(triggerOf)
     if (triggers.length === 0) return triggers
     // SQLite reports the statement's own write first, and a cascade without the name of a trigger.
-    const deletes: Array<unknown> = []
+    const writes: Array<string> = []
     this.database.setAuthorizer((action, table, _column, _schema, trigger) => {
       const isWrite = action === SQLITE_INSERT || action === SQLITE_UPDATE || action === SQLITE_DELETE
-      if (isWrite && trigger === null) deletes.push(action === SQLITE_DELETE && table)
+      const write = `${action} ${table}`
+      const isFurtherColumn = action === SQLITE_UPDATE && write === writes[0]
+      if (isWrite && trigger === null && !isFurtherColumn) writes.push(write)
       return SQLITE_OK
     })
     try {
       this.database.prepare(sql)
-      return triggers.filter(({ child }) => deletes.includes(child, 1))
+      return triggers.filter(({ write }) => writes.includes(write, 1))
     } catch {
       return triggers
     }
