@@ -54,6 +54,8 @@ export class Transaction implements TransactionState {
    * even if the client is not allowed to take reservations.
    */
   name: string | undefined
+  /** Whether this is a member's copy of a remote client's transaction. */
+  isRemote = false
   /** The ID of its commit. See `protocol/commitId.ts`. */
   id: string | undefined
 

@@ -4,6 +4,7 @@
  */
 import type * as RaftConfig from "effect-raft/RaftConfig"
 import { Busy } from "effect-raft/RaftError"
+import * as Monotonic from "effect-raft/shared/Monotonic"
 import * as Effect from "effect/Effect"
 import { Conflict } from "../database/openTransaction.ts"
 import { encodeV2 } from "../protocol/commandCodec.ts"
@@ -12,7 +13,7 @@ import { sizeOf, sizeOfAll } from "../transactions/optimisticExecution.ts"
 import { type Backend, type Failure, Transaction } from "./backend.ts"
 import { describeFailure, tooLarge } from "./errors.ts"
 
-type Limits = Pick<RaftConfig.Options, "heartbeatInterval" | "maxCommandBytes" | "maxRequestBytes" | "maxRequests">
+type Limits = RaftConfig.Options
 
 /** A write waits while this many writes or bytes are in progress. Waiting takes a fraction of the memory. */
 const [maxRunning, maxRunningBytes] = [1024, 4 * 1024 * 1024] as const
@@ -30,6 +31,12 @@ const sizeNear = (limit: number, command: Command): number => {
 /** Starts or rejects a write, and identifies it in the queue. */
 type Resume = (turn: Effect.Effect<void, Busy>) => void
 
+/**
+ * Only a `limited` write counts towards `maxRequestBytes`. A `patient` one waits whatever its size, and an `urgent` one
+ * starts immediately.
+ */
+type Admission = "limited" | "patient" | "urgent"
+
 class WriteQueue {
   readonly #limits: Limits
   readonly #overloaded: Effect.Effect<never, Busy>
@@ -46,24 +53,45 @@ class WriteQueue {
   }
 
   /** Starts writes in the order of their arrival. The returned effect may run only once. */
-  run<A, E extends Conflict | Failure>(bytes: number, work: () => Effect.Effect<A, E>): Effect.Effect<A, E | Busy> {
+  run<A, E extends Conflict | Failure>(
+    admission: Admission,
+    bytes: number,
+    work: () => Effect.Effect<A, E>
+  ): Effect.Effect<A, E | Busy> {
+    const counted = admission === "limited" ? bytes : 0
     let admitted: Resume | undefined
     const turn = Effect.callback<void, Busy>((resume) => {
-      const [{ maxRequestBytes, maxRequests }, count] = [this.#limits, this.#running.size + this.#waiting.size]
-      if (count > 0 && (count >= maxRequests || this.#bytes + bytes > maxRequestBytes)) return resume(this.#overloaded)
+      if (admission !== "urgent" && this.#isFull(counted)) return resume(this.#overloaded)
       admitted = resume
-      this.#bytes += bytes
+      if (admission === "urgent") return this.#start(resume, bytes)
+      this.#bytes += counted
       this.#waiting.set(resume, bytes)
       this.#startWaiting()
     })
-    return Effect.onExitPrimitive(Effect.flatMap(turn, () => Effect.tapError(work(), this.#rejectWaiting)), () => {
+    const running = Effect.flatMap(
+      Effect.andThen(turn, Monotonic.now),
+      (startedAt) => Effect.tapError(work(), (error) => this.#rejectWaiting(error, startedAt))
+    )
+    return Effect.onExitPrimitive(running, () => {
       if (admitted === undefined) return undefined
-      this.#bytes -= bytes
+      this.#bytes -= counted
       if (this.#running.delete(admitted)) this.#runningBytes -= bytes
       else this.#waiting.delete(admitted)
       this.#startWaiting()
       return undefined
     })
+  }
+
+  #isFull(bytes: number): boolean {
+    const { maxRequestBytes, maxRequests } = this.#limits
+    return this.#running.size + this.#waiting.size >= maxRequests ||
+      (bytes > 0 && this.#bytes > 0 && this.#bytes + bytes > maxRequestBytes)
+  }
+
+  #start(resume: Resume, bytes: number): void {
+    this.#runningBytes += bytes
+    this.#running.add(resume)
+    resume(Effect.void)
   }
 
   #startWaiting(): void {
@@ -72,20 +100,19 @@ class WriteQueue {
     this.#isStarting = true
     for (const [resume, bytes] of this.#waiting) {
       if (this.#running.size >= maxRunning || this.#runningBytes >= maxRunningBytes) break
-      this.#runningBytes += bytes
       this.#waiting.delete(resume)
-      this.#running.add(resume)
-      resume(Effect.void)
+      this.#start(resume, bytes)
     }
     this.#isStarting = false
   }
 
   /**
    * In an outage, the waiting writes fail with the running ones. Otherwise each group would wait for its own timeout.
+   * A quick failure delays no write, and may concern only its caller.
    */
-  readonly #rejectWaiting = (error: Conflict | Failure): Effect.Effect<void> =>
-    Effect.sync(() => {
-      if (error instanceof Conflict || this.#waiting.size === 0) return
+  readonly #rejectWaiting = (error: Conflict | Failure, startedAt: number): Effect.Effect<void> =>
+    Effect.map(Monotonic.now, (now) => {
+      if (error instanceof Conflict || now - startedAt < this.#limits.requestTimeout / 2) return
       const [waiting, reason] = [[...this.#waiting.keys()], describeFailure(error)]
       const busy = Effect.fail(new Busy({ kind: "Unavailable", retryAfter: this.#limits.heartbeatInterval, reason }))
       this.#waiting.clear()
@@ -93,13 +120,16 @@ class WriteQueue {
     })
 }
 
-/** A transaction with a reservation bypasses the queue, which may be full of writes that wait for that reservation. */
-const isReserved = (command: Command): boolean =>
-  command instanceof Transaction && command.contention?.lease !== undefined
-
 /** Adds the limits to a member's backend. */
-export const withLimits = (backend: Backend, limits: Limits): Backend => {
+export const withLimits = (backend: Backend, limits: Limits, isReserved: (name: string) => boolean): Backend => {
   const [{ maxCommandBytes }, queue] = [limits, new WriteQueue(limits)]
+  const admissionOf = (command: Command, ofLocalTransaction: Admission): Admission => {
+    if (!(command instanceof Transaction)) return "limited"
+    // The queue may be full of writes that wait for this reservation.
+    if (command.contention !== undefined && isReserved(command.contention.name)) return "urgent"
+    // Only a remote client retries after `Busy`. A local transaction's parameters are in this process anyway.
+    return command.isRemote ? "limited" : ofLocalTransaction
+  }
   return {
     ...backend,
     maxCommandBytes,
@@ -107,12 +137,12 @@ export const withLimits = (backend: Backend, limits: Limits): Backend => {
       Effect.suspend(() => {
         const [bytes, execute] = [sizeOf(request), () => backend.execute(transaction, request)]
         // The backend rejects an oversized statement, for which `Busy` would invite a retry.
-        return isReserved(transaction) || bytes > maxCommandBytes ? execute() : queue.run(bytes, execute)
+        return bytes > maxCommandBytes ? execute() : queue.run(admissionOf(transaction, "patient"), bytes, execute)
       }),
     commit: (command) =>
       Effect.suspend(() => {
         const [bytes, commit] = [sizeNear(maxCommandBytes, command), () => backend.commit(command)]
-        if (bytes <= maxCommandBytes) return isReserved(command) ? commit() : queue.run(bytes, commit)
+        if (bytes <= maxCommandBytes) return queue.run(admissionOf(command, "urgent"), bytes, commit)
         return Effect.succeed(tooLarge(
           `a command of at least ${bytes} bytes exceeds maxCommandBytes, which is ${maxCommandBytes} on this node. ` +
             "Split it into smaller writes"

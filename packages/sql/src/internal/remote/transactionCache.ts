@@ -39,6 +39,7 @@ export class TransactionCache {
     if (known !== undefined) return this.#remove(known)
     const transaction = new Transaction(ignoresForeignKeys)
     for (const step of steps) transaction.steps.push(orProbe(step))
+    transaction.isRemote = true
     transaction.size = sizeOfAll(steps)
     return transaction
   }

@@ -135,7 +135,7 @@ const open = Effect.fnUntraced(function*(options: Options, runtime: Runtime) {
     yield* Effect.forkScoped(vacuums.run(raft, call, health?.file))
     yield* Effect.forkScoped(monitor.run)
     const tracked = statements.wrap(monitor.wrap(yield* reservations.wrap(withProbes(announcing, raft), raft, format)))
-    const backend = withLimits(tracked, config)
+    const backend = withLimits(tracked, config, reservations.has)
     const client = yield* Effect.provideService(Client.make(backend, options), Reactivity.Reactivity, reactivity)
     const member = ConfirmedWrites.ofRepeats(Deduplication.memberOf(raft, call, backend, format), mixed)
     Route.members.set(client, member)

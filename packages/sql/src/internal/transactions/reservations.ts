@@ -184,6 +184,8 @@ export class Reservations {
    */
   readonly awaitTurn: Effect.Effect<void> = Effect.suspend(() => this.#queue.wait(this.#queue.positionOf(undefined)))
 
+  readonly has = (name: string): boolean => this.#queue.has(name)
+
   /** Wraps a state machine, and takes the reservation commands out of its log. */
   intercept(machine: StateMachine["Service"]): StateMachine["Service"] {
     const apply = (entries: ReadonlyArray<Entry>) =>

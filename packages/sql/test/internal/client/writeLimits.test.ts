@@ -2,17 +2,27 @@ import { assert, it } from "@effect/vitest"
 import { Deferred, Effect, Fiber } from "effect"
 import { RaftConfig } from "effect-raft"
 import { Unknown } from "effect-raft/RaftError"
+import { TestClock } from "effect/testing"
 import { type Backend, type Failure, Transaction } from "../../../src/internal/client/backend.ts"
 import { ClientTransaction } from "../../../src/internal/client/clientTransaction.ts"
 import { withLimits } from "../../../src/internal/client/writeLimits.ts"
 import { encodeV2 } from "../../../src/internal/protocol/commandCodec.ts"
+import { TransactionCache } from "../../../src/internal/remote/transactionCache.ts"
 import { command, request } from "../../OneDatabase.ts"
+
+const timeout = new Unknown({ position: undefined, reason: "timeout" })
+
+const remote = () => new TransactionCache("n1", () => Effect.void).take({ base: 0, ignoresForeignKeys: false }, [])!
 
 /** The backend records each write that reaches it, and holds it until `end` completes. */
 const make = (limits: Partial<RaftConfig.Options> = {}) => {
   const started: Array<string | undefined> = []
   const end = Deferred.makeUnsafe<void, Failure>()
-  const hold = (sql?: string) => Effect.andThen(Effect.sync(() => started.push(sql)), Deferred.await(end))
+  const hold = (sql?: string) =>
+    Effect.andThen(
+      Effect.sync(() => started.push(sql)),
+      sql === "impatient" ? Effect.delay(Effect.fail(timeout), 50) : Deferred.await(end)
+    )
   const unused = () => Effect.die("unused")
   const inner: Backend = {
     catchUp: unused,
@@ -23,7 +33,7 @@ const make = (limits: Partial<RaftConfig.Options> = {}) => {
     execute: (_, { sql }) => Effect.as(hold(sql), { rows: [] }),
     commit: ({ steps }) => Effect.as(hold(steps[0]?.sql), { resultSets: [] })
   }
-  const backend = withLimits(inner, { ...RaftConfig.defaults, ...limits })
+  const backend = withLimits(inner, { ...RaftConfig.defaults, ...limits }, (name) => name === "reserved")
   const write = (sql: string) => fork(backend.commit(command(request(sql))))
   return { backend, end, started, write, finish: Deferred.succeed(end, undefined) }
 }
@@ -74,11 +84,11 @@ it.effect("writes above maxRequests fail immediately, and the others start in or
     assert.deepStrictEqual(started, numbers(16_384))
   }))
 
-it.effect("writes and transaction statements share maxRequestBytes, and an interrupted write frees its share", () =>
+it.effect("writes and remote statements share maxRequestBytes, and an interrupted write frees its share", () =>
   Effect.gen(function*() {
     const { backend, finish, started, write } = make()
     const large = "x".repeat(2 ** 20)
-    const execute = fork(backend.execute(new Transaction(false), request(large)))
+    const execute = fork(backend.execute(remote(), request(large)))
     const fibers = yield* Effect.forEach(numbers(16), () => write(large))
     assert.strictEqual(yield* Fiber.join(yield* execute), "Busy")
     yield* Fiber.interrupt(fibers[15]!)
@@ -93,7 +103,8 @@ it.effect("a transaction with a reservation passes the writes that wait for it",
   Effect.gen(function*() {
     const { backend, started, write } = make({ maxRequests: 1 })
     yield* write("waits")
-    const reserved = new Transaction(false, { name: "r", conflicts: 0, lease: 1000 })
+    // After a conflict or a failover, a member knows only the name.
+    const reserved = Object.assign(remote(), { contention: { name: "reserved", conflicts: 0 } })
     yield* fork(backend.execute(reserved, request("reserved")))
     yield* fork(backend.commit(reserved))
     assert.lengthOf(started, 3)
@@ -103,7 +114,27 @@ it.effect("in an outage, a waiting write fails as not written", () =>
   Effect.gen(function*() {
     const { end, started, write } = make()
     const fibers = yield* Effect.forEach(numbers(1025), write)
-    yield* Deferred.fail(end, new Unknown({ position: undefined, reason: "timeout" }))
+    yield* TestClock.adjust(RaftConfig.defaults.requestTimeout)
+    yield* Deferred.fail(end, timeout)
     assert.deepStrictEqual(yield* Effect.forEach(fibers.slice(-2), Fiber.join), ["Unknown", "Busy"])
     assert.lengthOf(started, 1024)
+  }))
+
+it.effect("one caller's short timeout fails no waiting write", () =>
+  Effect.gen(function*() {
+    const { finish, write } = make()
+    const fibers = yield* Effect.forEach(["impatient", ...numbers(1030)], write)
+    yield* Effect.andThen(TestClock.adjust(50), finish)
+    assert.deepStrictEqual((yield* Effect.forEach(fibers, Fiber.join)).filter((each) => each !== "ok"), ["Unknown"])
+  }))
+
+it.effect("local transactions wait beyond maxRequestBytes, and their commits go first", () =>
+  Effect.gen(function*() {
+    const { backend, finish, started, write } = make()
+    const large = request("x".repeat(2 ** 20))
+    const fibers = yield* Effect.forEach(numbers(40), () => fork(backend.execute(new Transaction(false), large)))
+    fibers.push(yield* write("small"), yield* fork(backend.commit(new Transaction(false))))
+    assert.lengthOf(started, 5)
+    yield* finish
+    assert.deepStrictEqual(new Set(yield* Effect.forEach(fibers, Fiber.join)), new Set(["ok"]))
   }))
