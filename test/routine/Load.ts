@@ -75,7 +75,10 @@ export const during = Effect.fnUntraced(function*(cluster: Cluster, events: Read
     FiberSet.size(inFlight),
     (size) => size < options.maxInFlight ? FiberSet.run(inFlight, request) : Effect.void
   )
-  const load = yield* Effect.forkChild(Effect.repeat(send, Schedule.fixed(1000 / options.rate)))
+  // `Schedule.fixed` would exceed the rate: it repeats a tick whose timer fires early.
+  let due = performance.now()
+  const tick = Effect.suspend(() => Effect.sleep(Math.max(0, (due += 1000 / options.rate) - performance.now())))
+  const load = yield* Effect.forkChild(Effect.forever(Effect.andThen(send, tick)))
   const sampler = yield* Effect.forkChild(Effect.repeat(sample, Schedule.spaced(500)))
   const finish = Effect.andThen(Fiber.interruptAll([load, sampler]), FiberSet.awaitEmpty(inFlight))
 
