@@ -11,6 +11,7 @@
  *     model.json       { bound, configurations }                pnpm model --json FILE
  *     simulate.json    { command, seeds, operations, faults }   pnpm simulate --json FILE
  *     torture.json     { hours, failed, runs, counts }          pnpm torture --json FILE
+ *     routine.json     a table for each database size           pnpm torture --only routine --json FILE
  */
 import { spawnSync } from "node:child_process"
 import { existsSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
@@ -46,7 +47,17 @@ interface Simulated extends MeasuredCommit.Measured {
   readonly [figure: string]: unknown
 }
 
+export interface RoutineRun extends MeasuredCommit.Measured {
+  readonly seed: number
+  readonly rate: number
+  readonly cores: number
+  /** Lines of Markdown. */
+  readonly table: ReadonlyArray<string>
+}
+
 export interface Figures {
+  /** By the size of the database in megabytes. */
+  readonly routine?: Readonly<Record<string, RoutineRun>> | undefined
   readonly tests: Tests | undefined
   readonly mutants: Findings.Findings | undefined
   readonly model: Model | undefined
@@ -64,6 +75,7 @@ export const figuresIn = (folder: string): Figures => ({
   mutants: load(folder, "mutants"),
   model: load(folder, "model"),
   simulate: load(folder, "simulate"),
+  routine: load(folder, "routine"),
   torture: load(folder, "torture")
 })
 
@@ -212,6 +224,23 @@ const aboutTests = (tests: Tests | undefined): ReadonlyArray<string> =>
     )
   ]
 
+const aboutRoutine = (runs: Figures["routine"]): ReadonlyArray<string> =>
+  runs === undefined ? [] : [
+    "## Routine operations",
+    "Three processes with default settings serve Kysely, a typed service, locks and jobs, with 2 ms round trips. A "
+    + "balancer checks readiness, drains a member before it stops, and retries nothing. At most 32 requests are in "
+    + "flight. After each event, every member is checked for lost and doubled writes. Job handlers are idempotent.",
+    "The cluster starts on 0.5.0, so `before` and part of `upgrade` measure that release. `node` upgrades Node 24 to 26. "
+    + "Memory is the highest PSS of one member's processes, sampled twice per second, with "
+    + "`--max-old-space-size=256 --max-semi-space-size=4` in place of a container's limit.",
+    ...Object.entries(runs).flatMap(([megabytes, run]) => [
+      `### ${format(Number(megabytes))} MB`,
+      `\`pnpm torture --only routine --megabytes ${megabytes} --seed ${run.seed} --rate ${run.rate}\` on `
+      + `${MeasuredCommit.range(run.commits)}. The members, the CLI and the load share ${run.cores} cores.`,
+      run.table.join("\n")
+    ])
+  ]
+
 const aboutTorture = (torture: Tally | undefined): ReadonlyArray<string> =>
   torture === undefined ? [] : [
     "## Torture",
@@ -234,6 +263,7 @@ export const page = (figures: Figures): string =>
       "The [invariants](./internals/invariants.md) are checked after every step, in all of these and in production.",
       "No test proves the absence of bugs. The model checker covers only small clusters and short histories. The simulation "
       + "samples its faults randomly. Surviving mutants are listed with a reason.",
+      ...aboutRoutine(figures.routine),
       ...aboutModel(figures.model),
       ...aboutSimulation(figures.simulate),
       ...aboutTests(figures.tests),

@@ -72,11 +72,16 @@ type Host = Effect.Success<ReturnType<typeof makeHost>>
 
 const listOf = (hosts: ReadonlyArray<Host>) => hosts.map(({ id, raft }) => `${id}=${raft}`).join()
 
+/** The heap limits for a 512 MB container. On a large machine, V8 would let garbage fill hundreds of megabytes. */
+const heapLimits = ["--max-old-space-size=256", "--max-semi-space-size=4"]
+
 /** Starts a process. `crashed` fails if it ends in any other way than by a graceful `stop`. */
 const launch = Effect.fnUntraced(
   function*(image: Image, settings: Settings, logs: string, crashed: Deferred.Deferred<never, string>) {
     const log = openSync(join(logs, `${settings.id}.log`), "a")
-    const child = spawn(image.node, [image.library.app, JSON.stringify(settings)], { stdio: ["pipe", log, log] })
+    const child = spawn(image.node, [...heapLimits, image.library.app, JSON.stringify(settings)], {
+      stdio: ["pipe", log, log]
+    })
     closeSync(log)
     const exited = once(child, "exit").then(([code, signal]) => {
       if (!child.killed || code !== 0) {

@@ -3,7 +3,7 @@ import { Effect, Fiber, FiberSet, Schedule, Schema, type Scope } from "effect"
 import { until } from "./Balancer.ts"
 import type { Cluster } from "./Cluster.ts"
 import * as Memory from "./Memory.ts"
-import { faultsOf, type Row } from "./Report.ts"
+import { faultsOf, type Row, stallsOf } from "./Report.ts"
 
 const kinds = ["read", "insert", "transaction", "command", "lock", "job"] as const
 
@@ -100,7 +100,7 @@ export const during = Effect.fnUntraced(function*(cluster: Cluster, events: Read
       Effect.timeout(options.limitMillis),
       Effect.catch((error) => Effect.sync(() => row.error = String(error)))
     )
-    for (const fault of faultsOf(row)) yield* Effect.logWarning(fault)
+    for (const line of [...stallsOf(row), ...faultsOf(row)]) yield* Effect.logWarning(line)
     if (row.error !== undefined) break
   }
   yield* finish

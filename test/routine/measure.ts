@@ -1,7 +1,11 @@
 /** The measurement of `pnpm torture --only routine`: default settings, and the packages as they are installed. */
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import { Console, Effect, Schema } from "effect"
+import { existsSync, readFileSync, writeFileSync } from "node:fs"
+import { availableParallelism } from "node:os"
 import { join } from "node:path"
+import * as MeasuredCommit from "../../scripts/measuredCommit.ts"
+import type { RoutineRun } from "../../scripts/scoreboard.ts"
 import { results } from "../released/Release.ts"
 import * as Events from "./Events.ts"
 import * as Library from "./Library.ts"
@@ -19,12 +23,13 @@ const Flags = Schema.Struct({
 })
 
 /** Prints the table, the slow requests and the faults. The exit code is 1 if there is a fault. */
-export const measure = (given: Partial<Record<keyof typeof Flags.Type, string>>): void =>
+export const measure = (given: Partial<Record<keyof typeof Flags.Type | "json", string>>): void =>
   Effect.gen(function*() {
     const chosen = given.events?.split(",") ?? Events.names
-    const flags = yield* Schema.decodeUnknownEffect(Flags)({ megabytes: "20", rate: "60", ...given, events: chosen })
+    const flags = yield* Schema.decodeUnknownEffect(Flags)({ megabytes: "20", rate: "24", ...given, events: chosen })
     const logs = join(results, "routine", `${flags.megabytes}MB-${flags.seed}`)
     yield* Console.log(`Seed ${flags.seed}, ${flags.megabytes} MB, ${flags.rate} requests per second. Logs: ${logs}`)
+    const commits = [MeasuredCommit.current()]
     const library = yield* Library.built
     const options = { ...flags, logs, library, config: {}, maxInFlight: 32, pauseMillis: 3000, limitMillis: 1_800_000 }
     const { cluster, events } = yield* Routine.prepare(options)
@@ -33,5 +38,12 @@ export const measure = (given: Partial<Record<keyof typeof Flags.Type, string>>)
     const faults = rows.flatMap(Report.faultsOf)
     yield* Console.log(`\n${Report.tableOf(rows)}\n`)
     for (const line of [...rows.flatMap(Report.stallsOf), ...faults]) yield* Console.log(`- ${line}`)
+    if (given.json !== undefined) {
+      const { megabytes, rate, seed } = flags
+      const table = Report.tableOf(rows).split("\n")
+      const run: RoutineRun = { commits, seed, rate, cores: availableParallelism(), table }
+      const earlier = existsSync(given.json) ? JSON.parse(readFileSync(given.json, "utf8")) : {}
+      writeFileSync(given.json, `${JSON.stringify({ ...earlier, [megabytes]: run }, undefined, 2)}\n`)
+    }
     if (faults.length > 0) process.exitCode = 1
   }).pipe(Effect.scoped, NodeRuntime.runMain)
