@@ -176,6 +176,18 @@ describe("effect-raft", () => {
       }))
   )
 
+  it.effect("transfers leadership before it removes the leader, although a voter is down", () =>
+    seeded(Effect.gen(function*() {
+      const { effectRaft, leader, start: run, stop } = yield* start()
+      yield* Effect.all([run("n4"), effectRaft("add", "n4", "n4:1"), stop("n4")])
+
+      const { code, err } = yield* effectRaft("remove", leader)
+
+      assert.strictEqual(code, 0, err)
+      yield* TestClock.adjust(3000)
+      assert.include((yield* effectRaft("history")).out, `${leader} transferred leadership`)
+    })))
+
   it.effect("rejects an invalid change with the leader's reason and the next step", () =>
     seeded(Effect.gen(function*() {
       const { effectRaft, leader, stop } = yield* start()

@@ -5,7 +5,7 @@
 import type { Explain } from "effect-raft/engine"
 import * as Effect from "effect/Effect"
 import type { Cluster } from "../connection/connect.ts"
-import type { PollNodes } from "../connection/pollNodes.ts"
+import { type PollNodes, sourceOf } from "../connection/pollNodes.ts"
 
 /** The reason that each blocked member reports, by ID. */
 export type Blocked = ReadonlyMap<string, string>
@@ -49,8 +49,8 @@ export const snapshotOutageOf = ({ leader, responses }: PollNodes): string | und
  * voters can still serve requests. Witnesses do not count.
  */
 export const outageOf = (poll: PollNodes, blocked: Blocked): string | undefined => {
-  const { leader, responses } = poll
-  const voters = (leader?.members ?? []).filter(({ isWitness, role }) => role === "voter" && isWitness !== true)
+  const { responses } = poll
+  const voters = (sourceOf(poll)?.members ?? []).filter(({ isWitness, role }) => role === "voter" && isWitness !== true)
   const ids = voters.map(({ id }) => id).filter((id) => blocked.has(id))
   const healthy = voters.filter(({ id }) => responses.has(id) && !blocked.has(id))
   if (ids.length === 0 || healthy.length > voters.length / 2) return snapshotOutageOf(poll)

@@ -60,7 +60,7 @@ export interface StatusReport {
   readonly absentLeader: string | null
   /** Each node's reasons why there is no leader. Empty if the cluster has a leader. */
   readonly reasons: Readonly<Record<string, ReadonlyArray<string>>>
-  /** Describes the outage if the cluster has a leader, but either rejects commands or cannot serve requests. */
+  /** Describes the outage if the cluster rejects commands, or too few voters can serve requests. */
   readonly outage?: string
 }
 

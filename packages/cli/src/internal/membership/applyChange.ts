@@ -11,6 +11,7 @@ import type { RaftStatus } from "effect-raft/Raft"
 import { type Fatal, type MembershipError, NotLeader, type Unknown, type Unreachable } from "effect-raft/RaftError"
 import * as Flag from "effect/cli/Flag"
 import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
 import * as Schedule from "effect/Schedule"
 import type { Cluster } from "../connection/connect.ts"
 import * as FindLeader from "../connection/findLeader.ts"
@@ -58,7 +59,7 @@ const removesVoter = (change: Membership.Change, id: LogPosition.NodeId): boolea
 
 /**
  * Transfers leadership to a voter that remains after the change, because requests wait for an election timeout when a
- * leader removes itself. Returns the new leader, or `undefined` if the transfer fails or a candidate is unreachable.
+ * leader removes itself. Returns the new leader, or `undefined` if the transfer fails.
  */
 const transferAway = Effect.fnUntraced(
   function*(
@@ -68,8 +69,12 @@ const transferAway = Effect.fnUntraced(
     change: Membership.Change
   ) {
     const candidates = current.voters.filter((id) => !removesVoter(change, id) && Membership.mayLead(current, id))
-    const statuses = yield* Effect.forEach(candidates, (id) => cluster.operator.node(id).status)
-    const [best] = statuses.sort((one, other) => other.applied - one.applied)
+    const statuses = yield* Effect.forEach(candidates, (id) => Effect.option(cluster.operator.node(id).status), {
+      concurrency: "unbounded"
+    })
+    const priorityOf = ({ id }: RaftStatus) => Membership.priority(current, id)
+    const [best] = statuses.flatMap(Option.toArray)
+      .sort((one, other) => priorityOf(other) - priorityOf(one) || other.applied - one.applied)
     return best && (yield* leader.node.transfer(best.id))
   },
   Effect.orElseSucceed(() => undefined)

@@ -56,6 +56,13 @@ describe("polling the nodes", () => {
       assert.isUndefined(BlockedMembers.outageOf(yield* PollNodes.make(clusterOf({ ...two, n3: {} })), new Map()))
     }))
 
+  it.effect("reports blocked voters during a leader change too", () =>
+    Effect.gen(function*() {
+      const poll = yield* PollNodes.make(clusterOf({ n1: { role: "follower" }, n2: {}, n3: {} }))
+      assert.isUndefined(poll.leader)
+      assert.match(BlockedMembers.outageOf(poll, new Map([["n1", ""], ["n2", ""]])) ?? "", /n1, n2 are blocked/)
+    }))
+
   it.effect("without a leader, uses the latest membership and the leader reported in the highest term", () =>
     Effect.gen(function*() {
       const poll = yield* PollNodes.make(clusterOf({
