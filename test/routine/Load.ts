@@ -56,17 +56,22 @@ export const during = Effect.fnUntraced(function*(cluster: Cluster, events: Read
     for (const { pid } of cluster.members.values()) row.peakBytes = Math.max(row.peakBytes, await Memory.ofTree(pid))
   })
 
-  const audit = Effect.fnUntraced(function*(row: Row) {
-    // A job is acknowledged before it runs, so it has two minutes to appear. Any other write must be there already.
+  const audit = Effect.fnUntraced(function*(row: Row, isLast: boolean) {
+    // A job is acknowledged before it runs, and may wait for the lease of a removed member. It therefore counts as
+    // lost only three minutes after the last event. Any other write must be there already.
     const isJob = (key: string) => key.startsWith("job")
     const { doubled, lost } = yield* compare(cluster, [...acknowledged]).pipe(
       Effect.retry({ schedule: Schedule.spaced(500), times: 10 }),
       Effect.tap(({ lost }) =>
         Effect.sync(() => row.lost.push(...[...lost].filter((key) => !isJob(key) && acknowledged.delete(key))))
       ),
-      Effect.repeat({ while: ({ lost }) => [...lost].some(isJob), schedule: Schedule.spaced(500), times: 240 })
+      Effect.repeat({
+        while: ({ lost }) => isLast && [...lost].some(isJob),
+        schedule: Schedule.spaced(1000),
+        times: 180
+      })
     )
-    row.lost.push(...[...lost].filter((key) => acknowledged.delete(key)))
+    row.lost.push(...[...lost].filter((key) => isLast && acknowledged.delete(key)))
     row.doubled.push(...[...doubled].filter((key) => !rows.some((each) => each.doubled.includes(key))))
   })
 
@@ -95,7 +100,7 @@ export const during = Effect.fnUntraced(function*(cluster: Cluster, events: Read
       Effect.ensuring(Effect.sync(() => row.millis = performance.now() - start)),
       Effect.andThen(observe),
       Effect.andThen(at === events.length - 1 ? finish : Effect.void),
-      Effect.andThen(audit(row)),
+      Effect.andThen(audit(row, at === events.length - 1)),
       Effect.raceFirst(cluster.crashed),
       Effect.timeout(options.limitMillis),
       Effect.catch((error) => Effect.sync(() => row.error = String(error)))
