@@ -5,7 +5,7 @@ export const sql: ReadonlyArray<Row> = [
   {
     name: "transaction-is-not-validated",
     file: "sql/executor.ts",
-    find: "return isUnchanged || this.#digest(outcome) === step.resultDigest",
+    find: "return isUnchanged || this.#digest(step, outcome) === step.resultDigest",
     replace: "return isUnchanged || step.resultDigest !== undefined",
     removes: "validates a transaction's reads at its position in the log",
     test: "packages/sql/test/internal/transactions/speculativeExecution.test.ts"

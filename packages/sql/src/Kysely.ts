@@ -11,6 +11,7 @@ import { type Dialect, Kysely, type KyselyConfig, type Transaction, type Transac
 import * as Client from "./internal/client/sqlClient.ts"
 import * as Dialects from "./internal/kysely/dialect.ts"
 import * as Driver from "./internal/kysely/driver.ts"
+import { withLazyInsertIds } from "./internal/kysely/lazyInsertId.ts"
 
 /**
  * Options for `make`, including Kysely's `plugins` and `log`.
@@ -56,7 +57,7 @@ export const dialect: Effect.Effect<Dialect, never, SqlClient.SqlClient | Scope>
 const inTransaction = <DB, A>(callback: (transaction: Transaction<DB>) => Promise<A>, options: Options) =>
   Effect.flatMap(Effect.context<SqlClient.SqlClient>(), (context) => {
     const database = new Kysely<DB>({ ...options, dialect: Dialects.make(Driver.make(context, "joined")) })
-    return Effect.promise(() => database.transaction().execute(callback))
+    return Effect.promise(() => database.transaction().execute((each) => callback(withLazyInsertIds(each))))
   })
 
 /** Replaces a builder's `execute` with a version that retries. Every isolation level is serializable. */

@@ -82,7 +82,7 @@ export interface Backend {
   readonly execute: (transaction: Transaction, request: Request) => Effect.Effect<Outcome, Conflict | Failure>
   /** Validates a transaction that has made no writes: fails with `Conflict` if its results have changed. */
   readonly check: (transaction: Transaction, options: ReadOptions) => Effect.Effect<void, Conflict | Failure>
-  /** Releases the node's state for a finished transaction. */
+  /** Releases the node's state for a transaction. If the transaction continues, its steps are sent again. */
   readonly forget: (transaction: Transaction) => Effect.Effect<void>
   /** Releases a transaction's reservation, if it has one, without waiting. */
   readonly release?: (contention: Contention) => Effect.Effect<void>

@@ -22,12 +22,14 @@ import type { Backend, Failure, Transaction } from "./backend.ts"
 import * as Errors from "./errors.ts"
 import * as KeylessRetry from "./keylessRetry.ts"
 import { isKeysOff, KeyPragmas } from "./keyPragmas.ts"
+import { LazyRowIds } from "./lazyRowIds.ts"
 import type { Enclosing } from "./scriptTransactions.ts"
 
 export class ClientTransaction {
   readonly state: Transaction
   readonly #backend: Backend
   readonly #permit = new Permit()
+  readonly #rowIds: LazyRowIds
   #isClosed = false
   /** The number of operations issued so far. */
   #issued = 0
@@ -47,6 +49,7 @@ export class ClientTransaction {
   constructor(backend: Backend, state: Transaction, isKeylessRetry = false) {
     this.#backend = backend
     this.state = state
+    this.#rowIds = new LazyRowIds(state)
     this.#isKeylessRetry = isKeylessRetry
   }
 
@@ -140,7 +143,9 @@ export class ClientTransaction {
       if (steps.every(({ sql }) => kindOf(sql) === "read")) return this.#check(options)
       return Effect.flatMap(Effect.catch(this.#backend.commit(this.state), Errors.uncommitted), (reply) => {
         if ("conflict" in reply) return this.#fail(new Conflict(reply.conflict))
-        return "rejection" in reply ? Errors.rejected(reply.rejection) : Effect.void
+        if ("rejection" in reply) return Errors.rejected(reply.rejection)
+        this.#rowIds.onCommit(reply.resultSets)
+        return Effect.void
       })
     })
     return this.#inOrder(Effect.andThen(checkFailure, commit))
@@ -164,7 +169,16 @@ export class ClientTransaction {
   }
 
   #check(options: ReadOptions): Effect.Effect<void, SqlError.SqlError> {
-    return Effect.catch(this.#backend.check(this.state, options), this.#fail)
+    return this.#withReadRowIds(() => Effect.catch(this.#backend.check(this.state, options), this.#fail))
+  }
+
+  /** Runs `work` once the digests cover every row ID that the application has read. */
+  #withReadRowIds<A, E>(work: () => Effect.Effect<A, E>): Effect.Effect<A, E> {
+    if (!this.#rowIds.hasNewReads) return work()
+    return Effect.flatMap(this.#backend.forget(this.state), () => {
+      this.#rowIds.validateReads()
+      return work()
+    })
   }
 
   /** Runs none of several statements if they exceed the size limit together. */
@@ -203,14 +217,14 @@ export class ClientTransaction {
       // If `close` runs during this statement, the backend may register the transaction again. In that case, repeat
       // `close`.
       const executed = Effect.onExitPrimitive(
-        this.#backend.execute(this.state, request),
+        this.#backend.execute(this.state, this.#rowIds.requestOf(request)),
         () => this.#isClosed ? this.close() : undefined
       )
       return Effect.flatMap(Effect.catch(executed, this.#fail), (outcome) => {
         if ("rejection" in outcome && KeylessRetry.isEmulationLimit(outcome.rejection)) {
           this.needsKeylessRetry ||= !this.state.ignoresForeignKeys && this.#pragmas?.applied.wasOff === true
         }
-        return Errors.resultSetOf(outcome)
+        return Errors.resultSetOf("rows" in outcome ? this.#rowIds.watch(outcome) : outcome)
       })
     })
   }
@@ -221,7 +235,7 @@ export class ClientTransaction {
       if (end instanceof Conflict) return this.#fail(end)
       if (end === "rolled back") return Errors.invalid("a statement has rolled back the transaction")
       if (this.#aborted !== undefined) return Exit.failCause(this.#aborted)
-      return this.#isClosed ? Errors.invalid("the transaction has already ended") : work()
+      return this.#isClosed ? Errors.invalid("the transaction has already ended") : this.#withReadRowIds(work)
     })
   }
 

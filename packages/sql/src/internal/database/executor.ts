@@ -20,7 +20,7 @@ import { WrittenRows } from "../divergence/writtenRows.ts"
 import { runChecked } from "../legacy/format4/writtenRows.ts"
 import { UpgradeAttempts } from "../legacy/upgradeAttempts.ts"
 import { versionOf } from "../protocol/commandCodec.ts"
-import { digest } from "../protocol/resultDigest.ts"
+import { digestOfStep, isLazy } from "../protocol/resultDigest.ts"
 import type {
   Command,
   ControlCommand,
@@ -188,7 +188,7 @@ export class Executor {
     for (const step of transaction.steps) {
       if (isUnchanged && this.#connection.isSkippable(step.sql) && !explainsWrite(step.sql)) continue
       const outcome = this.#runOptimistically(transaction, step)
-      if (!isUnchanged && this.#digest(outcome) !== step.resultDigest) throw new Conflict(describeStatement(step))
+      if (!isUnchanged && this.#digest(step, outcome) !== step.resultDigest) throw new Conflict(describeStatement(step))
     }
   }
 
@@ -218,8 +218,8 @@ export class Executor {
     this.outcomes.settle()
   }
 
-  #digest(outcome: Outcome): string {
-    return digest(outcome, this.version)
+  #digest(step: Step, outcome: Outcome): string {
+    return digestOfStep(step, outcome, this.version)
   }
 
   /** Rolls back earlier uncommitted work. Interleaved transactions reuse one SQLite transaction. */
@@ -272,8 +272,10 @@ export class Executor {
     const start = this.#now()
     const outcome = this.#runOptimistically(transaction, request)
     const replayCost = this.#now() - start
-    const resultDigest = this.#digest(outcome)
-    transaction.steps.push({ ...request, resultDigest })
+    const resultDigest = this.#digest(request, outcome)
+    const step = { ...request, resultDigest }
+    transaction.steps.push(step)
+    transaction.hasLazyStep ||= isLazy(step)
     const hasEnded = !this.#isTransaction
     if (explained !== undefined && "rejection" in outcome && !isConstraintError(outcome.rejection)) this.rollBack()
     return { outcome, resultDigest, hasEnded, isFinal: this.#isFinal, replayCost }
@@ -285,7 +287,7 @@ export class Executor {
   }
 
   get #isFinal(): boolean {
-    return this.#isPlain && !this.#defersWork && this.appliedIndex.isSteady
+    return this.#isPlain && !this.#defersWork && this.appliedIndex.isSteady && this.#loaded?.hasLazyStep === false
   }
 
   /**
@@ -569,7 +571,7 @@ export class Executor {
       if ("rows" in reply && this.version >= 2) bytes += memoryOfRows(reply.rows)
       if (bytes > maxResultBytes) reply = { rejection: this.#connection.rejectionOf(new ResultTooLarge()) }
       if ("rows" in reply) {
-        if (step.resultDigest === undefined) resultSets.push(reply)
+        if (step.resultDigest === undefined || reply.written !== undefined) resultSets.push(reply)
         continue
       }
       this.#written?.pause()
@@ -589,8 +591,8 @@ export class Executor {
     if (step.resultDigest === undefined) return outcome
     // Report a conflict if an error has rolled back the transaction, even if the client has handled that error.
     if (this.version >= 2 && !this.#isTransaction) return { conflict: describeStatement(step) }
-    return isUnchanged || this.#digest(outcome) === step.resultDigest
-      ? { rows: [] }
+    return isUnchanged || this.#digest(step, outcome) === step.resultDigest
+      ? this.version >= 5 && isLazy(step) ? outcome : { rows: [] }
       : { conflict: describeStatement(step) }
   }
 }

@@ -1,6 +1,7 @@
 /** The node-side state of an open optimistic transaction, and the conflict that can abort it. */
 import { isDeepStrictEqual } from "node:util"
 import { redact } from "../observability/redaction.ts"
+import { isLazy } from "../protocol/resultDigest.ts"
 import type { Command, Outcome, Request, Step } from "../protocol/statement.ts"
 
 /** The statements that a transaction has executed so far. */
@@ -40,9 +41,12 @@ export class OpenTransaction implements TransactionState {
    * every member validate every result.
    */
   readsInternals = false
+  /** Whether the reply to its commit has row IDs, and so is not known in advance. */
+  hasLazyStep: boolean
 
   constructor({ base, ignoresForeignKeys, steps }: TransactionState) {
     this.steps = [...steps]
+    this.hasLazyStep = steps.some(isLazy)
     this.base = base
     this.ignoresForeignKeys = ignoresForeignKeys
   }

@@ -8,6 +8,7 @@ import type { CompiledQuery, DatabaseConnection, Driver, QueryResult, Transactio
 import type { Purpose } from "../client/sqlClient.ts"
 import type { Written } from "../protocol/statement.ts"
 import { begin, type InteractiveTransaction } from "./interactiveTransaction.ts"
+import { withInsertId } from "./lazyInsertId.ts"
 
 /** The services with which statements run. */
 export type Services = Context.Context<SqlClient.SqlClient>
@@ -34,13 +35,13 @@ export const withKyselyAdvice = <A, E, R>(effect: Effect.Effect<A, E, R>): Effec
 
 /** Omits a row ID that may have been rounded, because it could identify another row. */
 const insertIdOf = ({ lastInsertRowid: id }: Written) =>
-  typeof id === "bigint" || Number.isSafeInteger(id) ? { insertId: BigInt(id) } : {}
+  typeof id === "bigint" || Number.isSafeInteger(id) ? BigInt(id) : undefined
 
 const isWritten = (raw: unknown): raw is Written => typeof raw === "object" && raw !== null && "changes" in raw
 
-const resultOf = <Row>(raw: unknown): QueryResult<Row> =>
+const resultOf = <Row>(raw: unknown, query?: object): QueryResult<Row> =>
   isWritten(raw)
-    ? { rows: [], numAffectedRows: BigInt(raw.changes), ...insertIdOf(raw) }
+    ? withInsertId({ rows: [], numAffectedRows: BigInt(raw.changes) }, query, () => insertIdOf(raw))
     : { rows: Array.isArray(raw) ? raw : [] }
 
 class Connection implements DatabaseConnection {
@@ -57,13 +58,13 @@ class Connection implements DatabaseConnection {
   }
 
   async executeQuery<Row>(
-    { parameters, sql }: Pick<CompiledQuery, "parameters" | "sql">,
+    { parameters, query, sql }: Pick<CompiledQuery, "parameters" | "sql"> & Partial<CompiledQuery>,
     options?: { readonly signal?: AbortSignal | undefined }
   ): Promise<QueryResult<Row>> {
     const { raw } = Context.get(this.#services, SqlClient.SqlClient).unsafe(sql, parameters)
     const { signal } = this.#running
     try {
-      return resultOf(await Effect.runPromiseWith(this.#services)(withKyselyAdvice(raw), { signal }))
+      return resultOf(await Effect.runPromiseWith(this.#services)(withKyselyAdvice(raw), { signal }), query)
     } catch (error) {
       // Hide the error of a cancelled query. Kysely has already rejected the caller's promise, and would print the
       // error.

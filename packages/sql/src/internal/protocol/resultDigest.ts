@@ -1,6 +1,6 @@
 /** The result digest, which validates optimistic transactions and feeds the content sample. */
 import { hash } from "node:crypto"
-import type { FormatVersion, Outcome, Value } from "./statement.ts"
+import type { FormatVersion, Outcome, Step, Value } from "./statement.ts"
 import { written as bytesOf } from "./valueCodec.ts"
 
 const shortHash = (data: Uint8Array | string): string => hash("sha256", data, "base64url").slice(0, 22)
@@ -30,6 +30,16 @@ export const digest = (outcome: Outcome, version: FormatVersion = 1): string => 
   })
   return shortHash(bytes)
 }
+
+/** Whether a step has a lazy digest, which omits the row ID. Before the step has a digest, whether it asks for one. */
+export const isLazy = ({ defersRowId, resultDigest }: Step): boolean =>
+  resultDigest?.startsWith("#") ?? defersRowId === true
+
+/** The digest that validates a step. Lazy digests need format version 5. */
+export const digestOfStep = (step: Step, outcome: Outcome, version: FormatVersion): string =>
+  version >= 5 && isLazy(step) && "rows" in outcome && outcome.written !== undefined
+    ? `#${outcome.written.changes}`
+    : digest(outcome, version)
 
 /** Whether the client saw the statement fail. */
 export const isDigestOfError = (resultDigest: string | undefined): boolean => resultDigest?.startsWith("!") === true

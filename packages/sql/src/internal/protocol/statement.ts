@@ -22,6 +22,8 @@ export interface Request {
   readonly seed: string
   /** Whether the first row of a stream is its column names. It is never encoded, so only a member can set it. */
   readonly hasHeader?: boolean
+  /** Asks for a lazy digest. It is not encoded with the statement. See `client/lazyRowIds.ts`. */
+  readonly defersRowId?: boolean | undefined
 }
 
 /** A statement in a command. */
@@ -139,7 +141,7 @@ export type FormatVersion = 1 | 2 | 4 | 5
 
 /** The outcome of a command. */
 export type Reply =
-  /** The results of the statements that were not executed optimistically. */
+  /** The results of the statements that were not executed optimistically, or that have a lazy digest. */
   | { readonly resultSets: ReadonlyArray<ResultSet> }
   | { readonly rejection: Rejection }
   /** The command did not happen, because this statement's result has changed. */

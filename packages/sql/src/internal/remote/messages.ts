@@ -43,7 +43,7 @@ const RequestHead = Union([
   TaggedStruct("CatchUp", { options: Options, needsSequence: optional(Flag), changesAfter: optional(Text) }),
   TaggedStruct("Read", { options: Options }),
   /** Executes a statement in a transaction. */
-  TaggedStruct("Next", TransactionFields),
+  TaggedStruct("Next", { ...TransactionFields, defersRowId: optional(Flag) }),
   TaggedStruct("Check", { ...TransactionFields, options: Options }),
   TaggedStruct("Commit", TransactionFields),
   /**

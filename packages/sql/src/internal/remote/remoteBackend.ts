@@ -123,8 +123,8 @@ export const make = Effect.fnUntraced(function*(members: Failover) {
     catchUp: (options) => Effect.asVoid(send({ _tag: "CatchUp", options }, [])),
     read: (request, options) => Effect.map(send({ _tag: "Read", options }, [request]), outcomeOf),
     execute: Effect.fnUntraced(function*(transaction, request) {
-      const response = yield* sendInTransaction(transaction, (ref) => ({ _tag: "Next", ...ref }), [request])
-      const done = yield* doneOrConflictOf(response)
+      const headOf = (ref: TransactionRef): RequestHead => ({ _tag: "Next", ...ref, defersRowId: request.defersRowId })
+      const done = yield* doneOrConflictOf(yield* sendInTransaction(transaction, headOf, [request]))
       const { next } = done.head
       if (next !== undefined) {
         known.set(transaction, next.known)
@@ -145,7 +145,7 @@ export const make = Effect.fnUntraced(function*(members: Failover) {
         )
       ),
     // Send nothing, because members evict cached transactions themselves.
-    forget: () => Effect.void,
+    forget: (transaction) => Effect.sync(() => void known.delete(transaction)),
     release: (contention) =>
       mayHaveReserved(contention) ? fork(members.send({ _tag: "Unreserve", name: contention.name }, [])) : Effect.void,
     commit: Effect.fnUntraced(function*(command) {

@@ -88,9 +88,10 @@ const transactionHandler = (member: Member, cache: TransactionCache, name: strin
     if (head._tag !== "Next") return Effect.ensuring(end(head, transaction), backend.forget(transaction))
     // Catch up first if the transaction has failed over, because its previous member may be ahead of this member.
     const hasFailedOver = head.known === undefined && transaction.steps.length > 0
+    const { defersRowId } = head
     const ready = hasFailedOver ? backend.catchUp({}) : Effect.void
     return Effect.onError(
-      Effect.andThen(ready, onRequest(steps, (request) => execute(transaction, request))),
+      Effect.andThen(ready, onRequest(steps, (request) => execute(transaction, { ...request, defersRowId }))),
       () => backend.forget(transaction)
     )
   }

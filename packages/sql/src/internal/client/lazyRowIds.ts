@@ -1,0 +1,86 @@
+/**
+ * Validates `lastInsertRowid` only if the transaction reads it. ORMs request it for every write, and any concurrent
+ * insert changes it. An ID that is first read after the commit comes from the commit's reply, so it is exact too.
+ *
+ * The client only asks for this. The member decides, by returning a lazy digest: see `protocol/resultDigest.ts`.
+ */
+import { kindOf, memoize } from "../parsing/statementKind.ts"
+import { digest, isLazy } from "../protocol/resultDigest.ts"
+import type { Request, ResultSet, Step, Written } from "../protocol/statement.ts"
+import type { Transaction } from "./backend.ts"
+import { withLazy } from "./lazyProperty.ts"
+
+/** Bounds the commit's reply, which the commit table must be able to store. Later writes are validated in full. */
+const maxWrites = 1000
+
+/** Optimization: if a statement's ID was read last time, validate it from the start, which saves a replay. */
+const usageOf = memoize(() => ({ wasRead: false }))
+
+interface Write {
+  readonly offset: number
+  step: Step
+  written: Written
+  isRead: boolean
+}
+
+export class LazyRowIds {
+  readonly #transaction: Transaction
+  readonly #writes: Array<Write> = []
+  /** The writes whose ID was read, but is not in their digest yet. */
+  readonly #due = new Set<Write>()
+  /** Each `validateReads` costs a replay, so the writes after the first one are not lazy. */
+  #hasReplayed = false
+
+  constructor(transaction: Transaction) {
+    this.#transaction = transaction
+  }
+
+  get hasNewReads(): boolean {
+    return this.#due.size > 0
+  }
+
+  requestOf(request: Request): Request {
+    if (request.form !== "raw" || this.#hasReplayed || this.#writes.length >= maxWrites) return request
+    const defersRowId = ["change", "savepoint"].includes(kindOf(request.sql)) && !usageOf(request.sql).wasRead
+    return defersRowId ? { ...request, defersRowId } : request
+  }
+
+  /** Wraps the result of the transaction's latest step. */
+  watch(result: ResultSet): ResultSet {
+    const { steps } = this.#transaction
+    const [step, { rows, written }] = [steps.at(-1), result]
+    if (step === undefined || written === undefined || this.#writes.length >= maxWrites) return result
+    const [write, due] = [{ offset: steps.length - 1, step, written, isRead: false }, this.#due]
+    this.#writes.push(write)
+    const read = () => {
+      write.isRead = true
+      if (isLazy(write.step)) due.add(write)
+      return write.written.lastInsertRowid
+    }
+    return { rows, written: withLazy({ ...written }, "lastInsertRowid", read) }
+  }
+
+  /** Adds the IDs that were read to their digests. The backend must have forgotten the transaction. */
+  validateReads(): void {
+    const transaction = this.#transaction
+    for (const write of this.#due) {
+      const step = { ...write.step, resultDigest: digest({ rows: [], written: write.written }) }
+      if (transaction.executed.includes(write.step)) transaction.executed.push(step)
+      transaction.steps[write.offset] = write.step = step
+      usageOf(step.sql).wasRead = true
+    }
+    this.#due.clear()
+    this.#hasReplayed = true
+    // A replay may have changed an ID unnoticed, so the results hold at no known index.
+    transaction.base = 0
+  }
+
+  /** `resultSets` has one result for each lazy step. */
+  onCommit(resultSets: ReadonlyArray<ResultSet>): void {
+    let at = 0
+    for (const write of this.#writes) {
+      usageOf(write.step.sql).wasRead = write.isRead
+      if (isLazy(write.step)) write.written = resultSets[at++]?.written ?? write.written
+    }
+  }
+}
