@@ -475,8 +475,9 @@ export class Applier {
     return Eager.flatMap(this.options.machine.apply(entries), (applied) => {
       const hasWorked = applied.commands.length > 0
       const elapsed = hasWorked ? this.log.measure(applied.startedAt, () => applied.commands.toArray()) : 0
+      const size = this.batches.consume(entries, applied.last)
       this.finish(applied)
-      return hasWorked ? this.batches.pace(entries.bytes.length, elapsed) : Effect.void
+      return hasWorked ? this.batches.pace(size, elapsed) : Effect.void
     })
   }
 

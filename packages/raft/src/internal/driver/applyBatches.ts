@@ -8,6 +8,9 @@ import type { LogCache } from "./logCache.ts"
 /** The maximum bytes of entries applied in one batch, or read from disk in one call. */
 const maxBatchBytes = 1024 * 1024
 
+/** A batch that ends early lowers the batch size, but not below this many bytes. */
+const minCutBytes = 4096
+
 /** The applier yields to other fibers after this many milliseconds of work. */
 export const maxWorkMillis = 5
 
@@ -23,6 +26,8 @@ export class ApplyBatches {
   private workMillis = 0
   /** Entries read from disk that are not all applied yet. */
   private fromDisk: Entries.Entries | undefined
+  /** The last batch, if it ended early. */
+  private unfinished: Entries.Entries | undefined
 
   constructor(storage: Storage["Service"], tail: LogCache) {
     this.storage = storage
@@ -31,6 +36,7 @@ export class ApplyBatches {
 
   /** The batch that follows `applied`, and ends at `to` or earlier. Undefined if it is not in memory. */
   next(applied: Index, to: Index): Entries.Entries | undefined {
+    if (this.unfinished !== undefined) return this.batchOf(this.unfinished, applied, to)
     const entries = this.tail.read(applied + 1, to, this.batchBytes)
     if (entries !== undefined) this.clear()
     const { fromDisk } = this
@@ -50,6 +56,19 @@ export class ApplyBatches {
   }
 
   /**
+   * Records that a batch was applied up to `last`, and returns the size of that part. A batch ends early at each change
+   * of the cluster time. Its rest is reused, because every new copy would stay in memory while a command is queued.
+   */
+  consume(batch: Entries.Entries, last: Index): number {
+    const size = batch.ends[last - batch.first] ?? 0
+    this.unfinished = last < Entries.last(batch) ? batch : undefined
+    if (4 * size < batch.bytes.length && batch.bytes.length > minCutBytes) {
+      this.batchBytes = Math.max(minCutBytes, batch.bytes.length / 2)
+    }
+    return size
+  }
+
+  /**
    * Adapts the next batch size to the duration of this batch. Yields once the batches since the last yield have
    * together exceeded `targetBatchMillis`.
    */
@@ -64,8 +83,8 @@ export class ApplyBatches {
     return Effect.yieldNow
   }
 
-  /** Drops the entries that were read from disk. */
+  /** Drops the entries that are held for later batches. */
   clear(): void {
-    this.fromDisk = undefined
+    this.fromDisk = this.unfinished = undefined
   }
 }

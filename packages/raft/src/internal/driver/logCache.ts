@@ -79,7 +79,7 @@ export class LogCache {
     for (let next = i + 1; next < this.batches.length && size < maxBytes; next++) {
       const batch = this.batches[next]
       if (batch === undefined || batch.first > to) break
-      found.push(Entries.slice(batch, batch.first, Math.min(to, Entries.last(batch))))
+      found.push(Entries.within(Entries.slice(batch, batch.first, Math.min(to, Entries.last(batch))), maxBytes - size))
       size += batch.bytes.length
     }
     return Entries.within(Entries.concat(found), maxBytes)
