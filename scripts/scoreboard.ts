@@ -228,7 +228,7 @@ const aboutRoutine = (runs: Figures["routine"]): ReadonlyArray<string> =>
   runs === undefined ? [] : [
     "## Routine operations",
     "Three processes with default settings serve Kysely, a typed service, locks and jobs, with 2 ms round trips. A "
-    + "balancer checks readiness, drains a member before it stops, and retries nothing. At most 32 requests are in "
+    + "balancer probes readiness with a 1 s timeout, drains a member before it stops, and retries nothing. At most 32 requests are in "
     + "flight. After each event, every member is checked for lost and doubled writes. Jobs are checked at the end, and their handlers are idempotent.",
     "The cluster starts on 0.5.0, so `before` and part of `upgrade` measure that release. `node` upgrades Node 24 to 26. "
     + "Memory is the highest PSS of one member's processes, sampled twice per second, with "
