@@ -15,7 +15,8 @@ const nodeOf = (allows: Sql.Allowed) => (options: Raft.Options) => Sql.service({
 
 const local = (text: string) => Effect.flatMap(SqlClient.SqlClient, (sql) => sql.unsafe(text).values)
 
-const create = local("CREATE TABLE t AS SELECT 0 AS n; CREATE TABLE other (n)")
+/** Waits for the followers too. One that applies this after a client's first poll would rerun its query. */
+const create = Effect.andThen(local("CREATE TABLE t AS SELECT 0 AS n; CREATE TABLE other (n)"), Effect.sleep(1000))
 
 /** Connects a client. `edit` changes the bytes of its requests, which `sent` counts. */
 const connect = Effect.fnUntraced(
