@@ -26,9 +26,6 @@ export const reshaped = (services: Names): string =>
   `the state schema of ${services.join(", ")} has changed without a migration, so the replay cannot be checked. ` +
   "If a constant or a function that the handlers use has changed too, check the state"
 
-export const unsaved = "`shutdownTimeout` ended before the checkpoint was saved, " +
-  "so the next start cannot check its replay across a change of the state schema"
-
 export const unusable = (reason: string): string => `The checkpoint from the last shutdown is unusable: ${reason}`
 
 export const overruled = (services: Names, index: Index): string =>

@@ -400,7 +400,6 @@ export class ReplayCheck {
     // A later baseline would discard the reference.
     this.cover(never, true)
     const checkpoint = yield* Checkpoint.save(files, typed.encode(), this.record.value.reference?.checkpoint)
-      .pipe(Effect.onInterrupt(() => Effect.logWarning(Advice.unsaved)))
     if (checkpoint !== undefined && this.needsReference) this.record.update({ reference: { index, term, checkpoint } })
   })
 
