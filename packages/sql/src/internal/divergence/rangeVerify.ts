@@ -35,7 +35,7 @@ const minFileBytes = 32 * 1024
 const maxPasses = 3
 
 /** The maximum delay between two ranges, in milliseconds. */
-const maxDelay = 250
+const maxDelay = 2000
 
 /** The retries of a range, which let a scan continue after a leader change. */
 const [maxRetries, retrySchedule] = [20, Schedule.spaced(500)] as const

@@ -93,7 +93,10 @@ export interface ControlFields {
   readonly upgrade: { readonly runtime?: Runtime }
   /** Enters a phase, unless `since` is outdated. See `runtimes/versionRecord.ts`. */
   readonly phase: { readonly phase: typeof phases[number]; readonly since: number; readonly runtime: Runtime }
-  /** A member's outcome hash in the ballot `index`. It wins if `needed` members have voted for it; 0 abstains. */
+  /**
+   * A member's outcome hash in the ballot `index`. It wins if `needed` members have voted for it; 0 abstains. With the
+   * index 0, the member announces its shutdown.
+   */
   readonly vote: {
     readonly index: number
     readonly hash: string

@@ -101,5 +101,5 @@ export const run = (options: Options): Effect.Effect<unknown> => {
   )
   return Effect.all([phases, Voting.run(gate, raft), snapshotEachChange(options), rebuildAfterRefusal(options)], {
     concurrency: "unbounded"
-  })
+  }).pipe(Effect.onInterrupt(() => Voting.leave(gate, raft)))
 }

@@ -40,7 +40,7 @@ export class VersionGate {
   generation = 0
   /** Whether no other member had a database at startup. */
   #isAlone = false
-  /** The members without a full vote: `silent` since a ballot timed out, or the `uncheckedFrom` of their last vote. */
+  /** The members without a full vote: `silent` since a timeout or shutdown, or the `uncheckedFrom` of their last vote. */
   readonly standings = new Map<string, "silent" | number>()
   readonly #call: Call<Database>
   #changed = Latch.makeUnsafe()
@@ -127,7 +127,8 @@ export class VersionGate {
   #observe(command: ControlCommand): void {
     if (command.kind === "phase") this.standings.clear()
     if (command.kind !== "vote") return
-    if (command.uncheckedFrom === 0) this.standings.delete(command.member)
+    if (command.index === 0) this.standings.set(command.member, "silent")
+    else if (command.uncheckedFrom === 0) this.standings.delete(command.member)
     else this.standings.set(command.member, command.uncheckedFrom)
   }
 

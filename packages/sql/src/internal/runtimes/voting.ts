@@ -7,7 +7,9 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { encodeV2 } from "../protocol/commandCodec.ts"
 import type { VersionGate } from "./versionGate.ts"
-import type { Ballot } from "./versionRecord.ts"
+import { type Ballot, isInTransition } from "./versionRecord.ts"
+
+type Node = Pick<Raft["Service"], "propose" | "status">
 
 /** How long a member waits for the others before it counts them as silent, in milliseconds. */
 const [ballotTimeout, uncheckedTimeout] = [500, 2000] as const
@@ -51,7 +53,14 @@ const neededBy = (gate: VersionGate, others: ReadonlyArray<string>): number => {
 export const votersIn = (members: RaftStatus["members"]): ReadonlyArray<string> =>
   members.filter(({ isWitness, role }) => isWitness !== true && role !== "learner").map(({ id }) => id)
 
-export const run = (gate: VersionGate, raft: Pick<Raft["Service"], "propose" | "status">) => {
+/** Tells the other members not to wait for the votes of this member, which is shutting down. */
+export const leave = Effect.fnUntraced(function*(gate: VersionGate, raft: Node) {
+  if (!isInTransition(gate.record)) return
+  const vote = { index: 0, hash: "", needed: 0, uncheckedFrom: 0, member: (yield* raft.status).id, runtime: gate.own }
+  yield* Effect.ignore(Effect.timeout(raft.propose(encodeV2({ kind: "vote", ...vote })), ballotTimeout))
+})
+
+export const run = (gate: VersionGate, raft: Node) => {
   let warned = ""
   const warn = (line: string) => line === warned ? Effect.void : Effect.logWarning(warned = line)
   const takePart = Effect.fnUntraced(function*({ hash, index }: Ballot, uncheckedFrom: number) {

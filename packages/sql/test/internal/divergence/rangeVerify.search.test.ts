@@ -86,3 +86,13 @@ it.effect("a member without tables detects another member's table", () =>
     yield* RangeVerify.verify(optionsOf())
     assert.isFalse(areEqual())
   }))
+
+it.effect("a scan leaves half of the time to an overloaded cluster", () =>
+  Effect.gen(function*() {
+    const { kinds, optionsOf } = twoMembers(5)
+    const scan = yield* Effect.forkChild(RangeVerify.verify(optionsOf(Effect.sleep(1000))))
+    yield* TestClock.adjust(1900)
+    assert.lengthOf(kinds, 2)
+    yield* TestClock.adjust(100)
+    yield* Fiber.join(scan)
+  }))

@@ -176,3 +176,12 @@ it.effect("transactions that only read differently formatted text commit on all 
     assert.deepStrictEqual(yield* everywhere(values), [numbers, numbers, numbers])
     assert.isEmpty(logged(/rebuilt/))
   })))
+
+it.effect("writes do not wait for the vote of a member that has shut down", () =>
+  inVirtualTime(Effect.gen(function*() {
+    const { node } = yield* makeCluster({ n1: 17, n2: 15, w: 15 })
+    yield* node("n1").sql`DELETE FROM t`
+    yield* Effect.delay(node("n2").stop, 3000)
+    yield* Effect.timeout(node("n1").sql.unsafe(insert), 100)
+    assert.deepStrictEqual(yield* node("n1").sql.unsafe(values).values, [[17]])
+  })))
