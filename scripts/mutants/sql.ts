@@ -8,7 +8,7 @@ export const sql: ReadonlyArray<Row> = [
     find: "return isUnchanged || this.#digest(step, outcome) === step.resultDigest",
     replace: "return isUnchanged || step.resultDigest !== undefined",
     removes: "validates a transaction's reads at its position in the log",
-    test: "packages/sql/test/internal/transactions/speculativeExecution.test.ts"
+    test: "packages/sql/test/internal/database/executor.reuse.test.ts"
   },
   {
     name: "rollback-loses-other-commands",
@@ -32,31 +32,15 @@ export const sql: ReadonlyArray<Row> = [
     find: "one.sql === other.sql && ",
     replace: "",
     removes: "compares a command with its optimistic execution, even if a remote client reuses a seed",
-    test: "packages/sql/test/internal/transactions/speculativeExecution.test.ts"
+    test: "packages/sql/test/internal/database/executor.reuse.test.ts"
   },
   {
-    name: "speculation-ignores-the-position",
-    file: "sql/speculativeExecution.ts",
-    find: "&& speculation.base === this.#after",
+    name: "early-reply-ignores-the-position",
+    file: "sql/localBackend.ts",
+    find: "&& reply.after === command.base",
     replace: "",
-    removes: "discards a speculative result if another command was committed first",
+    removes: "waits for the applied reply if another command was committed first",
     test: "packages/sql/test/internal/client/localBackend.test.ts"
-  },
-  {
-    name: "speculation-ignores-a-gap",
-    file: "sql/speculativeExecution.ts",
-    find: "pending.after === this.#indexes[offset - 1]",
-    replace: "pending.after !== undefined",
-    removes: "discards a speculative result if another command was committed inside the batch",
-    test: "packages/sql/test/internal/client/localBackend.test.ts"
-  },
-  {
-    name: "speculation-is-reused-for-other-commands",
-    file: "sql/executor.ts",
-    find: "commands.every(isNext)",
-    replace: "commands.some(isNext)",
-    removes: "commits a speculative batch only if all of its commands are next in the log",
-    test: "packages/sql/test/internal/transactions/speculativeExecution.test.ts"
   },
   {
     name: "query-overtakes-commands",
@@ -244,10 +228,10 @@ export const sql: ReadonlyArray<Row> = [
   },
   {
     name: "transaction-succeeds-before-its-late-checks",
-    file: "sql/speculativeExecution.ts",
-    find: " && first.isFinal",
+    file: "sql/localBackend.ts",
+    find: " && command.isFinal",
     replace: "",
-    removes: "does not return a speculative result before deferred foreign keys are checked",
+    removes: "does not acknowledge a transaction before deferred foreign keys are checked",
     test: "packages/sql/test/internal/client/localBackend.test.ts"
   },
   {

@@ -23,7 +23,7 @@ export const schema = [
   "CREATE INDEX day ON a (date(at))"
 ]
 
-/** With a virtual table, each command needs its own SQLite transaction, and speculation is skipped. */
+/** With a virtual table, each command needs its own SQLite transaction. */
 export const virtualTables = [
   "CREATE VIRTUAL TABLE f USING fts5(text)",
   "CREATE VIRTUAL TABLE older USING fts4(text)",

@@ -10,7 +10,6 @@ import * as FormatUpgrade from "../legacy/formatUpgrade.ts"
 import { encode, encodeV2 } from "../protocol/commandCodec.ts"
 import type { Command, Outcome, Reply, Request } from "../protocol/statement.ts"
 import { OptimisticExecution, orBusy } from "../transactions/optimisticExecution.ts"
-import { SpeculativeExecution } from "../transactions/speculativeExecution.ts"
 import { Pending } from "../workers/applyPipeline.ts"
 import type { Call } from "../workers/calls.ts"
 import { type Backend, type Failure, Transaction, type View } from "./backend.ts"
@@ -45,6 +44,12 @@ export const replyOf = (reply: unknown): Effect.Effect<Reply, Unknown> => {
   return Effect.flatMap(Effect.catchDefect(reply.reply, unapplied), replyOf)
 }
 
+/** Whether a logged transaction directly follows the state on which it ran, and so succeeds without doubt. */
+const isCertain = (command: Command, reply: unknown): boolean =>
+  command instanceof Transaction && command.isFinal && reply instanceof Pending && reply.after === command.base
+
+const committed = Effect.succeed<Reply>({ resultSets: [] })
+
 /** How many times a read is retried during a leader change, and the delay in milliseconds. */
 const [readRetries, readRetryDelay] = [50, 20] as const
 
@@ -76,12 +81,10 @@ export const make = (
       readers.flush?.()
       return Effect.asVoid(readState(options, readRetries))
     })
-  const speculative = new SpeculativeExecution(call, maxCommandBytes)
-  const propose = (bytes: Uint8Array) => raft.propose(bytes)
   const send = (command: Command): Effect.Effect<Reply, Failure> => {
     const sent = Effect.flatMap(format.ensure, () => {
       const bytes = format.version === 2 ? encodeV2(command) : encode(command)
-      return Effect.flatMap(speculative.send(command, bytes, propose), replyOf)
+      return Effect.flatMap(raft.propose(bytes), (reply) => isCertain(command, reply) ? committed : replyOf(reply))
     })
     return command instanceof Transaction ? Effect.andThen(optimistic.groupCommit.wait, sent) : sent
   }

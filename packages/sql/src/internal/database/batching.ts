@@ -7,8 +7,8 @@ export const changesSchema = (command: LogCommand): boolean =>
 
 /**
  * A schema change needs its own SQLite transaction, so that later commands get the same query plans on all nodes.
- * Detecting the change from the SQL avoids executing the preceding commands twice. Control commands are never batched
- * or executed speculatively, so they run exactly once.
+ * Detecting the change from the SQL avoids executing the preceding commands twice. Control commands are never batched,
+ * so they run exactly once.
  */
 export const needsOwnTransaction = (command: LogCommand): boolean =>
   "kind" in command || command.ignoresForeignKeys || command.isChecked === true || changesSchema(command)

@@ -82,11 +82,6 @@ export class CommitTable {
     return Number(this.#value(`SELECT max(sequence) FROM ${commits}`) ?? 0)
   }
 
-  /** Whether recording this many commits triggers an eviction. */
-  evictsWithin(count: number): boolean {
-    return count > 0 && this.sequence % period + count >= period
-  }
-
   /** Returns the reply for a commit that must not be applied, or undefined if the commit is new. */
   find(id: string): Reply | undefined {
     const stored = this.#value(`SELECT reply FROM ${commits} WHERE id = ?`, id)

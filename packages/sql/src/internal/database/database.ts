@@ -20,7 +20,7 @@ import type { VersionRecord } from "../runtimes/versionRecord.ts"
 import { type Position, type Sampled, secondOf } from "./appliedIndex.ts"
 import { changesSchema } from "./batching.ts"
 import { allNames } from "./catalog.ts"
-import { type Denied, type EncodedCommand, type Entry, Executor } from "./executor.ts"
+import { type Denied, type Entry, Executor } from "./executor.ts"
 import {
   Conflict,
   type Executed,
@@ -66,12 +66,6 @@ export interface Applied {
   readonly hasChangedSchema?: true
   /** Present if queries may have become more expensive. See `inline/inlineReads.ts`. */
   readonly hasChangedCosts?: true
-}
-
-/** Speculative replies. They are valid if the commands commit contiguously, directly after the command at `base`. */
-export interface Speculation {
-  readonly base: number
-  readonly replies: ReadonlyArray<Reply>
 }
 
 export type ExecuteResult = Executed & { readonly base: number } | Denied | { readonly conflict: string }
@@ -324,18 +318,6 @@ export class Database {
       )
     const result = needsTrial ? this.trial(command) : []
     return "rejection" in result ? result : undefined
-  }
-
-  /** Speculatively executes commands that are being replicated. Returns undefined if their outcome is uncertain. */
-  speculate(packed: PackedCommands): Speculation | undefined {
-    const commands: Array<EncodedCommand> = []
-    for (const bytes of unpack(packed)) {
-      const command = decodeCommand(bytes)
-      if (!("steps" in command)) return undefined
-      commands.push({ command, bytes })
-    }
-    const replies = this.#executor.speculate(commands, new ReplyBudget(this.#supervision.maxReplyBytes))
-    return replies && { base: this.#executor.appliedIndex.index, replies }
   }
 
   /** The number of recorded commits of remote clients. Undefined at format version 1. */

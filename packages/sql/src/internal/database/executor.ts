@@ -3,13 +3,10 @@
  *
  * There is one write connection. An open transaction's changes stay in it until something else needs the connection.
  * They are then rolled back, and replayed before the transaction's next statement. The replay also validates that the
- * earlier results are unchanged.
+ * earlier results are unchanged. If the log delivers the open transaction next, its changes are committed as they are.
  *
- * Commands that are being replicated can be executed speculatively. That work is committed if the log delivers exactly
- * those commands next, and rolled back otherwise.
  * Many commands share one SQLite transaction. Results do not depend on batch boundaries.
  */
-import { Buffer } from "node:buffer"
 import type { DatabaseSync } from "node:sqlite"
 import { ownTable } from "../determinism/authorizer.ts"
 import { denied, isConstraintError, isFull, noRowIdLeft } from "../determinism/errorClassification.ts"
@@ -48,13 +45,10 @@ import { Conflict, describeStatement, type Executed, type OpenTransaction } from
 import { type KeptReply, ReplyBudget } from "./replyBudget.ts"
 import { reachesRowIdLimit } from "./rowIdProbe.ts"
 
-/** A command and its encoding in the log. */
-export interface EncodedCommand {
+export interface Entry {
   readonly command: LogCommand
+  /** The command's encoding in the log. */
   readonly bytes: Uint8Array
-}
-
-export interface Entry extends EncodedCommand {
   readonly term: number
   readonly index: number
   /** Cluster time, in milliseconds. */
@@ -71,8 +65,6 @@ export interface Applied {
 export interface Denied {
   readonly rejection: Rejection
 }
-
-const noBytes = new Uint8Array()
 
 /** A savepoint name that applications cannot use. */
 const transactionStart = `${ownTable}_trial`
@@ -101,9 +93,8 @@ export class Executor {
   #changed: number
   /** Whether SQLite defers work until commit. If so, each command needs its own SQLite transaction. */
   #defersWork: boolean
-  /** The uncommitted work in the open SQLite transaction: an optimistic transaction, or speculative commands. */
+  /** The optimistic transaction whose changes are in the open SQLite transaction. */
   #loaded: OpenTransaction | undefined
-  #speculated: { readonly commands: ReadonlyArray<EncodedCommand>; readonly replies: ReadonlyArray<Reply> } | undefined
 
   /** Initially true, because an earlier process may have committed a batch without reporting it. */
   #mayHaveChangedCosts = true
@@ -142,19 +133,17 @@ export class Executor {
     return this.#connection.run(request, "query")
   }
 
-  /** The commit table without speculative records. Undefined at format version 1. */
+  /** Undefined at format version 1. */
   appliedCommits(): CommitTable | undefined {
-    if (this.#speculated !== undefined) this.rollBack()
     return this.version >= 2 ? this.#commits : undefined
   }
 
-  // ---- optimistic and speculative execution ----
+  // ---- optimistic execution ----
 
-  /** Rolls back any optimistic or speculative work. */
+  /** Rolls back any optimistic work. */
   rollBack(): void {
     const transaction = this.#loaded
     this.#loaded = undefined
-    this.#speculated = undefined
     this.outcomes.rollBack()
     if (this.#isTransaction) this.#connection.control("ROLLBACK")
     this.#connection.restorePlans()
@@ -290,35 +279,6 @@ export class Executor {
     return this.#isPlain && !this.#defersWork && this.appliedIndex.isSteady && this.#loaded?.hasLazyStep === false
   }
 
-  /**
-   * Executes commands as if they were the next entries, and keeps the changes until something else needs the
-   * connection. Returns undefined if the replies are uncertain or exceed the budget.
-   */
-  speculate(commands: ReadonlyArray<EncodedCommand>, budget = new ReplyBudget()): ReadonlyArray<Reply> | undefined {
-    const { index } = this.appliedIndex
-    if (!this.appliedIndex.isSteady) return undefined
-    // Do not speculate if a client has seen entries that this node has not applied yet.
-    if (commands.some(({ command }) => "base" in command && command.base > index)) return undefined
-    this.rollBack()
-    // Do not speculate across a commit table eviction. It can change later replies, and its time is not known yet.
-    const recorded = commands.slice(0, -1).filter(({ command }) => command.id !== undefined)
-    if (this.appliedCommits()?.evictsWithin(recorded.length) === true) return undefined
-    this.#connection.touched = new Set()
-    const before = this.#changed
-    try {
-      const kept = this.#executeBatch(commands, budget, ({ command }) => {
-        this.appliedIndex.persist()
-        return this.#executeAt(index + 1, command)
-      })
-      const replies = kept?.every((reply): reply is Reply => !("alreadyApplied" in reply)) ? kept : undefined
-      this.#speculated = replies && { commands, replies }
-      return replies
-    } finally {
-      this.#changed = before
-      if (this.#speculated === undefined) this.rollBack()
-    }
-  }
-
   /** Whether any statement may have changed a query plan or stored a large row since the last call. */
   takeCostChange(): boolean {
     const mayHaveChanged = this.#mayHaveChangedCosts
@@ -333,16 +293,14 @@ export class Executor {
    * between entries that are committed one by one.
    */
   apply(entries: ReadonlyArray<Entry>, budget = new ReplyBudget(), betweenCommits?: () => void): Applied {
-    const reused = this.#commitAhead(entries).map((reply) => budget.keep(reply))
+    const reused = this.#commitAhead(entries)
     if (reused.length === 0) {
       this.rollBack()
       this.#connection.touched = new Set()
     }
     const remaining = entries.slice(reused.length)
     // Optimization: with no entries there is nothing to commit.
-    const batched = remaining.length === 0
-      ? []
-      : this.#executeBatch(remaining, budget, (entry) => this.#applyEntry(entry))
+    const batched = remaining.length === 0 ? [] : this.#executeBatch(remaining, budget)
     if (this.#isTransaction) this.#commit()
     const replies = batched ?? remaining.map((entry, at) => {
       if (at > 0) betweenCommits?.()
@@ -351,46 +309,27 @@ export class Executor {
     return { replies: [...reused, ...replies], tables: this.#connection.schema.withViews(this.#connection.touched) }
   }
 
-  /**
-   * Commits the optimistic or speculative work if it matches the first entries, which avoids executing them again.
-   * Returns the replies to those entries, or an empty array if nothing was committed.
-   */
-  #commitAhead(entries: ReadonlyArray<Entry>): ReadonlyArray<Reply> {
-    const replies = this.#repliesAhead(entries)
-    const last = entries[replies.length - 1]
-    // Do not reuse the work if a content sample is due, because the sample must see the state before the command.
-    if (last === undefined || secondOf(last.now) > this.appliedIndex.sampled.second) return []
-    if (this.#loaded !== undefined) replies.forEach((reply) => this.outcomes.endCommand(reply))
-    this.appliedIndex.now = { term: last.term, index: last.index }
-    this.#commit()
-    this.#loaded = undefined
-    this.#speculated = undefined
-    this.#changed = entries[replies.findLastIndex((reply) => !("conflict" in reply))]?.index ?? this.#changed
-    return replies
-  }
-
-  /** The replies to the first entries, if the open SQLite transaction contains exactly their changes. */
-  #repliesAhead(entries: ReadonlyArray<Entry>): ReadonlyArray<Reply> {
-    const [first] = entries
+  /** Commits the open transaction if it is the first entry, and returns its reply. That saves executing it again. */
+  #commitAhead([first]: ReadonlyArray<Entry>): ReadonlyArray<Reply> {
     const isLoaded = first !== undefined && "steps" in first.command && !this.#upgrades(first) &&
       first.command.id === undefined && first.command.isChecked !== true && this.#isFinal &&
       this.#loaded?.is(first.command) === true
-    if (isLoaded) return [{ resultSets: [] }]
-    const { replies = [], commands = [] } = this.#speculated ?? {}
-    const isNext = ({ bytes }: EncodedCommand, appliedIndex: number) =>
-      Buffer.compare(bytes, entries[appliedIndex]?.bytes ?? noBytes) === 0
-    return commands.every(isNext) ? replies : []
+    // Do not reuse the work if a content sample is due, because the sample must see the state before the command.
+    if (!isLoaded || secondOf(first.now) > this.appliedIndex.sampled.second) return []
+    const reply = { resultSets: [] }
+    this.outcomes.endCommand(reply)
+    this.appliedIndex.now = { term: first.term, index: first.index }
+    this.#commit()
+    this.#loaded = undefined
+    this.#changed = first.index
+    return [reply]
   }
 
   /**
    * Executes commands in one SQLite transaction and leaves it open. Returns undefined, with no changes made, if they
    * cannot share a transaction.
    */
-  #executeBatch<A extends EncodedCommand>(
-    all: ReadonlyArray<A>,
-    budget: ReplyBudget,
-    executeCommand: (each: A) => Reply
-  ): ReadonlyArray<KeptReply> | undefined {
+  #executeBatch(all: ReadonlyArray<Entry>, budget: ReplyBudget): ReadonlyArray<KeptReply> | undefined {
     // A ballot needs the outcome hash, which is computed at commit.
     if (this.#defersWork || isInTransition(this.appliedIndex.versions)) return undefined
     if (all.some((each) => needsOwnTransaction(each.command) || this.#upgrades(each))) return undefined
@@ -400,13 +339,13 @@ export class Executor {
     const replies: Array<KeptReply> = []
     for (const each of all) {
       try {
-        replies.push(budget.keep(executeCommand(each)))
+        replies.push(budget.keep(this.#applyEntry(each)))
         // Abandon the batch if this command has affected other commands: INSERT OR ROLLBACK undoes the preceding
         // commands, and new statistics change the query plans of the following commands.
         if (this.#isTransaction && !this.#connection.hasChangedPlans) continue
       } catch (error) {
         // After `SQLITE_FULL`, retry a log entry alone, so that `#beginAndApply` can find the cause.
-        if (!isFull(error) || !("index" in each)) throw error
+        if (!isFull(error)) throw error
       }
       budget.used = used
       this.rollBack()
@@ -418,7 +357,7 @@ export class Executor {
   }
 
   /** Whether the command has a newer version than the database, and so upgrades it. */
-  #upgrades({ bytes }: EncodedCommand): boolean {
+  #upgrades({ bytes }: Entry): boolean {
     return versionOf(bytes) > this.version
   }
 
@@ -486,8 +425,7 @@ export class Executor {
   }
 
   #record({ id }: Command, reply: Reply): void {
-    // The record takes its time from the latest content sample, which is the same on all members. Speculative work gets
-    // the same time, because it is discarded if a new sample is due before its commands.
+    // The record takes its time from the latest content sample, which is the same on all members.
     if (id !== undefined) this.#commits.record(id, reply, this.appliedIndex.sampled.second)
   }
 
@@ -500,11 +438,6 @@ export class Executor {
     }
     // Writing the applied index also resets last_insert_rowid() and changes() to the same values on every member.
     this.appliedIndex.advance({ term, index }, command)
-    return this.#executeAt(index, command)
-  }
-
-  /** Executes a command and adds its outcome to the outcome hash. */
-  #executeAt(index: number, command: LogCommand): Reply {
     this.outcomes.beginCommand()
     const [reply, written] = "kind" in command
       ? [this.#executeControl(command, index)]

@@ -139,8 +139,8 @@ export const make = (
         }
         if (pipeline.failure !== undefined) return Effect.die(new Error(pipeline.failure))
         const applied = pipeline.send(batch, onApplied)
-        const replies = batch.indexes.map((index, offset) =>
-          new Pending(Effect.map(applied, ({ results }) => results[offset]), index, batch.indexes[offset - 1] ?? before)
+        const replies = batch.indexes.map((_, offset) =>
+          new Pending(Effect.map(applied, ({ results }) => results[offset]), batch.indexes[offset - 1] ?? before)
         )
         if (!pipeline.isFull) return Effect.succeed(replies)
         // The pipeline is full, so wait for this batch. Use no timeout, because the node must outlast a stuck entry.

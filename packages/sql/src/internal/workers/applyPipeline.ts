@@ -21,15 +21,13 @@ const [maxBytes, maxBatches] = [4 * 1024 * 1024, 64] as const
 /** The maximum time that commands are buffered, in milliseconds. */
 const maxBufferDelay = 20
 
-/** The placeholder reply of a pipelined command. See `transactions/speculativeExecution.ts`. */
+/** The placeholder reply of a pipelined command. `reply` waits until the writer has applied it. */
 export class Pending {
   readonly reply: Effect.Effect<unknown>
-  readonly index: number
   /** The index of the preceding command. Undefined if unknown, for example after startup. */
   readonly after: number | undefined
-  constructor(reply: Effect.Effect<unknown>, index: number, after: number | undefined) {
+  constructor(reply: Effect.Effect<unknown>, after: number | undefined) {
     this.reply = reply
-    this.index = index
     this.after = after
   }
 }

@@ -24,11 +24,8 @@ import * as WorkerProcess from "./workerProcess.ts"
  * `StatementStopped`), and they fail behind a stuck entry.
  */
 const statements: ReadonlySet<string> = new Set<NameIn<Database>>(
-  ["execute", "check", "speculate", "trial", "format", "commitSequence", "firstReply"]
+  ["execute", "check", "trial", "format", "commitSequence", "firstReply"]
 )
-
-/** The longest speculation, in milliseconds. */
-const maxSpeculation = 15_000
 
 /** The delay before a process that has crashed repeatedly is replaced, in milliseconds. */
 const restartDelay = 1000
@@ -175,7 +172,7 @@ export class Writer {
   #call<A>(name: NameIn<Database>, args: ReadonlyArray<unknown>): Effect.Effect<A> {
     return Effect.withFiber((fiber) =>
       Effect.callback<A>((resume) => {
-        const timeout = statements.has(name) ? this.#timeoutOf(name, fiber) : undefined
+        const timeout = statements.has(name) ? timeoutIn(fiber, this.#timeout) : undefined
         if (timeout !== undefined && this.damage !== undefined) return resume(Effect.die(new Error(this.damage)))
         if (timeout !== undefined && this.#isRestoring) {
           return resume(Effect.die(new Error("this node is restoring a snapshot")))
@@ -186,13 +183,6 @@ export class Writer {
         return Effect.sync(() => this.worker.abandon(id))
       })
     )
-  }
-
-  /**
-   * The timeout of a call. Speculation times out early, so that it cannot hide a stuck entry for long.
-   */
-  #timeoutOf(name: NameIn<Database>, fiber: Fiber.Fiber<unknown, unknown>): number {
-    return name === "speculate" ? Math.min(maxSpeculation, this.stuck.stuckMillis) : timeoutIn(fiber, this.#timeout)
   }
 
   #enqueue<A>(

@@ -114,14 +114,6 @@ it.effect.each(
     assert.strictEqual(count(), work === "transaction" ? 1 : 0)
   }).pipe(Effect.provide(Reactivity.layer)))
 
-it.effect("a write succeeds even if its speculation fails", () =>
-  Effect.gen(function*() {
-    const { count, hasFaulted, sql } = yield* make(undefined, "is lost", "speculate")
-    yield* insert(sql)
-    assert.isTrue(hasFaulted())
-    assert.strictEqual(count(), 1)
-  }).pipe(Effect.provide(Reactivity.layer)))
-
 it.effect("a transaction that fails on stale reads is retried", () =>
   Effect.gen(function*() {
     const one = new OneDatabase()

@@ -141,15 +141,3 @@ it("a repeated commit that an operator skips gets its first reply", () => {
   const { results } = database.apply({ terms: [1, 1], indexes: [1, 2], times: [0, 0], ...pack([bytes, bytes]) })
   assert.deepStrictEqual(results.map(summarize), [[[]], [[]]])
 })
-
-it("speculation does not acknowledge a commit that an eviction in its group rejects", () => {
-  const one = new OneDatabase(undefined, 2)
-  one.run("CREATE TABLE t (n)")
-  const inserts = (length: number) => Array.from({ length }, () => identified("INSERT INTO t VALUES (1)"))
-  one.apply(...inserts(63))
-  const group = pack(inserts(2).map(encodeV2))
-  const speculation = one.database.speculate(group)
-  const { results } = one.database.apply({ terms: [1, 1], indexes: [65, 66], times: [4e6, 4e6], ...group })
-  assert.nestedPropertyVal(results[1], "rejection.errcode", commitCodes.unknown)
-  assert.deepStrictEqual(speculation?.replies ?? results, results)
-})

@@ -73,7 +73,6 @@ const run = (seed: number, version: 2 | 4, setup: ReadonlyArray<string>, pool: R
   }
   const actions: ReadonlyArray<(next: Command) => unknown> = [
     (next) => used.database.trial(next),
-    (next) => used.speculate(next),
     execute,
     (next) => apply(execute(next)),
     apply

@@ -68,7 +68,7 @@ const run = async (directory: string, seed: number, steps: number, { schema, sta
       const writes = Array.from({ length: 1 + random(3) }, () => command(requestOf(pick(all)())))
       const ended = open.splice(0, random(3)).flatMap(({ state }) => state.steps.length > 0 ? [state] : [])
       const commands = writes.toSpliced(random(3), 0, ...ended)
-      databases.write(node, commands, random(8) > 0 ? commands.length : random(commands.length))
+      for (const each of commands) databases.propose(each, 0)
       databases.apply(node, 1 + random(8))
     },
     // A single caller, with no other command between its statements and its commit.
@@ -127,6 +127,6 @@ it.effect.each(
       )
       task.meta.counts = add(task.meta.counts ?? {}, counts)
     }
-    // Ensure that commands shared SQLite transactions, so that batching and speculation were exercised.
-    if (workload !== withModules) assert.isAbove(task.meta.counts?.["speculated"] ?? 0, seeds.length)
+    // Ensure that no schema deferred work throughout, so that batching and early replies were exercised.
+    if (workload !== withModules) assert.isAbove(task.meta.counts?.["predicted"] ?? 0, 0)
   }).pipe(Effect.scoped))

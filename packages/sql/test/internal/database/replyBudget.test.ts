@@ -23,7 +23,6 @@ it.each([
   const limited = new Database(new MemoryStore(), { maxReplyBytes: 25_000 })
   const oracle = new Database(new MemoryStore())
   for (const database of [limited, oracle]) database.apply(setup)
-  assert.isTrue(limited.speculate(batch) === undefined)
   const expected = oracle.apply(batch)
   assert.deepStrictEqual(limited.apply(batch), {
     ...expected,

@@ -117,15 +117,15 @@ it.effect("a Pending reply has its predecessor's index, and the first command af
           payload: encode(command(request("SELECT 1"))),
           now: 1000
         }))),
-        (replies) => replies.map((reply) => reply instanceof Pending ? `${reply.index} after ${reply.after}` : "known")
+        (replies) => replies.map((reply) => reply instanceof Pending ? `after ${reply.after}` : "known")
       )
     assert.deepStrictEqual(yield* apply(2), ["known"])
-    assert.deepStrictEqual(yield* apply(3, 5), ["3 after 2", "5 after 3"])
-    assert.deepStrictEqual(yield* apply(8), ["8 after 5"])
+    assert.deepStrictEqual(yield* apply(3, 5), ["after 2", "after 3"])
+    assert.deepStrictEqual(yield* apply(8), ["after 5"])
     const snapshot = Buffer.concat(yield* Stream.runCollect(yield* machine.snapshot))
     yield* machine.restore(Stream.succeed(snapshot))
     assert.deepStrictEqual(yield* apply(9), ["known"])
-    assert.deepStrictEqual(yield* apply(10), ["10 after 9"])
+    assert.deepStrictEqual(yield* apply(10), ["after 9"])
   }))
 
 it.effect("apply waits while the pipeline is full, and dies after the database has failed", () =>

@@ -1,4 +1,4 @@
-/** Optimistic and speculative execution must not affect the results or the content of a database. */
+/** Optimistic execution must not affect the results or the content of a database. */
 import { assert, describe, it } from "@effect/vitest"
 import type { DatabaseSync } from "node:sqlite"
 import { MemoryStore } from "../../../src/internal/database/memoryStore.ts"
@@ -53,39 +53,24 @@ const compare = (
   return stores[0].ran
 }
 
-/** Speculatively executes each statement as a separate command. */
-const ahead = (...requests: ReadonlyArray<Request>) => (one: OneDatabase) => {
-  const commands = requests.map((request) => command(request))
-  one.speculate(...commands)
-  return commands
-}
-
 const more = { ...insert, params: [7], seed: "more" }
 
 const others = [request("INSERT INTO t (n) VALUES (last_insert_rowid() + changes())"), request("DELETE FROM t")]
 
 describe("work executed ahead of the log is reused", () => {
-  it("for a write, including a failed one", () => {
-    assert.strictEqual(compare(ahead(insert)), 0)
-    assert.strictEqual(compare(ahead({ ...insert, params: [1] })), 0)
-    assert.strictEqual(compare((one) => [...ahead(insert)(one), ...others.map((each) => command(each))]), 0)
-  })
-
-  it("for several commands that each see the preceding ones", () => {
-    assert.strictEqual(compare(ahead(insert, ...others, more, more)), 0)
+  it("before the other commands of its batch", () => {
+    assert.strictEqual(compare((one) => [transact(one, [insert]), ...others.map((each) => command(each))]), 0)
   })
 
   it("for two transactions where the second conflicts with the first", () => {
     const one = new OneDatabase()
     one.run("CREATE TABLE t (n)")
     const [first, second, third] = [one.begin(), one.begin(), one.begin()]
-    for (const each of [first, second, third]) {
+    for (const each of [third, second, first]) {
       each.execute("SELECT count(*) FROM t")
       each.execute("INSERT INTO t VALUES (1)")
     }
-    const speculation = one.speculate(first.command(), second.command())
-    assert.deepStrictEqual(speculation?.replies.map(summarize), [[], "conflict"])
-    assert.deepStrictEqual(one.apply(first.command(), second.command()), speculation?.replies)
+    assert.deepStrictEqual(one.apply(first.command(), second.command()).map(summarize), [[], "conflict"])
     assert.deepStrictEqual(one.apply(third.command()).map(summarize), ["conflict"])
     assert.strictEqual(one.value("SELECT count(*) FROM t"), 1)
   })
@@ -100,13 +85,13 @@ describe("work executed ahead of the log is reused", () => {
     const one = new OneDatabase(new CountingStore())
     one.apply(...schema)
     one.run("CREATE TABLE u (n)")
-    transact(one, [request("INSERT INTO u VALUES (1)")])
+    one.begin().execute("INSERT INTO u VALUES (1)")
     one.read("SELECT 1")
     transact(one, [insert])
     assert.deepStrictEqual(one.tablesOf("INSERT INTO u VALUES (2)"), ["u"])
-    const written = command(insert)
-    one.speculate(written)
-    assert.deepStrictEqual(one.applied([written]).tables, ["t"])
+    const written = one.begin()
+    written.execute("DELETE FROM t")
+    assert.deepStrictEqual(one.applied([written.command()]).tables, ["t"])
   })
 })
 
@@ -119,17 +104,12 @@ describe("work executed ahead of the log is executed again", () => {
     ["form", { form: "values" }],
     ["integer mode", { bigints: true }]
   ])("if the committed command has a different %s", (_, change) => {
-    assert.strictEqual(compare((one) => (ahead(insert)(one), [command({ ...insert, ...change })])), 1)
     const changed = (state: Command) => ({ ...state, steps: state.steps.map((step) => ({ ...step, ...change })) })
     assert.strictEqual(compare((one) => [changed(transact(one, [insert]))]), 1)
   })
 
   it("if the log has more, fewer or other statements", () => {
-    assert.strictEqual(compare((one) => (ahead(insert)(one), [command(insert, more)])), 2)
-    assert.strictEqual(compare((one) => ahead(insert, more)(one).slice(0, 1)), 1)
-    assert.strictEqual(compare((one) => ahead(insert, more)(one).toReversed()), 2)
-    assert.strictEqual(compare((one) => ahead(insert, more)(one).with(1, command({ ...more, params: [8] }))), 2)
-    assert.strictEqual(compare((one) => [command(request("SELECT 1")), ...ahead(insert)(one)]), 1)
+    assert.strictEqual(compare((one) => [command(request("SELECT 1")), transact(one, [insert])]), 1)
     assert.strictEqual(compare((one) => (transact(one, [insert, more]), [command(insert)])), 1)
     assert.strictEqual(compare((one) => (transact(one, [insert]), [command()])), 0)
     const shorter = (state: Command) => ({ ...state, steps: state.steps.slice(0, 1) })
@@ -149,17 +129,15 @@ describe("work executed ahead of the log is executed again", () => {
     assert.strictEqual(change((state) => ({ ...state, steps: state.steps.map(half) })), 1)
   })
 
-  it("if a savepoint is left open or used outside a transaction", () => {
+  it("if a savepoint is left open", () => {
     const savepoint = request("SAVEPOINT s")
     const back = request("ROLLBACK TO s")
-    compare(ahead(savepoint))
     compare((one) => [transact(one, [savepoint, insert]), command(request("DELETE FROM t"), back)])
   })
 
   it("if SQLite defers checks until commit", () => {
     const deferred = command(request("CREATE TABLE d (n REFERENCES t(n) DEFERRABLE INITIALLY DEFERRED)"))
     const wrong = request("INSERT INTO d VALUES (9)")
-    compare(ahead(wrong), { before: [...schema, deferred] })
     compare((one) => [transact(one, [wrong])], { before: [...schema, deferred] })
     const made = deferred.steps[0]!
     compare((one) => [transact(one, [made, wrong])])
@@ -174,19 +152,17 @@ describe("work executed ahead of the log is executed again", () => {
   })
 
   it("if it ended the transaction", () => {
-    compare(ahead(request("INSERT OR ROLLBACK INTO t (n) VALUES (1)")))
     compare((one) => [transact(one, [insert, request("INSERT OR ROLLBACK INTO t (n) VALUES (1)")])])
   })
 
   it("if a sample is due first", () => {
     const reads = Array.from({ length: 8 }, () => command(request("SELECT 1")))
-    assert.strictEqual(compare(ahead(insert), { before: [...schema, ...reads] }), 1)
     assert.strictEqual(compare((one) => [transact(one, [insert])], { before: [...schema, ...reads] }), 1)
   })
 
   it("if something else has used the connection since", () => {
-    assert.strictEqual(compare((one) => (ahead(insert)(one), one.read("SELECT 1"), [command(insert)])), 1)
-    assert.strictEqual(compare((one) => (ahead(insert)(one), transact(one, [more]), [command(insert)])), 1)
+    const readAfter = (one: OneDatabase, state: Command) => (one.read("SELECT 1"), [state])
+    assert.strictEqual(compare((one) => readAfter(one, transact(one, [insert]))), 1)
   })
 })
 
@@ -202,53 +178,6 @@ describe("a command that needs its own SQLite transaction", () => {
     const rejected = "FOREIGN KEY constraint failed"
     const replies = one.apply(free, { ...free, ignoresForeignKeys: true }, free)
     assert.deepStrictEqual(replies.map(summarize), [rejected, [[]], rejected])
-  })
-})
-
-describe("speculation returns no replies", () => {
-  it("for a transaction whose base is ahead of this database", () => {
-    const one = new OneDatabase()
-    one.run("CREATE TABLE t (n)")
-    const transaction = one.begin()
-    transaction.execute("INSERT INTO t VALUES (1)")
-    assert.isDefined(one.speculate(transaction.command()))
-    assert.isUndefined(one.speculate({ ...transaction.command(), base: 2 }))
-  })
-
-  it.each(["CREATE TABLE u (n)", "INSERT OR ROLLBACK INTO t VALUES (1)"])("for a group with %s", (sql) => {
-    const one = new OneDatabase()
-    one.run("CREATE TABLE t (n UNIQUE)")
-    assert.isUndefined(one.speculate(command(request("INSERT INTO t VALUES (1)")), command(request(sql))))
-    assert.strictEqual(one.value("SELECT count(*) FROM t"), 0)
-  })
-
-  it("for bytes that are not a command", () => {
-    assert.isUndefined(new OneDatabase().database.speculate({ ends: [3], bytes: new Uint8Array(3) }))
-  })
-
-  it("on an I/O error, and closes the SQLite transaction", () => {
-    const store = new CountingStore()
-    const one = new OneDatabase(store)
-    one.database.bindToDisk(1)
-    store.database!.function("fails", () => {
-      throw Object.assign(new Error("disk I/O error"), { code: "ERR_SQLITE_ERROR", errcode: 10 })
-    })
-    one.run("CREATE TABLE t (n)")
-    assert.throws(() => one.speculate(command(request("INSERT INTO t VALUES (fails())"))), /I\/O/)
-    assert.isFalse(store.database!.isTransaction)
-  })
-
-  it("on a full disk, and leaves no changes behind", () => {
-    const store = new CountingStore()
-    const one = new OneDatabase(store)
-    one.run("CREATE TABLE t (n)")
-    const commands = ["1", "zeroblob(100000)"].map((value) => command(request(`INSERT INTO t VALUES (${value})`)))
-    store.database!.exec("PRAGMA max_page_count = 12")
-    assert.throws(() => one.speculate(...commands), /full/)
-    assert.isFalse(store.database!.isTransaction)
-    store.database!.exec("PRAGMA max_page_count = 1000")
-    one.apply(...commands)
-    assert.strictEqual(one.value("SELECT count(*) FROM t"), 2)
   })
 })
 
