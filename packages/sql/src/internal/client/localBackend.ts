@@ -25,7 +25,7 @@ export interface Readers {
   readonly view: Effect.Effect<View, never, Scope>
 }
 
-const isReply = (reply: unknown): reply is Reply =>
+export const isReply = (reply: unknown): reply is Reply =>
   typeof reply === "object" && reply !== null && !("alreadyApplied" in reply)
 
 /** The error if this node restored a snapshot that contains the command, and so does not have the result. */
@@ -78,7 +78,8 @@ export const make = (
   }
   const catchUp = (options: ReadOptions): Effect.Effect<void, Failure> =>
     Effect.suspend(() => {
-      readers.flush?.()
+      // A transaction's first statement takes the buffered commands along, which saves a message.
+      if (options.isOptimistic !== true) readers.flush?.()
       return Effect.asVoid(readState(options, readRetries))
     })
   const send = (command: Command): Effect.Effect<Reply, Failure> => {

@@ -1,7 +1,7 @@
 /** Queries on the SQLite schema catalog. */
 import type { DatabaseSync } from "node:sqlite"
+import { tokenize } from "../legacy/format1/tokenizer.ts"
 import { foldCase } from "../parsing/scanner.ts"
-import { tokenize } from "../parsing/tokenizer.ts"
 
 export const quote = (name: string): string => `"${name.replaceAll("\"", "\"\"")}"`
 

@@ -424,8 +424,13 @@ export class Database {
   }
 
   /** Like `checkFile`, but also verifies the WAL's checksums. See `Checkpointer.verify`. */
-  verifyWal(maxBytes?: number): void {
-    if (this.#opened !== undefined) this.#store.checkpointer?.verify(maxBytes)
+  verifyWal(): void {
+    if (this.#opened !== undefined) this.#store.checkpointer?.verify()
+  }
+
+  /** See `Checkpointer.poll`. */
+  pollWal(maxBytes: number): void {
+    if (this.#opened !== undefined) this.#store.checkpointer?.poll(maxBytes)
   }
 
   /** See `Store.pollWrites`. */

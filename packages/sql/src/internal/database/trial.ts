@@ -1,7 +1,7 @@
 /** Runs a command that is not in the log yet and rolls it back, to test whether it terminates and may be logged. */
 import type { DatabaseSync } from "node:sqlite"
+import { tokenize } from "../legacy/format1/tokenizer.ts"
 import { kindOf } from "../parsing/statementKind.ts"
-import { tokenize } from "../parsing/tokenizer.ts"
 import type { Command } from "../protocol/statement.ts"
 import { rejectionAt } from "../protocol/statementLabel.ts"
 import { computesKeys } from "../semantics/autoincrement.ts"

@@ -1,8 +1,8 @@
 /** The members' SQLite versions, and a warning about order-dependent writes while they differ. */
 import type { Raft } from "effect-raft/Raft"
 import * as Effect from "effect/Effect"
+import { tokenize } from "../legacy/format1/tokenizer.ts"
 import { kindOf, memoize } from "../parsing/statementKind.ts"
-import { tokenize } from "../parsing/tokenizer.ts"
 import type { Command } from "../protocol/statement.ts"
 import { version } from "../runtimes/runtime.ts"
 import { WarnOnce } from "./warnOnce.ts"

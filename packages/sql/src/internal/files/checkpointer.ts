@@ -43,6 +43,8 @@ export class Checkpointer {
   #copied = 0
   /** The applied index at the last commit. */
   #committed = 0
+  /** The stamp of the WAL at the last `poll`. */
+  #polled: string | undefined
 
   constructor(file: string, database: DatabaseSync, guard: FileGuard) {
     this.#file = file
@@ -86,6 +88,13 @@ export class Checkpointer {
     this.check()
     this.#verifyCopied(index)
     this.#verifyFrames(Math.max(0, index.total - Math.ceil(maxBytes / wal.frameBytes)), index)
+  }
+
+  /** Like `verify`, but reads no frames if nothing has written to the WAL since the last poll. */
+  poll(maxBytes: number): void {
+    const stamp = this.#guard.wal.readStamp()
+    this.verify(stamp === this.#polled ? 0 : maxBytes)
+    this.#polled = stamp
   }
 
   /** Copies as much of the WAL as the readers allow. The connection must not be in a transaction. */

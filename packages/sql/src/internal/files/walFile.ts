@@ -146,6 +146,12 @@ export class WalFile {
     return readHeader(this.#wal)
   }
 
+  /** Changes with each commit, and whenever any process writes to the WAL or its index. */
+  readStamp(): string {
+    const { salt, total } = this.readIndex()
+    return [salt, total, ...[this.#wal, this.#index].map((each) => fstatSync(each, { bigint: true }).ctimeNs)].join()
+  }
+
   isTruncated(): boolean {
     const lacks = (frames: number) =>
       frames > 0 && fstatSync(this.#wal).size < walHeaderBytes + frames * this.frameBytes

@@ -4,10 +4,10 @@
  */
 import type { Raft } from "effect-raft/Raft"
 import { Busy } from "effect-raft/RaftError"
-import type { Command, StateMachine } from "effect-raft/StateMachine"
+import type { Command } from "effect-raft/StateMachine"
 import * as Effect from "effect/Effect"
 import type { Failure } from "../client/backend.ts"
-import { replyOf } from "../client/localBackend.ts"
+import { isReply, replyOf } from "../client/localBackend.ts"
 import type { FormatUpgrade } from "../legacy/formatUpgrade.ts"
 import { type Members, olderMembers } from "../legacy/memberSupport.ts"
 import { encodeV2, endsScan, isVerify, tryDecode } from "../protocol/commandCodec.ts"
@@ -27,11 +27,8 @@ interface Scan {
 }
 
 /** The hashes of a range: of its rows, and of the table names. Undefined if it was skipped or already applied. */
-const hashesIn = (reply: unknown): Effect.Effect<ReadonlyArray<Value> | undefined> =>
-  Effect.match(replyOf(reply), {
-    onFailure: () => undefined,
-    onSuccess: (reply) => "resultSets" in reply ? Object.values<Value>(reply.resultSets[0]?.rows[0] ?? []) : undefined
-  })
+const hashesIn = (reply: unknown): ReadonlyArray<Value> | undefined =>
+  isReply(reply) && "resultSets" in reply ? Object.values<Value>(reply.resultSets[0]?.rows[0] ?? []) : undefined
 
 export class RecentHashes {
   readonly #compare: (key: string) => Effect.Effect<void, Failure>
@@ -41,39 +38,30 @@ export class RecentHashes {
     this.#compare = compare
   }
 
-  observe(machine: StateMachine["Service"]): StateMachine["Service"] {
-    const { repair } = machine
-    const endAll = (fields: Partial<Scan>) =>
-      Effect.sync(() => {
-        for (const scan of this.#scans) if (!scan.isEnded) Object.assign(scan, fields, { isEnded: true })
-      })
-    return {
-      ...machine,
-      apply: (commands) =>
-        commands.some(({ payload }) => isVerify(payload))
-          ? Effect.tap(
-            machine.apply(commands),
-            (replies) => Effect.forEach(commands, (command, at) => this.#record(command, replies[at]))
-          )
-          : machine.apply(commands),
-      restore: (snapshot) => Effect.andThen(endAll({ sum: null }), machine.restore(snapshot)),
-      repair: repair && { ...repair, discard: Effect.andThen(endAll({}), repair.discard) }
-    }
+  afterApply(commands: ReadonlyArray<Command>, replies: ReadonlyArray<unknown>): void {
+    commands.forEach((command, at) => this.#record(command, replies[at]))
   }
 
-  #record({ payload, position: { index } }: Command, reply: unknown): Effect.Effect<void> {
+  beforeRestore(): void {
+    for (const scan of this.#scans) if (!scan.isEnded) Object.assign(scan, { sum: null, isEnded: true })
+  }
+
+  beforeDiscard(): void {
+    for (const scan of this.#scans) scan.isEnded = true
+  }
+
+  #record({ payload, position: { index } }: Command, reply: unknown): void {
     const command = isVerify(payload) ? tryDecode(payload) : undefined
-    if (command?.id === undefined) return Effect.void
+    if (command?.id === undefined) return
     const key = command.id
     const scan = this.#scans.find((each) => each.key === key) ?? { index, key, sum: 0n, isEnded: false }
     if (!this.#scans.includes(scan)) this.#scans = [...this.#scans, scan].slice(-maxScans)
-    return Effect.map(hashesIn(reply), (hashes) => {
-      if (scan.isEnded) return
-      scan.isEnded = endsScan(command)
-      scan.sum = scan.sum === null || hashes === undefined
-        ? null
-        : hashes.reduce<bigint>((sum, each) => BigInt.asUintN(64, sum + BigInt(`0x${each}`)), scan.sum)
-    })
+    const hashes = hashesIn(reply)
+    if (scan.isEnded) return
+    scan.isEnded = endsScan(command)
+    scan.sum = scan.sum === null || hashes === undefined
+      ? null
+      : hashes.reduce<bigint>((sum, each) => BigInt.asUintN(64, sum + BigInt(`0x${each}`)), scan.sum)
   }
 
   /** Compares all rows, and returns the index that identifies the comparison. */

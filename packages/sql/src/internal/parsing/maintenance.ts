@@ -1,5 +1,5 @@
 /** Recognizes the statements that always end, but block the database for a time that grows with its size. */
-import { tokenize } from "./tokenizer.ts"
+import { tokenize } from "../legacy/format1/tokenizer.ts"
 
 /** Names the work of such a statement. */
 export const maintenanceOf = (sql: string): string | undefined => {

@@ -231,6 +231,8 @@ export const tryDecode = (bytes: Uint8Array): LogCommand | undefined => {
 export const isAboutVersions = (bytes: Uint8Array): boolean =>
   isV5(bytes) || bytes[1] === 2 && (bytes[3] === controls.phase.code || bytes[3] === controls.vote.code)
 
+export const mayBeSkip = (bytes: Uint8Array): boolean => bytes[3] === controls.skip.code
+
 export const isVacuum = (bytes: Uint8Array): boolean => bytes[3] === controls.vacuum.code && versionOf(bytes) === 2
 
 /** Whether the command hashes rows: a range, or all rows in a log of 0.5.0. */
@@ -247,7 +249,7 @@ export const endsScan = (command: LogCommand): boolean =>
 export const encodeNote = (text: string): Uint8Array => encodeV2({ kind: "skip", term: 0, index: 0, id: text })
 
 export const decodeNote = (bytes: Uint8Array): string | undefined =>
-  bytes[3] === controls.skip.code && versionOf(bytes) === 2 ? tryDecode(bytes)?.id : undefined
+  mayBeSkip(bytes) && versionOf(bytes) === 2 ? tryDecode(bytes)?.id : undefined
 
 /** Decodes a reservation command. Returns undefined for any other bytes, without decoding them. */
 export const decodeReservation = (bytes: Uint8Array): ControlCommand<"reservation"> | undefined => {

@@ -239,7 +239,7 @@ export class FileHealth {
 
   /** Verifies the WAL, because an idle node runs no checkpoint that would find damage. */
   readonly #pollWal: Effect.Effect<void> = Effect.suspend(() =>
-    this.#found === undefined ? this.#options.writer.call("verifyWal", maxPolledBytes) : Effect.void
+    this.#found === undefined ? this.#options.writer.call("pollWal", maxPolledBytes) : Effect.void
   )
 
   readonly #setAside: Effect.Effect<void> = Effect.gen({ self: this }, function*() {

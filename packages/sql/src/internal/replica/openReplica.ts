@@ -69,7 +69,7 @@ const openInFile = Effect.fnUntraced(
   function*(path: string, timeout: number, size: number): Effect.fn.Return<Replica, StorageError, Scope> {
     const writer = yield* Writer.open(resolve(path), timeout)
     const file = targetOf(resolve(path))
-    const { call, pipeline, stuck, worker } = writer
+    const { call, pipeline, stuck } = writer
     const pool = yield* ReaderPool.open({
       start: (events) => WorkerProcess.start({ file, writes: false }, events),
       size,
@@ -78,7 +78,7 @@ const openInFile = Effect.fnUntraced(
     yield* Effect.forkScoped(pipeline.run)
     // Drain the apply pipeline before each read, so that it sees every command that the node considers applied.
     const readers = {
-      flush: () => worker.flush(),
+      flush: () => pipeline.flush(),
       read: (request: Request) => Effect.andThen(pipeline.drained, pool.read(request)),
       view: Effect.andThen(pipeline.drained, pool.view)
     }

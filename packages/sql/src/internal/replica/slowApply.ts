@@ -6,11 +6,10 @@
 import type { Raft } from "effect-raft/Raft"
 import { Unknown } from "effect-raft/RaftError"
 import * as Monotonic from "effect-raft/shared/Monotonic"
-import type { Command, StateMachine } from "effect-raft/StateMachine"
+import type { Command } from "effect-raft/StateMachine"
 import type * as Clock from "effect/Clock"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
-import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import { Buffer } from "node:buffer"
 
@@ -64,21 +63,16 @@ export class SlowApply {
     this.#clock = clock
   }
 
-  /** Wraps a state machine to observe its batches. */
-  observe(machine: StateMachine["Service"]): StateMachine["Service"] {
-    const apply = (commands: ReadonlyArray<Command>) =>
-      Effect.suspend(() => {
-        const batch: Batch = { number: this.#started + 1, commands, startedAt: Monotonic.nowOf(this.#clock) }
-        this.#latest = batch
-        return Effect.onExitPrimitive(machine.apply(commands), (exit) => {
-          const now = Monotonic.nowOf(this.#clock)
-          if (now - batch.startedAt >= slowBatch) this.#slowUntil = now
-          batch.replies = Exit.isSuccess(exit) ? exit.value : []
-          for (const waiter of this.#waiters) complete(waiter, batch)
-          return undefined
-        })
-      })
-    return { ...machine, apply }
+  beforeApply(commands: ReadonlyArray<Command>): void {
+    this.#latest = { number: this.#started + 1, commands, startedAt: Monotonic.nowOf(this.#clock) }
+  }
+
+  afterApply(_: ReadonlyArray<Command>, replies: ReadonlyArray<unknown>): void {
+    const [batch, now] = [this.#latest, Monotonic.nowOf(this.#clock)]
+    if (batch === undefined) return
+    if (now - batch.startedAt >= slowBatch) this.#slowUntil = now
+    batch.replies = replies
+    for (const waiter of this.#waiters) complete(waiter, batch)
   }
 
   /**

@@ -39,6 +39,7 @@ import * as ReaderCount from "../workers/readerCount.ts"
 import * as Timeout from "../workers/statementTimeout.ts"
 import { withNotices } from "./blockingNotices.ts"
 import { LogBinding } from "./logBinding.ts"
+import { observe } from "./observers.ts"
 import * as Replica from "./openReplica.ts"
 import * as Retention from "./retention.ts"
 import { SlowApply } from "./slowApply.ts"
@@ -87,8 +88,7 @@ const openMachine = Effect.fnUntraced(function*(options: Options, runtime: Runti
   const disk = gate.extendDisk({ bind: binding.bind, reset: binding.reset, position })
   const repair = new SelfRepair(call, health !== undefined)
   const hashes = new RecentHashes(repair.compare)
-  const repaired = hashes.observe(repair.extend(reservations.intercept(slowApply.observe(vacuums.observe(database)))))
-  const gated = gate.extend(repaired)
+  const gated = gate.extend(reservations.intercept(observe(repair.extend(database), [vacuums, slowApply, hashes])))
   const guarded = health?.extend(gated) ?? gated
   // Omit `verify` for an in-memory database, which cannot change without a command.
   const hooks = health && { verify: Effect.isSuccess(repair.compare()) }

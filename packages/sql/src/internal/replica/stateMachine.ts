@@ -126,25 +126,23 @@ export const make = (
       last === undefined ? Effect.map(storedSample(call, position), (found) => void (stored = found)) : Effect.void,
     apply: (commands) =>
       Effect.suspend(() => {
-        const batch = batchOf(commands)
         const before = lastIndex
-        lastIndex = batch.indexes.at(-1)
+        lastIndex = commands.at(-1)?.position.index
         // Bypass the pipeline if the node needs the result now, as it does for a new sample.
-        const isSampled = last === undefined || secondOf(batch.times.at(-1) ?? 0) > last.second
+        const isSampled = last === undefined || secondOf(commands.at(-1)?.now ?? 0) > last.second
         if (pipeline === undefined || isSampled || !commands.every(mayBePipelined)) {
-          return Effect.map(call("apply", batch), (applied) => {
+          return Effect.map(call("apply", batchOf(commands)), (applied) => {
             onApplied(applied)
             return applied.results.map(replyOf)
           })
         }
         if (pipeline.failure !== undefined) return Effect.die(new Error(pipeline.failure))
-        const applied = pipeline.send(batch, onApplied)
-        const replies = batch.indexes.map((_, offset) =>
-          new Pending(Effect.map(applied, ({ results }) => results[offset]), batch.indexes[offset - 1] ?? before)
+        const replies = pipeline.send(commands, onApplied).map((result, offset) =>
+          new Pending(result, commands[offset - 1]?.position.index ?? before)
         )
         if (!pipeline.isFull) return Effect.succeed(replies)
         // The pipeline is full, so wait for this batch. Use no timeout, because the node must outlast a stuck entry.
-        return Effect.as(Effect.provideService(applied, StatementTimeout, Number.POSITIVE_INFINITY), replies)
+        return Effect.as(Effect.provideService(pipeline.drained, StatementTimeout, Number.POSITIVE_INFINITY), replies)
       }).pipe(
         Effect.catchDefect(orRestored(commands.length)),
         // Delay a `VACUUM`, which replaces the file, until any snapshot in flight has opened the file.

@@ -6,7 +6,7 @@
  * at the same log position. A member that cannot would diverge, so each member first reports whether it has the space.
  */
 import type { Raft } from "effect-raft/Raft"
-import type { StateMachine } from "effect-raft/StateMachine"
+import type { Command as Entry } from "effect-raft/StateMachine"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import type { Backend, Failure } from "../client/backend.ts"
@@ -86,20 +86,14 @@ export class Vacuums {
     return ids.filter(isFull)
   })
 
-  observe(machine: StateMachine["Service"]): StateMachine["Service"] {
-    return {
-      ...machine,
-      apply: (commands) => {
-        for (const { payload } of commands) {
-          if (isVacuum(payload)) this.#isSnapshotDue.openUnsafe()
-          const note = decodeNote(payload)
-          if (note === request) {
-            this.#reports.clear()
-            this.#isReportDue.openUnsafe()
-          } else if (note !== undefined) this.#reports.add(note)
-        }
-        return machine.apply(commands)
-      }
+  beforeApply(commands: ReadonlyArray<Entry>): void {
+    for (const { payload } of commands) {
+      if (isVacuum(payload)) this.#isSnapshotDue.openUnsafe()
+      const note = decodeNote(payload)
+      if (note === request) {
+        this.#reports.clear()
+        this.#isReportDue.openUnsafe()
+      } else if (note !== undefined) this.#reports.add(note)
     }
   }
 

@@ -1,7 +1,7 @@
 /** The rules that reject a statement by its SQL, before SQLite compiles it. */
+import { isEmpty } from "../legacy/format1/tokenizer.ts"
 import { scan, tokensOf, unquoted } from "../parsing/scanner.ts"
 import { kindOf, memoize } from "../parsing/statementKind.ts"
-import { isEmpty } from "../parsing/tokenizer.ts"
 import { isTableFromQuery } from "./dateExpressions.ts"
 import { schemaDenial } from "./unsupportedSchema.ts"
 

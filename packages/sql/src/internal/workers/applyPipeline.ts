@@ -6,16 +6,16 @@
  * all earlier calls.
  *
  * On a follower, most commands have no local caller. They are buffered for `maxBufferDelay` or until a local request
- * needs them, because waking the writer takes longer than applying a command.
+ * needs them, and then share one call and one SQLite commit. Each of those costs more than applying a command.
  */
+import type { Command } from "effect-raft/StateMachine"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
-import type { Applied, Batch } from "../database/database.ts"
+import { type Applied, type Batch, batchOf, type Result } from "../database/database.ts"
 import { timeoutIn } from "./statementTimeout.ts"
-import type { CallResponse } from "./worker.ts"
 import { effectOf, type Resume } from "./workerClient.ts"
 
-/** Backpressure limits: the node waits when more bytes or batches than this are in flight. */
+/** Backpressure limits: the node waits when more bytes or Raft batches than this are not applied yet. */
 const [maxBytes, maxBatches] = [4 * 1024 * 1024, 64] as const
 
 /** The maximum time that commands are buffered, in milliseconds. */
@@ -32,10 +32,8 @@ export class Pending {
   }
 }
 
-interface Worker {
-  readonly scheduleFlush: () => void
-  readonly enqueue: <A>(name: string, args: ReadonlyArray<unknown>, resume: Resume<A>) => void
-}
+/** Sends an `apply` call to the writer. */
+type Apply = (batch: Batch, resume: Resume<Applied>) => void
 
 interface Waiter {
   /** The caller's statement timeout, in milliseconds. */
@@ -43,29 +41,46 @@ interface Waiter {
   readonly resume: (applied: Effect.Effect<Applied>) => void
 }
 
-/** A batch that was sent to the writer. */
-interface Sent {
+/** The Raft batches that share one call to the writer. */
+interface Group {
   result: Effect.Effect<Applied> | undefined
   readonly waiters: Set<Waiter>
 }
 
+/** The group that batches can still join. */
+interface Buffered {
+  readonly group: Group
+  readonly commands: Array<Command>
+  batches: number
+  readonly onApplied: (applied: Applied) => void
+}
+
+const resultAt = (applied: Effect.Effect<Applied>, offset: number) =>
+  Effect.map(applied, ({ results }) => results[offset])
+
 export class ApplyPipeline {
-  readonly #worker: Worker
+  readonly #apply: Apply
   readonly #hasBuffered = Latch.makeUnsafe()
+  #buffered: Buffered | undefined
   #bytes = 0
-  readonly #inFlight = new Set<Sent>()
+  #batches = 0
+  readonly #inFlight = new Set<Group>()
   readonly #timeout: number
-  #last: Sent | undefined
+  #last: Group | undefined
   /** The error that stopped the database, such as a full disk. */
   failure: string | undefined
 
-  constructor(worker: Worker, timeout = Number.POSITIVE_INFINITY) {
+  constructor(apply: Apply, timeout = Number.POSITIVE_INFINITY) {
     this.#timeout = timeout
-    this.#worker = worker
+    this.#apply = apply
+  }
+
+  get isEmpty(): boolean {
+    return this.#batches === 0
   }
 
   get isFull(): boolean {
-    return this.#bytes > maxBytes || this.#inFlight.size > maxBatches
+    return this.#bytes > maxBytes || this.#batches > maxBatches
   }
 
   /** Waits until the writer has applied every command sent so far. */
@@ -81,25 +96,47 @@ export class ApplyPipeline {
     yield* this.#hasBuffered.await
     yield* Effect.sleep(maxBufferDelay)
     this.#hasBuffered.closeUnsafe()
-    this.#worker.scheduleFlush()
+    this.flush()
   }))
 
-  /** Queues a batch for the writer, and returns an effect that waits for its result. */
-  send(batch: Batch, onApplied: (applied: Applied) => void): Effect.Effect<Applied> {
-    const sent: Sent = { result: undefined, waiters: new Set() }
-    this.#last = sent
-    this.#bytes += batch.bytes.length
-    this.#inFlight.add(sent)
+  /**
+   * Buffers a batch, and returns for each command an effect that waits for its result. `onApplied` is called once per
+   * group, so every batch must pass the same function.
+   */
+  send(
+    commands: ReadonlyArray<Command>,
+    onApplied: Buffered["onApplied"]
+  ): ReadonlyArray<Effect.Effect<Result | undefined>> {
+    const buffered: Buffered = this.#buffered ??
+      { group: { result: undefined, waiters: new Set() }, commands: [], batches: 0, onApplied }
+    this.#buffered = buffered
+    this.#last = buffered.group
+    buffered.batches++
+    this.#batches++
     this.#hasBuffered.openUnsafe()
-    this.#worker.enqueue("apply", [batch], (response: CallResponse<Applied>) => {
+    const applied = this.#await(buffered.group)
+    return commands.map((command) => {
+      this.#bytes += command.payload.length
+      return resultAt(applied, buffered.commands.push(command) - 1)
+    })
+  }
+
+  /** Sends the buffered commands. It must precede every other call to the writer, which would overtake them. */
+  flush(): void {
+    if (this.#buffered === undefined) return
+    const { batches, commands, group, onApplied } = this.#buffered
+    const batch = batchOf(commands)
+    this.#buffered = undefined
+    this.#inFlight.add(group)
+    this.#apply(batch, (response) => {
       this.#bytes -= batch.bytes.length
-      this.#inFlight.delete(sent)
+      this.#batches -= batches
+      this.#inFlight.delete(group)
       if ("thrown" in response) this.failure ??= response.thrown
       else onApplied(response.value)
-      sent.result = effectOf(response)
-      for (const { resume } of sent.waiters) resume(sent.result)
+      group.result = effectOf(response)
+      for (const { resume } of group.waiters) resume(group.result)
     })
-    return this.#await(sent)
   }
 
   /** Clears `failure`. Call it after the failed database has been replaced. */
@@ -115,14 +152,14 @@ export class ApplyPipeline {
     for (const { resume } of failed) resume(Effect.die(new Error(reason)))
   }
 
-  #await(sent: Sent): Effect.Effect<Applied> {
+  #await(group: Group): Effect.Effect<Applied> {
     return Effect.withFiber((fiber) => {
-      this.#worker.scheduleFlush()
-      return sent.result ?? Effect.callback<Applied>((resume) => {
-        if (sent.result !== undefined) return resume(sent.result)
+      if (group === this.#buffered?.group) this.flush()
+      return group.result ?? Effect.callback<Applied>((resume) => {
+        if (group.result !== undefined) return resume(group.result)
         const waiter = { timeout: timeoutIn(fiber, this.#timeout), resume }
-        sent.waiters.add(waiter)
-        return Effect.sync(() => void sent.waiters.delete(waiter))
+        group.waiters.add(waiter)
+        return Effect.sync(() => void group.waiters.delete(waiter))
       })
     })
   }

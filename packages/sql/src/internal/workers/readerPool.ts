@@ -293,7 +293,7 @@ class Pool {
         resume(resultOf(response, rejectOutcome))
       }
       reader.queries.add(query)
-      query.sent = { reader, id: reader.worker.enqueue("read", [request, this.generation], respond, timeout) }
+      query.sent = { reader, id: reader.worker.send("read", [request, this.generation], respond, timeout) }
     }
     reader.worker.flush()
   }

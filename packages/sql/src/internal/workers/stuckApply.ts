@@ -11,7 +11,7 @@
 import type { SlowEntry, StuckEntries } from "effect-raft/StateMachine"
 import type { Batch } from "../database/database.ts"
 import { maintenanceOf } from "../parsing/maintenance.ts"
-import { encodeV4, tryDecode } from "../protocol/commandCodec.ts"
+import { encodeV4, mayBeSkip, tryDecode } from "../protocol/commandCodec.ts"
 import { unpack } from "../protocol/packedCommands.ts"
 import type { LogCommand } from "../protocol/statement.ts"
 
@@ -30,14 +30,19 @@ const maxSqlLength = 200
 /** The error message of calls made after a stuck entry was abandoned, until the snapshot is restored. */
 export const awaitsRestore = "this node is replacing a stuck entry with a snapshot"
 
+interface Summary {
+  /** The distinct SQL strings of the entry. */
+  readonly statements: ReadonlyArray<string>
+  readonly sql: string
+  readonly isMaintenance: boolean
+}
+
 /** The entry that a call is applying. */
 interface Running {
   readonly call: number
   readonly position: SlowEntry["position"]
-  /** The distinct SQL strings of the entry. */
-  readonly statements: ReadonlyArray<string>
-  readonly sql: string
-  readonly stuckAfter: number
+  readonly bytes: Uint8Array
+  summary?: Summary
   millis: number
   crashes: number
   cause?: string
@@ -67,6 +72,17 @@ const sqlOf = (command: LogCommand | undefined): string => {
   return sql.length > maxSqlLength ? `${sql.slice(0, maxSqlLength)}…` : sql
 }
 
+/** Decodes on demand, because that blocks the event loop, and most slow entries are large and never get stuck. */
+const summaryOf = (running: Running): Summary => {
+  if (running.summary !== undefined) return running.summary
+  const command = tryDecode(running.bytes)
+  return running.summary = {
+    statements: statementsOf(command),
+    sql: sqlOf(command),
+    isMaintenance: isMaintenance(command)
+  }
+}
+
 export class StuckApply implements StuckEntries {
   /** The indexes that each new writer process must skip. */
   readonly skipped: Array<number> = []
@@ -75,7 +91,7 @@ export class StuckApply implements StuckEntries {
   /** A corruption error in an entry up to this index is known to be local, so the writer does not suspend the entry. */
   suspendsAfter = 0
   /** The duration after which an entry is stuck, in milliseconds. */
-  readonly stuckMillis: number
+  readonly #stuckMillis: number
   readonly #worker: Worker
   #last: Running | undefined
   /** Crashes are counted per call, because a batch that runs out of memory may crash in a different entry each time. */
@@ -83,7 +99,7 @@ export class StuckApply implements StuckEntries {
 
   constructor(worker: Worker, statementTimeout: number) {
     this.#worker = worker
-    this.stuckMillis = Math.min(maxStuckMillis, Math.max(minStuckMillis, statementTimeout))
+    this.#stuckMillis = Math.min(maxStuckMillis, Math.max(minStuckMillis, statementTimeout))
   }
 
   /** How long the current entry has delayed everything else, in milliseconds. */
@@ -94,7 +110,8 @@ export class StuckApply implements StuckEntries {
 
   /** The SQL strings of the current entry, if it is stuck. */
   get statements(): ReadonlyArray<string> {
-    return this.millis >= this.stuckMillis ? this.#running?.statements ?? [] : []
+    const running = this.#running
+    return running !== undefined && this.millis >= this.#stuckMillis ? summaryOf(running).statements : []
   }
 
   /** The error message for requests that time out behind the current entry. */
@@ -105,15 +122,24 @@ export class StuckApply implements StuckEntries {
   readonly current = (): SlowEntry | undefined => {
     const running = this.#running
     if (running === undefined) return undefined
-    const { cause, position, sql, stuckAfter } = running
-    const description = cause === undefined ? sql : `${cause}: ${sql}`
-    return { position, description, isStuck: this.millis >= stuckAfter, stuckAfter, mayFinish: cause === undefined }
+    const { cause, position } = running
+    const isStuckAfter = (millis: number) =>
+      millis >= this.#stuckMillis && (millis >= maintenanceMillis || !summaryOf(running).isMaintenance)
+    return {
+      position,
+      get description() {
+        return `${cause === undefined ? "" : `${cause}: `}${summaryOf(running).sql}`
+      },
+      isStuck: isStuckAfter(this.millis),
+      isStuckAfter,
+      mayFinish: cause === undefined
+    }
   }
 
   readonly skipCommand = ({ index, term }: SlowEntry["position"]): Uint8Array => encodeV4({ kind: "skip", index, term })
 
   readonly lookAhead = (payload: Uint8Array): void => {
-    const [running, command] = [this.#running, tryDecode(payload)]
+    const [running, command] = [this.#running, mayBeSkip(payload) ? tryDecode(payload) : undefined]
     if (running === undefined || command === undefined || !("kind" in command) || command.kind !== "skip") return
     if (command.index !== running.position.index || command.term !== running.position.term) return
     this.skipped.push(command.index)
@@ -178,16 +204,6 @@ export class StuckApply implements StuckEntries {
     const offset = batch?.indexes.indexOf(index) ?? -1
     if (batch === undefined || offset < 0 || this.skipped.includes(index)) return undefined
     const position = { term: batch.terms[offset] ?? 0, index }
-    const command = tryDecode(unpack(batch)[offset] ?? new Uint8Array())
-    this.#last = {
-      call,
-      position,
-      statements: statementsOf(command),
-      sql: sqlOf(command),
-      stuckAfter: isMaintenance(command) ? maintenanceMillis : this.stuckMillis,
-      millis: 0,
-      crashes: 0
-    }
-    return this.#last
+    return this.#last = { call, position, bytes: unpack(batch)[offset] ?? new Uint8Array(), millis: 0, crashes: 0 }
   }
 }

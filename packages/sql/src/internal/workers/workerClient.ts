@@ -52,7 +52,6 @@ export class WorkerClient {
   readonly #pending = new Map<number, Pending>()
   #process: WorkerProcess | undefined
   #unsent: Array<CallRequest> = []
-  #isFlushScheduled = false
   #lastId = 0
   #failedStarts = 0
   /** The suspect call that the process is running. */
@@ -82,14 +81,7 @@ export class WorkerClient {
   }
 
   /** Sends a call and returns its ID. */
-  send<A>(name: string, args: ReadonlyArray<unknown>, resume: Resume<A>, timeout?: number): number {
-    const id = this.enqueue(name, args, resume, timeout)
-    this.scheduleFlush()
-    return id
-  }
-
-  /** Buffers a call until the next flush. */
-  enqueue<A>(
+  send<A>(
     name: string,
     args: ReadonlyArray<unknown>,
     resume: Resume<A>,
@@ -105,7 +97,8 @@ export class WorkerClient {
     if (this.#pending.size === 0) this.#process?.keepAlive(true)
     const request = { id, name, args, isRepeatable: timeout !== undefined, isSuspect: false }
     this.#pending.set(id, { request, resume, timeout, replayAllowance })
-    this.#unsent.push(request)
+    // Calls from the same tick share one message. Each message may wake the process, which outlasts most calls.
+    if (this.#unsent.push(request) === 1) queueMicrotask(() => this.flush())
     return id
   }
 
@@ -129,19 +122,8 @@ export class WorkerClient {
     this.#process?.killDuring(id)
   }
 
-  /**
-   * Flushes in a microtask, so that calls from the same tick share one message. Each message may wake the process,
-   * which takes longer than most calls.
-   */
-  scheduleFlush(): void {
-    if (this.#isFlushScheduled || this.#unsent.length === 0) return
-    this.#isFlushScheduled = true
-    queueMicrotask(() => this.flush())
-  }
-
   flush(): void {
     const calls = this.#unsent
-    this.#isFlushScheduled = false
     if (calls.length === 0) return // Optimization: an empty message would wake the process.
     this.#unsent = []
     this.#process?.send(calls)

@@ -113,7 +113,7 @@ export class Writer {
           this.worker.stop({ thrown: "the SQLite process exited while it restored a snapshot" })
         }
         // Make a call even if the node is idle, because the new process reports a damaged file only in a response.
-        if (this.worker.failure === undefined) this.#enqueue("checkFile", [], () => {})
+        if (this.worker.failure === undefined) this.#send("checkFile", [], () => {})
       },
       onCrash: ({ entry, started }, cause, restart) => {
         if (entry === 0) return this.worker.stop({ thrown: `the SQLite process crashed (${cause})` })
@@ -122,15 +122,13 @@ export class Writer {
         fork(Effect.delay(Effect.sync(restart), restartDelay))
       }
     })
-    this.pipeline = new ApplyPipeline({
-      enqueue: (name, args, resume) => this.#enqueue(name, args, resume),
-      scheduleFlush: () => this.worker.scheduleFlush()
-    }, timeout)
+    this.pipeline = new ApplyPipeline((batch, resume) => this.#send("apply", [batch], resume), timeout)
   }
 
   /** Whether the process has applied and reported every command so far. */
   get isSettled(): boolean {
-    return this.#batches.size === 0 && !this.#isRestoring && this.worker.failure === undefined &&
+    return this.pipeline.isEmpty && this.#batches.size === 0 && !this.#isRestoring &&
+      this.worker.failure === undefined &&
       this.pipeline.failure === undefined
   }
 
@@ -178,23 +176,23 @@ export class Writer {
           return resume(Effect.die(new Error("this node is restoring a snapshot")))
         }
         const respond = (response: CallResponse<A>) => resume(effectOf(response))
-        const id = this.#enqueue(name, args, respond, timeout, fiber.getRef(ReplayAllowance))
-        this.worker.scheduleFlush()
+        const id = this.#send(name, args, respond, timeout, fiber.getRef(ReplayAllowance))
         return Effect.sync(() => this.worker.abandon(id))
       })
     )
   }
 
-  #enqueue<A>(
+  #send<A>(
     name: string,
     args: ReadonlyArray<unknown>,
     resume: Resume<A>,
     timeout?: number,
     replayAllowance?: number
   ): number {
+    this.pipeline.flush()
     if (name === "bindToDisk") this.diskId = Number(args[0])
     if (name === "beginRestore") this.#isRestoring = true
-    const id = this.worker.enqueue(
+    const id = this.worker.send(
       name,
       args,
       (response: CallResponse<A>) => {

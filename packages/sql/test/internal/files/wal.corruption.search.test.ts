@@ -10,6 +10,7 @@ import { FileReplaced } from "../../../src/internal/files/fileGuard.ts"
 import { inspectFile, sizeOfFile } from "../../../src/internal/files/inspectFile.ts"
 import { setAside } from "../../../src/internal/files/setAside.ts"
 import * as Wal from "../../../src/internal/files/wal.ts"
+import { WalFile } from "../../../src/internal/files/walFile.ts"
 import { withSource } from "../../../src/internal/transfer/sourceFile.ts"
 import { OneDatabase } from "../../OneDatabase.ts"
 import { temporaryDirectory } from "../../temporaryDirectory.ts"
@@ -267,3 +268,17 @@ it.effect.each(Object.entries(indexDamages))("damage to the WAL index: %s", ([, 
     if (!isRejected(file)) assertConsistent(file)
   })
 })
+
+it.effect("a poll reads the WAL again only after a write to it", () =>
+  forSeeds(1, ({ file, one: { database } }) => {
+    using isIntact = vi.spyOn(WalFile.prototype, "isIntact")
+    for (let poll = 0; poll < 3; poll++) database.pollWal(Infinity)
+    assert.lengthOf(isIntact.mock.calls.filter(([skipped, { total }]) => skipped < total), 1)
+    const changedAt = () => fs.statSync(`${file}-wal`).ctimeMs
+    const before = changedAt()
+    damages.flip(`${file}-wal`, 100)
+    // File times advance in ticks.
+    while (changedAt() === before) fs.utimesSync(`${file}-wal`, 0, 0)
+    assert.throws(() => database.pollWal(Infinity), FileReplaced)
+    database.close()
+  }))

@@ -3,17 +3,18 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Stream } from "effect"
 import { RecentHashes } from "../../../src/internal/operator/recentHashes.ts"
 import { encodeV2, scanEnd } from "../../../src/internal/protocol/commandCodec.ts"
+import { observe } from "../../../src/internal/replica/observers.ts"
 
 const member = () => {
   const hashes = new RecentHashes(() => Effect.void)
   let [index, reply]: [number, unknown] = [4, undefined]
-  const machine = hashes.observe({
+  const machine = observe({
     apply: () => Effect.succeed([reply]),
     read: () => Effect.void,
     snapshot: Effect.succeed(Stream.empty),
     restore: () => Effect.void,
     repair: { discard: Effect.void }
-  })
+  }, [hashes])
   const range = (hash: string | undefined, maxBytes = 1, id = "key") =>
     Effect.suspend(() => {
       reply = hash === undefined ? { alreadyApplied: true } : { resultSets: [{ rows: [[hash], []] }] }

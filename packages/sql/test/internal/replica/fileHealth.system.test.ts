@@ -46,7 +46,7 @@ const withStuckWriter = Effect.fnUntraced(function*(check: Effect.Effect<undefin
     damage: undefined,
     diskId: 0,
     onResponse: undefined,
-    pipeline: new ApplyPipeline({ enqueue: () => 0, scheduleFlush: ignore }, 1000),
+    pipeline: new ApplyPipeline(ignore, 1000),
     whyBlocked: () => "an entry is stuck"
   }
   const file = join(yield* temporaryDirectory, "app.db")

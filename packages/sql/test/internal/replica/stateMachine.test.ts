@@ -5,6 +5,9 @@ import { assert, it } from "@effect/vitest"
 import { Clock, Effect, Fiber, Stream } from "effect"
 import { StateMachine } from "effect-raft"
 import * as Text from "effect-raft/shared/Text"
+import { TestClock } from "effect/testing"
+import { vi } from "vitest"
+import { SqliteConnection } from "../../../src/internal/database/connection/sqliteConnection.ts"
 import { Database } from "../../../src/internal/database/database.ts"
 import { MemoryStore } from "../../../src/internal/database/memoryStore.ts"
 import { encode } from "../../../src/internal/protocol/commandCodec.ts"
@@ -50,16 +53,15 @@ it.effect("a pipelined node reports the same samples as an unpipelined node", ()
     const database = new Database(new MemoryStore())
     let late: Array<() => void> = []
     const finish = Effect.sync(() => {
+      pipeline.flush()
       for (const work of late) work()
       late = []
     })
     const inThread = Calls.inThread(database)
     const call: typeof inThread = (name, ...args) => Effect.andThen(finish, inThread(name, ...args))
-    const pipeline = new ApplyPipeline({
-      scheduleFlush: () => {},
-      enqueue: (_, [batch], resume) =>
-        void late.push(() => resume({ id: 0, value: database.apply(batch as never) } as never))
-    })
+    const pipeline = new ApplyPipeline((batch, resume) =>
+      void late.push(() => resume({ id: 0, value: database.apply(batch) }))
+    )
     const machine = machineOf(call, pipeline)
 
     const stateOf = ({ keep }: typeof machine) => [...keep?.()?.bytes() ?? []].map(Text.decode)
@@ -69,7 +71,7 @@ it.effect("a pipelined node reports the same samples as an unpipelined node", ()
       const commands = [{ position: { term: 1, index: offset + 1 }, payload, now }]
       for (const each of [other, machine]) yield* each.apply(commands)
       assert.deepStrictEqual(stateOf(machine), stateOf(other))
-      waits.push(late.length === 0)
+      waits.push(pipeline.isEmpty)
     }
     // The first command of each second takes a new sample, so it is not pipelined.
     assert.deepStrictEqual(waits, [true, false, false, true, false, true])
@@ -78,10 +80,7 @@ it.effect("a pipelined node reports the same samples as an unpipelined node", ()
 it.effect("invalid commands bypass the pipeline, and there is no sample directly after a restore", () =>
   Effect.gen(function*() {
     const call = Calls.inThread(new Database(new MemoryStore()))
-    const pipeline = new ApplyPipeline({
-      scheduleFlush: () => {},
-      enqueue: () => assert.fail("the command must not be pipelined")
-    })
+    const pipeline = new ApplyPipeline(() => assert.fail("the command must not be pipelined"))
     const replaced: Array<string> = []
     const machine = Machine.make(
       { call, pipeline, onReplaced: () => void replaced.push("database") },
@@ -104,11 +103,9 @@ it.effect("invalid commands bypass the pipeline, and there is no sample directly
 it.effect("a Pending reply has its predecessor's index, and the first command after a restore is not pipelined", () =>
   Effect.gen(function*() {
     const database = new Database(new MemoryStore())
-    const call = Calls.inThread(database)
-    const pipeline = new ApplyPipeline({
-      scheduleFlush: () => {},
-      enqueue: (_, [batch], resume) => resume({ id: 0, value: database.apply(batch as never) } as never)
-    })
+    const inThread = Calls.inThread(database)
+    const call: typeof inThread = (name, ...args) => Effect.andThen(pipeline.drained, inThread(name, ...args))
+    const pipeline = new ApplyPipeline((batch, resume) => resume({ id: 0, value: database.apply(batch) }))
     const machine = Machine.make({ call, pipeline, onReplaced: () => {} }, () => {})
     const apply = (...indexes: ReadonlyArray<number>) =>
       Effect.map(
@@ -128,15 +125,37 @@ it.effect("a Pending reply has its predecessor's index, and the first command af
     assert.deepStrictEqual(yield* apply(10), ["after 9"])
   }))
 
+it.effect("at 400 lone inserts per second, a follower makes at most 0.15 SQLite commits per insert", () =>
+  Effect.gen(function*() {
+    const database = new Database(new MemoryStore())
+    const pipeline = new ApplyPipeline((batch, resume) => resume({ id: 0, value: database.apply(batch) }))
+    const inThread = Calls.inThread(database)
+    const call: typeof inThread = (name, ...args) => Effect.andThen(pipeline.drained, inThread(name, ...args))
+    const machine = Machine.make({ call, pipeline, onReplaced: () => {} }, () => {})
+    const apply = (index: number, sql: string) =>
+      machine.apply([{ position: { term: 1, index }, payload: encode(command(request(sql))), now: 2.5 * index }])
+    yield* Effect.forkChild(pipeline.run)
+    yield* apply(1, "CREATE TABLE t (n)")
+    const control = vi.spyOn(SqliteConnection.prototype, "control")
+    yield* Effect.addFinalizer(() => Effect.sync(() => control.mockRestore()))
+    for (let index = 2; index < 802; index++) {
+      yield* apply(index, "INSERT INTO t VALUES (1)")
+      yield* TestClock.adjust(2.5)
+    }
+    yield* TestClock.adjust(20)
+    assert.deepEqual(database.read(request("SELECT count(*) AS n FROM t")), { rows: [{ n: 800 }] })
+    const commits = control.mock.calls.filter(([sql]) => sql === "COMMIT").length
+    assert.isAtMost(commits / 800, 0.15)
+    assert.isAtLeast(commits, 2000 / 25)
+  }).pipe(Effect.scoped))
+
 it.effect("apply waits while the pipeline is full, and dies after the database has failed", () =>
   Effect.gen(function*() {
     const database = new Database(new MemoryStore())
     const late: Array<() => void> = []
-    const pipeline = new ApplyPipeline({
-      scheduleFlush: () => {},
-      enqueue: (_, [batch], resume) =>
-        void late.push(() => resume({ id: 0, value: database.apply(batch as never) } as never))
-    })
+    const pipeline = new ApplyPipeline((batch, resume) =>
+      void late.push(() => resume({ id: 0, value: database.apply(batch) }))
+    )
     const machine = Machine.make({ call: Calls.inThread(database), pipeline, onReplaced: () => {} }, () => {})
     let index = 0
     const apply = Effect.suspend(() =>

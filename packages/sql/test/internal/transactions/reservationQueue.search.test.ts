@@ -8,6 +8,7 @@ import { Unknown } from "effect-raft/RaftError"
 import { type Command, make as makeMachine } from "effect-raft/StateMachine"
 import { SqlClient } from "effect/sql"
 import { TestClock } from "effect/testing"
+import { observe } from "../../../src/internal/replica/observers.ts"
 import { SlowApply } from "../../../src/internal/replica/slowApply.ts"
 import { ReservationQueue } from "../../../src/internal/transactions/reservationQueue.ts"
 import { memberLayer } from "../../memberLayer.ts"
@@ -100,10 +101,10 @@ describe("a reservation", () => {
 it.effect("a write that times out during a slow apply gets its reply, and a lost write stays unknown", () =>
   Effect.gen(function*() {
     const slow = new SlowApply(yield* Clock.Clock)
-    const machine = slow.observe({
+    const machine = observe({
       ...makeMachine({ apply: () => {}, read: () => {}, snapshot: () => new Uint8Array(), restore: () => {} }),
       apply: (commands) => Effect.delay(Effect.succeed(commands.map(({ payload }) => payload[0])), 20_000)
-    })
+    }, [slow])
     const commandOf = (byte: number): Command => ({ position: { term: 1, index: byte }, payload: Uint8Array.of(byte) })
     // The commands are applied after they have been proposed.
     yield* Effect.forkChild(Effect.delay(Effect.forEach([1, 2], (byte) => machine.apply([commandOf(byte)])), 10))
@@ -130,10 +131,10 @@ it.effect("a VACUUM that times out does not get the reply of the previous one", 
 it.effect("a lost command does not get the reply of an equal one that was already being applied", () =>
   Effect.gen(function*() {
     const slow = new SlowApply(yield* Clock.Clock)
-    const machine = slow.observe({
+    const machine = observe({
       ...makeMachine({ apply: () => {}, read: () => {}, snapshot: () => new Uint8Array(), restore: () => {} }),
       apply: () => Effect.delay(Effect.succeed(["earlier"]), 20_000)
-    })
+    }, [slow])
     const payload = Uint8Array.of(1)
     yield* Effect.forkChild(machine.apply([{ position: { term: 1, index: 1 }, payload }]), { startImmediately: true })
     const propose = slow.extend(() => Effect.delay(Effect.fail(new Unknown({ position: undefined })), 5000), 5000)
@@ -192,10 +193,10 @@ describe("on a partitioned node", () => {
 it.effect("a write that is overdue in a stuck entry is not promised to take effect", () =>
   Effect.gen(function*() {
     const slow = new SlowApply(yield* Clock.Clock)
-    const machine = slow.observe({
+    const machine = observe({
       ...makeMachine({ apply: () => {}, read: () => {}, snapshot: () => new Uint8Array(), restore: () => {} }),
       apply: () => Effect.never
-    })
+    }, [slow])
     yield* Effect.forkChild(machine.apply([]))
     const committed = Effect.fail(new Unknown({ position: undefined, reason: "will take effect" }))
     const propose = slow.extend(() => Effect.delay(committed, 5000), 5000, Effect.succeed(true))

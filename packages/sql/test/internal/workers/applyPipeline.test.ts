@@ -2,33 +2,23 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Exit } from "effect"
 import { TestClock } from "effect/testing"
-import type { Applied, Batch } from "../../../src/internal/database/database.ts"
+import type { Applied } from "../../../src/internal/database/database.ts"
 import { ApplyPipeline } from "../../../src/internal/workers/applyPipeline.ts"
 
-const batchOf = (size: number): Batch => ({
-  terms: [1],
-  indexes: [1],
-  times: [0],
-  ends: [size],
-  bytes: new Uint8Array(size)
-})
-const applied: Applied = { results: [], tables: [], sampled: undefined }
-
-/** A fake worker that runs its buffered calls on each flush. */
-const make = (response: { value: Applied } | { thrown: string } = { value: applied }) => {
-  let waiting: Array<() => void> = []
+/** A fake writer whose result for a command names its index. */
+const make = (failure?: { thrown: string }) => {
   const counts = { done: 0, flushes: 0 }
   const received: Array<Applied> = []
-  const pipeline = new ApplyPipeline({
-    enqueue: (_name, _args, resume) => waiting.push(() => resume({ id: 0, ...response } as never)),
-    scheduleFlush: () => {
-      counts.flushes++
-      counts.done += waiting.length
-      for (const response of waiting) response()
-      waiting = []
-    }
+  const pipeline = new ApplyPipeline(({ indexes }, resume) => {
+    counts.flushes++
+    counts.done += indexes.length
+    const results = indexes.map((index) => ({ conflict: `${index}` }))
+    resume({ id: 0, ...failure ?? { value: { results, tables: [], sampled: undefined } } })
   })
-  const send = (size = 1) => pipeline.send(batchOf(size), (applied) => void received.push(applied))
+  let index = 0
+  const onApplied = (applied: Applied) => void received.push(applied)
+  const send = (size = 1) =>
+    pipeline.send([{ position: { term: 1, index: ++index }, payload: new Uint8Array(size) }], onApplied)[0]!
   return { counts, received, pipeline, send }
 }
 
@@ -51,14 +41,16 @@ it.effect("commands are flushed immediately if a caller or a query waits for the
   Effect.gen(function*() {
     const { counts, received, pipeline, send } = make()
     yield* pipeline.drained
-    const [, second] = [send(), send()]
-    yield* second
+    const [first, second] = [send(), send()]
+    assert.isFalse(pipeline.isEmpty)
+    assert.deepStrictEqual([yield* second, yield* first], [{ conflict: "2" }, { conflict: "1" }])
+    assert.isTrue(pipeline.isEmpty)
     assert.strictEqual(counts.done, 2)
     const third = send()
     yield* pipeline.drained
     assert.strictEqual(counts.done, 3)
-    assert.strictEqual(yield* third, applied)
-    assert.lengthOf(received, 3)
+    assert.deepStrictEqual(yield* third, { conflict: "3" })
+    assert.lengthOf(received, 2)
   }))
 
 it.effect.each<[string, number, number]>([

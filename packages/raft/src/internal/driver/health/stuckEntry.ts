@@ -115,12 +115,13 @@ const isAge = Schema.is(Schema.Struct({ index: Schema.Natural, millis: Schema.Na
 const ageCounter = (record: Options["record"]) => {
   const stored = record.read("slowEntry")
   let age = isAge(stored) ? stored : { index: 0, millis: 0, isStuck: false }
-  return ({ isStuck, position: { index }, stuckAfter = Infinity }: SlowEntry): boolean => {
+  return ({ isStuck, isStuckAfter, position: { index } }: SlowEntry): boolean => {
     // After a restart, earlier entries can run again.
     if (index < age.index) return isStuck
     if (index === age.index && age.isStuck) return true
     const millis = (index === age.index ? age.millis : 0) + pollInterval
-    age = { index, millis, isStuck: isStuck || millis > stuckAfter }
+    // The entry may have started just before its first poll.
+    age = { index, millis, isStuck: isStuck || isStuckAfter?.(millis - pollInterval) === true }
     if (age.isStuck || millis % 1000 === 0) record.write({ slowEntry: age })
     return age.isStuck
   }

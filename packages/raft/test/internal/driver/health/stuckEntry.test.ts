@@ -11,7 +11,13 @@ it.effect("a slow entry's time adds up over restarts, and its alarm is logged as
   const record = new OperatorStore({ storage: {}, kept: undefined })
   const isStuckAfter = Effect.fnUntraced(function*(index: number, millis: number) {
     const alarms = new Alarms({ record, clock: yield* Clock.Clock, id: "n1" })
-    const entry = { position: { term: 1, index }, description: "", isStuck: false, stuckAfter: 8000, mayFinish: true }
+    const entry = {
+      position: { term: 1, index },
+      description: "",
+      isStuck: false,
+      isStuckAfter: (age: number) => age >= 8000,
+      mayFinish: true
+    }
     const monitor = yield* Effect.forkChild(StuckEntry.run({
       stuck: { current: () => entry, skipCommand: () => new Uint8Array(), lookAhead: () => {} },
       alarms,

@@ -74,6 +74,8 @@ export class SqliteConnection {
   #schemaVersion: Value | undefined
   #timeAndSeed = new TimeAndSeed(internalRequest)
   readonly #prepared = { log: new Map<string, PreparedStatement>(), query: new Map<string, PreparedStatement>() }
+  /** The total length of the SQL in each cache, unless that cache is empty. */
+  readonly #preparedLength = { log: 0, query: 0 }
   readonly #controls = new Map<string, StatementSync>()
   #source: Source = "node"
   #denial: string | undefined
@@ -511,9 +513,9 @@ export class SqliteConnection {
       return made
     }
     if (isExplained || !isCached) return made
-    let { length } = sql
-    for (const each of cache.keys()) length += each.length
+    const length = this.#preparedLength[source] + sql.length
     if (cache.size >= maxPrepared || length > maxPreparedLength) cache.clear()
+    this.#preparedLength[source] = cache.size === 0 ? sql.length : length
     cache.set(sql, made)
     return made
   }

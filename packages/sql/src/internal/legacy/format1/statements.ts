@@ -1,10 +1,10 @@
 /** How format version 1 classifies, rejects and runs statements. */
 import { afterWith, kinds, memoize, type StatementKind } from "../../parsing/statementKind.ts"
-import { isEmpty, tokenize } from "../../parsing/tokenizer.ts"
 import type { Connection } from "../../semantics/atomicWrite.ts"
 import { emptyDenial, explainDenial } from "../../semantics/textRules.ts"
 import { clockDenial } from "../../semantics/unsupportedSchema.ts"
 import { dependsOnTime } from "./timeDependentSchema.ts"
+import { isEmpty, tokenize } from "./tokenizer.ts"
 
 /** Pragmas that are stored in the database. A value may follow `=` or be in parentheses. */
 const isStored = /^(?:application_id|encoding|user_version)$/

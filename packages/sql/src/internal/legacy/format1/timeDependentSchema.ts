@@ -2,7 +2,7 @@
  * Format version 1's detection of time-dependent indexes, generated columns and `CHECK` constraints. Old log entries
  * depend on its exact results. Version 2 uses `semantics/dateExpressions.ts`.
  */
-import { tokenize } from "../../parsing/tokenizer.ts"
+import { tokenize } from "./tokenizer.ts"
 
 const isTime = /^(?:date|datetime|time|julianday|unixepoch|strftime|timediff)$/
 
