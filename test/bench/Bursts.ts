@@ -3,7 +3,7 @@
  * shared machine can be twice as slow a minute later, and interleaving spreads that evenly.
  *
  * A load generator reads one line per burst, `<work> <callers> <milliseconds>`, and responds with a `Load` as a JSON
- * line.
+ * line. A SQL load generator also responds to `count <query>`, with the query's result as `operations`.
  */
 import * as CpuTime from "./CpuTime.ts"
 import type { Load } from "./nodes/Load.ts"

@@ -20,7 +20,7 @@ export interface OutputLine {
   readonly text: string
 }
 
-const ids = ["1", "2", "3"]
+export const ids = ["1", "2", "3"]
 
 /** The exit code of an effect-raft process that was stopped by a signal. */
 const stoppedBySignal = 130

@@ -18,9 +18,14 @@ export const programOf = (name: string): string => join(programs, name)
 /** The build timeout, including downloads. */
 const buildTimeout = 600_000
 
+/** Builds with Debian's Go libraries, whose versions match its C libraries. */
+const debianGo = ["env", "GO111MODULE=off", "GOPATH=/usr/share/gocode", "CGO_LDFLAGS_ALLOW=-Wl,-z,now", "go"] as const
+
+/** The first of these files that a peer has selects its build command. */
 const builders: Readonly<Record<string, (program: string) => readonly [string, ...ReadonlyArray<string>]>> = {
   "main.c": (program) => ["cc", "-O2", "-o", program, "main.c", "-lraft", "-luv"],
   "go.mod": (program) => ["go", "build", "-o", program, "."],
+  "main.go": (program) => [...debianGo, "build", "-tags", "libsqlite3", "-o", program, "."],
   "Cargo.toml": () => ["cargo", "build", "--release", "--locked", "--target-dir", cache]
 }
 
@@ -42,5 +47,5 @@ const compile = (folder: string, program: string): string | undefined => {
   const [command, ...args] = builder(program)
   const { error, status, stderr } = spawnSync(command, args, { cwd: folder, encoding: "utf8", timeout: buildTimeout })
   if (error !== undefined) return `cannot run ${command}: ${error.message}`
-  return status === 0 ? undefined : `${command} failed: ${stderr.trim().split("\n").slice(-3).join(" ")}`
+  return status === 0 ? undefined : `the build failed: ${stderr.trim().split("\n").slice(-3).join(" ")}`
 }

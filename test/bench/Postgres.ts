@@ -1,12 +1,12 @@
-/** A temporary PostgreSQL server on loopback, with default settings and a new database. */
+/** A temporary PostgreSQL server on loopback, with default settings, a new database and optional standbys. */
 import { Effect } from "effect"
 import { spawnSync } from "node:child_process"
 import { chmodSync, existsSync, globSync, mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { delimiter, join } from "node:path"
+import { setTimeout as sleep } from "node:timers/promises"
 import { freePorts } from "../freePorts.ts"
 import * as Program from "./Program.ts"
-import { untilListening } from "./Readiness.ts"
 
 /** Debian does not put the server on the PATH. */
 const folders = (): ReadonlyArray<string> => [
@@ -14,11 +14,13 @@ const folders = (): ReadonlyArray<string> => [
   ...globSync("/usr/lib/postgresql/*/bin").sort().reverse()
 ]
 
+const needed = ["initdb", "postgres", "pg_basebackup", "psql"]
+
 const programs = (): string | undefined =>
-  folders().find((folder) => ["initdb", "postgres"].every((name) => existsSync(join(folder, name))))
+  folders().find((folder) => needed.every((name) => existsSync(join(folder, name))))
 
 export const unavailableReason = (): string | undefined =>
-  programs() === undefined ? "`initdb` and `postgres` are not installed" : undefined
+  programs() === undefined ? `It needs Debian's \`postgresql\`: no folder has ${needed.join(", ")}.` : undefined
 
 /** PostgreSQL does not run as root. */
 const asUser = (program: string, args: ReadonlyArray<string>): Program.Command =>
@@ -26,28 +28,59 @@ const asUser = (program: string, args: ReadonlyArray<string>): Program.Command =
     ? { program: "setpriv", args: ["--reuid=nobody", "--regid=nogroup", "--clear-groups", program, ...args] }
     : { program, args }
 
-const create = (folder: string, data: string): void => {
-  const { args, program } = asUser(join(programs() ?? "", "initdb"), ["-D", data, "-U", "bench", "-A", "trust"])
-  const { status, stderr } = spawnSync(program, args, { cwd: folder, encoding: "utf8" })
-  if (status !== 0) throw new Error(`initdb failed: ${stderr}`)
+const command = (name: string, args: ReadonlyArray<string>) => asUser(join(programs() ?? "", name), args)
+
+const attempt = ({ args, program }: Program.Command) => spawnSync(program, args, { cwd: tmpdir(), encoding: "utf8" })
+
+const run = (name: string, args: ReadonlyArray<string>): void => {
+  const { status, stderr } = attempt(command(name, args))
+  if (status !== 0) throw new Error(`${name} failed: ${stderr}`)
 }
 
-/** Calls `body` with the database URL and the server's process ID. */
-export const use = async <A>(body: (url: string, pid: number) => Promise<A>): Promise<A> => {
-  const folder = mkdtempSync(join(tmpdir(), "effect-raft-postgres-"))
-  const data = join(folder, "data")
-  // The server's user must be able to write here.
-  chmodSync(folder, 0o777)
-  create(folder, data)
-  const [port = 0] = await Effect.runPromise(freePorts(1))
+const start = (data: string, port: number, isReplicated: boolean): Program.Program => {
   const settings = ["listen_addresses=127.0.0.1", "unix_socket_directories=", `port=${port}`]
-  const args = ["-D", data, ...settings.flatMap((setting) => ["-c", setting])]
-  const server = Program.start(asUser(join(programs() ?? "", "postgres"), args), () => {})
+  if (isReplicated) settings.push("synchronous_standby_names=ANY 1 (*)", "wal_keep_size=1GB")
+  return Program.start(command("postgres", ["-D", data, ...settings.flatMap((setting) => ["-c", setting])]), () => {})
+}
+
+/** Waits until the primary serves queries and has `count` synchronous standbys, for at most about 30 seconds. */
+const untilStandbys = async (url: string, count: number, servers: ReadonlyArray<Program.Program>): Promise<void> => {
+  const query = "SELECT count(*) FROM pg_stat_replication WHERE sync_state = 'quorum' AND state = 'streaming'"
+  for (let tries = 0; tries < 150; tries++) {
+    if (attempt(command("psql", ["-XAtc", query, url])).stdout.trim() === String(count)) return
+    await sleep(200)
+  }
+  const diagnostics = servers.map((server) => server.diagnostics()).join("\n")
+  throw new Error(`PostgreSQL is not running with ${count} standbys. ${diagnostics}`)
+}
+
+/** Calls `body` with the primary's URL and the servers' process IDs. A commit waits for the fsync of one standby. */
+export const use = async <A>(
+  standbys: number,
+  body: (url: string, pids: ReadonlyArray<number>) => Promise<A>
+): Promise<A> => {
+  const [primary = 0, ...others] = await Effect.runPromise(freePorts(1 + standbys))
+  const url = `postgres://bench@127.0.0.1:${primary}/postgres`
+  const folder = mkdtempSync(join(tmpdir(), "effect-raft-postgres-"))
+  const dataOf = (port: number) => join(folder, String(port))
+  const servers: Array<Program.Program> = []
   try {
-    await untilListening(port)
-    return await body(`postgres://bench@127.0.0.1:${port}/postgres`, server.child.pid ?? 0)
+    // The servers' user must be able to write here.
+    chmodSync(folder, 0o777)
+    run("initdb", ["-D", dataOf(primary), "-U", "bench", "-A", "trust"])
+    servers.push(start(dataOf(primary), primary, standbys > 0))
+    await untilStandbys(url, 0, servers)
+    for (const port of others) {
+      run("pg_basebackup", ["-d", url, "-D", dataOf(port), "--write-recovery-conf", "--checkpoint=fast"])
+      servers.push(start(dataOf(port), port, true))
+    }
+    await untilStandbys(url, standbys, servers)
+    const result = await body(url, servers.map(({ child }) => child.pid ?? 0))
+    // A standby that stopped would have saved CPU time.
+    await untilStandbys(url, standbys, servers)
+    return result
   } finally {
-    await Program.stop(server)
+    for (const server of servers) await Program.stop(server)
     rmSync(folder, { recursive: true, force: true })
   }
 }

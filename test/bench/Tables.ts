@@ -15,9 +15,10 @@ import { restart } from "./tables/restart.ts"
 import { snapshot } from "./tables/snapshot.ts"
 import { sql, sqlReads } from "./tables/sql.ts"
 import { stores } from "./tables/stores.ts"
+import { zones } from "./tables/zones.ts"
 
 /** The tables of `docs/performance.md`. */
-const forUsers = [durable, reads, failover, clients, sql, sqlReads, stores, snapshot, recovery, memory]
+const forUsers = [durable, reads, failover, clients, sql, zones, sqlReads, stores, snapshot, recovery, memory]
 
 /** The tables that locate a cost inside the library. */
 const forContributors = [engine, forwarding, remoteCpu, http, bundleSize, growth, restart]

@@ -1,20 +1,26 @@
 import { FileStorage } from "@effect-raft/storage"
-import { assert, describe, it } from "@effect/vitest"
+import { assert, describe, expect, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { Entries } from "effect-raft"
+import { existsSync } from "node:fs"
 import { mkdtemp, readFile, rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { DatabaseSync } from "node:sqlite"
 import * as LogCheck from "./LogCheck.ts"
+import * as SqlSchema from "./nodes/sqlSchema.ts"
 import * as Report from "./Report.ts"
 import * as Soak from "./Soak.ts"
+import * as SqlCheck from "./SqlCheck.ts"
 import { ours, ratios, type Sample } from "./Statistics.ts"
 import { published } from "./Tables.ts"
 
 const docs = join(import.meta.dirname, "../../docs")
 
 describe("the performance page", () => {
-  const all = () => Report.records(join(docs, "performance"), published)
+  // A new table reaches the page when all tables are next recorded.
+  const recorded = published.filter((table) => existsSync(join(docs, "performance", `${table}.json`)))
+  const all = () => Report.records(join(docs, "performance"), recorded)
 
   it("matches the recorded results", async () => {
     assert.strictEqual(await readFile(join(docs, "performance.md"), "utf8"), Report.print(all()))
@@ -47,6 +53,37 @@ describe("a soak test", () => {
   it("tolerates early growth, but reports growth in the last third", () => {
     assert.deepStrictEqual(Soak.grown(minutes((minute) => Math.min(150, 100 + 20 * minute))), [])
     assert.strictEqual(Soak.grown(minutes((minute) => 100 + 20 * minute)).length, 1)
+  })
+})
+
+describe("SQL verification after a run", () => {
+  /** Verifies a subject that acknowledges one call, and has stored `writes`. */
+  const verify = (work: string, writes: string) => {
+    const database = new DatabaseSync(":memory:")
+    database.exec([...SqlSchema.sqlite, writes].join(";"))
+    const respond = (line: string) =>
+      line.startsWith("count ")
+        ? database.prepare(`SELECT (${line.replace("count ", "")}) AS operations`).get()
+        : { all: 1 }
+    const subject = { processes: [], request: (line: string) => Promise.resolve(JSON.stringify(respond(line))) }
+    return SqlCheck.after(({ request }) => request(`${work} 1 1`, work), subject).finally(() => database.close())
+  }
+
+  it.each(Object.entries({
+    inserts: ["INSERT INTO items DEFAULT VALUES"],
+    transfers: [
+      "UPDATE accounts SET balance = balance + 1, credits = credits + 1 WHERE id = 1",
+      "UPDATE accounts SET balance = balance - 1 WHERE id = 2"
+    ],
+    orders: [
+      "INSERT INTO orders (account, total) VALUES (1, 203)",
+      "UPDATE products SET sold = sold + 1 WHERE id IN (1, 2)",
+      "INSERT INTO lines (parent, product) VALUES (1, 1), (1, 2)"
+    ]
+  }))("fails for %s that are incomplete or doubled", async (work, writes) => {
+    await verify(work, writes.join(";"))
+    await expect(verify(work, writes.slice(0, -1).join(";"))).rejects.toThrow("acknowledged")
+    await expect(verify(work, [...writes, ...writes].join(";"))).rejects.toThrow("acknowledged")
   })
 })
 

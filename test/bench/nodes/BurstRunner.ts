@@ -7,12 +7,18 @@ import * as Load from "./Load.ts"
 /** Signals to the benchmark runner that this process accepts burst requests. */
 export const signalReady = Console.log(JSON.stringify({ isReady: true }))
 
-/** Serves burst requests until stdin ends. `works` maps each workload to one call. */
-export const serve = <E, R>(works: Readonly<Record<string, Effect.Effect<unknown, E, R>>>) =>
+/** Serves requests until stdin ends. `works` maps each workload to one call, and `count` runs a query. */
+export const serve = <E, R>(
+  works: Readonly<Record<string, Effect.Effect<unknown, E, R>>>,
+  count?: (query: string) => Effect.Effect<number, E, R>
+) =>
   Stream.runForEach(
     Stream.orDie(Stream.fromAsyncIterable(createInterface({ input: process.stdin }), (error) => error)),
     Effect.fnUntraced(function*(line) {
       const [work = "", callers, milliseconds, profile] = line.split(" ")
+      if (work === "count" && count !== undefined) {
+        return yield* Console.log(JSON.stringify({ operations: yield* count(line.slice("count ".length)) }))
+      }
       const call = works[work] ?? (yield* Effect.die(new Error(`unknown workload ${work}`)))
       const run = Load.run(Number(callers), Number(milliseconds), call)
       const [load, hottest] = profile === undefined ? [yield* run, undefined] : yield* Profile.during(run)

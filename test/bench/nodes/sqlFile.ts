@@ -5,17 +5,12 @@
  */
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
-import { randomAccount } from "./sqlWorkload.ts"
+import { randomAccount, sqlite } from "./sqlSchema.ts"
 
 const [directory = "", milliseconds] = process.argv.slice(2)
 
 const database = new DatabaseSync(join(directory, "plain.db"))
-database.exec(`
-  PRAGMA journal_mode = WAL;
-  PRAGMA synchronous = FULL;
-  CREATE TABLE items (id INTEGER PRIMARY KEY, name TEXT, amount INTEGER);
-  CREATE TABLE accounts (id INTEGER PRIMARY KEY, balance INTEGER);
-  WITH RECURSIVE n(i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM n WHERE i < 999) INSERT INTO accounts SELECT i, 100 FROM n`)
+database.exec(["PRAGMA journal_mode = WAL", "PRAGMA synchronous = FULL", ...sqlite].join(";"))
 const insert = database.prepare("INSERT INTO items (name, amount) VALUES ('an item', ?)")
 const select = database.prepare("SELECT balance FROM accounts WHERE id = ?")
 const update = database.prepare("UPDATE accounts SET balance = balance + ? WHERE id = ?")
@@ -29,7 +24,7 @@ const transfer = () => {
   database.exec("COMMIT")
 }
 
-for (const [name, work] of [["inserts", () => insert.run(randomAccount())], ["transactions", transfer]] as const) {
+for (const [name, work] of [["inserts", () => insert.run(randomAccount())], ["transfers", transfer]] as const) {
   const [start, before] = [performance.now(), process.cpuUsage()]
   let count = 0
   for (; performance.now() < start + Number(milliseconds); count++) work()

@@ -5,11 +5,16 @@
  */
 import { PgClient } from "@effect/sql-pg"
 import { Effect, Redacted } from "effect"
+import * as Orders from "./sqlOrders.ts"
+import * as SqlSchema from "./sqlSchema.ts"
 import * as Work from "./sqlWorkload.ts"
 
 const [url = ""] = process.argv.slice(2)
 
-const database = PgClient.layer({ url: Redacted.make(url), maxConnections: 64 })
+// Connections stay open while the other subjects are measured.
+const database = PgClient.layer({ url: Redacted.make(url), maxConnections: 64, idleTimeout: "1 hour" })
 
-await Effect.runPromise(Effect.provide(Work.serve, database))
+const program = Effect.andThen(Work.prepare(SqlSchema.postgres), Effect.flatMap(Orders.postgres, Work.serve))
+
+await Effect.runPromise(Effect.provide(program, database))
 process.exit()

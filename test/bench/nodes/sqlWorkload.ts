@@ -1,23 +1,16 @@
-/** The SQL workloads: inserts, transactions that read one row and update two, and queries. */
+/** The SQL workloads: inserts, transfers that read one row and update two, orders, and queries. */
 import * as Sql from "@effect-raft/sql"
-import { Array as Arr, Effect } from "effect"
+import { Effect } from "effect"
 import { SqlClient, type SqlError } from "effect/sql"
 import * as BurstRunner from "./BurstRunner.ts"
+import { accounts, randomAccount } from "./sqlSchema.ts"
 
-const accounts = 1000
-
-const prepare = Effect.gen(function*() {
+/** Creates the tables, and signals readiness. */
+export const prepare = Effect.fnUntraced(function*(statements: ReadonlyArray<string>) {
   const sql = yield* SqlClient.SqlClient
-  const id = sql.onDialectOrElse({
-    pg: () => sql.literal("BIGSERIAL PRIMARY KEY"),
-    orElse: () => sql.literal("INTEGER PRIMARY KEY")
-  })
-  yield* sql`CREATE TABLE items (id ${id}, name TEXT, amount INTEGER)`
-  yield* sql`CREATE TABLE accounts (id INTEGER PRIMARY KEY, balance INTEGER)`
-  yield* sql`INSERT INTO accounts ${sql.insert(Arr.makeBy(accounts, (id) => ({ id, balance: 100 })))}`
+  for (const statement of statements) yield* sql.unsafe(statement)
+  yield* BurstRunner.signalReady
 })
-
-export const randomAccount = (): number => Math.floor(Math.random() * accounts)
 
 const insert = (sql: SqlClient.SqlClient) =>
   sql`INSERT INTO items (name, amount) VALUES ('an item', ${randomAccount()})`
@@ -25,9 +18,11 @@ const insert = (sql: SqlClient.SqlClient) =>
 const transfer = (sql: SqlClient.SqlClient) =>
   sql.withTransaction(Effect.gen(function*() {
     const [from, to] = [randomAccount(), randomAccount()]
-    const [row] = yield* sql<{ balance: number }>`SELECT balance FROM accounts WHERE id = ${from}`
+    // Without the lock, READ COMMITTED loses updates.
+    const lock = sql.literal(sql.onDialectOrElse({ pg: () => " FOR UPDATE", orElse: () => "" }))
+    const [row] = yield* sql<{ balance: number }>`SELECT balance FROM accounts WHERE id = ${from}${lock}`
     yield* sql`UPDATE accounts SET balance = ${(row?.balance ?? 0) - 1} WHERE id = ${from}`
-    yield* sql`UPDATE accounts SET balance = balance + 1 WHERE id = ${to}`
+    yield* sql`UPDATE accounts SET balance = balance + 1, credits = credits + 1 WHERE id = ${to}`
   }))
 
 const point = (sql: SqlClient.SqlClient) =>
@@ -49,17 +44,17 @@ const mix = (sql: SqlClient.SqlClient) =>
  */
 const isDeadlock = ({ reason }: SqlError.SqlError): boolean => reason._tag === "DeadlockError"
 
-export const serve = Effect.gen(function*() {
+export const serve = Effect.fnUntraced(function*<E>(orders: Effect.Effect<void, E>) {
   const sql = yield* SqlClient.SqlClient
-  yield* prepare
-  yield* BurstRunner.signalReady
-  yield* BurstRunner.serve({
+  const count = (query: string) => Effect.map(sql.unsafe(query).values, ([row]) => Number(row?.[0]))
+  yield* BurstRunner.serve<E | SqlError.SqlError, never>({
+    orders,
     inserts: Effect.suspend(() => insert(sql)),
-    transactions: Effect.retry(transfer(sql), { while: isDeadlock }),
+    transfers: Effect.retry(transfer(sql), { while: isDeadlock }),
     "point-queries": point(sql),
     "lease-point-queries": Effect.provideService(point(sql), Sql.Consistency, { consistency: "lease" }),
     "stale-point-queries": Effect.provideService(point(sql), Sql.Consistency, { consistency: "stale" }),
     "100-row-queries": range(sql),
     "90%-reads": mix(sql)
-  })
+  }, count)
 })

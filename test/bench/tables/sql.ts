@@ -1,25 +1,27 @@
-/** Replicated SQLite on three nodes, compared with PostgreSQL and plain SQLite. */
+/** Replicated SQLite on three nodes, compared with PostgreSQL, dqlite and plain SQLite. */
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import * as Bursts from "../Bursts.ts"
 import * as Cluster from "../Cluster.ts"
+import * as SqlSchema from "../nodes/sqlSchema.ts"
+import * as Peers from "../Peers.ts"
 import * as Postgres from "../Postgres.ts"
 import * as Program from "../Program.ts"
+import * as SqlCheck from "../SqlCheck.ts"
 import { ours } from "../Statistics.ts"
-import type { Measured, Options, Table } from "../Table.ts"
+import type { Measured, Options, Subject, Table } from "../Table.ts"
 
-const postgres = "PostgreSQL"
-
-const workloads = ["inserts", "transactions"]
+/** The numbers of callers of each workload. */
+const workloads = Object.entries({ inserts: [1, 16, 64], transfers: [1, 16, 64], orders: [1, 16] })
 
 const plan = ({ isQuick }: Options): Bursts.Plan => ({
   // A single caller takes different code paths, because it waits for sleeping threads.
-  warmUps: workloads.flatMap((work) => [
-    { work, callers: 64, calls: isQuick ? 5000 : 15_000 },
-    { work, callers: 1, seconds: isQuick ? 2 : 10 }
+  warmUps: workloads.flatMap(([work, counts]) => [
+    { work, callers: Math.max(...counts), seconds: isQuick ? 1 : 8 },
+    { work, callers: 1, seconds: isQuick ? 0.5 : 5 }
   ]),
-  stages: workloads.flatMap((work) => [1, 16, 64].map((callers) => ({ work, callers }))),
+  stages: workloads.flatMap(([work, counts]) => counts.map((callers) => ({ work, callers }))),
   bursts: isQuick ? 2 : 6,
   length: 500,
   figures: (totals) =>
@@ -40,11 +42,44 @@ const readPlan = (options: Options): Bursts.Plan => ({
   stages: readStages
 })
 
-const enterOurs: Bursts.Enter = ({ nodes }, body) =>
-  Cluster.enter((nodeArgs) => Program.node(join(nodes, "sql.ts"), nodeArgs), body)
+const replicatedSqlite: Subject = {
+  name: ours,
+  settings: "`Sql.layer`, `FileStorage` and `TcpTransport`, all defaults",
+  enter: ({ nodes }, body) =>
+    Cluster.enter(
+      (nodeArgs) => Program.node(join(nodes, "sql.ts"), nodeArgs),
+      (subject, cluster) => SqlCheck.after(body, subject, Cluster.ids.map((id) => (line) => cluster.request(id, line)))
+    )
+}
 
-const enterPostgres: Bursts.Enter = ({ nodes }, body) =>
-  Postgres.use((url, server) => Bursts.callers(Program.node(join(nodes, "sqlPostgres.ts"), [url]), [server], body))
+const postgres = (name: string, standbys: number, copies: string): Subject => ({
+  name,
+  settings: `Debian's server package and \`@effect/sql-pg\` with 64 open connections; ${copies}`,
+  prepare: () => Promise.resolve(Postgres.unavailableReason()),
+  enter: ({ nodes }, body) =>
+    Postgres.use(standbys, (url, servers) => {
+      const callers = Program.node(join(nodes, "sqlPostgres.ts"), [url])
+      return Bursts.callers(callers, servers, (subject) => SqlCheck.after(body, subject))
+    })
+})
+
+const singlePostgres = postgres("single PostgreSQL", 0, "one copy, all defaults")
+
+const dqlite: Subject = {
+  name: "dqlite",
+  settings: "Debian's package, three voters. It allows one writer, so Go callers in the leader's process share one "
+    + "connection. They use prepared statements and no ORM",
+  prepare: async () => {
+    const failure = await Peers.build("dqlite")
+    return failure &&
+      `It needs Go, and Debian's \`libdqlite-dev\` and \`golang-github-canonical-go-dqlite-dev\`: ${failure}`
+  },
+  enter: (_, body) =>
+    Cluster.enter(
+      (nodeArgs) => ({ program: Peers.programOf("dqlite"), args: [...nodeArgs, ...SqlSchema.sqlite] }),
+      (subject) => SqlCheck.after(body, subject)
+    )
+}
 
 const measureFile = async ({ isQuick, nodes }: Options): Promise<Measured> => {
   const directory = mkdtempSync(join(tmpdir(), "effect-raft-bench-"))
@@ -60,23 +95,19 @@ export const sql: Table = {
   name: "sql",
   title: "Replicated SQLite",
   conditions: (options) =>
-    "Three processes on loopback TCP, with the callers in the leader's process. A transaction reads one of 1,000 rows and "
-    + "updates two. In effect-raft, transactions are serializable and fsynced by a quorum. PostgreSQL has one copy, "
-    + `and its transactions are READ COMMITTED. ${Bursts.describe(plan(options))}`,
+    "Three processes on loopback TCP, with the callers in the leader's process. A transfer reads one of 1,000 accounts and "
+    + "updates two. An order is a Drizzle transaction: it reads an account and two of 10,000 products, inserts a row, "
+    + "inserts two lines with that row's generated key, and updates the products. In effect-raft and dqlite, transactions "
+    + "are serializable and fsynced by a quorum. PostgreSQL's are READ COMMITTED, its transfers read `FOR UPDATE`, and "
+    + `its callers have their own process. ${Bursts.describe(plan(options))} After each round, the rows of each `
+    + "effect-raft member, of PostgreSQL's primary and of dqlite's leader are checked against the acknowledged calls.",
   rounds: { full: 3, quick: 1 },
   plan,
   contestants: [
-    {
-      name: ours,
-      settings: "`Sql.layer`, `FileStorage` and `TcpTransport`, all defaults",
-      enter: enterOurs
-    },
-    {
-      name: postgres,
-      settings: "Debian's server package and `@effect/sql-pg`, all defaults, 64 connections",
-      prepare: () => Promise.resolve(Postgres.unavailableReason()),
-      enter: enterPostgres
-    },
+    replicatedSqlite,
+    postgres("replicated PostgreSQL", 2, "a commit waits for the fsync of one of two synchronous standbys"),
+    dqlite,
+    singlePostgres,
     {
       name: "plain SQLite",
       settings: "`node:sqlite` without Effect, `synchronous = FULL`: one copy, one caller, measured after the others",
@@ -94,5 +125,5 @@ export const sqlReads: Table = {
     + `one consistency level. ${Bursts.describe(readPlan(options))}`,
   rounds: { full: 3, quick: 1 },
   plan: readPlan,
-  contestants: sql.contestants.slice(0, 2)
+  contestants: [replicatedSqlite, singlePostgres]
 }

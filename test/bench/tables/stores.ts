@@ -62,7 +62,7 @@ export const stores: Table = {
       name: postgres,
       settings: "Debian's server package and `@effect/sql-pg`, all defaults",
       prepare: () => Promise.resolve(Postgres.unavailableReason()),
-      enter: (options, body) => Postgres.use((url, server) => enter([url], [server])(options, body))
+      enter: (options, body) => Postgres.use(0, (url, servers) => enter([url], servers)(options, body))
     }
   ]
 }
