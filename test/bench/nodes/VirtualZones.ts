@@ -1,26 +1,18 @@
 /** Three nodes in one process and in virtual time. Only round trips, fsyncs and timers take time. */
-import { Context, Effect, Fiber, Layer, Random, type Scope } from "effect"
+import * as Simulation from "@effect-raft/testing/Simulation"
+import { Context, Effect, Layer, type Scope } from "effect"
 import { MemoryNetwork, MemoryStorage, Raft, Storage, Transport } from "effect-raft"
-import { TestClock } from "effect/testing"
-import { setImmediate } from "node:timers/promises"
 
 /** In milliseconds. */
 export const roundTrip = 2
 export const fsync = 5
-const timeLimit = 120_000
 
-/** Runs a program. Time advances by a millisecond whenever no fiber and no promise can continue. */
-export const simulate = <A, E>(program: Effect.Effect<A, E, Scope.Scope>): Promise<A> =>
-  Effect.gen(function*() {
-    const fiber = yield* Effect.forkChild(Effect.scoped(program))
-    for (let now = 0; fiber.pollUnsafe() === undefined; now++) {
-      if (now > timeLimit) return yield* Effect.die(new Error(`not finished after ${timeLimit} ms of virtual time`))
-      do yield* Effect.promise(() => setImmediate())
-      while (process.getActiveResourcesInfo().includes("Immediate"))
-      yield* TestClock.adjust(1)
-    }
-    return yield* Fiber.join(fiber)
-  }).pipe(Random.withSeed(1), Effect.provide(TestClock.layer()), Effect.runPromise)
+/** Runs a program. Fibers are rarely preempted, as with Effect's own scheduler. */
+export const simulate = <A, E>(program: Effect.Effect<A, E, Scope.Scope>): A => {
+  const { ending } = Simulation.run(program, { seed: 1, maxOperations: 4096, maxSteps: 10_000_000 })
+  if (ending._tag !== "Done") throw new Error(`the simulation ended with ${ending._tag}`)
+  return Effect.runSync(ending.exit)
+}
 
 /** One fsync for each batch of writes, as in `FileStorage`. */
 const storage = Layer.effect(

@@ -72,8 +72,5 @@ const jobs = Effect.gen(function*() {
   return [rate]
 })
 
-console.log(
-  JSON.stringify({
-    results: await (work === "jobs" ? VirtualZones.simulate(jobs) : VirtualZones.simulate(transactions))
-  })
-)
+const results = work === "jobs" ? VirtualZones.simulate(jobs) : VirtualZones.simulate(transactions)
+console.log(JSON.stringify({ results }))
