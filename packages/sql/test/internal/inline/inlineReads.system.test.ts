@@ -192,10 +192,10 @@ describe("a member", () => {
       const query = sql`SELECT * FROM t WHERE id = ${1}`
       yield* warm(query)
       // The writer gets each batch twice, as if its process had exited after the commit.
-      const { enqueue } = WorkerClient.prototype
-      vi.spyOn(WorkerClient.prototype, "enqueue").mockImplementation(function(this: WorkerClient, ...call) {
-        if (call[0] === "apply") enqueue.call(this, call[0], call[1], () => {})
-        return enqueue.apply(this, call)
+      const { send } = WorkerClient.prototype
+      vi.spyOn(WorkerClient.prototype, "send").mockImplementation(function(this: WorkerClient, ...call) {
+        if (call[0] === "apply") send.call(this, call[0], call[1], () => {})
+        return send.apply(this, call)
       })
       yield* Effect.ignore(sql`ALTER TABLE t DROP COLUMN body`)
       assert.deepStrictEqual(yield* query, [{ id: 1, name: "n1", owner: 1, tail: 1 }])
