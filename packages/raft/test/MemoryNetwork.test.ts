@@ -273,6 +273,18 @@ describe("layers", () => {
 })
 
 describe("a client", () => {
+  it.effect("must dial again after a node has restarted", () =>
+    Effect.gen(function*() {
+      const network = MemoryNetwork.make()
+      const client = yield* network.join({ ...self("c"), isClient: true }, () => {})
+      const [start, dial] = [network.join(self("a"), () => {}), client.dial!({ address: "a" })]
+      yield* Effect.scoped(Effect.andThen(start, dial))
+      yield* start
+      assert.isFalse(client.notes?.send("a", Uint8Array.of(1)))
+      yield* dial
+      assert.isTrue(client.notes?.send("a", Uint8Array.of(1)))
+    }))
+
   it.effect("exchanges side-channel messages with the nodes it lists, but no Raft messages", () =>
     Effect.gen(function*() {
       const network = MemoryNetwork.make()

@@ -39,6 +39,8 @@ export class Participant {
   /** Forks an effect in the node's scope, so that it never runs after the node has left. */
   readonly fork: (effect: Effect.Effect<void>) => unknown
   members: ReadonlySet<NodeId> = new Set()
+  /** The nodes that a client has dialled. Unlike `members`, they are not reconnected. */
+  readonly dialled = new Set<NodeId>()
   /** Every node that this node has connected to, with its latest metadata. */
   readonly peers = new Map<NodeId, Peer>()
   readonly connected = new Map<NodeId, Link>()
@@ -93,8 +95,14 @@ export class Participant {
     if (!other.isClient) this.peers.set(other.id, peerOf(other, other.handshake.past))
   }
 
+  wants(other: Participant): boolean {
+    return this.members.has(other.id) || this.dialled.has(other.id)
+  }
+
   disconnect(id: NodeId): void {
-    this.connected.get(id)?.other.connected.delete(this.id)
+    const other = this.connected.get(id)?.other
+    other?.connected.delete(this.id)
+    other?.dialled.delete(this.id)
     this.connected.delete(id)
   }
 
