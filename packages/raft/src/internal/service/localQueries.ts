@@ -12,6 +12,8 @@ export interface QueryRequest {
 export interface QueryResult {
   readonly revision: number
   readonly value: unknown
+  /** The applied index at which it was computed. Unlike a revision, it is comparable between members. */
+  readonly asOf?: number
   /** The value of the query's selector, if it has one. */
   readonly selected?: unknown
 }

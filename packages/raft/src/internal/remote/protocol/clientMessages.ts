@@ -77,6 +77,8 @@ const RunQueries = Schema.Struct({
   maxAge: Schema.optionalKey(Natural),
   /** The hash of the client's current result. The member responds once the result of `see` differs. */
   unlike: Schema.optionalKey(Schema.String),
+  /** The applied index of that result. A result that is not newer is no update. Members before 0.6.0 ignore it. */
+  asOf: Schema.optionalKey(Natural),
   speaks: Speaks,
   knows: Knows
 })
@@ -102,7 +104,7 @@ const AwaitChanges = Schema.Struct({
 
 /**
  * Several long polls in one request. The member responds once any of them has an update, or after `wait` milliseconds.
- * A new request with the same `poll` ends the previous request. Older members do not support this request type.
+ * A new request with the same `poll` ends the previous request.
  */
 const AwaitAny = Schema.Struct({
   any: Schema.Array(Schema.Union([RunQueries, AwaitChanges])).check(Schema.isMaxLength(maxCalls)),
@@ -197,6 +199,8 @@ const updateFields = {
   outcomes: Schema.optionalKey(Schema.Array(Outcome)),
   /** The hash of a watched query's result. */
   hash: Schema.optionalKey(Schema.String),
+  /** The applied index at which that result was computed. */
+  asOf: Schema.optionalKey(Natural),
   changes: Schema.optionalKey(Schema.Array(Change)),
   /** `changes` is complete up to this position. */
   at: Schema.optionalKey(Place)

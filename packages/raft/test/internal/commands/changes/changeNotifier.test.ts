@@ -27,11 +27,10 @@ it.effect("a change is found after many changes of another service", () =>
     })))
     const runs = [{ start: 1, term: 1 }]
     feed.applied({ first: 1, last: 1000, runs, due: undefined, commands, replies: [], bytes: 1000 }, [])
-    const skipped: Array<number> = []
     const read: ChangeStream.Source["read"] = ({ at }) => at.index === 1000 ? { _tag: "Due", at, now: 0 } : undefined
-    const { changes } = yield* ChangeStream.next({ feed, read }, undefined, ({ index }) => skipped.push(index))
+    const { changes } = yield* ChangeStream.next({ feed, read }, undefined)
     assert.deepStrictEqual(changes.map(({ at }) => at.index), [1000])
-    assert.deepStrictEqual(skipped, [256, 512, 768])
+    assert.strictEqual(ChangeStream.read({ feed, read: () => undefined }, undefined).at?.index, 1000)
   }))
 
 it.effect("a consumer receives Missed when a snapshot has replaced changes", () =>

@@ -220,10 +220,6 @@ describe("a client", () => {
         const { send, failover } = make(() => ({ not: "understood", ...(detail !== undefined && { detail }) }))
         assert.deepInclude(yield* send(), { isCertain: true })
         assert.strictEqual(failover.unreachable()?.detail, expected)
-        // Members of older versions do not support this request, and its sender has a fallback.
-        const polling = yield* Effect.forkChild(failover.request({ any: [], poll: "p", wait: 0 }, 5000))
-        yield* TestClock.adjust("5 seconds")
-        assert.property(yield* Fiber.join(polling), "response")
       }
     }))
 

@@ -160,6 +160,8 @@ it.effect("a poll leaves a silent member once a command has failed there", () =>
     const totals = yield* startWatches(1)
     const { id } = yield* cluster.leader.run(Raft.Raft.use(({ status }) => status))
     yield* Effect.sleep(5500)
+    // A long delay makes split votes likely, and the command would time out before an election succeeds.
+    yield* cluster.network.change({ delay: [1, 1] })
     yield* cluster.node(id).pause
     yield* Effect.delay(Counter.use(({ Add }) => Add()), "4 seconds")
     yield* Effect.sleep(1000)

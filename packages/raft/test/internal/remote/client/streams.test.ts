@@ -28,7 +28,7 @@ class Counter extends Replicated.Service<Counter>()("app/Counter", {
 }
 
 /** A single-node cluster, and a client whose open requests are observable. */
-const start = Effect.fnUntraced(function*(isOlder: boolean) {
+const start = Effect.fnUntraced(function*() {
   const node = Counter.layer({ id: "n1", bootstrap: { members: [{ id: "n1", address: "" }] } }).pipe(
     Layer.provide(MemoryStorage.layer),
     Layer.provide(MemoryNetwork.layerTransport),
@@ -38,17 +38,12 @@ const start = Effect.fnUntraced(function*(isOlder: boolean) {
   const answer = (request: string) =>
     Effect.provideService(Replicated.answer(request), Raft, Context.get(context, Raft))
   const open: Array<string> = []
-  // The response to the first single-stream request is lost.
-  const lost = isOlder ? [failureOf("n1", "Absent", "the connection was lost", false)] : []
   const endpoints: Endpoints = {
     members: () => ["n1"],
     request: (_, request) =>
       Effect.suspend((): ReturnType<Endpoints["request"]> => {
-        const isUnknown = isOlder && "any" in (readRequest(request) ?? {})
         open.push(request)
-        if (isUnknown) return Effect.succeed(write({ not: "understood", seen: 1 }))
-        const failure = lost.pop()
-        return failure === undefined ? answer(request) : Effect.succeed(failure)
+        return answer(request)
       }).pipe(Effect.ensuring(Effect.sync(() => void open.splice(open.indexOf(request), 1))))
   }
   const client = (yield* Client.make(endpoints, 5000))(Registry.find(Counter))
@@ -79,7 +74,7 @@ const awaitOpen = Effect.fnUntraced(function*(open: ReadonlyArray<string>, expec
 describe("the streams of a remote client", () => {
   it.effect("share one request", () =>
     Effect.gen(function*() {
-      const { counter, received, open } = yield* start(false)
+      const { counter, received, open } = yield* start()
       assert.deepStrictEqual(received.splice(0), [0, true])
       yield* awaitOpen(open, [3])
       yield* settle(counter.Add({ amount: 2 }))
@@ -93,7 +88,7 @@ describe("the streams of a remote client", () => {
 
   it.effect("are polled only while they have a consumer", () =>
     Effect.gen(function*() {
-      const { counter, open, total } = yield* start(false)
+      const { counter, open, total } = yield* start()
       yield* Fiber.interrupt(total)
       yield* settle(counter.Add({ amount: 0 }))
       yield* TestClock.adjust(100)
@@ -151,39 +146,33 @@ describe("the streams of a remote client", () => {
       // After each failed poll, the client also tries a query on both members.
       assert.isBelow(requests, 50)
     }))
-
-  it.effect("use one request each with a member of an older version", () =>
-    Effect.gen(function*() {
-      const { counter, received, open } = yield* start(true)
-      yield* settle(counter.Add({ amount: 1 }))
-      yield* TestClock.adjust(100)
-      assert.sameDeepMembers(received, [0, true, 1, false, "Applied"])
-      yield* awaitOpen(open, [1, 1, 1])
-    }))
 })
 
 describe("a member that clients watch", () => {
   it.effect("completes a long poll when the same client sends another one", () =>
     Effect.gen(function*() {
-      const { answer } = yield* start(false)
+      const { answer } = yield* start()
       const request = write({ any: [{ tell: "app/Counter", wait: 10_000 }], poll: "p", wait: 10_000 })
       const first = yield* Effect.forkChild(answer(request), { startImmediately: true })
       yield* TestClock.adjust(100)
       assert.isUndefined(first.pollUnsafe())
       yield* Effect.forkChild(answer(request), { startImmediately: true })
       yield* TestClock.adjust(100)
-      assert.deepStrictEqual(readResponse(yield* Fiber.join(first))?.any, [])
+      assert.deepStrictEqual(readResponse(yield* Fiber.join(first))?.any?.map(([, { changes }]) => changes), [[]])
     }))
 
   it.effect("delivers the updates of the other streams even if it cannot serve one", () =>
     Effect.gen(function*() {
-      const { answer } = yield* start(false)
+      const { answer } = yield* start()
       const any = [
         { tell: "app/Later", wait: 10_000 },
         { see: ["app/Counter", "Total", {}], unlike: "", seen: 0, wait: 10_000 }
       ] as const
       const response = readResponse(yield* settle(answer(write({ any, poll: "p", wait: 10_000 }))))
-      assert.deepStrictEqual(response?.any?.map(([index, { outcomes }]) => [index, outcomes]), [[1, [{ ok: 0 }]]])
+      assert.deepStrictEqual(response?.any?.map(([index, { outcomes }]) => [index, outcomes]), [
+        [0, [{ died: "this member has no query app/Later.changes" }]],
+        [1, [{ ok: 0 }]]
+      ])
       assert.isUndefined(response?.not)
     }))
 })

@@ -20,15 +20,15 @@ class Counter extends Replicated.Service<Counter>()("app/Counter", {
 }) {}
 
 /** A member that has applied five entries and whose state is 7. */
-const make = (runQuery: (feed: ChangeNotifier) => unknown = () => 7) => {
+const make = (runQuery: (feed: ChangeNotifier) => unknown = () => 7, isLeaderless = false) => {
   const described = Registry.find(Counter)
   const feed = new ChangeNotifier()
   const rerun: Rerun = (_query, last) => {
     const revision = feed.version
     return last.revision === revision ? last : { revision, value: runQuery(feed) }
   }
-  const read = (query: unknown, bound?: { readonly maxAge?: unknown }) =>
-    bound?.maxAge === 0
+  const read = (query: unknown, bound?: { readonly consistency?: unknown; readonly maxAge?: unknown }) =>
+    bound?.maxAge === 0 || (isLeaderless && bound?.consistency !== "stale")
       ? Effect.fail(new NotLeader({ leader: "n2" }))
       : Effect.sync(() => query instanceof RerunBatch ? query.run(rerun) : assert.fail())
   const options: LongPollHandler.Options = {
@@ -43,7 +43,7 @@ const make = (runQuery: (feed: ChangeNotifier) => unknown = () => 7) => {
     }]])
   }
   const watch = (fields: object) =>
-    LongPollHandler.nextResult(options, { see: ["app/Counter", "Total", {}], seen: 0, wait: 1000, ...fields }, 1000)
+    LongPollHandler.one(options, { see: ["app/Counter", "Total", {}], seen: 0, wait: 1000, ...fields }, 1000)
   const poll = Effect.forkChild(
     LongPollHandler.any(options, { any: [{ tell: "app/Counter", wait: 1000 }], poll: "p", wait: 1000 }, 1000),
     { startImmediately: true }
@@ -52,13 +52,45 @@ const make = (runQuery: (feed: ChangeNotifier) => unknown = () => 7) => {
 }
 
 describe("a member that serves watches", () => {
-  it.effect("turns away clients that have seen a newer state", () =>
+  it.effect("needs a read index only for a first result, or if the client has seen a newer state", () =>
     Effect.gen(function*() {
-      const { watch } = make()
+      const { watch } = make(undefined, true)
       assert.deepInclude(yield* watch({ unlike: "", seen: 5, consistency: "stale" }), { outcomes: [{ ok: 7 }] })
-      assert.deepInclude(yield* watch({ unlike: "", seen: 6, consistency: "stale" }), { not: "now" })
-      // With another consistency level, the read waits until the state has caught up.
-      assert.deepInclude(yield* watch({ unlike: "", seen: 6 }), { outcomes: [{ ok: 7 }] })
+      assert.deepInclude(yield* watch({ unlike: "x", seen: 5 }), { outcomes: [{ ok: 7 }] })
+      assert.deepInclude(yield* watch({ unlike: "", seen: 6, consistency: "stale" }), { not: "leader" })
+      assert.deepInclude(yield* watch({ unlike: "", seen: 5 }), { not: "leader" })
+      assert.deepInclude(yield* watch({ unlike: "", seen: 5, consistency: "stale", maxAge: 0 }), { not: "leader" })
+      assert.deepInclude(yield* watch({ unlike: "x", seen: 0 }), { not: "leader" })
+    }))
+
+  it.effect("takes a read index if its state is too old for a watch's bound", () =>
+    Effect.gen(function*() {
+      assert.deepInclude(yield* make().watch({ unlike: "", consistency: "stale", maxAge: 0 }), {
+        outcomes: [{ ok: 7 }]
+      })
+    }))
+
+  it.effect("reports the position of a quiet change stream with the update of a watch", () =>
+    Effect.gen(function*() {
+      const { options } = make()
+      const see = { see: ["app/Counter", "Total", {}], unlike: "", seen: 5, wait: 1000 } as const
+      const { any } = yield* LongPollHandler.any(options, { any: [{ tell: "app/Counter", wait: 1000 }, see] }, 1000)
+      assert.deepStrictEqual(any?.[0], [0, { changes: [], at: { origin: 0, term: 0, index: 0 } }])
+    }))
+
+  it.effect("sends a change even if it restores a result that the client was spared", () =>
+    Effect.gen(function*() {
+      const { options } = make()
+      const { feed } = options
+      const rerun: Rerun = () => ({ revision: feed.version, asOf: 5, value: 7 })
+      const read = (query: unknown) => Effect.sync(() => query instanceof RerunBatch ? query.run(rerun) : assert.fail())
+      const watches = new WatchScheduler({ feed, read })
+      const see = { see: ["app/Counter", "Total", {}], unlike: "x", asOf: 5, seen: 5, wait: 1000 } as const
+      const poll = yield* Effect.forkChild(LongPollHandler.one({ ...options, watches }, see, 1000))
+      yield* TestClock.adjust(100)
+      assert.isUndefined(poll.pollUnsafe())
+      feed.restored({ term: 1, index: 5 }, [])
+      assert.deepInclude(yield* Fiber.join(poll), { outcomes: [{ ok: 7 }] })
     }))
 
   it.effect("reports why a query has no result", () =>
@@ -89,7 +121,7 @@ describe("a member that serves watches", () => {
       const read = (query: unknown) => Effect.sync(() => query instanceof RerunBatch ? query.run(rerun) : assert.fail())
       const watches = new WatchScheduler({ feed: options.feed, read })
       const request = (unlike: string) =>
-        LongPollHandler.nextResult(
+        LongPollHandler.one(
           { ...options, watches },
           { see: ["app/Counter", "Total", {}], seen: 0, wait: 9, unlike },
           9
@@ -115,7 +147,7 @@ describe("a member that serves watches", () => {
     Effect.gen(function*() {
       let total = 7
       const { watch } = make((feed) => {
-        feed.restored({ term: 1, index: 6 }, [])
+        if (total === 7) feed.restored({ term: 1, index: 6 }, [])
         return total++
       })
       const { hash } = yield* watch({ unlike: "" })
@@ -179,19 +211,12 @@ describe("a member that serves watches", () => {
       assert.strictEqual(runs, 19)
     }))
 
-  it.effect("turns away clients when it stops, and clients of a service that it does not run", () =>
+  it.effect("turns away clients when it stops", () =>
     Effect.gen(function*() {
       const { options } = make()
-      const next = (tell: string) => LongPollHandler.changes(options, { tell, wait: 1000 }, 1000)
+      const next = (tell: string) => LongPollHandler.one(options, { tell, wait: 1000 }, 1000)
       options.feed.stop(new Fatal({ reason: "Stopped", cause: undefined }))
       assert.deepStrictEqual(yield* next("app/Counter"), { not: "now" })
-      assert.deepStrictEqual(yield* next("app/Later"), { not: "now", pause: 1000 })
-      const any = [{ tell: "app/Later", wait: 1000 }]
-      const responses = yield* Effect.forkChild(LongPollHandler.any(options, { any, poll: "p", wait: 1000 }, 1000), {
-        startImmediately: true
-      })
-      yield* TestClock.adjust(1010)
-      assert.deepStrictEqual(yield* Fiber.join(responses), { any: [], not: "now" })
     }))
 
   it.effect("holds only the latest request of each client, and releases it afterwards", () =>
@@ -226,13 +251,3 @@ it("selects all small updates and the leading large ones, and keeps their order 
   const selected = fittingUpdates(["a", large, large, large, large, "b"])
   assert.deepStrictEqual(selected.map(({ length }) => length), [1, 400_000, 400_000, 1])
 })
-
-it.effect("a poll reports that a watch needs the leader, although another watch has an update first", () =>
-  Effect.gen(function*() {
-    const watch = { see: ["app/Counter", "Total", {}], unlike: "", seen: 0, wait: 1000 } as const
-    const any = [watch, { ...watch, consistency: "stale", maxAge: 0 }] as const
-    const fiber = yield* Effect.forkChild(LongPollHandler.any(make().options, { any, poll: "p", wait: 1000 }, 1000))
-    yield* TestClock.adjust(10)
-    const response = yield* Fiber.join(fiber)
-    assert.deepStrictEqual([response.any?.length, response.not], [1, "leader"])
-  }))

@@ -1,0 +1,147 @@
+/** The streams of one poll. Each decides what its client must receive. */
+import type { Index } from "../../../engine/data/LogPosition.ts"
+import { messageOf } from "../../primitives/defects.ts"
+import type { QueryRequest } from "../../service/localQueries.ts"
+import * as ChangeStream from "../../service/watch/changeStream.ts"
+import type { PolledQuery, VersionedResult } from "../../service/watch/watchScheduler.ts"
+import type { AwaitChanges, RunQueries, Update } from "../protocol/clientMessages.ts"
+import { hashOf } from "../protocol/resultHash.ts"
+import { queryOf, type ServedService } from "./queryHandler.ts"
+import type { SentResults } from "./sentResults.ts"
+
+export interface Options {
+  readonly sent: SentResults
+  readonly applied: () => Index
+  readonly services: ReadonlyMap<string, ServedService>
+}
+
+export interface PolledStream {
+  /** What the response carries for this stream. */
+  readonly update: Update | undefined
+  /** Whether the update ends the poll. */
+  readonly hasNews: boolean
+}
+
+const died = (defect: unknown): Update => ({ outcomes: [{ died: messageOf(defect) }] })
+
+export class Watch implements PolledStream, PolledQuery {
+  readonly request: QueryRequest
+  readonly isFirst: boolean
+  update: Update | undefined
+  shared: VersionedResult | undefined
+  readonly #options: Options
+  readonly #client: RunQueries
+  readonly #encode: Encode
+  #firstRevision: number | undefined
+
+  constructor(options: Options, client: RunQueries) {
+    const { encode, query } = queryOf(options.services, client.see)
+    this.request = { ...query, key: JSON.stringify(client.see) }
+    this.isFirst = client.unlike === ""
+    this.#options = options
+    this.#client = client
+    this.#encode = encode
+  }
+
+  get hasNews(): boolean {
+    return this.update !== undefined
+  }
+
+  onResult(result: VersionedResult): void {
+    const { asOf, revision } = result
+    const { hash, ok } = encodeOnce(result, this.#encode)
+    this.#firstRevision ??= revision
+    this.shared = hash === this.#client.unlike ? result : undefined
+    if (this.shared !== undefined || this.#isSameState(result)) return
+    this.#options.sent.add(this.request, revision, hash)
+    this.update = { outcomes: [{ ok }], hash, ...(asOf !== undefined && { asOf }) }
+  }
+
+  onDefect(defect: unknown): void {
+    this.update = died(defect)
+  }
+
+  /** Whether the client's result comes from the same state, so that only time has made it differ. */
+  #isSameState({ asOf = Number.POSITIVE_INFINITY, revision }: VersionedResult): boolean {
+    const { applied, sent } = this.#options
+    const { asOf: known = -1, unlike } = this.#client
+    // A repair changes the revision, but not the index. After a restore from backup, the client's index can be ahead.
+    return sent.has(this.request, revision, unlike) ||
+      (revision === this.#firstRevision && asOf <= known && known <= applied())
+  }
+}
+
+/** A change stream. It reports its position even without changes, or the change buffer would evict that position. */
+export class Cursor implements PolledStream {
+  update: Update
+  hasNews = false
+  readonly #service: ServedService
+  readonly #source: ChangeStream.Source
+
+  constructor(service: ServedService, source: ChangeStream.Source, { after }: AwaitChanges) {
+    this.#service = service
+    this.#source = source
+    this.update = { changes: [], ...(after && { at: after }) }
+  }
+
+  advance(): void {
+    if (this.hasNews) return
+    const { at, changes } = ChangeStream.read(this.#source, this.update.at)
+    this.update = { changes: changes.map((change) => encodeChange(this.#service, change)), ...(at && { at }) }
+    this.hasNews = changes.length > 0
+  }
+}
+
+/** Opens a stream. If this member cannot serve it, the reason is its update. */
+export const open = (options: Options, request: RunQueries | AwaitChanges): PolledStream => {
+  if ("tell" in request) {
+    const service = options.services.get(request.tell)
+    if (service?.described.changes !== undefined) return new Cursor(service, service.described.changes, request)
+    // Clients fail over on this wording; see `normalize`. Those of 0.2.0 do not know the outcome `absent`.
+    return { update: died(new Error(`this member has no query ${request.tell}.changes`)), hasNews: false }
+  }
+  try {
+    return new Watch(options, request)
+  } catch (defect) {
+    return { update: died(defect), hasNews: true }
+  }
+}
+
+/** A change that cannot be encoded is reported as `Missed`, so that the client can continue after it. */
+const encodeChange = (service: ServedService, change: ChangeStream.Change): ChangeStream.Change => {
+  if (change._tag !== "Applied") return change
+  const operation = service.commands.get(change.tag)
+  try {
+    return {
+      ...change,
+      payload: operation?.payload.encode(change.payload),
+      reply: operation?.success.encode(change.reply)
+    }
+  } catch {
+    return { _tag: "Missed", at: change.at }
+  }
+}
+
+/** A query result as JSON. */
+interface Encoded {
+  readonly ok: unknown
+  readonly hash: string
+}
+
+type Encode = (result: unknown) => unknown
+
+/** Cached encodings of each query's results, because many clients may watch the same query. */
+const encoded = new WeakMap<Encode, WeakMap<object, Encoded>>()
+
+const encodeOnce = ({ value: result }: VersionedResult, encode: Encode): Encoded => {
+  if (typeof result !== "object" || result === null) return withHash(encode(result))
+  const known = encoded.get(encode) ?? new WeakMap<object, Encoded>()
+  // Optimization: keep one cache of encoded results per encoder.
+  encoded.set(encode, known)
+  const found = known.get(result) ?? withHash(encode(result))
+  // Optimization: the next client reuses this encoding.
+  known.set(result, found)
+  return found
+}
+
+const withHash = (ok: unknown): Encoded => ({ ok, hash: hashOf(ok) })
