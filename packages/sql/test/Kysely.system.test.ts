@@ -49,6 +49,14 @@ describe.each(backends)("Kysely on %s", (_, backend) => {
         yield* Effect.promise(() => body(db, client))
       }))
 
+  test("concurrent migrators without transactions apply a migration once", async (db) => {
+    await open(db, "a")
+    const provider = { getMigrations: async () => ({ first: { up: increment } }) }
+    const outcomes = await times(3, () => new Migrator({ db, provider, disableTransactions: true }).migrateToLatest())
+    expect(outcomes.map(({ error, results }) => error ?? results?.length).toSorted()).toEqual([0, 0, 1])
+    expect(await balanceOf(db)).toBe(1)
+  })
+
   test("returns rows, counts, IDs, streams, tables and errors", async (db) => {
     expect(await open(db, "a")).toMatchObject({ insertId: 1n, numInsertedOrUpdatedRows: 1n })
     expect(await db.insertInto("accounts").values({ ownerName: "b", balance: 5 }).returningAll().execute())

@@ -19,6 +19,11 @@ export interface Contention {
   /** Whether the transaction requests a reservation before its first statement. */
   startsReserved?: boolean | undefined
   /**
+   * Whether it can share a member's reservation: its client stays on one member, and hides what the transaction has
+   * read from commits in flight. See `transactions/turns.ts`.
+   */
+  takesTurns?: boolean | undefined
+  /**
    * The number of statements for which a remote client has received no result. Each may have taken a reservation whose
    * lease the client never received.
    */
@@ -42,8 +47,14 @@ export class Transaction implements TransactionState {
   replayCost = 0
   /** The total time of its replays so far, in milliseconds. */
   replayed = 0
-  /** Whether this attempt has had a reservation. */
-  hasReserved = false
+  /** The highest `Strength` of the reservations that this attempt has had. */
+  strength = 0
+  /** The commits in flight on top of which its current statement runs. See `transactions/commitChain.ts`. */
+  predecessors: ReadonlyMap<Transaction, unknown> | undefined
+  /** Whether its commit must be proposed without a delay, to keep its place in a turn. */
+  isOrdered = false
+  /** Whether a member has rebuilt it from statements that a remote client sent again. */
+  isResent = false
   /**
    * The statements that ran on this member. The member can log them without a trial run: see `workers/writeTrial.ts`.
    */

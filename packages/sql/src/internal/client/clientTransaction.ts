@@ -53,6 +53,13 @@ export class ClientTransaction {
     this.#isKeylessRetry = isKeylessRetry
   }
 
+  /** Whether its results may depend on a commit in flight. They then hold at no applied index. */
+  get mayHaveReadUncommitted(): boolean {
+    const { base, contention, steps } = this.state
+    return contention?.takesTurns === true && contention.startsReserved !== true && steps.length > 0 &&
+      (base === 0 || this.#rowIds.hasNewReads)
+  }
+
   get enclosing(): Enclosing {
     const earlier = () => [...this.state.steps, ...this.#deferred.map(({ request }) => request)]
     return { earlier, ignoresForeignKeys: this.state.ignoresForeignKeys }
@@ -156,6 +163,8 @@ export class ClientTransaction {
     return this.#permit.hold(Effect.suspend(() => {
       this.#isClosed = true
       const { end, steps } = this.state
+      // After the last attempt, the application's own error would carry those results to the caller.
+      if (end instanceof Conflict && this.mayHaveReadUncommitted) return this.#fail(end)
       return steps.length === 0 || end instanceof Conflict ? Effect.void : this.#check(options)
     }))
   }
@@ -164,6 +173,7 @@ export class ClientTransaction {
   close(): Effect.Effect<void> {
     return Effect.suspend(() => {
       this.#isClosed = true
+      this.#rowIds.close()
       return this.#backend.forget(this.state)
     })
   }

@@ -1,9 +1,35 @@
-/** A property whose reads can be observed, and that otherwise behaves like a plain one. */
-import { inspect } from "node:util"
+/**
+ * A property whose reads can be observed. It prints like a plain one, through a hidden key. `Equal.equals` counts that
+ * key, so the property becomes plain as soon as its value is final.
+ */
+const inspect = Symbol.for("nodejs.util.inspect.custom")
 
-export const withLazy = <A extends object, Key extends keyof A>(target: A, key: Key, get: () => A[Key]): A => {
-  const set = (value: unknown) => void Object.defineProperty(target, key, { value, writable: true })
-  const plain = (): unknown => Object.setPrototypeOf({ ...target }, Object.getPrototypeOf(target))
-  Object.defineProperty(target, inspect.custom, { value: plain })
+function copy(this: object): unknown {
+  return Object.setPrototypeOf({ ...this }, Object.getPrototypeOf(this))
+}
+
+const finalizers = new WeakMap<object, Array<() => void>>()
+
+/** The property is lazy until `makePlain(source)`. */
+export const withLazy = <A extends object, Key extends keyof A>(
+  target: A,
+  key: Key,
+  get: () => A[Key],
+  source: object = target
+): A => {
+  // `Reflect` ignores a frozen target, which keeps its getter.
+  const set = (value: unknown) => {
+    Reflect.defineProperty(target, key, { value, writable: true })
+    Reflect.deleteProperty(target, inspect)
+  }
+  finalizers.set(source, [...finalizers.get(source) ?? [], () => set(target[key])])
+  Object.defineProperty(target, inspect, { value: copy, configurable: true })
   return Object.defineProperty(target, key, { get, set, configurable: true, enumerable: true })
+}
+
+export const hasLazy = (source: object): boolean => finalizers.has(source)
+
+export const makePlain = (source: object): void => {
+  for (const finalize of finalizers.get(source) ?? []) finalize()
+  finalizers.delete(source)
 }

@@ -8,7 +8,7 @@ import { kindOf, memoize } from "../parsing/statementKind.ts"
 import { digest, isLazy } from "../protocol/resultDigest.ts"
 import type { Request, ResultSet, Step, Written } from "../protocol/statement.ts"
 import type { Transaction } from "./backend.ts"
-import { withLazy } from "./lazyProperty.ts"
+import { makePlain, withLazy } from "./lazyProperty.ts"
 
 /** Bounds the commit's reply, which the commit table must be able to store. Later writes are validated in full. */
 const maxWrites = 1000
@@ -26,6 +26,7 @@ interface Write {
 export class LazyRowIds {
   readonly #transaction: Transaction
   readonly #writes: Array<Write> = []
+  readonly #results: Array<Written> = []
   /** The writes whose ID was read, but is not in their digest yet. */
   readonly #due = new Set<Write>()
   /** Each `validateReads` costs a replay, so the writes after the first one are not lazy. */
@@ -39,8 +40,13 @@ export class LazyRowIds {
     return this.#due.size > 0
   }
 
+  /** A transaction that cannot be retried needs the final ID at once, because a getter cannot wait for it. */
+  get #isOff(): boolean {
+    return this.#writes.length >= maxWrites || this.#transaction.contention?.startsReserved === true
+  }
+
   requestOf(request: Request): Request {
-    if (request.form !== "raw" || this.#hasReplayed || this.#writes.length >= maxWrites) return request
+    if (request.form !== "raw" || this.#hasReplayed || this.#isOff) return request
     const defersRowId = ["change", "savepoint"].includes(kindOf(request.sql)) && !usageOf(request.sql).wasRead
     return defersRowId ? { ...request, defersRowId } : request
   }
@@ -49,7 +55,7 @@ export class LazyRowIds {
   watch(result: ResultSet): ResultSet {
     const { steps } = this.#transaction
     const [step, { rows, written }] = [steps.at(-1), result]
-    if (step === undefined || written === undefined || this.#writes.length >= maxWrites) return result
+    if (step === undefined || written === undefined || this.#isOff) return result
     const [write, due] = [{ offset: steps.length - 1, step, written, isRead: false }, this.#due]
     this.#writes.push(write)
     const read = () => {
@@ -57,7 +63,14 @@ export class LazyRowIds {
       if (isLazy(write.step)) due.add(write)
       return write.written.lastInsertRowid
     }
-    return { rows, written: withLazy({ ...written }, "lastInsertRowid", read) }
+    const lazy = withLazy({ ...written }, "lastInsertRowid", read)
+    this.#results.push(lazy)
+    return { rows, written: lazy }
+  }
+
+  /** Turns the results into plain objects, once the transaction has ended. */
+  close(): void {
+    for (const result of this.#results.splice(0)) makePlain(result)
   }
 
   /** Adds the IDs that were read to their digests. The backend must have forgotten the transaction. */
@@ -82,5 +95,6 @@ export class LazyRowIds {
       usageOf(write.step.sql).wasRead = write.isRead
       if (isLazy(write.step)) write.written = resultSets[at++]?.written ?? write.written
     }
+    this.close()
   }
 }

@@ -87,7 +87,9 @@ export const make = (
       const bytes = format.version === 2 ? encodeV2(command) : encode(command)
       return Effect.flatMap(raft.propose(bytes), (reply) => isCertain(command, reply) ? committed : replyOf(reply))
     })
-    return command instanceof Transaction ? Effect.andThen(optimistic.groupCommit.wait, sent) : sent
+    return command instanceof Transaction && !command.isOrdered
+      ? Effect.andThen(optimistic.groupCommit.wait, sent)
+      : sent
   }
   const checkAndSend = (command: Command): Effect.Effect<Reply, Failure> => {
     const rejection = CommandChecks.rejectionOf(command)

@@ -92,9 +92,10 @@ const validateOnFailure = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effe
     Effect.gen(function*() {
       const transaction = (yield* ConflictRetry.CurrentAttempt)?.transaction
       const options = yield* Connections.readOptions
-      if (transaction !== undefined && isLinearizable(options) && !Cause.hasInterrupts(cause)) {
-        yield* transaction.validate(options)
-      }
+      const isDue = transaction?.mayHaveReadUncommitted === true
+        ? !Cause.hasInterruptsOnly(cause)
+        : isLinearizable(options) && !Cause.hasInterrupts(cause)
+      if (transaction !== undefined && isDue) yield* transaction.validate(options)
       return yield* Effect.failCause(cause)
     }))
 

@@ -25,6 +25,8 @@ import {
   Conflict,
   type Executed,
   OpenTransaction,
+  predecessorFailed,
+  type Predecessors,
   type TransactionState,
   unknownTransaction
 } from "./openTransaction.ts"
@@ -252,6 +254,8 @@ export class Database {
     const isCheckDue = secondOf(times.at(-1) ?? 0) > this.#executor.appliedIndex.sampled.second
     if (isCheckDue || this.#store.mayBeDamaged?.() === true) this.#store.assertInPlace()
     if (entries.length > 0) this.#hasApplied = true
+    const seeds = new Set(entries.map(({ command }) => "steps" in command && command.steps.at(-1)?.seed))
+    for (const each of this.#transactions.values()) each.isApplied ||= seeds.has(each.steps.at(-1)?.seed ?? "")
     const isRepeated = results.some((result) => "alreadyApplied" in result)
     const { replies, tables } = this.#applyEntries(entries, new ReplyBudget(this.#supervision.maxReplyBytes))
     replies.forEach((reply, at) => results[offsets[at] ?? 0] = reply)
@@ -342,15 +346,22 @@ export class Database {
     id: number,
     state: TransactionState | undefined,
     request: Request,
-    finished: ReadonlyArray<number> = []
+    finished: ReadonlyArray<number> = [],
+    predecessors?: Predecessors
   ): ExecuteResult {
     for (const each of finished) this.#transactions.delete(each)
+    const earlier = predecessors?.transactions.map((each) => this.#find(...each)) ?? []
     const transaction = this.#transactionOf(id, state)
+    if (!earlier.every((each) => each !== undefined)) return { conflict: predecessorFailed }
     try {
+      transaction.predecessors = earlier.filter(({ isApplied }) => !isApplied)
       const executed = this.#executor.execute(transaction, request)
+      transaction.predecessors = []
       if ("rejection" in executed) return executed
+      if (predecessors?.areHidden === true) this.#executor.resume(transaction)
       return { ...executed, base: transaction.readsInternals ? 0 : transaction.base }
     } catch (error) {
+      transaction.predecessors = []
       return conflictOf(error)
     }
   }
@@ -533,10 +544,14 @@ export class Database {
     this.#opened = undefined
   }
 
+  #find(id: number, state: TransactionState | undefined): OpenTransaction | undefined {
+    if (state !== undefined && !this.#transactions.has(id)) this.#transactions.set(id, new OpenTransaction(state))
+    return this.#transactions.get(id)
+  }
+
   #transactionOf(id: number, state: TransactionState | undefined): OpenTransaction {
-    const transaction = this.#transactions.get(id) ?? (state && new OpenTransaction(state))
+    const transaction = this.#find(id, state)
     if (transaction === undefined) throw new Error(unknownTransaction)
-    this.#transactions.set(id, transaction)
     return transaction
   }
 }

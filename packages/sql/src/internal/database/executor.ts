@@ -41,7 +41,13 @@ import { cancelled, CommitTable } from "./commitTable.ts"
 import { maxResultBytes, memoryOfRows, ResultTooLarge } from "./connection/rowChunks.ts"
 import { rolledBack, SqliteConnection } from "./connection/sqliteConnection.ts"
 import * as ControlCommands from "./controlCommands.ts"
-import { Conflict, describeStatement, type Executed, type OpenTransaction } from "./openTransaction.ts"
+import {
+  Conflict,
+  describeStatement,
+  type Executed,
+  type OpenTransaction,
+  predecessorFailed
+} from "./openTransaction.ts"
 import { type KeptReply, ReplyBudget } from "./replyBudget.ts"
 import { reachesRowIdLimit } from "./rowIdProbe.ts"
 
@@ -95,6 +101,8 @@ export class Executor {
   #defersWork: boolean
   /** The optimistic transaction whose changes are in the open SQLite transaction. */
   #loaded: OpenTransaction | undefined
+  /** The commits in flight that precede `#loaded` in the SQLite transaction. */
+  #beneath: ReadonlyArray<OpenTransaction> = []
 
   /** Initially true, because an earlier process may have committed a batch without reporting it. */
   #mayHaveChangedCosts = true
@@ -152,10 +160,11 @@ export class Executor {
 
   /** Replays the transaction's statements. Throws `Conflict` if a result has changed. */
   resume(transaction: OpenTransaction): void {
-    const { index } = this.appliedIndex
+    const base = transaction.predecessors.length === 0 ? this.appliedIndex.index : 0
     // Optimization: skip the replay if this transaction is still open in SQLite. It may not be, because SQLite rolls
     // back by itself after errors such as a full disk.
-    if (this.#loaded === transaction && transaction.base === index && this.#isTransaction) return
+    const isLoaded = this.#loaded === transaction && transaction.follows(this.#beneath)
+    if (isLoaded && transaction.base === base && this.#isTransaction) return
     try {
       this.#replay(transaction)
     } catch (error) {
@@ -163,17 +172,19 @@ export class Executor {
       this.rollBack()
       throw error
     }
-    transaction.base = index
+    transaction.base = base
   }
 
   #replay(transaction: OpenTransaction): void {
     this.#resetFor(transaction)
+    this.#beneath = transaction.predecessors
     this.#loaded = transaction
     this.#connection.touched = new Set()
     this.appliedIndex.persist()
     this.outcomes.beginCommand()
     // If `base` exceeds the applied index, the results came from a node that is ahead, so they need validation too.
-    const isUnchanged = transaction.base >= this.#changed && transaction.base <= this.appliedIndex.index
+    const isUnchanged = transaction.base >= this.#changed && transaction.base <= this.appliedIndex.index &&
+      this.#beneath.length === 0
     for (const step of transaction.steps) {
       if (isUnchanged && this.#connection.isSkippable(step.sql) && !explainsWrite(step.sql)) continue
       const outcome = this.#runOptimistically(transaction, step)
@@ -215,12 +226,25 @@ export class Executor {
   #resetFor(transaction: OpenTransaction): void {
     const { ignoresForeignKeys } = transaction
     // Optimization: `ROLLBACK TO` keeps the locks and cached pages, and is three times as fast as a new transaction.
-    if (this.#isPlain && !ignoresForeignKeys) return this.#connection.control(`ROLLBACK TO ${transactionStart}`)
+    if (this.#isPlain && !ignoresForeignKeys) {
+      if (transaction.follows(this.#beneath)) return this.#connection.control(`ROLLBACK TO ${transactionStart}`)
+      if (transaction.follows([...this.#beneath, this.#loaded])) {
+        this.#connection.control(`RELEASE ${transactionStart}`)
+        return this.#connection.control(`SAVEPOINT ${transactionStart}`)
+      }
+    }
     this.rollBack()
     // Set first, so that `rollBack` restores the pragma if a statement below fails.
     this.#loaded = transaction
     if (ignoresForeignKeys) this.#connection.setForeignKeys("OFF")
     this.#connection.control("BEGIN")
+    for (const { steps } of transaction.predecessors) {
+      this.onStatement?.(true)
+      this.appliedIndex.persist()
+      this.#executeAtomically(0, steps)
+      // `OR ROLLBACK` ends SQLite's transaction. Any further write would then be committed on this member alone.
+      if (!this.#isTransaction) throw new Conflict(predecessorFailed)
+    }
     this.#connection.control(`SAVEPOINT ${transactionStart}`)
   }
 
@@ -276,7 +300,8 @@ export class Executor {
   }
 
   get #isFinal(): boolean {
-    return this.#isPlain && !this.#defersWork && this.appliedIndex.isSteady && this.#loaded?.hasLazyStep === false
+    return this.#isPlain && !this.#defersWork && this.appliedIndex.isSteady && this.#loaded?.hasLazyStep === false &&
+      this.#beneath.length === 0
   }
 
   /** Whether any statement may have changed a query plan or stored a large row since the last call. */

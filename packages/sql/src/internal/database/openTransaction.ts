@@ -24,6 +24,15 @@ export interface Executed {
   readonly replayCost: number
 }
 
+/** The commits in flight on top of which a statement runs, in order. See `transactions/commitChain.ts`. */
+export interface Predecessors {
+  readonly transactions: ReadonlyArray<readonly [id: number, state: TransactionState | undefined]>
+  /** Whether a result is a conflict unless it also holds without them. */
+  readonly areHidden: boolean
+}
+
+export const predecessorFailed = "an earlier transaction of the same turn"
+
 /** Whether two statements are identical. The seed should suffice, but a remote client could reuse one. */
 const isSame = (one: Request, other: Request | undefined): boolean =>
   one.seed === other?.seed && one.sql === other.sql && one.at === other.at && one.form === other.form &&
@@ -43,12 +52,20 @@ export class OpenTransaction implements TransactionState {
   readsInternals = false
   /** Whether the reply to its commit has row IDs, and so is not known in advance. */
   hasLazyStep: boolean
+  /** Set during a statement. Results on top of predecessors hold at no applied index, so `base` becomes 0. */
+  predecessors: ReadonlyArray<OpenTransaction> = []
+  /** Whether the log has delivered its commit. */
+  isApplied = false
 
   constructor({ base, ignoresForeignKeys, steps }: TransactionState) {
     this.steps = [...steps]
     this.hasLazyStep = steps.some(isLazy)
     this.base = base
     this.ignoresForeignKeys = ignoresForeignKeys
+  }
+
+  follows(others: ReadonlyArray<OpenTransaction | undefined>): boolean {
+    return others.length === this.predecessors.length && others.every((each, at) => each === this.predecessors[at])
   }
 
   /**

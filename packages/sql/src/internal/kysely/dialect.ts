@@ -1,5 +1,15 @@
 /** Kysely's SQLite dialect, adapted to a database that many processes share. */
-import { type Dialect, type Driver, SqliteAdapter, SqliteIntrospector, SqliteQueryCompiler } from "kysely"
+import {
+  type Dialect,
+  type Driver,
+  type Kysely,
+  type MigrationLockOptions,
+  sql,
+  SqliteAdapter,
+  SqliteIntrospector,
+  SqliteQueryCompiler
+} from "kysely"
+import { own } from "./driver.ts"
 
 class Adapter extends SqliteAdapter {
   override get supportsMultipleConnections(): boolean {
@@ -9,6 +19,17 @@ class Adapter extends SqliteAdapter {
   /** Makes Kysely's migrator read its table and migrate in one transaction, so concurrent migrators need no lock. */
   override get supportsTransactionalDdl(): boolean {
     return true
+  }
+
+  override async acquireMigrationLock(db: Kysely<unknown>, options: MigrationLockOptions): Promise<void> {
+    if (db.isTransaction) return
+    // Compile the name, because a plugin may change it.
+    const table = sql.table(options.lockTable).compile(db).sql
+    await db.getExecutor().provideConnection((each) => own(each).beginMigration(table, options.lockRowId))
+  }
+
+  override async releaseMigrationLock(db: Kysely<unknown>): Promise<void> {
+    await db.getExecutor().provideConnection((each) => own(each).endMigration())
   }
 }
 

@@ -1,7 +1,8 @@
 /** A Kysely driver that runs its statements on a `SqlClient`. */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import type { Scope } from "effect/Scope"
+import * as Exit from "effect/Exit"
+import * as Scope from "effect/Scope"
 import { SqlClient, SqlError } from "effect/sql"
 import * as Stream from "effect/Stream"
 import type { CompiledQuery, DatabaseConnection, Driver, QueryResult, TransactionSettings } from "kysely"
@@ -9,13 +10,14 @@ import type { Purpose } from "../client/sqlClient.ts"
 import type { Written } from "../protocol/statement.ts"
 import { begin, type InteractiveTransaction } from "./interactiveTransaction.ts"
 import { withInsertId } from "./lazyInsertId.ts"
+import * as MigrationLock from "./migrationLock.ts"
 
 /** The services with which statements run. */
 export type Services = Context.Context<SqlClient.SqlClient>
 
 /** The scope in which a driver begins transactions, and the purpose of those that may write. */
 interface OwnTransactions {
-  readonly scope: Scope
+  readonly scope: Scope.Scope
   readonly purpose: Purpose
 }
 
@@ -41,15 +43,18 @@ const isWritten = (raw: unknown): raw is Written => typeof raw === "object" && r
 
 const resultOf = <Row>(raw: unknown, query?: object): QueryResult<Row> =>
   isWritten(raw)
-    ? withInsertId({ rows: [], numAffectedRows: BigInt(raw.changes) }, query, () => insertIdOf(raw))
+    ? withInsertId({ rows: [], numAffectedRows: BigInt(raw.changes) }, query, raw, () => insertIdOf(raw))
     : { rows: Array.isArray(raw) ? raw : [] }
 
 class Connection implements DatabaseConnection {
   readonly #base: Services
   #transaction: InteractiveTransaction | undefined
   #running = new AbortController()
+  readonly #transactions: Transactions
+  #migration: { readonly scope: Scope.Closeable; readonly lock: () => Promise<void> } | undefined
 
-  constructor(services: Services) {
+  constructor(services: Services, transactions: Transactions) {
+    this.#transactions = transactions
     this.#base = services
   }
 
@@ -63,6 +68,7 @@ class Connection implements DatabaseConnection {
   ): Promise<QueryResult<Row>> {
     const { raw } = Context.get(this.#services, SqlClient.SqlClient).unsafe(sql, parameters)
     const { signal } = this.#running
+    if (this.#migration !== undefined && this.#transaction === undefined) await this.#migration.lock()
     try {
       return resultOf(await Effect.runPromiseWith(this.#services)(withKyselyAdvice(raw), { signal }), query)
     } catch (error) {
@@ -84,7 +90,23 @@ class Connection implements DatabaseConnection {
     this.#running = new AbortController()
   }
 
-  async begin({ accessMode }: TransactionSettings, transactions: OwnTransactions): Promise<void> {
+  /** Only a migrator without a transaction needs the lock, so the first statement outside a transaction takes it. */
+  async beginMigration(table: string, row: string): Promise<void> {
+    if (this.#transactions === "joined") return
+    const [run, scope] = [Effect.runPromiseWith(this.#base), Scope.forkUnsafe(this.#transactions.scope)]
+    const acquired = await run(Effect.cached(Scope.provide(MigrationLock.acquire(table, row), scope)))
+    this.#migration = { scope, lock: () => run(Effect.flatMap(acquired, ({ check }) => check)) }
+  }
+
+  async endMigration(): Promise<void> {
+    const scope = this.#migration?.scope
+    this.#migration = undefined
+    if (scope !== undefined) await Effect.runPromiseWith(this.#base)(Scope.close(scope, Exit.void))
+  }
+
+  async begin({ accessMode }: TransactionSettings): Promise<void> {
+    const transactions = this.#transactions
+    if (transactions === "joined") return
     const purpose = accessMode === "read only" ? "readOnly" : transactions.purpose
     this.#transaction = await Effect.runPromiseWith(this.#base)(begin(purpose, transactions.scope))
   }
@@ -99,7 +121,7 @@ class Connection implements DatabaseConnection {
   }
 }
 
-const own = (connection: DatabaseConnection): Connection => {
+export const own = (connection: DatabaseConnection): Connection => {
   if (connection instanceof Connection) return connection
   throw new TypeError("the connection belongs to another Kysely driver")
 }
@@ -110,10 +132,8 @@ const savepointStatement = (verb: string) => async (connection: DatabaseConnecti
 
 export const make = (services: Services, transactions: Transactions): Driver => ({
   init: async () => {},
-  acquireConnection: async () => new Connection(services),
-  beginTransaction: async (connection, settings) => {
-    if (transactions !== "joined") await own(connection).begin(settings, transactions)
-  },
+  acquireConnection: async () => new Connection(services, transactions),
+  beginTransaction: (connection, settings) => own(connection).begin(settings),
   commitTransaction: (connection) => own(connection).end("commit"),
   rollbackTransaction: (connection) => own(connection).end("rollback"),
   savepoint: savepointStatement("SAVEPOINT"),

@@ -11,10 +11,10 @@ import {
   type Transaction,
   UpdateQueryBuilder
 } from "kysely"
-import { withLazy } from "../client/lazyProperty.ts"
+import { hasLazy, withLazy } from "../client/lazyProperty.ts"
 
 interface Slot {
-  get?: () => bigint | undefined
+  define?: (result: InsertResult) => void
 }
 
 /** The slot of each query that a wrapped builder executes. */
@@ -24,12 +24,17 @@ const slots = new WeakMap<object, Slot>()
 export const withInsertId = <Row>(
   result: QueryResult<Row>,
   query: object | undefined,
+  raw: object,
   get: () => bigint | undefined
 ): QueryResult<Row> => {
+  if (!hasLazy(raw)) {
+    const insertId = get()
+    return insertId === undefined ? result : { ...result, insertId }
+  }
   const slot = query && slots.get(query)
-  if (slot === undefined) return withLazy(result, "insertId", get)
-  slot.get = get
-  return Object.defineProperty(withLazy(result, "insertId", get), "insertId", { enumerable: false })
+  if (slot === undefined) return withLazy(result, "insertId", get, raw)
+  slot.define = (target) => withLazy(target, "insertId", get, raw)
+  return Object.defineProperty(withLazy(result, "insertId", get, raw), "insertId", { enumerable: false })
 }
 
 interface Builder {
@@ -51,7 +56,7 @@ const execute = async (builder: Builder, run: (builder: object) => unknown): Pro
     transformResult: async (args) => ({ ...args.result })
   }))
   const first: unknown = Array.isArray(result) ? result[0] : result
-  if (first instanceof InsertResult && first.insertId === undefined && slot.get) withLazy(first, "insertId", slot.get)
+  if (first instanceof InsertResult && first.insertId === undefined) slot.define?.(first)
   return result
 }
 

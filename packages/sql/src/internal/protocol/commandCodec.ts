@@ -45,7 +45,7 @@ interface ControlCodec<Kind extends ControlKind> {
   readonly read: (reader: Reader) => ControlCommand<Kind>
 }
 
-const reservationActions = ["reserve", "renew", "release", "drained", "alive"] as const
+const reservationActions = ["reserve", "renew", "release", "drained", "alive", "pass"] as const
 
 const writeRuntime = (writer: Writer, { name, sqlite }: Runtime): void =>
   [sqlite, name].forEach((each) => writer.text(each))
@@ -112,16 +112,17 @@ const controls: { readonly [Kind in ControlKind]: ControlCodec<Kind> } = {
   vacuum: { code: 32, write: () => {}, read: () => ({ kind: "vacuum" }) },
   reservation: {
     code: 16,
-    write: (writer, { action, lease, name, skipsBarrier }) => {
+    write: (writer, { action, isAdvisory, lease, name, skipsBarrier }) => {
       writer.byte(reservationActions.indexOf(action))
       writer.text(name)
       writer.natural(lease)
-      if (skipsBarrier === true) writer.byte(1)
+      if (skipsBarrier === true) writer.byte(isAdvisory === true ? 2 : 1)
     },
     read: (reader) => {
       const action = reservationActions[reader.byte()] ?? "release"
       const command = { kind: "reservation", action, name: reader.text(), lease: reader.natural() } as const
-      return !reader.isAtEnd && reader.byte() === 1 ? { ...command, skipsBarrier: true } : command
+      const mode = reader.isAtEnd ? 0 : reader.byte()
+      return { ...command, ...mode > 0 && { skipsBarrier: true }, ...mode === 2 && { isAdvisory: true } }
     }
   }
 }

@@ -122,11 +122,13 @@ export interface ControlFields {
   readonly skip: { readonly term: number; readonly index: number }
   /** Changes the queue of reservations, and not the database. `lease` is in milliseconds. */
   readonly reservation: {
-    readonly action: "reserve" | "renew" | "release" | "drained" | "alive"
+    readonly action: "reserve" | "renew" | "release" | "drained" | "alive" | "pass"
     readonly name: string
     readonly lease: number
     /** Whether the reserving transaction needs no `drained` reports. */
     readonly skipsBarrier?: boolean
+    /** Whether only other reservations wait for this one. It implies `skipsBarrier`. Like `pass`, it needs format 5. */
+    readonly isAdvisory?: boolean
   }
 }
 

@@ -32,7 +32,9 @@ const TransactionFields = {
   known: optional(Text),
   base: Int,
   ignoresForeignKeys: Flag,
-  contention: optional(Struct({ name: ReservationName, conflicts: Int, startsReserved: optional(Flag) }))
+  contention: optional(
+    Struct({ name: ReservationName, conflicts: Int, startsReserved: optional(Flag), takesTurns: optional(Flag) })
+  )
 }
 
 const RequestHead = Union([

@@ -52,10 +52,17 @@ const replyOf = (response: MemberResponse): Effect.Effect<Reply, Failure> => {
   )
 }
 
+/**
+ * After a cache miss, a client takes no turns until it has had this many hits in a row. A load balancer may be moving
+ * its transactions between members, whereas a turn belongs to one member.
+ */
+const hitsToTakeTurns = 32
+
 /** Sends the requests of transactions. A transaction's earlier statements are resent only on a cache miss. */
 const makeSender = (members: Failover) => {
   /** The member's cache token for each transaction. */
   const known = new WeakMap<Command, string>()
+  let hits = hitsToTakeTurns
 
   /** Sends one request of a transaction. `more` holds the statement to execute, if any. */
   const sendInTransaction = Effect.fnUntraced(function*(
@@ -65,7 +72,11 @@ const makeSender = (members: Failover) => {
   ) {
     const { base, ignoresForeignKeys, steps } = transaction
     const contention = transaction instanceof Transaction ? transaction.contention : undefined
-    const ref = { base, ignoresForeignKeys, contention }
+    const ref = (): TransactionRef => ({
+      base,
+      ignoresForeignKeys,
+      contention: contention && hits < hitsToTakeTurns ? { ...contention, takesTurns: false } : contention
+    })
     const token = known.get(transaction)
     // Use the token only once, because a lost response leaves the member's cache in an unknown state.
     known.delete(transaction)
@@ -73,9 +84,10 @@ const makeSender = (members: Failover) => {
       if (contention !== undefined) contention.unanswered = (contention.unanswered ?? 0) + change
     }
     countUnanswered(more.length)
-    const short = token === undefined ? undefined : yield* members.send(headOf({ ...ref, known: token }), more)
+    const short = token === undefined ? undefined : yield* members.send(headOf({ ...ref(), known: token }), more)
     const isAnswered = short !== undefined && short.head._tag !== "NeedsAll"
-    const response = isAnswered ? short : yield* members.send(headOf(ref), [...steps, ...more])
+    if (short !== undefined) hits = isAnswered ? hits + 1 : 0
+    const response = isAnswered ? short : yield* members.send(headOf(ref()), [...steps, ...more])
     if (contention !== undefined && "lease" in response.head) contention.lease = response.head.lease ?? contention.lease
     if (response.head._tag !== "Failed") countUnanswered(-more.length)
     return short?.isInDoubt === true ? { ...response, isInDoubt: true } : response

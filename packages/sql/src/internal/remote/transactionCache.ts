@@ -13,7 +13,7 @@ export interface TransactionRef {
   readonly known?: string | undefined
   readonly base: number
   readonly ignoresForeignKeys: boolean
-  readonly contention?: Pick<Contention, "name" | "conflicts" | "startsReserved"> | undefined
+  readonly contention?: Pick<Contention, "name" | "conflicts" | "startsReserved" | "takesTurns"> | undefined
 }
 
 export class TransactionCache {
@@ -40,6 +40,7 @@ export class TransactionCache {
     const transaction = new Transaction(ignoresForeignKeys)
     for (const step of steps) transaction.steps.push(orProbe(step))
     transaction.isRemote = true
+    transaction.isResent = steps.length > 0
     transaction.size = sizeOfAll(steps)
     return transaction
   }

@@ -34,6 +34,7 @@ import * as Route from "../remote/route.ts"
 import { runtime as loaded } from "../runtimes/runtime.ts"
 import * as Transition from "../runtimes/transition.ts"
 import { VersionGate } from "../runtimes/versionGate.ts"
+import { isSteady } from "../runtimes/versionRecord.ts"
 import * as Reservations from "../transactions/reservations.ts"
 import * as ReaderCount from "../workers/readerCount.ts"
 import * as Timeout from "../workers/statementTimeout.ts"
@@ -134,7 +135,10 @@ const open = Effect.fnUntraced(function*(options: Options, runtime: Runtime) {
     const announcing = withNotices(vacuuming, () => health?.diskBytes ?? 0)
     yield* Effect.forkScoped(vacuums.run(raft, call, health?.file))
     yield* Effect.forkScoped(monitor.run)
-    const tracked = statements.wrap(monitor.wrap(yield* reservations.wrap(withProbes(announcing, raft), raft, format)))
+    // Turns need format version 5, and commits whose replies need no confirmation.
+    const allowsTurns = () => gate.record !== undefined && isSteady(gate.record, runtime.sqlite) && !isSuspect?.()
+    const reserving = yield* reservations.wrap(withProbes(announcing, raft), raft, format, allowsTurns)
+    const tracked = statements.wrap(monitor.wrap(reserving))
     const backend = withLimits(tracked, config, reservations.has)
     const client = yield* Effect.provideService(Client.make(backend, options), Reactivity.Reactivity, reactivity)
     const member = ConfirmedWrites.ofRepeats(Deduplication.memberOf(raft, call, backend, format), mixed)

@@ -32,6 +32,7 @@ export const CurrentAttempt = Context.Reference<Attempt | undefined>("@effect-ra
 export const reserveInstead = (attempt: Attempt): void => {
   attempt.isLast = true
   attempt.contention.startsReserved = true
+  attempt.contention.takesTurns = true
 }
 
 const limits: Backoff.Limits = { first: 1, longest: 500 }
@@ -68,7 +69,11 @@ export const make = (times: number, client: string, release?: Backend["release"]
     })
   return <A, E, R>(transaction: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
     Effect.suspend(() => {
-      const contention: Contention = { name: `${client}.${(count++).toString(36)}`, conflicts: 0 }
+      const contention: Contention = {
+        name: `${client}.${(count++).toString(36)}`,
+        conflicts: 0,
+        takesTurns: times > 0
+      }
       return Effect.onExitPrimitive(run(transaction, contention), () => release?.(contention))
     })
 }

@@ -5,7 +5,7 @@ import { Buffer } from "node:buffer"
 import type { Transaction } from "../client/backend.ts"
 import { transactionTooLarge } from "../client/errors.ts"
 import type { Database } from "../database/database.ts"
-import { Conflict, type TransactionState, unknownTransaction } from "../database/openTransaction.ts"
+import { Conflict, type Predecessors, type TransactionState, unknownTransaction } from "../database/openTransaction.ts"
 import type { Outcome, Request } from "../protocol/statement.ts"
 import type { Call } from "../workers/calls.ts"
 import { allowReplay, catchStopped } from "../workers/statementTimeout.ts"
@@ -62,7 +62,10 @@ export class OptimisticExecution {
       const finished = this.#finished
       this.#finished = []
       const executed = catchStopped(
-        this.#callFor(transaction, (id, state) => this.#call("execute", id, state, request, finished)),
+        this.#callFor(
+          transaction,
+          (id, state) => this.#call("execute", id, state, request, finished, this.#predecessorsOf(transaction))
+        ),
         (rejection) => ({ rejection })
       )
       const recorded = Effect.flatMap(orBusy(this.groupCommit.during(executed)), (executed) => {
@@ -109,7 +112,11 @@ export class OptimisticExecution {
     transaction: Transaction,
     call: (id: number, state: TransactionState | undefined) => Effect.Effect<A>
   ): Effect.Effect<A> {
-    const called = Effect.suspend(() => allowReplay(call(...this.#register(transaction)), transaction.replayCost))
+    const cost = [transaction, ...transaction.predecessors?.keys() ?? []].reduce(
+      (sum, each) => sum + each.replayCost,
+      0
+    )
+    const called = Effect.suspend(() => allowReplay(call(...this.#register(transaction)), cost))
     return Effect.catchDefect(
       Effect.onError(called, () => this.forget(transaction)),
       (defect) =>
@@ -117,6 +124,13 @@ export class OptimisticExecution {
           ? this.#callFor(transaction, call)
           : Effect.die(defect)
     )
+  }
+
+  #predecessorsOf({ contention, predecessors }: Transaction): Predecessors | undefined {
+    return predecessors && {
+      transactions: Array.from(predecessors.keys(), (each) => this.#register(each)),
+      areHidden: contention?.startsReserved === true
+    }
   }
 
   /** Returns the transaction's ID, and its state if the database does not have it yet. */

@@ -14,21 +14,29 @@ import type { ControlFields } from "../protocol/statement.ts"
 /** Reservations beyond this number are ignored. Their transactions continue optimistically. */
 const maxReservations = 1000
 
+/** What a reservation excludes: other reservations, new writes too, or even the writes in flight. */
+export const Strength = { none: 0, advisory: 1, exclusive: 2, drained: 3 } as const
+export type Strength = typeof Strength[keyof typeof Strength]
+
 export interface Reservation {
   readonly name: string
+  /** In a turn, the name of the transaction that holds it. Other members learn it only from a `pass` command. */
+  holder?: string | undefined
   /** The number of reservations that this member queued before this one. */
   readonly position: number
   /** The members that have finished their earlier writes. See `writeBarrier.ts`. */
   readonly drained: Set<string>
-  readonly skipsBarrier: boolean
+  readonly strength: Strength
   hasPassedBarrier: boolean
-  readonly ended: Latch.Latch
+  /** Opens when it ends. A `pass` command opens and replaces it. */
+  ended: Latch.Latch
   /** When it expires, in local monotonic time and in cluster time. */
   localEnd: number
   clusterEnd: number
 }
 
 export class ReservationQueue {
+  onPass: ((holder: string) => void) | undefined
   readonly #clock: Clock.Clock
   readonly #queue = new Map<string, Reservation>()
   #count = 0
@@ -44,6 +52,10 @@ export class ReservationQueue {
     return this.#queue.size === 0
   }
 
+  get excludesWriters(): boolean {
+    return [...this.#queue.values()].some(({ strength }) => strength > Strength.advisory)
+  }
+
   get head(): Reservation | undefined {
     return this.#queue.values().next().value
   }
@@ -55,16 +67,32 @@ export class ReservationQueue {
 
   /** The position of a writer: that of its own reservation, or otherwise the end of the queue. */
   positionOf(own: string | undefined): number {
-    return (own === undefined ? undefined : this.#queue.get(own)?.position) ?? this.#count
+    return this.find(own)?.position ?? this.#count
+  }
+
+  /** The reservation with this holder or this name. */
+  find(name: string | undefined): Reservation | undefined {
+    if (name === undefined) return undefined
+    return this.head?.holder === name ? this.head : this.#queue.get(name)
   }
 
   has(name: string): boolean {
-    return (this.#queue.get(name)?.localEnd ?? -Infinity) > Monotonic.nowOf(this.#clock)
+    return (this.find(name)?.localEnd ?? -Infinity) > Monotonic.nowOf(this.#clock)
+  }
+
+  setHolder(name: string, holder: string | undefined): void {
+    const reservation = this.#queue.get(name)
+    if (reservation !== undefined) reservation.holder = holder
+    this.#notify()
   }
 
   /** Applies a reservation command at cluster time `now`. */
-  apply({ action, lease, name, skipsBarrier = false }: ControlFields["reservation"], now: number): void {
-    if (action === "release") return this.#end(name)
+  apply({ action, isAdvisory, lease, name, skipsBarrier }: ControlFields["reservation"], now: number): void {
+    if (action === "pass") return this.#pass(name)
+    if (action === "release") {
+      if (this.head?.holder === name) this.#end(this.head.name)
+      return this.#end(name)
+    }
     const ends = { localEnd: Monotonic.nowOf(this.#clock) + lease, clusterEnd: now + lease }
     const known = this.#queue.get(name)
     if (known !== undefined) Object.assign(known, ends)
@@ -74,7 +102,7 @@ export class ReservationQueue {
         name,
         position,
         drained: new Set(),
-        skipsBarrier,
+        strength: isAdvisory ? Strength.advisory : skipsBarrier ? Strength.exclusive : Strength.drained,
         hasPassedBarrier: false,
         ended,
         ...ends
@@ -82,6 +110,17 @@ export class ReservationQueue {
       if (!skipsBarrier) this.#lastBarrier = position
       this.#notify()
     }
+  }
+
+  #pass(names: string): void {
+    const [name = "", holder = ""] = names.split("\n")
+    const reservation = this.#queue.get(name)
+    if (reservation === undefined) return
+    const { ended } = reservation
+    reservation.ended = Latch.makeUnsafe()
+    this.setHolder(name, holder)
+    ended.openUnsafe()
+    this.onPass?.(holder)
   }
 
   markDrained(name: string, member: string): void {
@@ -103,21 +142,23 @@ export class ReservationQueue {
   }
 
   /** Waits for the reservations before `position`. Later reservations are ignored, so no writer starves. */
-  wait(position: number): Effect.Effect<void> {
+  wait(position: number, own?: string): Effect.Effect<void> {
     return Effect.suspend(() => {
-      const ahead = [...this.#queue].filter(([, reservation]) => reservation.position < position)
-      return Effect.forEach(ahead, ([name, reservation]) => this.#awaitEnd(name, reservation), { discard: true })
+      const ignored = this.find(own) === undefined ? Strength.advisory : Strength.none
+      const ahead = [...this.#queue.values()].filter((each) => each.position < position && each.strength > ignored)
+      return Effect.forEach(ahead, (reservation) => this.#awaitEnd(reservation, own), { discard: true })
     })
   }
 
-  #awaitEnd(name: string, reservation: Reservation): Effect.Effect<void> {
+  #awaitEnd(reservation: Reservation, own: string | undefined): Effect.Effect<void> {
     return Effect.suspend(() => {
-      if (this.#queue.get(name) !== reservation) return Effect.void
+      const { name } = reservation
+      if (this.#queue.get(name) !== reservation || this.find(own) === this.head) return Effect.void
       const left = reservation.localEnd - Monotonic.nowOf(this.#clock)
       if (left <= 0) return Effect.sync(() => this.#end(name))
       return Effect.andThen(
         Effect.timeoutOption(reservation.ended.await, Math.ceil(left)),
-        this.#awaitEnd(name, reservation)
+        this.#awaitEnd(reservation, own)
       )
     })
   }

@@ -4,22 +4,28 @@
  * cannot be retried, it first waits for the writes that were already in flight: see `writeBarrier.ts`. Other
  * transactions retry instead, because the wait takes a round trip to the slowest member.
  *
+ * Where possible, the transactions of a member share a reservation: see `turns.ts`.
+ *
  * Commits are validated as usual, so safety does not depend on reservations or clocks. Reservation commands never reach
  * the database, where they would force the open transaction to be replayed.
  */
 import type { Raft } from "effect-raft/Raft"
 import * as Millis from "effect-raft/shared/Millis"
+import { drawTicket } from "effect-raft/shared/Turns"
 import type { Command as Entry, StateMachine } from "effect-raft/StateMachine"
 import * as Clock from "effect/Clock"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
 import { type Backend, type Contention, Transaction } from "../client/backend.ts"
+import { needsOwnTransaction } from "../database/batching.ts"
+import { Conflict } from "../database/openTransaction.ts"
 import type { FormatUpgrade } from "../legacy/formatUpgrade.ts"
 import { decodeReservation, encodeV2 } from "../protocol/commandCodec.ts"
-import type { ControlFields } from "../protocol/statement.ts"
+import type { Command, ControlFields, Request } from "../protocol/statement.ts"
 import * as PendingReleases from "./pendingReleases.ts"
-import { ReservationQueue } from "./reservationQueue.ts"
+import { ReservationQueue, Strength } from "./reservationQueue.ts"
+import { Turns } from "./turns.ts"
 import { isReport, WriteBarrier } from "./writeBarrier.ts"
 
 export interface Options {
@@ -32,6 +38,9 @@ export interface Options {
 }
 
 const defaultLease = 5000
+
+/** An advisory reservation guarantees nothing, so a dead or partitioned member loses it sooner. */
+const advisoryLease = 500
 
 /** The total time that a transaction may spend on replays, in milliseconds. It reserves before exceeding this. */
 const maxReplay = 20
@@ -49,6 +58,14 @@ const conflictsToReserve = 3
 const isStarving = ({ conflicts }: Contention): boolean =>
   conflicts >= conflictsToReserve && Number.isInteger(Math.log2(conflicts / conflictsToReserve))
 
+/**
+ * Whether a transaction may run on top of commits in flight, and leave its turn before it has committed. It may not if
+ * that has failed to give it progress, or if its commit needs a trial, and could lose its place meanwhile.
+ */
+const mayOverlap = (transaction: Transaction): boolean =>
+  transaction.replayCost <= maxReplay && !transaction.isResent && !needsOwnTransaction(transaction) &&
+  (transaction.contention?.conflicts ?? 0) < 2 * conflictsToReserve
+
 /** The number of released names that a member remembers. */
 const maxReleased = 10_000
 
@@ -65,6 +82,7 @@ class Reserver {
   readonly #lease: number
   readonly #propose: Raft["Service"]["propose"]
   readonly #scope: Scope
+  readonly #turns: Turns
   readonly #active = new Map<string, Activity>()
   readonly #fork: PendingReleases.Fork
   /** The names of the latest remote transactions that have ended. */
@@ -75,8 +93,10 @@ class Reserver {
     lease: number,
     propose: Raft["Service"]["propose"],
     scope: Scope,
-    fork: PendingReleases.Fork
+    fork: PendingReleases.Fork,
+    turns: Turns
   ) {
+    this.#turns = turns
     this.#fork = fork
     this.#queue = queue
     this.#lease = lease
@@ -85,25 +105,26 @@ class Reserver {
   }
 
   /** Appends a reservation. If that fails, the transaction continues optimistically. */
-  reserve(contention: Contention): Effect.Effect<void> {
+  reserve(contention: Contention, strength: Strength): Effect.Effect<void> {
+    this.#turns.leave(contention.name)
     contention.lease = this.#lease
-    return this.send("reserve", contention.name, contention.startsReserved !== true)
+    return this.send("reserve", contention.name, strength)
   }
 
   /** Waits for earlier reservations, then runs `work`. Meanwhile, renews the transaction's own reservation. */
-  inTurn<A, E>(contention: Contention | undefined, work: Effect.Effect<A, E>, position?: number): Effect.Effect<A, E> {
+  inOrder<A, E>(contention: Contention | undefined, work: Effect.Effect<A, E>, position?: number): Effect.Effect<A, E> {
     return Effect.suspend(() => {
       if (this.#queue.isEmpty) return work
-      const queued = Effect.andThen(this.#queue.wait(position ?? this.#queue.positionOf(contention?.name)), work)
-      if (contention === undefined || !this.#queue.has(contention.name)) return queued
+      const own = contention?.name
+      const queued = Effect.andThen(this.#queue.wait(position ?? this.#queue.positionOf(own), own), work)
+      const name = this.#queue.find(own)?.name
+      if (contention === undefined || name === undefined || !this.#queue.has(name)) return queued
       contention.lease ??= this.#lease
-      const known = this.#active.get(contention.name)
+      const known = this.#active.get(name)
       const activity = known ?? { inFlight: 0, wasUsed: false }
-      this.#active.set(contention.name, activity)
+      this.#active.set(name, activity)
       activity.inFlight++
-      const renewing = known === undefined
-        ? Effect.forkIn(this.#renew(contention.name, activity), this.#scope)
-        : Effect.void
+      const renewing = known === undefined ? Effect.forkIn(this.#keepAlive(name, activity), this.#scope) : Effect.void
       return Effect.onExitPrimitive(Effect.andThen(renewing, queued), () => {
         activity.inFlight--
         activity.wasUsed = true
@@ -118,10 +139,15 @@ class Reserver {
    */
   release(contention: Contention): Effect.Effect<void> {
     return Effect.suspend(() => {
+      this.leaveTurn(contention)
       if (contention.lease === undefined && !this.#queue.has(contention.name)) return Effect.void
       contention.lease = undefined
       return this.#fork(this.send("release", contention.name))
     })
+  }
+
+  leaveTurn(contention: Contention): void {
+    if (this.#turns.leave(contention.name)) contention.lease = undefined
   }
 
   /**
@@ -140,14 +166,16 @@ class Reserver {
   /** Releases each reservation that reaches the head of the queue after its transaction has ended. */
   readonly releaseLate: Effect.Effect<never> = Effect.forever(Effect.gen({ self: this }, function*() {
     const { head } = this.#queue
-    if (head !== undefined && this.#released.has(head.name)) yield* this.release({ name: head.name, conflicts: 0 })
-    yield* this.#queue.until(() => this.#queue.head !== head)
+    const holder = head?.holder
+    const name = holder ?? head?.name
+    if (name !== undefined && this.#released.has(name)) yield* this.release({ name, conflicts: 0 })
+    yield* this.#queue.until(() => this.#queue.head !== head || head?.holder !== holder)
   }))
 
-  #renew(name: string, activity: Activity): Effect.Effect<void> {
+  #keepAlive(name: string, activity: Activity): Effect.Effect<void> {
     return Effect.gen({ self: this }, function*() {
       for (let count = 0; this.#queue.has(name); count++) {
-        yield* Effect.sleep(this.#lease / renewalsPerLease)
+        yield* Effect.sleep(this.#leaseOf(name) / renewalsPerLease)
         const isUsed = activity.inFlight > 0 || activity.wasUsed
         activity.wasUsed = false
         if (isUsed && count < maxRenewals && this.#queue.has(name)) yield* this.send("renew", name)
@@ -156,11 +184,27 @@ class Reserver {
     })
   }
 
-  send(action: ControlFields["reservation"]["action"], name: string, skipsBarrier = false): Effect.Effect<void> {
+  #leaseOf(name: string, strength = this.#queue.find(name)?.strength): number {
+    return strength === Strength.advisory ? Math.min(this.#lease, advisoryLease) : this.#lease
+  }
+
+  send(action: ControlFields["reservation"]["action"], name: string, strength?: Strength): Effect.Effect<void> {
+    const [lease, isAdvisory] = [this.#leaseOf(name, strength), strength === Strength.advisory]
+    const skipsBarrier = isAdvisory || strength === Strength.exclusive
     return Effect.ignore(
-      this.#propose(encodeV2({ kind: "reservation", action, name, lease: this.#lease, skipsBarrier }))
+      this.#propose(encodeV2({ kind: "reservation", action, name, lease, skipsBarrier, isAdvisory }))
     )
   }
+}
+
+/** The parts of a connected member that its requests use. */
+interface Member {
+  readonly backend: Backend
+  readonly reserver: Reserver
+  readonly turns: Turns
+  readonly format: FormatUpgrade
+  readonly allowsTurns: () => boolean
+  readonly passBarrier: (name: string) => Effect.Effect<void>
 }
 
 export class Reservations {
@@ -179,7 +223,7 @@ export class Reservations {
   }
 
   /**
-   * Waits for the reservations that are queued now. Background commands wait like writers, because applying a command
+   * Waits for the exclusive reservations that are queued now. Background commands wait like writers, because applying a command
    * rolls back the open transaction.
    */
   readonly awaitTurn: Effect.Effect<void> = Effect.suspend(() => this.#queue.wait(this.#queue.positionOf(undefined)))
@@ -190,19 +234,21 @@ export class Reservations {
   intercept(machine: StateMachine["Service"]): StateMachine["Service"] {
     const apply = (entries: ReadonlyArray<Entry>) =>
       Effect.suspend(() => {
-        const reports: Array<ControlFields["reservation"]> = []
+        // A command that can wake a transaction waits until the database has received the commits before it.
+        const later: Array<() => void> = []
+        const inOrder = (change: () => void, wakes = false) => wakes || later.length > 0 ? later.push(change) : change()
         const commands = entries.filter(({ now = 0, payload }) => {
-          const reservation = decodeReservation(payload)
-          if (reservation === undefined) return true
-          if (isReport(reservation)) reports.push(reservation)
-          else this.#queue.apply(reservation, now)
+          const command = decodeReservation(payload)
+          if (command === undefined) return true
+          const wakes = command.action !== "reserve" && command.action !== "renew"
+          inOrder(() => isReport(command) ? this.#barrier.apply(command) : this.#queue.apply(command, now), wakes)
           return false
         })
-        if (!this.#queue.isEmpty) this.#queue.expire(entries.at(-1)?.now ?? 0)
+        inOrder(() => this.#queue.isEmpty || this.#queue.expire(entries.at(-1)?.now ?? 0))
         if (commands.length > 0) this.#loaded = undefined
         if (commands.length === entries.length) return machine.apply(entries)
         return Effect.map(commands.length === 0 ? Effect.succeed([]) : machine.apply(commands), (replies) => {
-          for (const report of reports) this.#barrier.apply(report)
+          for (const change of later) change()
           // If `machine` stopped at an unsupported command, reply only to the entries up to that command.
           const answered = replies.length < commands.length
             ? entries.slice(0, entries.findIndex((entry) => entry === commands[replies.length - 1]) + 1)
@@ -218,71 +264,119 @@ export class Reservations {
   wrap(
     backend: Backend,
     raft: Pick<Raft["Service"], "propose" | "status">,
-    format: FormatUpgrade
+    format: FormatUpgrade,
+    allowsTurns: () => boolean
   ): Effect.Effect<Backend, never, Scope> {
     return Effect.gen({ self: this }, function*() {
       const fork = yield* PendingReleases.make
-      const reserver = new Reserver(this.#queue, this.#lease, raft.propose, yield* Effect.scope, fork)
-      const { id } = yield* raft.status
-      yield* Effect.forkScoped(this.#barrier.run(id, this.#lease, (action, name) => reserver.send(action, name)))
-      yield* Effect.forkScoped(reserver.releaseLate)
       const writers = Effect.map(
         raft.status,
         ({ members }) => members.filter(({ isWitness }) => isWitness !== true).map((member) => member.id)
       )
-      return this.#backendOf(backend, reserver, format, writers)
+      const passBarrier = (name: string) => this.#barrier.wait(name, this.#lease, writers)
+      const turns: Turns = new Turns(this.#queue, backend, {
+        acquire: (name, strength) =>
+          Effect.andThen(
+            reserver.send("reserve", name, strength),
+            reserver.inOrder({ name, conflicts: 0 }, passBarrier(name))
+          ),
+        renew: (name) => Effect.suspend(() => reserver.send("renew", name)),
+        send: (action, name) => fork(reserver.send(action, name))
+      })
+      const reserver = new Reserver(this.#queue, this.#lease, raft.propose, yield* Effect.scope, fork, turns)
+      const { id } = yield* raft.status
+      yield* Effect.forkScoped(this.#barrier.run(id, this.#lease, (action, name) => reserver.send(action, name)))
+      yield* Effect.forkScoped(reserver.releaseLate)
+      yield* Effect.forkScoped(turns.run(yield* drawTicket))
+      return this.#backendOf({ backend, reserver, turns, format, allowsTurns, passBarrier })
     })
   }
 
-  #backendOf(
-    backend: Backend,
-    reserver: Reserver,
-    format: FormatUpgrade,
-    writers: Effect.Effect<ReadonlyArray<string>>
-  ): Backend {
-    const release = (contention: Contention | undefined) =>
-      contention === undefined ? Effect.void : reserver.release(contention)
+  #backendOf(member: Member): Backend {
+    const { backend, format, reserver, turns } = member
     return {
       ...backend,
-      release,
+      release: (contention) => reserver.release(contention),
       unreserve: (name) => reserver.unreserve(name),
-      execute: (transaction, request) =>
-        Effect.suspend(() => {
-          const { contention } = transaction
-          const statement = Effect.suspend(() => {
-            this.#loaded = transaction
-            return backend.execute(transaction, request)
-          })
-          const afterBarrier = Effect.suspend(() =>
-            contention?.lease === undefined || contention.startsReserved !== true
-              ? statement
-              : Effect.andThen(this.#barrier.wait(contention.name, this.#lease, writers), statement)
-          )
-          const execute = reserver.inTurn(contention, afterBarrier)
-          const reserves = contention !== undefined && format.version === 2 && this.#reserves(transaction, contention)
-          return reserves ? Effect.andThen(reserver.reserve(contention), execute) : execute
-        }),
-      // Release the reservation now, because a write in an `afterCommit` callback would wait for it.
-      check: (transaction, options) => Effect.tap(backend.check(transaction, options), release(transaction.contention)),
-      commit: (command) => {
-        const contention = command instanceof Transaction ? command.contention : undefined
-        const commit = this.#barrier.track(
-          contention?.name,
-          (position) => reserver.inTurn(contention, Effect.suspend(() => backend.commit(command)), position)
+      execute: (transaction, request) => {
+        // A transaction that began on another member can arrive before this one has noticed the format upgrade.
+        const ready = transaction.contention?.startsReserved === true ? Effect.ignore(format.ensure) : Effect.void
+        const reserved = Effect.flatMap(ready, () => this.#reserve(member, transaction, request))
+        return Effect.andThen(reserved, this.#execute(member, transaction, request))
+      },
+      check: (transaction, options) => {
+        const [{ contention }, check] = [transaction, backend.check(transaction, options)]
+        if (contention === undefined) return check
+        const checked = turns.use(
+          contention.name,
+          (turn) => turn ? reserver.inOrder(contention, Effect.andThen(turn.chain.settled, check)) : check
         )
-        return Effect.tap(commit, (reply) => "conflict" in reply ? Effect.void : release(contention))
-      }
+        // Release the reservation now, because a write in an `afterCommit` callback would wait for it.
+        return Effect.tap(checked, reserver.release(contention))
+      },
+      commit: (command) => this.#commit(member, command)
     }
   }
 
-  /** Determines whether a transaction reserves before its next statement. An attempt reserves at most once. */
-  #reserves(transaction: Transaction, contention: Contention): boolean {
+  /** Takes the reservation that a statement needs, if any. An attempt takes each strength at most once. */
+  #reserve(
+    { allowsTurns, format, reserver, turns }: Member,
+    transaction: Transaction,
+    request: Request
+  ): Effect.Effect<void> {
+    const { contention } = transaction
+    if (contention === undefined || format.version !== 2) return Effect.void
+    const { name, startsReserved } = contention
     if (this.#loaded !== transaction) transaction.replayed += transaction.replayCost
-    transaction.hasReserved ||= this.#queue.has(contention.name)
-    const isDue = contention.startsReserved === true || transaction.replayed > maxReplay || isStarving(contention)
-    if (transaction.hasReserved || !isDue) return false
-    transaction.hasReserved = true
-    return true
+    const held = this.#queue.has(name) ? turns.heldBy(name)?.holder ?? this.#queue.find(name) : undefined
+    transaction.strength = Math.max(transaction.strength, held?.strength ?? Strength.none)
+    const isDue = transaction.replayed > maxReplay || isStarving(contention)
+    const needed = startsReserved === true ? Strength.drained : isDue ? Strength.exclusive : Strength.advisory
+    if (needed <= transaction.strength) return Effect.void
+    const takesTurns = contention.takesTurns === true && allowsTurns()
+    if (needed === Strength.advisory && !(takesTurns && turns.hot.needsTurn(request, turns.isIdle))) return Effect.void
+    const reserved = takesTurns ? turns.take(name, needed, transaction.isRemote) : reserver.reserve(contention, needed)
+    return Effect.map(reserved, () => void (transaction.strength = needed))
+  }
+
+  #execute(member: Member, transaction: Transaction, request: Request): ReturnType<Backend["execute"]> {
+    const [{ allowsTurns, backend, passBarrier, reserver, turns }, { contention }] = [member, transaction]
+    const statement = turns.use(contention?.name, (turn) => {
+      this.#loaded = transaction
+      return turn?.chain.execute(transaction, request, allowsTurns() && mayOverlap(transaction)) ??
+        backend.execute(transaction, request)
+    })
+    const afterBarrier = contention?.startsReserved === true
+      ? Effect.andThen(passBarrier(contention.name), statement)
+      : statement
+    return Effect.mapError(reserver.inOrder(contention, afterBarrier), (error) => {
+      if (error instanceof Conflict) turns.hot.onConflict(transaction, error.statement, request)
+      return error
+    })
+  }
+
+  #commit({ allowsTurns, backend, reserver, turns }: Member, command: Command): ReturnType<Backend["commit"]> {
+    const track = (contention: Contention | undefined, send: ReturnType<Backend["commit"]>) =>
+      this.#barrier.track(contention?.name, (position) => reserver.inOrder(contention, send, position))
+    if (!(command instanceof Transaction) || command.contention === undefined) {
+      return track(undefined, Effect.suspend(() => backend.commit(command)))
+    }
+    const { contention } = command
+    const send = turns.use(contention.name, (turn) => {
+      if (turn === undefined) return backend.commit(command)
+      // A write from before an exclusive turn can still cause a conflict, and the retry then needs the turn.
+      const mayLeave = turn.strength !== Strength.exclusive || turn.chain.hasCommitted
+      return mayLeave && allowsTurns() && mayOverlap(command)
+        ? turn.chain.commitInOrder(command, () => reserver.leaveTurn(contention))
+        : turn.chain.commitAlone(command)
+    })
+    return Effect.tap(
+      track(contention, send),
+      (reply) =>
+        "conflict" in reply
+          ? Effect.sync(() => turns.hot.onConflict(command, reply.conflict))
+          : reserver.release(contention)
+    )
   }
 }
 

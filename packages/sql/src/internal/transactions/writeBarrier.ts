@@ -15,7 +15,7 @@ import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as Option from "effect/Option"
 import type { ControlFields } from "../protocol/statement.ts"
-import type { Reservation, ReservationQueue } from "./reservationQueue.ts"
+import { type Reservation, type ReservationQueue, Strength } from "./reservationQueue.ts"
 
 type Command = ControlFields["reservation"]
 
@@ -72,7 +72,7 @@ export class WriteBarrier {
     const reached = (): number => {
       const { head, lastBarrier } = queue
       if (head === undefined || head.position > lastBarrier) return lastBarrier
-      return head.skipsBarrier ? -1 : head.position
+      return head.strength < Strength.drained ? -1 : head.position
     }
     return Effect.gen({ self: this }, function*() {
       for (let next = 0;;) {
@@ -97,7 +97,7 @@ export class WriteBarrier {
   wait(name: string, lease: number, members: Effect.Effect<ReadonlyArray<string>>): Effect.Effect<void> {
     return Effect.gen({ self: this }, function*() {
       const { head } = this.#queue
-      if (head?.name !== name || head.skipsBarrier || head.hasPassedBarrier) return
+      if (head?.name !== name || head.strength < Strength.drained || head.hasPassedBarrier) return
       const ids = yield* members
       for (const id of this.#silence.keys()) if (!ids.includes(id)) this.#silence.delete(id)
       const missing = () => ids.filter((id) => !head.drained.has(id) && (this.#silence.get(id) ?? 0) < maxSilence)

@@ -1,7 +1,7 @@
 /** Row IDs in transactions that race with another insert. */
 import * as SqlKysely from "@effect-raft/sql/Kysely"
 import { describe, expect, it } from "@effect/vitest"
-import { Effect } from "effect"
+import { Effect, Equal } from "effect"
 import { SqlClient } from "effect/sql"
 import { CamelCasePlugin, Kysely } from "kysely"
 import { deepStrictEqual } from "node:assert"
@@ -32,6 +32,7 @@ describe.each(backends)("row IDs on %s", (_, backend) => {
       const [first, , last] = yield* sql.withTransaction(Effect.all([insert, undone, insert, Effect.promise(race)]))
       expect(runs()).toBe(1)
       deepStrictEqual([first, lost, last], [2, 4, 3].map((lastInsertRowid) => ({ changes: 1, lastInsertRowid })))
+      expect(Equal.equals(first, { changes: 1, lastInsertRowid: 2 })).toBe(true)
       expect(inspect(first)).toBe("{ changes: 1, lastInsertRowid: 2 }")
       expect({ ...Object.assign(Object(first), { lastInsertRowid: 9 }) }).toEqual({ changes: 1, lastInsertRowid: 9 })
     }))
@@ -44,6 +45,7 @@ describe.each(backends)("row IDs on %s", (_, backend) => {
         const seen = yield* sql.withTransaction(Effect.gen(function*() {
           const [result] = yield* Effect.all([insert, Effect.promise(race), sql`SELECT 1`])
           const json = JSON.stringify(result)
+          expect(inspect(result)).toMatch(/^{ changes: 1, lastInsertRowid: \d }$/)
           if (next === "statement") yield* sql`SELECT 2`
           return next === "failure" ? yield* Effect.fail(json) : json
         })).pipe(Effect.catch(Effect.succeed))

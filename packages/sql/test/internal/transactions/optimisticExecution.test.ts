@@ -37,14 +37,20 @@ it.effect("each statement is sent once, and a release is piggybacked on the next
     assert.throws(() => one.database.check(1, undefined), /does not have this transaction/)
     const fresh = { base: 0, ignoresForeignKeys: false, steps: [] }
     assert.deepStrictEqual(calls, [
-      [1, fresh, count, []],
-      [1, undefined, count, []],
-      [2, fresh, count, [1]],
-      [2, undefined, count, []]
+      [1, fresh, count, [], undefined],
+      [1, undefined, count, [], undefined],
+      [2, fresh, count, [1], undefined],
+      [2, undefined, count, [], undefined]
     ])
     // A released transaction that continues resends its earlier statements.
     assert.instanceOf(yield* Effect.flip(optimistic.execute(first, count)), Conflict)
-    assert.deepStrictEqual(calls.at(-1), [3, { base: 1, ignoresForeignKeys: false, steps: first.steps }, count, []])
+    assert.deepStrictEqual(calls.at(-1), [
+      3,
+      { base: 1, ignoresForeignKeys: false, steps: first.steps },
+      count,
+      [],
+      undefined
+    ])
     assert.lengthOf(first.steps, 2)
   }))
 
