@@ -50,13 +50,19 @@ const shutdownTimeout = 1000
  */
 const maxExtension = 30_000
 
+/** How many workers of a process may request elements of one queue at a time, while that queue has a backlog. */
+const maxRequests = 64
+
 /** The workers of this process. */
 export class Workers {
   private readonly queues: Queues["Service"]
   private readonly lease: number
   /** The lease duration that the next worker requests, computed from the latest round-trip time. */
   private latestLease: number
-  /** Allows one worker per queue to request an element at a time. */
+  /**
+   * Limits the requests per queue. During a backlog, concurrent requests share commits. Otherwise one worker requests
+   * at a time, and the others wait here, which takes no log entries.
+   */
   private readonly semaphores = new Map<string, Semaphore.Semaphore>()
   /** Tries to enable refunds of unused attempts, and returns whether they are enabled. */
   private readonly enableRefunds: ReturnType<typeof FeatureGate.make>
@@ -73,8 +79,6 @@ export class Workers {
     const { maxAttempts, name } = options
     // If no attempts are allowed, wait forever, as Effect's stores do.
     if (maxAttempts <= 0) return yield* Effect.never
-    const semaphore = this.semaphores.get(name) ?? Semaphore.makeUnsafe(1)
-    this.semaphores.set(name, semaphore)
     return yield* Effect.uninterruptibleMask(Effect.fnUntraced({ self: this }, function*(restore) {
       const leaseTicket = yield* Turns.leaseTicket((ticket) =>
         orFallback(this.queues.Leave({ queue: name, ticket }), Effect.void)
@@ -85,7 +89,7 @@ export class Workers {
         return this.next(options, leaseTicket)
       })
       const { attempts, id, lease, text } = yield* Effect.onInterrupt(
-        restore(semaphore.withPermits(1)(next)),
+        restore(this.semaphoreOf(name).withPermits(1)(next)),
         () => hasRequested ? this.leave(name, leaseTicket.current()) : Effect.void
       )
       const ticket = leaseTicket.current()
@@ -123,6 +127,8 @@ export class Workers {
         const isRefundable = yield* call(this.enableRefunds, Number.POSITIVE_INFINITY)
         const { age, value: { element, isWaiting } } = yield* call(send(attempt), Number.POSITIVE_INFINITY)
         this.latestLease = this.nextLease(lease, age)
+        const hasBacklog = element !== null && isWaiting && !isQueued
+        yield* this.semaphoreOf(name).resize(hasBacklog ? maxRequests : 1)
         // The first renewal starts after a third of the lease, so accept the element only if half of the lease remains.
         if (element !== null && age < lease / 2) return { ...element, lease }
         lease = this.latestLease
@@ -146,6 +152,12 @@ export class Workers {
       }
     }
   )
+
+  private semaphoreOf(queue: string): Semaphore.Semaphore {
+    const semaphore = this.semaphores.get(queue) ?? Semaphore.makeUnsafe(1)
+    this.semaphores.set(queue, semaphore)
+    return semaphore
+  }
 
   private leave(queue: string, ticket: string) {
     const request = withRetries(this.queues.Leave({ queue, ticket }), shutdownTimeout)
