@@ -53,6 +53,8 @@ export interface ClientCommands {
   readonly session: Index | undefined
   /** The sequence number of the first command to append. Earlier unapplied numbers are cancelled. */
   readonly next: number
+  /** Whether other requests carry the earlier numbers. The sender then waits for those instead of cancelling them. */
+  readonly isPipelined?: boolean
 }
 
 export interface Options {
@@ -89,6 +91,8 @@ export class ForwardSender {
   private first = 1
   /** The next sequence number to send or cancel. Commands before `first` have been dropped. */
   private next = 1
+  /** The lowest sequence number that this sender may send or cancel. */
+  private readonly floor: number
   private target: Target | undefined
   /** Incremented on each rewind to earlier sequence numbers. Responses from earlier rounds are ignored. */
   private round = 0
@@ -103,6 +107,7 @@ export class ForwardSender {
   constructor(options: Options, client?: ClientCommands) {
     this.options = options
     this.isRemoteClient = client !== undefined
+    this.floor = client?.isPipelined === true ? client.next : 1
     this.key = client?.key ?? options.generateKey()
     const { maxEntriesPerMessage, maxMessageBytes, retransmitTimeout } = options
     this.retransmitTimeout = new Backoff({ first: retransmitTimeout, longest: retransmitTimeout * 2 ** maxDoublings })
@@ -184,10 +189,12 @@ export class ForwardSender {
 
   onResponse(from: NodeId, now: number, response: LeaderResponse): void {
     const { next, round, session } = response
+    // Resume a pipelined request as soon as the leader has the request before it.
+    if (response._tag === "Taken" && next === this.floor) this.pausedUntil = undefined
     if (session !== this.session || from !== this.target?.id || round !== this.round) return
     if (response._tag === "Wanted") {
-      // Pause if the leader's session table is behind this node's, for example while the leader rebuilds its state. The
-      // leader rejects every resend until it has caught up.
+      // Pause if the leader lacks earlier numbers, for example while it rebuilds its state, or because a pipelined
+      // request has overtaken another. The leader rejects every resend until it has caught up.
       const isLeaderBehind = next < this.firstUnapplied
       this.pausedUntil = now + Math.max(response.pause, isLeaderBehind ? this.options.retransmitTimeout : 0)
       this.rewind(next)
@@ -251,9 +258,11 @@ export class ForwardSender {
     this.rewind(this.firstUnapplied)
   }
 
-  /** The first sequence number that has not been applied yet. */
+  /** The first sequence number from `floor` on that has not been applied yet. */
   private get firstUnapplied(): number {
-    return this.session === undefined ? 1 : this.options.sessionTable.find(this.session)?.next ?? 1
+    return this.session === undefined
+      ? 1
+      : Math.max(this.floor, this.options.sessionTable.find(this.session)?.next ?? 1)
   }
 
   private rewind(next: number): void {

@@ -30,6 +30,8 @@ export interface CommandRequest {
   readonly session: Index | undefined
   /** The sequence number of the first command. Earlier unapplied numbers are cancelled. */
   readonly first: number
+  /** Set if the request is pipelined: the oldest number that the client awaits. No earlier number is then cancelled. */
+  readonly awaits?: number | undefined
   /** An undefined element cancels its sequence number, for example because the payload was invalid. */
   readonly commands: ReadonlyArray<ForwardedCommand["payload"]>
   /**
@@ -101,14 +103,15 @@ export class Sessions {
    * abandons the commands, or undefined if the session has been evicted.
    */
   submit(request: CommandRequest, receive: (offset: number, outcome: Outcome) => void): (() => void) | undefined {
-    const { commands, first, isInDoubt = false, key } = request
+    const { awaits, commands, first, isInDoubt = false, key } = request
     const { sessionTable } = this.options
     const session = request.session ?? sessionTable.idOf(SessionKey.toHex(key))
     const known = session === undefined ? undefined : sessionTable.find(session)
     if (request.session !== undefined && known?.key !== SessionKey.toHex(key)) return undefined
     const next = known?.next ?? 1
-    if (session !== undefined) this.replies.dropBefore(session, first)
-    const sender = new ForwardSender(this.options, { key, session, next: Math.max(first, next) })
+    if (session !== undefined) this.replies.dropBefore(session, awaits ?? first)
+    const isPipelined = awaits !== undefined
+    const sender = new ForwardSender(this.options, { key, session, next: Math.max(first, next), isPipelined })
     const receiver: Receiver = (exit, _, offset = 0) => receive(offset, exit)
     commands.forEach((command, offset) => {
       const number = first + offset

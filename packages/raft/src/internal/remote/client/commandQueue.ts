@@ -1,20 +1,25 @@
 /**
  * The command queue of a remote client.
  *
- * One request is in flight at a time, and it carries the commands at the head of the queue. The client retries them
- * with the same sequence numbers until each has an outcome. So each command is applied exactly once, and in call order.
+ * Requests carry the commands at the head of the queue. The client retries them with the same sequence numbers until
+ * each has an outcome. So each command is applied exactly once, and in call order.
+ *
+ * New commands are pipelined behind the requests in flight, to the same member, and responses are handled in order.
+ * Unless a response has a reply for each command, the client abandons the later requests and resends from the head of
+ * the queue (go-back-N).
  *
  * Commands that may have reached a member are always at the head of the queue. They keep their positions until they
  * have an outcome, because the position determines the sequence number. `hasSequenceNumber` identifies such commands.
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
 import * as Latch from "effect/Latch"
 import { NotLeader, Unknown } from "../../../RaftError.ts"
 import { type CommandOutcome, join } from "../../commands/outcome.ts"
 import * as SessionKey from "../../commands/sessions/sessionKey.ts"
 import { type Call, type Outcome, type RunCommands, speaks } from "../protocol/clientMessages.ts"
-import { type Failover, isFailure, type MemberResponse } from "./failover.ts"
+import { type Failover, type Failure, isFailure, type MemberResponse } from "./failover.ts"
 import * as PendingCalls from "./pendingCalls.ts"
 import { resultOfCommand } from "./replyDecoder.ts"
 import { RetryPolicy } from "./retryPolicy.ts"
@@ -25,12 +30,32 @@ export interface Options {
   readonly requestTimeout: number
 }
 
+/** The maximum number of requests in flight. */
+const maxFlights = 32
+
+/** A request in flight. */
+interface Flight {
+  readonly batch: ReadonlyArray<PendingCalls.Caller>
+  /** The outcomes of the commands before this request. */
+  readonly before: ReadonlyArray<CommandOutcome>
+  readonly start: number
+  readonly isPipelined: boolean
+  /** The recipient, from when the request is sent until it ends. */
+  member?: string | undefined
+  fiber?: Fiber.Fiber<void>
+  result?: MemberResponse | Failure
+}
+
 const closed = Exit.fail(new NotLeader({ leader: undefined }))
 
 /** Whether a member may have received the command, which fixes its sequence number. */
 const hasSequenceNumber = ({ outcome }: PendingCalls.Caller): boolean => outcome !== "DidNotHappen"
 
 const mustKeep = (caller: PendingCalls.Caller): boolean => hasSequenceNumber(caller) || PendingCalls.isWaiting(caller)
+
+const isNew = (caller: PendingCalls.Caller): boolean => !hasSequenceNumber(caller) && PendingCalls.isWaiting(caller)
+
+const isReply = (outcome: Outcome): boolean => "ok" in outcome || "refused" in outcome
 
 /**
  * Decides from a member's response whether a command happened. Returns `ifRejected` if the member rejected the command
@@ -54,7 +79,13 @@ class CommandQueue {
   private readonly failover: Failover
   private readonly callers: PendingCalls.PendingCalls
   private readonly generateKey: () => Uint8Array
-  private readonly enqueued = Latch.makeUnsafe()
+  /** Opens when a command is enqueued or a request ends. */
+  private readonly changed = Latch.makeUnsafe()
+  private readonly flights: Array<Flight> = []
+  /** The member that sent the last response, if the client may pipeline requests to it. */
+  private pipelinesTo: string | undefined
+  /** Whether a command was enqueued since the last request or response. */
+  private hasArrivals = false
   private queue: Array<PendingCalls.Caller> = []
   private isClosed = false
   private attempts = new RetryPolicy()
@@ -78,7 +109,8 @@ class CommandQueue {
     const caller = this.callers.add(call, resume, read)
     if (caller === undefined) return
     this.queue.push(caller)
-    this.enqueued.openUnsafe()
+    this.hasArrivals = true
+    this.changed.openUnsafe()
   }
 
   /** Fails all waiting callers when the client shuts down. */
@@ -87,19 +119,25 @@ class CommandQueue {
     this.callers.failAll()
   }
 
-  /** Sends one request, or waits for a command if the queue is empty. */
+  /** Sends one request, handles one response, or waits until either is possible. */
   readonly iterate: Effect.Effect<void> = Effect.suspend(() => {
+    this.changed.closeUnsafe()
+    const [oldest] = this.flights
+    if (oldest?.result !== undefined) return this.finish(oldest, oldest.result)
+    // Yield before pipelining, so that commands that are issued together share a request.
+    if (oldest !== undefined) {
+      return this.hasArrivals ? Effect.andThen(Effect.yieldNow, this.pipeline) : this.changed.await
+    }
     this.clear()
     if (this.queue.length === 0) {
       this.attempts = new RetryPolicy()
       // Optimization: sleep until a command is enqueued, instead of polling.
-      this.enqueued.closeUnsafe()
-      return this.enqueued.await
+      return this.changed.await
     }
     const timeLeft = PendingCalls.timeLeft(this.queue, this.callers.now)
     // If there is no time for another attempt, let the callers time out with the reason for the last failure.
     if (!this.attempts.isWorthwhile(timeLeft)) return Effect.sleep(Math.ceil(timeLeft))
-    if (this.isOpened) return this.deliver(timeLeft)
+    if (this.isOpened) return this.send(this.batchAt(0), 0)
     return this.open(timeLeft)
   })
 
@@ -109,6 +147,10 @@ class CommandQueue {
    * caller may have received a "did not happen" error.
    */
   private clear(): void {
+    // A rejected command keeps its number too, if a pipelined command after it may have reached a member.
+    for (const each of this.queue.slice(0, this.queue.findLastIndex(hasSequenceNumber) + 1)) {
+      if (!mustKeep(each)) each.outcome = "MayHaveHappened"
+    }
     let removed = 0
     for (const each of this.queue) {
       if (!hasSequenceNumber(each) || PendingCalls.isWaiting(each)) break
@@ -119,16 +161,17 @@ class CommandQueue {
     if (!this.queue.every(mustKeep)) this.queue = this.queue.filter(mustKeep)
   }
 
-  private request(batch: ReadonlyArray<PendingCalls.Caller>): RunCommands {
+  private request(batch: ReadonlyArray<PendingCalls.Caller>, offset = 0): RunCommands {
     const { failover, first, key, session } = this
     const calls = batch.map(({ call }) => call)
     const isInDoubt = failover.ifRejected !== "DidNotHappen" || batch.some(hasSequenceNumber)
     return {
       do: calls,
       key,
-      first,
+      first: first + offset,
       wait: PendingCalls.wait,
       speaks,
+      ...(offset > 0 && { awaits: first }),
       ...(isInDoubt && { isInDoubt }),
       ...(session !== undefined && { session })
     }
@@ -148,35 +191,94 @@ class CommandQueue {
     this.isOpened = session !== undefined || (not === undefined && origin === undefined)
   })
 
-  private deliver(timeLeft: number): Effect.Effect<void> {
-    const batch = this.callers.batches.first(this.queue)
-    const { before, ...tracking } = PendingCalls.tracking(batch)
-    const excluded = batch.find(PendingCalls.isWaiting)?.excluded
-    // Cancel the request if it is still unsent when a caller times out, because that caller gets a "did not happen"
-    // error.
-    const maySend = () => batch.every(mustKeep)
-    const options = { attempts: this.attempts, excluded, maySend, ...tracking }
-    const start = this.callers.now
-    return Effect.flatMap(this.failover.request(this.request(batch), timeLeft, options), (result) => {
-      if (isFailure(result)) {
-        this.callers.failed(batch, result)
-        // A retry will probably take as long as this attempt. Fail the callers that have less time left than that.
-        if (result.isWithdrawn === true) this.callers.failWithin(this.callers.now - start, batch)
-      } else {
-        this.callers.batches.succeeded()
-        this.handleResponse(batch, before, result)
-        // Start a new session if this session was evicted, or if the cluster was restored from a backup.
-        if (result.response.not === "session" || this.isRestored()) this.resetSession()
+  /**
+   * The commands from `offset` on that may be sent. All commands in flight must fit into one request, because members
+   * cache only that many replies for a retry.
+   */
+  private batchAt(offset: number): ReadonlyArray<PendingCalls.Caller> {
+    return this.callers.batches.first(this.queue).slice(offset)
+  }
+
+  /** Sends new commands behind the requests in flight. */
+  private readonly pipeline = Effect.suspend(() => {
+    const { flights, pipelinesTo } = this
+    this.hasArrivals = false
+    const isOpen = pipelinesTo !== undefined && flights.every(({ member }) => member === pipelinesTo)
+    if (!isOpen || flights.length >= maxFlights) return Effect.void
+    const offset = flights.reduce((sum, { batch }) => sum + batch.length, 0)
+    const batch = this.batchAt(offset)
+    return batch.length > 0 && batch.every(isNew) ? this.send(batch, offset) : Effect.void
+  })
+
+  /** Starts a request for the commands at `offset` in the queue. */
+  private send(batch: ReadonlyArray<PendingCalls.Caller>, offset: number): Effect.Effect<void> {
+    const { before, onEnd, onSend } = PendingCalls.tracking(batch)
+    const flight: Flight = { batch, before, start: this.callers.now, isPipelined: offset > 0 }
+    this.flights.push(flight)
+    this.hasArrivals = false
+    const request = this.failover.request(
+      this.request(batch, offset),
+      PendingCalls.timeLeft(this.queue, flight.start),
+      {
+        // Pipelined requests fail together, which must not multiply the backoff.
+        attempts: flight.isPipelined ? new RetryPolicy() : this.attempts,
+        only: flight.isPipelined ? this.pipelinesTo : undefined,
+        excluded: batch.find(PendingCalls.isWaiting)?.excluded,
+        // Cancel the request if it is still unsent when a caller times out, because that caller gets a "did not happen"
+        // error.
+        maySend: () => batch.every(mustKeep),
+        onSend: (member) => {
+          flight.member = member
+          onSend()
+        },
+        onEnd: (outcome) => {
+          flight.member = undefined
+          onEnd(outcome)
+        }
       }
-      // Yield, so that the callers that were just resumed can add their next commands to one request.
-      // Optimization: batching saves requests.
-      return batch.length === 1 ? Effect.void : Effect.yieldNow
+    )
+    const recorded = Effect.map(request, (result) => {
+      flight.result = result
+      this.changed.openUnsafe()
     })
+    return Effect.map(Effect.forkChild(recorded, { startImmediately: true }), (fiber) => void (flight.fiber = fiber))
+  }
+
+  /** Handles the result of the oldest request. */
+  private finish(flight: Flight, result: MemberResponse | Failure): Effect.Effect<void> {
+    const { batch, start } = flight
+    this.flights.shift()
+    this.pipelinesTo = undefined
+    if (isFailure(result)) {
+      this.callers.failed(batch, result)
+      // A retry will probably take as long as this attempt. Fail the callers that have less time left than that.
+      if (result.isWithdrawn === true) this.callers.failWithin(this.callers.now - start, batch)
+      return Fiber.interruptAll(this.takeFlights())
+    }
+    this.callers.batches.succeeded()
+    this.handleResponse(flight, result)
+    const { not, outcomes = [], pipelines } = result.response
+    // Start a new session if this session was evicted, or if the cluster was restored from a backup. The responses to
+    // the later requests show whether their commands can move to it.
+    if (not === "session" || this.isRestored()) {
+      return Effect.map(Fiber.awaitAll(this.takeFlights()), () => this.resetSession())
+    }
+    if (outcomes.length < batch.length || !outcomes.every(isReply)) return Fiber.interruptAll(this.takeFlights())
+    this.first += this.queue.splice(0, batch.length).length
+    // A proxy could spread the requests over several members.
+    if (pipelines === true && this.failover.ifRejected === "DidNotHappen") this.pipelinesTo = result.member
+    if (batch.length === 1 && this.flights.length === 0) return Effect.void
+    // Optimization: yield, so that the resumed callers can add their next commands, but start no pipelined request for
+    // those. Callers in a loop then merge into one request and one fsync, instead of waiting for each other's fsyncs.
+    return Effect.map(Effect.yieldNow, () => void (this.hasArrivals = false))
+  }
+
+  private takeFlights(): ReadonlyArray<Fiber.Fiber<void>> {
+    return this.flights.splice(0).flatMap(({ fiber }) => fiber ?? [])
   }
 
   private handleResponse(
-    batch: ReadonlyArray<PendingCalls.Caller>,
-    before: ReadonlyArray<CommandOutcome>,
+    { batch, before, isPipelined }: Flight,
     { member, response: { outcomes = [], session } }: MemberResponse
   ): void {
     this.session ??= session
@@ -185,6 +287,9 @@ class CommandQueue {
       if (caller === undefined || "open" in outcome) return
       const combined = classify(outcome, join(before[index] ?? "DidNotHappen", this.failover.ifRejected))
       if (combined !== "MayHaveHappened") return this.callers.settle(caller, resultOfCommand(caller, outcome))
+      // A member may lack the reply to a duplicate of a pipelined request only because it is still applying the
+      // command.
+      if (isPipelined) return
       // Try another member. This member either lacks the reply or rejected the command, and another member may have the
       // reply.
       caller.excluded = new Set([...caller.excluded, member])
@@ -195,9 +300,9 @@ class CommandQueue {
   /** Whether the cluster was restored from a backup since this method last ran. */
   private isRestored(): boolean {
     const restorations = this.failover.restorations()
-    const isNew = restorations > this.restorations
+    const hasGrown = restorations > this.restorations
     this.restorations = restorations
-    return isNew
+    return hasGrown
   }
 
   /**

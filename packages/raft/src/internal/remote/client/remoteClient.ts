@@ -1,6 +1,7 @@
 /** Builds the typed client of a service for use from outside the cluster. */
 import * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
+import * as Backoff from "../../../shared/Backoff.ts"
 import * as Millis from "../../../shared/Millis.ts"
 import * as CallSpans from "../../observability/tracing/callSpans.ts"
 import * as Attachment from "../../primitives/attachment.ts"
@@ -41,9 +42,18 @@ const refreshMembers = Effect.fnUntraced(function*(failover: Failover.Failover) 
     const result = yield* failover.request({ who: "members" }, refreshTimeout, { attempts })
     // Retry immediately, because `request` has already backed off after a non-final failure.
     if (Failover.isFailure(result) && result.isFinal !== true) continue
-    // Probe an unreachable leader in the background. Meanwhile another member forwards the client's commands.
-    if (failover.isLeaderUnreachable()) yield* failover.request({ who: "members" }, refreshTimeout, { isProbe: true })
     yield* Effect.sleep(refreshInterval)
+  }
+})
+
+/** The interval between probes, in milliseconds. */
+const probeInterval: Backoff.Limits = { first: 1000, longest: 4000 }
+
+/** Probes the leader while it is unreachable. Meanwhile another member forwards the client's commands. */
+const probeLeader = Effect.fnUntraced(function*(failover: Failover.Failover) {
+  for (let failures = 0;; failures = failover.isLeaderUnreachable() ? failures + 1 : 0) {
+    yield* Effect.sleep(Backoff.after(probeInterval, failures))
+    if (failover.isLeaderUnreachable()) yield* failover.request({ who: "members" }, refreshTimeout, { isProbe: true })
   }
 })
 
@@ -53,7 +63,10 @@ export const make = Effect.fnUntraced(function*(endpoints: Failover.Endpoints, r
   const command = yield* CommandQueue.make({ failover, requestTimeout })
   const poll = yield* LongPoll.make(failover)
   const query = yield* QueryQueue.make({ failover, requestTimeout })
-  if (endpoints.updateMembers !== undefined) yield* Effect.forkScoped(refreshMembers(failover))
+  if (endpoints.updateMembers !== undefined) {
+    yield* Effect.forkScoped(refreshMembers(failover))
+    yield* Effect.forkScoped(probeLeader(failover))
+  }
 
   const ofService = (described: Described): Readonly<Record<string, Operate>> => {
     const { commands, queries } = Operations.of(described)

@@ -52,6 +52,8 @@ const RunCommands = Schema.Struct({
   key: Schema.String.check(Schema.isPattern(/^[0-9a-f]{16}$/)),
   session: Schema.optionalKey(Natural),
   first: Natural.check(Schema.isGreaterThan(0)),
+  /** Marks a pipelined request. Requests in flight to the same member carry the numbers from `awaits` to `first`. */
+  awaits: Schema.optionalKey(Natural),
   wait: Natural,
   /**
    * Set if another member may have accepted some of the commands. If the receiving member rejects a command, it
@@ -218,6 +220,8 @@ export const Response = Schema.Struct({
   pause: Schema.optionalKey(Natural),
   detail: Schema.optionalKey(Schema.String),
   session: Schema.optionalKey(Natural),
+  /** Whether the member accepts pipelined requests. */
+  pipelines: Schema.optionalKey(Schema.Literal(true)),
   /** The member's last applied index. */
   seen: Natural,
   leader: Schema.optionalKey(Schema.String),

@@ -46,7 +46,7 @@ export interface Options {
   readonly parts?: ServedParts
 }
 
-type ResponseBody = Pick<Response, "outcomes" | "session" | "not" | "pause">
+type ResponseBody = Pick<Response, "outcomes" | "session" | "not" | "pause" | "pipelines">
 
 /** The command that a call refers to. `operation` is undefined if this member does not support it. */
 interface Target {
@@ -69,7 +69,7 @@ const open: Outcome = { open: true }
 /** Submits the request's commands, and responds within `limit` milliseconds. */
 export const handle = (
   options: Options,
-  { do: calls, first, isInDoubt, key, session, speaks }: RunCommands,
+  { awaits, do: calls, first, isInDoubt, key, session, speaks }: RunCommands,
   limit: number
 ): Effect.Effect<ResponseBody> =>
   Effect.suspend((): Effect.Effect<ResponseBody> => {
@@ -77,7 +77,8 @@ export const handle = (
     // Send the client to another member if this member cannot compute replies, or may have cached wrong replies.
     if (options.state().isBlocked === true || options.feed.isWithheld) return Effect.succeed({ not: "now" })
     // Make the client retry while the session's commands are being applied, because their replies are not cached yet.
-    if (session !== undefined && lastOf(session) > applied()) return Effect.succeed({ not: "now", pause: 50 })
+    const mayBeRetry = session !== undefined && awaits === undefined
+    if (mayBeRetry && lastOf(session) > applied()) return Effect.succeed({ not: "now", pause: 50 })
     if (session !== undefined && session > applied()) {
       const { log, role } = options.state()
       // A session ID is a log index. If the leader lacks that entry, disaster recovery has truncated the log.
@@ -115,7 +116,7 @@ export const handle = (
       }
       const opened = () => void (calls.length === 0 && finish())
       cancel = sessions.submit(
-        { key: SessionKey.fromHex(key), session, first, commands, opened, isInDoubt: cancelsRejected },
+        { key: SessionKey.fromHex(key), session, first, awaits, commands, opened, isInDoubt: cancelsRejected },
         receive
       )
       if (cancel === undefined || left === 0) finish()
@@ -129,7 +130,7 @@ export const handle = (
         // If the session did not open in time, send the client to another member. This member may be partitioned.
         if (opens && name === undefined) return { not: "now" }
         const sent = speaks === undefined ? outcomes.map(forOlderClient) : fitting(outcomes, sizeOf)
-        return { outcomes: sent, ...(name !== undefined && { session: name }) }
+        return { outcomes: sent, ...(name !== undefined && { session: name, pipelines: true }) }
       }
     )
   })

@@ -25,23 +25,24 @@ class SessionTable {
     this.random = random
   }
 
-  handle({ do: calls, first, key, session: name }: RunCommands): string {
+  handle({ awaits, do: calls, first, key, session: name }: RunCommands): string {
     const known = this.sessions.get(key)
     if (name !== undefined && known?.name !== name) return write({ not: "session", seen: 1 })
     const session = known ?? { name: ++this.names, next: 1, replies: new Map<number, number>() }
     this.sessions.set(key, session)
     const outcomes = calls.map(([, , payload], offset): Outcome => {
       const number = first + offset
+      if (awaits !== undefined && number > session.next) return { open: true }
       if (number >= session.next) {
         session.next = number + 1
-        this.applied.push(Number(payload))
+        if (payload !== null) this.applied.push(Number(payload))
         session.replies.set(number, Number(payload))
       }
       // Each member keeps only the newest replies.
       const reply = this.random.between(0, 12) === 0 ? undefined : session.replies.get(number)
       return reply === undefined ? { lost: true } : { ok: reply }
     })
-    return write({ outcomes, session: session.name, origin: 7, seen: 1 })
+    return write({ outcomes, session: session.name, pipelines: true, origin: 7, seen: 1 })
   }
 
   /** Evicts all sessions, as if other clients had filled the table. */
