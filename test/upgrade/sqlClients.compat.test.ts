@@ -42,6 +42,9 @@ const exercise = Effect.fnUntraced(function*(sql: SqlClient.SqlClient, concurren
   const expected = [{ n: 6 }, { n: "a" }, { n: "b" }]
   assert.deepStrictEqual(yield* sql.withTransaction(all), expected)
   assert.deepStrictEqual(yield* Stream.runCollect(all.stream), expected)
+  assert.deepStrictEqual(yield* sql.batch([all, sql`SELECT 1 AS n`]), [expected, [{ n: 1 }]])
+  const add = sql`UPDATE t SET n = n + 1 WHERE id = 1 RETURNING n`
+  assert.deepStrictEqual(yield* sql.withTransaction(sql.batch([add, add, add])), [[{ n: 7 }], [{ n: 8 }], [{ n: 9 }]])
 })
 
 /** Serves a member's route, and the route of a member that lags behind and rejects commits. */

@@ -1,7 +1,7 @@
 /** The interface between the SQL client and a cluster member, local or remote. */
 import type { ReadOptions } from "effect-raft/Raft"
 import type { Busy, Fatal, NotLeader, Unknown } from "effect-raft/RaftError"
-import type * as Effect from "effect/Effect"
+import * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
 import type { Chunk } from "../database/connection/rowChunks.ts"
 import type { Conflict, TransactionState } from "../database/openTransaction.ts"
@@ -79,6 +79,8 @@ export class Transaction implements TransactionState {
 /** A read-only, point-in-time view of the database. */
 export interface View {
   readonly read: (request: Request) => Effect.Effect<Outcome, Failure>
+  /** On a remote client, returns a `read` for these queries in order, which sends them together. */
+  readonly readerOf?: (requests: ReadonlyArray<Request>) => View["read"]
   /** Returns chunk `number` of a query's rows, counting from 0. The latest chunk can be requested again. */
   readonly chunk: (request: Request, number: number) => Effect.Effect<Chunk, Failure>
 }
@@ -89,6 +91,18 @@ export interface Backend {
   /** Waits until the node has applied enough of the log to satisfy the read consistency in `options`. */
   readonly catchUp: (options: ReadOptions) => Effect.Effect<void, Failure>
   readonly read: (request: Request, options: ReadOptions) => Effect.Effect<Outcome, Failure>
+  /**
+   * On a remote client, runs queries at one point in time, up to the first that fails. Returns undefined if one request
+   * was not enough.
+   */
+  readonly readAll?: (
+    requests: ReadonlyArray<Request>,
+    options: ReadOptions
+  ) => Effect.Effect<ReadonlyArray<Outcome> | undefined, Failure>
+  /** On a remote client, leaves `catchUpIfBehind` to the member that gets the transaction's first statement. */
+  readonly deferBegin?: (transaction: Transaction) => Effect.Effect<void>
+  /** On a remote client, announces a transaction's next statements, so that `execute` sends them together. */
+  readonly expect?: (transaction: Transaction, requests: ReadonlyArray<Request>) => void
   /** Executes a statement in a transaction. */
   readonly execute: (transaction: Transaction, request: Request) => Effect.Effect<Outcome, Conflict | Failure>
   /** Validates a transaction that has made no writes: fails with `Conflict` if its results have changed. */
@@ -113,3 +127,9 @@ export interface Backend {
  * because a lease would delay failover.
  */
 export const optimisticRead: ReadOptions = { consistency: "lease", isOptimistic: true }
+
+const recentRead: ReadOptions = { consistency: "stale", maxAge: 500 }
+
+/** Catches up only if the member is lagging or partitioned. Otherwise it takes no round trip. */
+export const catchUpIfBehind = (backend: Backend): Effect.Effect<void, Failure> =>
+  Effect.catch(backend.catchUp(recentRead), () => backend.catchUp(optimisticRead))

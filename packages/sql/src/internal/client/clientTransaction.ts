@@ -195,6 +195,8 @@ export class ClientTransaction {
   #executeEach(requests: ReadonlyArray<Request>): Effect.Effect<ReadonlyArray<ResultSet>, SqlError.SqlError> {
     return Effect.suspend(() => {
       const { maxCommandBytes = Number.POSITIVE_INFINITY } = this.#backend
+      // Whether a raw statement defers its row ID is decided only when it runs.
+      if (requests[0]?.form !== "raw") this.#backend.expect?.(this.state, requests)
       return requests.length > 1 && this.state.size + sizeOfAll(requests) > maxCommandBytes
         ? this.#whileOpen(() => Errors.rejected(Errors.transactionTooLarge(maxCommandBytes).rejection))
         : Effect.forEach(requests, (request) => this.#execute(request))

@@ -10,7 +10,7 @@ import { SqlClient, type SqlError, Statement } from "effect/sql"
 import type { Connection } from "effect/sql/SqlConnection"
 import * as ConflictRetry from "../transactions/conflictRetry.ts"
 import { currentOverride } from "../workers/statementTimeout.ts"
-import { type Backend, optimisticRead, Transaction } from "./backend.ts"
+import { type Backend, catchUpIfBehind, optimisticRead, Transaction } from "./backend.ts"
 import { ClientTransaction } from "./clientTransaction.ts"
 import * as Connections from "./connection.ts"
 import * as EncodeRequest from "./encodeRequest.ts"
@@ -75,16 +75,24 @@ const isLinearizable = ({ consistency = "linearizable" }: ReadOptions): boolean 
  * A transaction must not return results or errors based on stale data. It can still start from local state that may be
  * stale, because its results are validated when it ends. Such an optimistic read saves a quorum round trip. An
  * interactive transaction cannot start optimistically, because its results are not validated if it rolls back.
+ *
+ * A first attempt that can be retried does not even contact the leader. The exception is a client's first transaction,
+ * whose read also upgrades the format of a new database.
  */
-const begin = (backend: Backend): Effect.Effect<void, SqlError.SqlError> =>
-  Effect.flatMap(Connections.readOptions, (options) =>
-    Effect.flatMap(CurrentPurpose, (purpose) => {
-      const isOptimistic = isLinearizable(options) && !isInteractive(purpose)
-      return Effect.catch(
-        backend.catchUp(isOptimistic ? { ...options, ...optimisticRead } : options),
-        Errors.unavailable
-      )
-    }))
+const makeBegin = (backend: Backend, retries: number) => {
+  let hasBegun = false
+  return (transaction: Transaction): Effect.Effect<void, SqlError.SqlError> =>
+    Effect.flatMap(Connections.readOptions, (options) =>
+      Effect.flatMap(CurrentPurpose, (purpose) => {
+        const isOptimistic = isLinearizable(options) && !isInteractive(purpose)
+        const ready = isOptimistic && hasBegun && retries > 0 && transaction.contention?.conflicts === 0
+          ? backend.deferBegin?.(transaction) ?? catchUpIfBehind(backend)
+          : Effect.map(backend.catchUp(isOptimistic ? { ...options, ...optimisticRead } : options), () => {
+            hasBegun ||= isOptimistic
+          })
+        return Effect.catch(ready, Errors.unavailable)
+      }))
+}
 
 /** Validates the reads of a failed transaction, which has no commit that would validate them. */
 const validateOnFailure = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E | SqlError.SqlError, R> =>
@@ -125,9 +133,14 @@ export const make = Effect.fnUntraced(function*(backend: Backend, options: Optio
   const { transformQueryNames, transformResultNames } = options
   const makeRequests = yield* EncodeRequest.make
   const transactions = new WeakMap<Connection, Required<Pick<ConflictRetry.Attempt, "restore" | "transaction">>>()
+  const inTransaction = <E>(connection: Connection, use: (current: ClientTransaction) => Effect.Effect<void, E>) => {
+    const current = transactions.get(connection)
+    return current?.restore(use(current.transaction)) ?? Effect.void
+  }
   const connectTo = (target: Connections.Target) => Connections.make(backend, makeRequests, target)
-
   const plain = connectTo(undefined)
+  const retries = options.retries ?? options.repeats ?? 20
+  const begin = makeBegin(backend, retries)
 
   const connect = Effect.fnUntraced(function*() {
     const attempt = yield* ConflictRetry.CurrentAttempt
@@ -166,19 +179,15 @@ export const make = Effect.fnUntraced(function*(backend: Backend, options: Optio
     transformRows: transformResultNames && Statement.defaultTransforms(transformResultNames).array,
     driver: "raft",
     spanAttributes: [["db.system.name", "sqlite"]],
-    begin: (connection) => transactions.get(connection)?.restore(begin(backend)) ?? Effect.void,
+    begin: (connection) => inTransaction(connection, ({ state }) => begin(state)),
     isTransaction: (connection) => transactions.get(connection)?.transaction.state.end !== "rolled back",
     ...Connections.controls,
     reactiveQueue: ReactiveQuery.make(yield* Reactivity.Reactivity),
-    commit: (connection) => {
-      const current = transactions.get(connection)
-      if (current === undefined) return Effect.void
-      return current.restore(Effect.flatMap(Connections.readOptions, (options) => current.transaction.commit(options)))
-    }
+    commit: (connection) =>
+      inTransaction(connection, (current) => Effect.flatMap(Connections.readOptions, (read) => current.commit(read)))
   })
 
   const { transactionService, withTransaction } = client
-  const retries = options.retries ?? options.repeats ?? 20
   const withRetries = ConflictRetry.make(retries, yield* Turns.drawTicket, backend.release)
   const run = <A, E, R>(effect: Effect.Effect<A, E, R>) => withRetries(withTransaction(validateOnFailure(effect)))
   const outermost = retries > 0 ? withKeylessRetry(run) : run

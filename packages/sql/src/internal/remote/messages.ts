@@ -37,15 +37,21 @@ const TransactionFields = {
   )
 }
 
+/**
+ * The number of statements that follow the request's own statement in a batch. The item count excludes them, so an
+ * older member runs only the first. See `batches.ts`.
+ */
+const more = optional(Schema.Natural)
+
 const RequestHead = Union([
   /**
    * `needsSequence` requests the `sequence` of the commit table, and `changesAfter` requests the `changes` after a
    * cursor.
    */
   TaggedStruct("CatchUp", { options: Options, needsSequence: optional(Flag), changesAfter: optional(Text) }),
-  TaggedStruct("Read", { options: Options }),
-  /** Executes a statement in a transaction. */
-  TaggedStruct("Next", { ...TransactionFields, defersRowId: optional(Flag) }),
+  TaggedStruct("Read", { options: Options, more }),
+  /** Executes a statement in a transaction. With `begins`, the member first calls `catchUpIfBehind`. */
+  TaggedStruct("Next", { ...TransactionFields, more, begins: optional(Flag), defersRowId: optional(Flag) }),
   TaggedStruct("Check", { ...TransactionFields, options: Options }),
   TaggedStruct("Commit", TransactionFields),
   /**
@@ -56,7 +62,7 @@ const RequestHead = Union([
   TaggedStruct("Unreserve", { name: ReservationName }),
   /** Opens a named view, for the three requests below. */
   TaggedStruct("Keep", { view: Text, options: Options }),
-  TaggedStruct("ReadKept", { view: Text }),
+  TaggedStruct("ReadKept", { view: Text, more }),
   TaggedStruct("NextPiece", { view: Text, number: Int }),
   TaggedStruct("Release", { view: Text })
 ])
@@ -65,6 +71,8 @@ export type RequestHead = typeof RequestHead.Type
 /** The changed tables, and the cursor for the next request. Without `tables`, any table may have changed. */
 const Changes = Struct({ cursor: Text, tables: optional(Schema.Array(Text)) })
 export type Changes = typeof Changes.Type
+
+const Executed = Struct({ known: Text, saw: Text, base: Int, isOver: Flag })
 
 const ResponseHead = Union([
   TaggedStruct("Failed", { error: Union(RaftError.all) }),
@@ -79,7 +87,9 @@ const ResponseHead = Union([
      * Set after a statement in a transaction. `saw` is the result digest, and `isOver` means that the transaction
      * rolled back.
      */
-    next: optional(Struct({ known: Text, saw: Text, base: Int, isOver: Flag })),
+    next: optional(Executed),
+    /** The statements of a batch that succeeded before the one that this head describes. Each has one item. */
+    earlier: optional(Schema.Array(Struct({ next: optional(Executed) }))),
     isLast: optional(Flag),
     /** Set instead of `next` if the statement was stopped, which rolls back its transaction. */
     hasRolledBack: optional(Flag),
@@ -107,10 +117,13 @@ export const maxRequestBytes: number = 16 * 1024 * 1024
 /** The maximum response size. The outcome of a command is exempt. */
 const maxResponseBytes: number = 64 * 1024 * 1024
 
+export const moreOf = (head: RequestHead): number => "more" in head ? head.more ?? 0 : 0
+
 const makeCodec = <Head, Item>(
   schema: Schema.Codec<Head, unknown>,
   writeItem: (writer: Writer, item: Item) => void,
-  readItem: (reader: Reader) => Item
+  readItem: (reader: Reader) => Item,
+  uncounted: (head: Head) => number = () => 0
 ) => {
   const codec = Schema.fromJsonString(Schema.toCodecJson(schema))
   const toText = Schema.encodeSync(codec)
@@ -121,7 +134,7 @@ const makeCodec = <Head, Item>(
         writer.byte(magic)
         writer.byte(version)
         writer.text(toText(head))
-        writer.natural(items.length)
+        writer.natural(items.length - uncounted(head))
         for (const item of items) writeItem(writer, item)
       }).slice(),
     /** Throws if the bytes are not a valid message. */
@@ -129,12 +142,14 @@ const makeCodec = <Head, Item>(
       const reader = new Reader(bytes)
       if (reader.byte() !== magic || reader.byte() !== version) throw new Error("unsupported message version")
       const head = fromText(reader.text())
-      return { head, items: reader.list(readItem) }
+      const items = reader.list(readItem)
+      for (let left = uncounted(head); left > 0; left--) items.push(readItem(reader))
+      return { head, items }
     }
   }
 }
 
-export const requestCodec = makeCodec<RequestHead, Step>(RequestHead, writeStep, readStep)
+export const requestCodec = makeCodec<RequestHead, Step>(RequestHead, writeStep, readStep, moreOf)
 export const responseCodec = makeCodec<ResponseHead, ResultSet>(ResponseHead, writeResultSet, readResultSet)
 
 /** Encodes the response to `request`, or a rejection if it is too large. */

@@ -3,27 +3,23 @@ import { Busy, Unknown } from "effect-raft/RaftError"
 import * as Monotonic from "effect-raft/shared/Monotonic"
 import * as Turns from "effect-raft/shared/Turns"
 import * as Effect from "effect/Effect"
-import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import { type Backend, type Contention, type Failure, optimisticRead, Transaction } from "../client/backend.ts"
 import { describeFailure } from "../client/errors.ts"
 import { Conflict } from "../database/openTransaction.ts"
-import type { Command, Outcome, Reply, ResultSet, Step } from "../protocol/statement.ts"
+import type { Command, Outcome, Reply, Request, Step } from "../protocol/statement.ts"
 import * as PendingReleases from "../transactions/pendingReleases.ts"
 import { forbidden } from "./authorization.ts"
+import * as Batches from "./batches.ts"
 import type { Failover, MemberResponse } from "./failover.ts"
-import type { RequestHead, ResponseHead } from "./messages.ts"
+import type { RequestHead } from "./messages.ts"
 import type { TransactionRef } from "./transactionCache.ts"
 
-interface Done {
-  readonly head: Extract<ResponseHead, { readonly _tag: "Done" }>
-  readonly items: ReadonlyArray<ResultSet>
-  readonly member: string
-}
+type Done = Batches.Done & Pick<MemberResponse, "member">
 
 const mayHaveReserved = ({ lease, unanswered = 0 }: Contention): boolean => lease !== undefined || unanswered > 0
 
-const outcomeOf = ({ head: { refusal: rejection }, items: [resultSet = { rows: [] }] }: Done): Outcome =>
+const outcomeOf = ({ head: { refusal: rejection }, items: [resultSet = { rows: [] }] }: Batches.Done): Outcome =>
   rejection === undefined ? resultSet : { rejection }
 
 /** Converts a response whose request was not part of a transaction. */
@@ -64,7 +60,7 @@ const makeSender = (members: Failover) => {
   const known = new WeakMap<Command, string>()
   let hits = hitsToTakeTurns
 
-  /** Sends one request of a transaction. `more` holds the statement to execute, if any. */
+  /** Sends one request of a transaction. `more` holds the statements to execute, if any. */
   const sendInTransaction = Effect.fnUntraced(function*(
     transaction: Command,
     headOf: (ref: TransactionRef) => RequestHead,
@@ -96,6 +92,38 @@ const makeSender = (members: Failover) => {
   return { sendInTransaction, known }
 }
 
+/** Executes the statements of transactions. */
+const makeStatements = (
+  { known, sendInTransaction }: ReturnType<typeof makeSender>
+): Pick<Backend, "deferBegin" | "execute" | "expect" | "forget"> => {
+  const beginning = new WeakSet<Transaction>()
+  const batches = new WeakMap<Transaction, Batches.Batch>()
+  return {
+    deferBegin: (transaction) => Effect.sync(() => void beginning.add(transaction)),
+    expect: (transaction, requests) => void batches.set(transaction, new Batches.Batch(requests)),
+    execute: Effect.fnUntraced(function*(transaction, request) {
+      const send = (requests: ReadonlyArray<Request>) => {
+        const begins = beginning.has(transaction) && transaction.steps.length === 0
+        const fields = { begins, more: requests.length - 1, defersRowId: request.defersRowId }
+        const headOf = (ref: TransactionRef): RequestHead => ({ _tag: "Next", ...ref, ...fields })
+        return Effect.flatMap(sendInTransaction(transaction, headOf, requests), doneOrConflictOf)
+      }
+      const batch = batches.get(transaction)
+      const done = yield* batch?.run(request, send) ?? send([request])
+      const { next } = done.head
+      if (next !== undefined) {
+        if (batch?.isAhead !== true) known.set(transaction, next.known)
+        transaction.steps.push({ ...request, resultDigest: next.saw })
+        transaction.base = next.base
+      }
+      if (next?.isOver === true || done.head.hasRolledBack === true) transaction.end = "rolled back"
+      return outcomeOf(done)
+    }),
+    // Send nothing, because members evict cached transactions themselves.
+    forget: (transaction) => Effect.sync(() => [known, batches].forEach((each) => each.delete(transaction)))
+  }
+}
+
 /** How long a client reuses the sequence number of the commit table, in milliseconds. */
 const sequenceLifetime = 5000
 
@@ -123,7 +151,8 @@ const makeSequence = (members: Failover): Effect.Effect<number | undefined, Fail
 }
 
 export const make = Effect.fnUntraced(function*(members: Failover) {
-  const { sendInTransaction, known } = makeSender(members)
+  const sender = makeSender(members)
+  const { sendInTransaction } = sender
   const send: (...request: Parameters<Failover["send"]>) => Effect.Effect<Done, Failure> = (...request) =>
     Effect.flatMap(members.send(...request), doneOf)
   const recentSequence = makeSequence(members)
@@ -134,18 +163,13 @@ export const make = Effect.fnUntraced(function*(members: Failover) {
   const backend: Backend = {
     catchUp: (options) => Effect.asVoid(send({ _tag: "CatchUp", options }, [])),
     read: (request, options) => Effect.map(send({ _tag: "Read", options }, [request]), outcomeOf),
-    execute: Effect.fnUntraced(function*(transaction, request) {
-      const headOf = (ref: TransactionRef): RequestHead => ({ _tag: "Next", ...ref, defersRowId: request.defersRowId })
-      const done = yield* doneOrConflictOf(yield* sendInTransaction(transaction, headOf, [request]))
-      const { next } = done.head
-      if (next !== undefined) {
-        known.set(transaction, next.known)
-        transaction.steps.push({ ...request, resultDigest: next.saw })
-        transaction.base = next.base
-      }
-      if (next?.isOver === true || done.head.hasRolledBack === true) transaction.end = "rolled back"
-      return outcomeOf(done)
+    readAll: Effect.fnUntraced(function*(requests, options) {
+      if (requests.length > Batches.maxStatements) return undefined
+      const responses = Batches.split(yield* send({ _tag: "Read", options, more: requests.length - 1 }, requests))
+      const hasEnded = responses.length === requests.length || responses.at(-1)?.head.refusal !== undefined
+      return hasEnded ? responses.map(outcomeOf) : undefined
     }),
+    ...makeStatements(sender),
     check: (transaction, options) =>
       sendInTransaction(transaction, (ref) => ({ _tag: "Check", ...ref, options })).pipe(
         Effect.flatMap(doneOrConflictOf),
@@ -156,8 +180,6 @@ export const make = Effect.fnUntraced(function*(members: Failover) {
             : Effect.fail(new Busy({ kind: "Unavailable", retryAfter: 1000, reason: refusal.message }))
         )
       ),
-    // Send nothing, because members evict cached transactions themselves.
-    forget: (transaction) => Effect.sync(() => void known.delete(transaction)),
     release: (contention) =>
       mayHaveReserved(contention) ? fork(members.send({ _tag: "Unreserve", name: contention.name }, [])) : Effect.void,
     commit: Effect.fnUntraced(function*(command) {
@@ -168,19 +190,23 @@ export const make = Effect.fnUntraced(function*(members: Failover) {
     }),
     view: Effect.fnUntraced(function*(options) {
       const view = `${name}.${++lastViewId}`
-      // An interrupted caller does not wait for `Keep` or `Release`. Both finish in the background, so no view leaks.
+      // `Release` runs in the background, and so does the `Keep` of an interrupted caller, so no view leaks.
       const opening = yield* Effect.acquireRelease(
         Effect.forkIn(send({ _tag: "Keep", view, options }, []), scope),
-        (fiber, exit) => {
-          const release = Effect.flatMap(Fiber.join(fiber), ({ member }) => send({ _tag: "Release", view }, [], member))
-          return Exit.hasInterrupts(exit) || fiber.pollUnsafe() === undefined
-            ? Effect.forkIn(release, scope)
-            : Effect.exit(release)
-        }
+        (fiber) =>
+          fork(
+            Effect.exit(Effect.flatMap(Fiber.join(fiber), ({ member }) => send({ _tag: "Release", view }, [], member)))
+          )
       )
       const { member } = yield* Fiber.join(opening)
+      const read = (requests: ReadonlyArray<Request>) =>
+        send({ _tag: "ReadKept", view, more: requests.length - 1 }, requests, member)
       return {
-        read: (request) => Effect.map(send({ _tag: "ReadKept", view }, [request], member), outcomeOf),
+        read: (request) => Effect.map(read([request]), outcomeOf),
+        readerOf: (requests) => {
+          const batch = new Batches.Batch(requests)
+          return (request) => Effect.map(batch.run(request, read), outcomeOf)
+        },
         chunk: (request, number) =>
           Effect.map(send({ _tag: "NextPiece", view, number }, [request], member), (done) => ({
             outcome: outcomeOf(done),

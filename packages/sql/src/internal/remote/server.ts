@@ -4,24 +4,20 @@ import * as Turns from "effect-raft/shared/Turns"
 import * as Effect from "effect/Effect"
 import * as RcMap from "effect/RcMap"
 import type { Scope } from "effect/Scope"
-import type { Failure, Transaction, View } from "../client/backend.ts"
+import { catchUpIfBehind, type Failure, type Transaction, type View } from "../client/backend.ts"
 import { Conflict } from "../database/openTransaction.ts"
 import * as OlderCommits from "../legacy/olderCommits.ts"
 import { application, Source } from "../operator/runningStatements.ts"
-import type { Outcome, Rejection, Request, ResultSet, Step } from "../protocol/statement.ts"
+import type { Outcome, Rejection, Request, Step } from "../protocol/statement.ts"
+import { type Reply, serve } from "./batches.ts"
 import { commitOnce, type Member } from "./deduplication.ts"
-import type { RequestHead, ResponseHead } from "./messages.ts"
+import { moreOf, type RequestHead } from "./messages.ts"
 import { TransactionCache } from "./transactionCache.ts"
 
 /** The idle timeout of a view, and the maximum number of open views. */
 const views = { idleTimeToLive: "1 minute", capacity: 100 } as const
 
 type TransactionRequest = Extract<RequestHead, { readonly base: number }>
-
-interface Reply {
-  readonly head: ResponseHead
-  readonly items: ReadonlyArray<ResultSet>
-}
 
 type Replying = Effect.Effect<Reply, Conflict | Failure>
 
@@ -89,7 +85,7 @@ const transactionHandler = (member: Member, cache: TransactionCache, name: strin
     // Catch up first if the transaction has failed over, because its previous member may be ahead of this member.
     const hasFailedOver = head.known === undefined && transaction.steps.length > 0
     const { defersRowId } = head
-    const ready = hasFailedOver ? backend.catchUp({}) : Effect.void
+    const ready = hasFailedOver ? backend.catchUp({}) : head.begins === true ? catchUpIfBehind(backend) : Effect.void
     return Effect.onError(
       Effect.andThen(ready, onRequest(steps, (request) => execute(transaction, { ...request, defersRowId }))),
       () => backend.forget(transaction)
@@ -110,6 +106,23 @@ const transactionHandler = (member: Member, cache: TransactionCache, name: strin
     const canReport = reply.head._tag === "Done" || reply.head._tag === "Lost"
     return canReport ? { ...reply, head: { ...reply.head, lease: contention.lease } } : reply
   })
+}
+
+type Dispatch = (...request: Parameters<Server["handle"]>) => Replying
+
+/** Adds batches to a handler of single statements. A batch of queries gets a temporary view. */
+const withBatches = (dispatch: Dispatch, name: string): Dispatch => {
+  let count = 0
+  return (head, steps, mayReserve) => {
+    const one = (head: RequestHead, steps: ReadonlyArray<Step> = []) => dispatch(head, steps, mayReserve)
+    if (moreOf(head) === 0) return one(head, steps)
+    if (head._tag !== "Read") return serve(head, steps, one)
+    const view = `${name}.${++count}`
+    return one({ _tag: "Keep", view, options: head.options }).pipe(
+      Effect.andThen(serve({ _tag: "ReadKept", view, more: head.more }, steps, one)),
+      Effect.onExit(() => Effect.ignore(one({ _tag: "Release", view })))
+    )
+  }
 }
 
 export const make = Effect.fnUntraced(function*(member: Member) {
@@ -167,8 +180,9 @@ export const make = Effect.fnUntraced(function*(member: Member) {
     }
   }
 
+  const dispatchAll = withBatches(dispatch, name)
   const handle: Server["handle"] = (head, steps, mayReserve) =>
-    dispatch(head, steps, mayReserve).pipe(
+    dispatchAll(head, steps, mayReserve).pipe(
       Effect.catch((error) => Effect.succeed(failed(error))),
       Effect.updateService(Source, (source) => source === application ? "remote client" : source)
     )

@@ -40,7 +40,9 @@ export class VersionGate {
   generation = 0
   /** Whether no other member had a database at startup. */
   #isAlone = false
-  /** The members without a full vote: `silent` since a timeout or shutdown, or the `uncheckedFrom` of their last vote. */
+  /**
+   * The members without a full vote: `silent` since a timeout or shutdown, or the `uncheckedFrom` of their last vote.
+   */
   readonly standings = new Map<string, "silent" | number>()
   readonly #call: Call<Database>
   #changed = Latch.makeUnsafe()

@@ -144,10 +144,10 @@ it.effect("a transaction that fails on stale reads is retried", () =>
     yield* Effect.flip(sql.withTransaction(fail))
     yield* Effect.exit(sql.withTransaction(Effect.andThen(sql`SELECT * FROM t`, Effect.interrupt)))
     yield* sql.withTransaction(insert(sql))
-    assert.deepStrictEqual(reads.splice(0), ["lease", "lease", "lease"])
+    assert.deepStrictEqual(reads.splice(0), ["stale", "stale", "stale"])
     one.run("CREATE TABLE u (n UNIQUE)", "INSERT INTO u VALUES (1)")
     yield* Effect.flip(sql.withTransaction(sql`INSERT OR ROLLBACK INTO u VALUES (1)`))
-    assert.deepStrictEqual(reads, ["lease", "linearizable"])
+    assert.deepStrictEqual(reads, ["stale", "linearizable"])
   }).pipe(Effect.provide([Reactivity.layer, RunningClock.layer])))
 
 const migrate = Migrator.make({})({

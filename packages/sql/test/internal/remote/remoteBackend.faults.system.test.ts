@@ -87,8 +87,11 @@ describe.each(ways)("a remote client's request that %s", (way) => {
       const { sql: own, url } = yield* member
       yield* own`CREATE TABLE t (what)`
       const { received, url: broken } = yield* faulty(url, name, way)
-      const services = yield* Layer.build(Layer.fresh(Sql.layerHttp({ urls: [broken] })))
-      const got = yield* operations(Context.get(services, SqlClient.SqlClient))[operation]
+      // Closing the client waits for its background requests.
+      const got = yield* Effect.provide(
+        SqlClient.SqlClient.use((sql): Effect.Effect<unknown, SqlError.SqlError> => operations(sql)[operation]),
+        Layer.fresh(Sql.layerHttp({ urls: [broken] }))
+      )
       const expected = { reads: 0, transfers: [0, 1], looks: [0, 0], reports: [0, 0], streams: many * (many + 1) / 2 }
       assert.deepStrictEqual(got, expected[operation])
       assert.isAtLeast(received.filter((each) => each === name).length, 2)
