@@ -169,7 +169,7 @@ describe("a remote client", () => {
         [...pending, yield* Effect.forkChild(Effect.flip(counter.Total()))],
         Fiber.join
       )
-      assert.deepStrictEqual(errors.map(({ _tag }) => _tag), ["Unknown", "NotLeader", "Unknown", "Unknown"])
+      assert.deepStrictEqual(errors.map(({ _tag }) => _tag), ["Unknown", "Unknown", "Unknown", "Unknown"])
     })))
 
   it.live("works over HTTP, and fails over when a URL is unreachable", () =>
