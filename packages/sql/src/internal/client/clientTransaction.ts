@@ -55,8 +55,8 @@ export class ClientTransaction {
 
   /** Whether its results may depend on a commit in flight. They then hold at no applied index. */
   get mayHaveReadUncommitted(): boolean {
-    const { base, contention, steps } = this.state
-    return contention?.takesTurns === true && contention.startsReserved !== true && steps.length > 0 &&
+    const { base, contention } = this.state
+    return contention?.takesTurns === true && contention.startsReserved !== true && contention.lease !== undefined &&
       (base === 0 || this.#rowIds.hasNewReads)
   }
 

@@ -40,7 +40,7 @@ export class LazyRowIds {
     return this.#due.size > 0
   }
 
-  /** A transaction that cannot be retried needs the final ID at once, because a getter cannot wait for it. */
+  /** A transaction that cannot be retried needs the final ID immediately, because a getter cannot wait for it. */
   get #isOff(): boolean {
     return this.#writes.length >= maxWrites || this.#transaction.contention?.startsReserved === true
   }

@@ -1,7 +1,7 @@
 /**
  * The lock of a Kysely migrator that runs without a transaction. Its holder keeps changing the row of Kysely's lock
- * table, and another migrator takes over once the row stops changing. Polls are writes and are counted, not timed, so an
- * outage or a reservation that delays the holder delays the takeover too.
+ * table, and another migrator takes over once the row stops changing. Polls are writes and are counted, not timed, so
+ * an outage or a reservation that delays the holder delays the takeover too.
  */
 import { drawTicket } from "effect-raft/shared/Turns"
 import * as Effect from "effect/Effect"

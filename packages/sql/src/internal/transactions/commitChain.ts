@@ -34,7 +34,7 @@ export class CommitChain {
     batch.openUnsafe()
   }
 
-  /** Like `flush`, but a commit that joins later is proposed at once. */
+  /** Like `flush`, but a commit that joins later is proposed immediately. */
   close(): void {
     this.#batch.openUnsafe()
   }

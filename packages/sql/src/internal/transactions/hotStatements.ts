@@ -5,7 +5,7 @@ import { describeStatement } from "../database/openTransaction.ts"
 import { memoize } from "../parsing/statementKind.ts"
 import type { Request } from "../protocol/statement.ts"
 
-/** A repeated conflict adds `perConflict` turns. A turn that nobody competes for counts as `idleCost` turns. */
+/** A repeated conflict adds `perConflict` turns. An uncontended turn counts as `idleCost` turns. */
 const [perConflict, idleCost, maxTurns, maxStatements] = [128, 16, 2048, 100] as const
 
 /** Turns also serialize different rows. That pays only if a body takes at most this many milliseconds. */

@@ -223,8 +223,8 @@ export class Reservations {
   }
 
   /**
-   * Waits for the exclusive reservations that are queued now. Background commands wait like writers, because applying a command
-   * rolls back the open transaction.
+   * Waits for the exclusive reservations that are queued now. Background commands wait like writers, because
+   * applying a command rolls back the open transaction.
    */
   readonly awaitTurn: Effect.Effect<void> = Effect.suspend(() => this.#queue.wait(this.#queue.positionOf(undefined)))
 
@@ -343,6 +343,8 @@ export class Reservations {
     const [{ allowsTurns, backend, passBarrier, reserver, turns }, { contention }] = [member, transaction]
     const statement = turns.use(contention?.name, (turn) => {
       this.#loaded = transaction
+      // The lease makes the client validate a failure, which it must do even if the turn has just expired.
+      if (turn !== undefined && contention !== undefined) contention.lease ??= this.#lease
       return turn?.chain.execute(transaction, request, allowsTurns() && mayOverlap(transaction)) ??
         backend.execute(transaction, request)
     })

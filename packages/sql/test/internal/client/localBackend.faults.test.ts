@@ -137,7 +137,7 @@ it.effect("a transaction that fails on stale reads is retried", () =>
     const work = sql.withTransaction(Effect.andThen(sql`SELECT * FROM t`, fail))
     const stale = Effect.provideService(Effect.flip(work), Sql.Consistency, { consistency: "stale" })
     assert.notStrictEqual(yield* stale, "application error")
-    assert.deepStrictEqual(reads.splice(0), ["stale", "stale"])
+    assert.deepStrictEqual(reads.splice(0), ["stale"])
     assert.strictEqual(yield* Effect.flip(work), "application error")
     assert.deepStrictEqual(reads.splice(0), ["lease", "linearizable", "lease", "linearizable"])
     // No validation if nothing was read, or if the caller was interrupted.
