@@ -90,10 +90,11 @@ export class LazyRowIds {
 
   /** `resultSets` has one result for each lazy step. */
   onCommit(resultSets: ReadonlyArray<ResultSet>): void {
-    let at = 0
+    // A write that was interrupted just after it ran is a step too, but is not in `#writes`.
+    const written = new Map(this.#transaction.steps.filter(isLazy).map((step, at) => [step, resultSets[at]?.written]))
     for (const write of this.#writes) {
       usageOf(write.step.sql).wasRead = write.isRead
-      if (isLazy(write.step)) write.written = resultSets[at++]?.written ?? write.written
+      write.written = written.get(write.step) ?? write.written
     }
     this.close()
   }
