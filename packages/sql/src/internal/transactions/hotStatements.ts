@@ -5,7 +5,7 @@ import { describeStatement } from "../database/openTransaction.ts"
 import { memoize } from "../parsing/statementKind.ts"
 import type { Request } from "../protocol/statement.ts"
 
-/** A repeated conflict adds `perConflict` turns. An uncontended turn counts as `idleCost` turns. */
+/** A repeated conflict adds `perConflict` turns. An uncontended or unused turn counts as `idleCost` turns. */
 const [perConflict, idleCost, maxTurns, maxStatements] = [128, 16, 2048, 100] as const
 
 /** Turns also serialize different rows. That pays only if a body takes at most this many milliseconds. */
@@ -48,6 +48,11 @@ export class HotStatements {
     const score = this.#scores.get(sql) ?? 0
     if (left === 0 && score > 0) this.#scores.set(sql, score - 1)
     return left > 0
+  }
+
+  /** A transaction that ends without a commit has gained nothing from its turn. */
+  onUnusedTurn({ steps }: Transaction): void {
+    for (const step of steps) this.needsTurn(step, true)
   }
 
   clear(): void {

@@ -307,10 +307,15 @@ export class Reservations {
       check: (transaction, options) => {
         const [{ contention }, check] = [transaction, backend.check(transaction, options)]
         if (contention === undefined) return check
-        const checked = turns.use(
-          contention.name,
-          (turn) => turn ? reserver.inOrder(contention, Effect.andThen(turn.chain.settled, check)) : check
-        )
+        const checked = turns.use(contention.name, (turn) => {
+          if (turn === undefined) return check
+          turns.hot.onUnusedTurn(transaction)
+          const settled = Effect.map(turn.chain.settled, () => {
+            // The check takes a round trip. Only a holder that needs a guarantee makes the others wait for it.
+            if (transaction.strength === Strength.advisory) reserver.leaveTurn(contention)
+          })
+          return reserver.inOrder(contention, Effect.andThen(settled, check))
+        })
         // Release the reservation now, because a write in an `afterCommit` callback would wait for it.
         return Effect.tap(checked, reserver.release(contention))
       },

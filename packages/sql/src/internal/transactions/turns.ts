@@ -144,7 +144,7 @@ export class Turns {
   }
 
   readonly #serve = Effect.fnUntraced({ self: this }, function*(turn: Turn) {
-    if (!this.#queue.has(turn.name)) return this.#wakeUpTo(turn.strength)
+    if (!this.#queue.has(turn.name)) return this.#giveUp(turn.strength)
     const owed = this.#waiting.size
     for (let count = 0; count < maxHolders && !turn.isClosed && this.#queue.has(turn.name); count++) {
       const [claim] = this.#waiting.values()
@@ -170,9 +170,8 @@ export class Turns {
     else if (holder.strength === Strength.advisory && isSlow) {
       // The holder may be waiting for a transaction behind it, and so may the next holders.
       turn.isClosed = true
-      this.hot.clear()
       this.leave(holder.name)
-      this.#wakeUpTo(Strength.advisory)
+      this.#giveUp(Strength.advisory)
     } else if (holder.strength > Strength.advisory && holder.isRemote && !turn.isClosed) {
       // Name the holder in the log, so that it keeps the reservation if it fails over to another member.
       turn.isClosed = true
@@ -184,10 +183,12 @@ export class Turns {
   /** After a shutdown no transaction waits, so that each gets the error of its next request. */
   #stop(): void {
     this.#isStopped = true
-    this.#wakeUpTo(Strength.drained)
+    this.#giveUp(Strength.drained)
   }
 
-  #wakeUpTo(strength: Strength): void {
+  /** Lets the waiting transactions up to `strength` continue without a turn, and the next ones start without one. */
+  #giveUp(strength: Strength): void {
+    this.hot.clear()
     for (const { name } of [...this.#waiting.values()].filter((each) => each.strength <= strength)) this.#wake(name)
   }
 

@@ -161,3 +161,29 @@ test(
     expect(yield* millisOf(Effect.andThen(together([moving, moving, moving, moving]), order(sql)))).toBeLessThan(1000)
   })
 )
+
+/** Sells one of 20 tickets. Once they are sold out, the transaction only reads. */
+const sell = (sql: Sql) =>
+  sql.withTransaction(
+    Effect.flatMap(sql`SELECT id FROM orders`, ({ length }) => length < 20 ? Effect.asVoid(order(sql)) : Effect.void)
+  )
+
+test(
+  "transactions that only read a hot statement are validated together, and cool it down",
+  Effect.fnUntraced(function*({ all }) {
+    const round = millisOf(together(Array.from({ length: 7 }, () => all.map(sell)).flat()))
+    const times = yield* Effect.replicateEffect(round, 12)
+    expect(times[1]).toBeLessThan(60)
+    expect(times.at(-1)).toBeLessThan(15)
+  })
+)
+
+test(
+  "a member that cannot reserve stops taking turns, and serves stale transactions again",
+  Effect.fnUntraced(function*({ cluster, sql }) {
+    yield* together(Array.from({ length: 20 }, () => sell(sql)))
+    yield* cluster.leader.isolate
+    const stale = withConsistency({ consistency: "stale" })(sell(sql))
+    expect(yield* Effect.andThen(stale, millisOf(stale))).toBe(0)
+  })
+)
