@@ -4,7 +4,7 @@
  * Requests carry the commands at the head of the queue. The client retries them with the same sequence numbers until
  * each has an outcome. So each command is applied exactly once, and in call order.
  *
- * New commands are pipelined behind the requests in flight, to the same member, and responses are handled in order.
+ * New commands are pipelined behind the requests in flight, to the leader only, and responses are handled in order.
  * Unless a response has a reply for each command, the client abandons the later requests and resends from the head of
  * the queue (go-back-N).
  *

@@ -220,7 +220,7 @@ export const Response = Schema.Struct({
   pause: Schema.optionalKey(Natural),
   detail: Schema.optionalKey(Schema.String),
   session: Schema.optionalKey(Natural),
-  /** Whether the member accepts pipelined requests. */
+  /** Invites pipelined requests. Only the leader sets it, so a pipeline drains after a leader change. */
   pipelines: Schema.optionalKey(Schema.Literal(true)),
   /** The member's last applied index. */
   seen: Natural,

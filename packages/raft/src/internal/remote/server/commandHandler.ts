@@ -130,7 +130,8 @@ export const handle = (
         // If the session did not open in time, send the client to another member. This member may be partitioned.
         if (opens && name === undefined) return { not: "now" }
         const sent = speaks === undefined ? outcomes.map(forOlderClient) : fitting(outcomes, sizeOf)
-        return { outcomes: sent, ...(name !== undefined && { session: name, pipelines: true }) }
+        const pipelines = options.state().role._tag === "Leader"
+        return { outcomes: sent, ...(name !== undefined && { session: name, ...(pipelines && { pipelines }) }) }
       }
     )
   })

@@ -74,3 +74,38 @@ it.effect("a client returns to the leader within seconds after a failed request"
       yield* counter.Add()
       assert.strictEqual(yield* Effect.delay(roundTrips, 2000), 2)
     })))
+
+/** Issues a command every 7 ms, so that the pipeline never drains. Returns the latest latency, in round trips. */
+const underLoad = Effect.fnUntraced(function*<E>(add: Effect.Effect<number, E>) {
+  let roundTrips = 0
+  const timed = Effect.map(Effect.timed(add), ([time]) => roundTrips = Math.round(Duration.toMillis(time) / 20))
+  yield* Effect.forkChild(Effect.forever(Effect.delay(Effect.forkChild(timed), 7)))
+  return Effect.delay(Effect.sync(() => roundTrips), 1500)
+})
+
+it.effect("a client under steady load follows the leader", () =>
+  TestCluster.scenario(node, ({ leader, network }) =>
+    Effect.gen(function*() {
+      const roundTrips = yield* underLoad((yield* connect(network)).Add())
+      assert.strictEqual(yield* roundTrips, 2)
+      yield* leader.run(
+        Raft.Raft.use((raft) => Effect.flatMap(raft.status, ({ id }) => raft.transfer(id === "n1" ? "n2" : "n1")))
+      )
+      assert.strictEqual(yield* roundTrips, 2)
+    })))
+
+it.effect("a busy client of a follower recovers from reordering, and moves to the leader once it can", () =>
+  TestCluster.scenario(node, ({ heal, leader, network }) =>
+    Effect.gen(function*() {
+      const { id } = yield* leader.run(Raft.Raft.use((raft) => raft.status))
+      const counter = yield* connect({
+        ...network,
+        join: (self, receive) => Effect.andThen(network.cut(self.node, id), network.join(self, receive))
+      })
+      const roundTrips = yield* underLoad(counter.Add())
+      yield* network.change({ reorder: 0.3 })
+      yield* Effect.delay(network.change({ reorder: 0 }), 200)
+      assert.isAtMost(yield* roundTrips, 6)
+      yield* heal
+      assert.strictEqual(yield* Effect.delay(roundTrips, 2000), 2)
+    })))
