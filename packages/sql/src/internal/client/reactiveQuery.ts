@@ -1,6 +1,7 @@
 /** `sql.reactive`: matches table names in any letter case, and waits out an outage instead of failing. */
 import * as Effect from "effect/Effect"
 import type { Reactivity } from "effect/reactivity"
+import type { SqlClient } from "effect/sql"
 import { foldCase } from "../parsing/scanner.ts"
 import { OnOutage } from "./errors.ts"
 
@@ -36,6 +37,17 @@ const retryOutages = <A, E, R>(effect: Effect.Effect<A, E, R>, delay: number): E
           : Effect.failCause(cause)
     )
   })
+
+/** Holds each client's `reactive` function, which the copies of a client share. */
+const unnotified = new WeakSet<object>()
+
+export const markUnnotified = (sql: SqlClient.SqlClient): SqlClient.SqlClient => {
+  unnotified.add(sql.reactive)
+  return sql
+}
+
+/** Whether the client's reactive queries rerun after the writes of other processes. */
+export const isNotified = (sql: SqlClient.SqlClient): boolean => sql.driver === "raft" && !unnotified.has(sql.reactive)
 
 export const make = (reactivity: Reactivity.Reactivity): Reactivity.Reactivity["query"] => (keys, effect) =>
   reactivity.query(keysOf(keys), retryOutages(effect, backoff.first))

@@ -1,0 +1,55 @@
+/**
+ * A job queue in the replicated database, behind Effect's `PersistedQueue`. A job commits with the transaction that
+ * offers it, the commit wakes the workers on all nodes, and an idle queue writes nothing.
+ *
+ * ```ts
+ * const program = Effect.gen(function*() {
+ *   const mails = yield* PersistedQueue.make({ name: "mails", schema: Schema.String })
+ *   yield* sql.withTransaction(Effect.andThen(sql`INSERT INTO users VALUES ('Ada')`, mails.offer("Ada")))
+ *   yield* mails.take(sendWelcome)
+ * }).pipe(Effect.provide(SqlQueue.layer()))
+ * ```
+ *
+ * The table is that of `PersistedQueue.layerStoreSql`, and both stores can use it at the same time.
+ *
+ * @since 0.6.0
+ */
+import * as Layer from "effect/Layer"
+import * as PersistedQueue from "effect/persistence/PersistedQueue"
+import type { SqlClient, SqlError } from "effect/sql"
+import * as QueueStore from "./internal/queue/queueStore.ts"
+
+/**
+ * Options for `layer` and `layerStore`. They have the names of the options of `PersistedQueue.layerStoreSql`.
+ *
+ * @category models
+ * @since 0.6.0
+ */
+export interface Options extends QueueStore.Options {}
+
+/**
+ * Provides only the `PersistedQueueStore`, in place of `PersistedQueue.layerStoreSql`. See `layer`.
+ *
+ * @category layers
+ * @since 0.6.0
+ */
+export const layerStore = (
+  options: Options = {}
+): Layer.Layer<PersistedQueue.PersistedQueueStore, SqlError.SqlError, SqlClient.SqlClient> =>
+  Layer.effect(PersistedQueue.PersistedQueueStore, QueueStore.make(options))
+
+/**
+ * Provides what `PersistedQueue.make` and `PersistedQueue.layerCleanup` need, on a member or a remote client.
+ *
+ * The first process to build the layer creates the table. Later ones need no permission to change the schema.
+ *
+ * @category layers
+ * @since 0.6.0
+ */
+export const layer = (options: Options = {}): Layer.Layer<
+  PersistedQueue.PersistedQueueFactory | PersistedQueue.PersistedQueueStore,
+  SqlError.SqlError,
+  SqlClient.SqlClient
+> =>
+  // A memoized factory could belong to another store of the application.
+  Layer.provideMerge(Layer.fresh(PersistedQueue.layer), layerStore(options))

@@ -1,0 +1,140 @@
+/**
+ * The workers' statements on the table of Effect's SQL store. A running job is `pending`, and has a lock in
+ * `acquired_by` and `acquired_at`. Each write is one command outside a transaction, so workers never conflict.
+ */
+import * as Clock from "effect/Clock"
+import * as Effect from "effect/Effect"
+import type { SqlClient, SqlError, Statement } from "effect/sql"
+
+export interface Job {
+  readonly sequence: number | bigint
+  readonly id: string
+  readonly element: string
+  readonly attempts: number
+  /** Identifies one claim, so that a worker whose lock has expired cannot change the job. */
+  readonly lock: string
+}
+
+interface Next {
+  readonly visible: string | null
+  readonly acquired: string | null
+}
+
+type Write = Effect.Effect<unknown, SqlError.SqlError>
+
+const cleanupBatch = 500
+
+/** The times whose text sorts correctly. */
+const [minTime, maxTime] = [Date.parse("0000-01-01"), Date.parse("9999-12-31")]
+
+const textOf = (time: number): string =>
+  new Date(Math.max(minTime, Math.min(maxTime, time))).toISOString().replace("T", " ").slice(0, -1)
+
+const timeOf = (text: string | null = null): number =>
+  text === null ? Number.POSITIVE_INFINITY : Date.parse(`${text}Z`.replace(" ", "T")) || 0
+
+const withNow = <A, E>(use: (now: number) => Effect.Effect<A, E>) => Effect.flatMap(Clock.currentTimeMillis, use)
+
+export class JobTable {
+  readonly #sql: SqlClient.SqlClient
+  readonly #table: Statement.Identifier
+  readonly #lockLifetime: number
+
+  constructor(sql: SqlClient.SqlClient, name: string, lockExpiration: number) {
+    this.#sql = sql
+    this.#table = sql(name)
+    // Effect's store rounds the time of a lock down to a second.
+    this.#lockLifetime = lockExpiration + 1000
+  }
+
+  /** When a job can next be claimed, unless the table changes. */
+  dueAt(queue: string): Effect.Effect<number, SqlError.SqlError> {
+    return Effect.map(this.#next(queue), ([next]) => this.#dueAtOf(next))
+  }
+
+  /** Locks up to `limit` jobs, and returns them with the `dueAt` of the remaining ones. */
+  claim(queue: string, lock: string, limit: number, now: number) {
+    const claim = this.#sql<Omit<Job, "lock">>`UPDATE ${this.#table}
+      SET acquired_at = ${textOf(now)}, acquired_by = ${lock}, attempts = attempts + 1
+      WHERE sequence IN (SELECT sequence ${this.#pending(queue)} AND visible_at <= ${textOf(now)}
+        AND (acquired_at IS NULL OR acquired_at <= ${textOf(now - this.#lockLifetime)})
+        ORDER BY visible_at, sequence LIMIT ${limit})
+      RETURNING sequence, id, element, attempts`
+    return Effect.map(this.#sql.batch([claim, this.#next(queue)]), ([rows, [next]]) => ({
+      jobs: rows.map((row): Job => ({ ...row, attempts: Number(row.attempts), lock })),
+      dueAt: this.#dueAtOf(next)
+    }))
+  }
+
+  /** Undoes a claim whose result was lost. This scans the backlog, but in a query, which blocks no writer. */
+  undoClaim(queue: string, lock: string): Write {
+    return Effect.flatMap(
+      this.#sql<Pick<Job, "sequence">>`SELECT sequence ${this.#pending(queue)} AND acquired_by = ${lock}`,
+      Effect.forEach(({ sequence }) => this.release({ sequence, lock }), { concurrency: "unbounded" })
+    )
+  }
+
+  refresh({ lock, sequence }: Job): Write {
+    return withNow((now) => this.#sql`UPDATE ${this.#table} SET acquired_at = ${textOf(now)}
+        WHERE sequence = ${sequence} AND acquired_by = ${lock}`)
+  }
+
+  complete(job: Job): Write {
+    return this.#unlock(job, () => this.#sql`state = 'completed'`)
+  }
+
+  /** Returns a job to the queue without counting the attempt. */
+  release(job: Pick<Job, "lock" | "sequence">): Write {
+    return this.#unlock(job, () => this.#sql`attempts = attempts - 1`)
+  }
+
+  retry(job: Job, failure: string, delay: number): Write {
+    return this.#unlock(job, (now) => this.#sql`last_failure = ${failure}, visible_at = ${textOf(now + delay)}`)
+  }
+
+  fail(job: Job, failure: string): Write {
+    return this.#unlock(job, () => this.#sql`state = 'failed', last_failure = ${failure}`)
+  }
+
+  /** Fails a job that had no attempt left when it was claimed. */
+  abandon(job: Job): Write {
+    return this.#unlock(job, () => this.#sql`state = 'failed', attempts = attempts - 1,
+        last_failure = coalesce(last_failure, 'the worker of the last attempt lost its lock')`)
+  }
+
+  /** Deletes the jobs that have been in `state` for `age` milliseconds. Writes nothing if there are none. */
+  cleanup(state: "completed" | "failed", age: number): Write {
+    return withNow((now) => {
+      // The first condition selects the partial index.
+      const expired = this.#sql`SELECT sequence FROM ${this.#table}
+        WHERE state <> 'pending' AND state = ${state} AND updated_at <= ${textOf(now - age)}
+        ORDER BY updated_at, sequence LIMIT ${cleanupBatch}`
+      const remove = this.#sql`DELETE FROM ${this.#table} WHERE sequence IN (${expired})`
+      return Effect.repeat(Effect.tap(expired, (rows): Write => rows.length === 0 ? Effect.void : remove), {
+        while: (rows) => rows.length === cleanupBatch
+      })
+    })
+  }
+
+  #unlock({ lock, sequence }: Pick<Job, "lock" | "sequence">, changes: (now: number) => Statement.Fragment): Write {
+    return withNow((now) => this.#sql`UPDATE ${this.#table}
+        SET ${changes(now)}, updated_at = ${textOf(now)}, acquired_by = NULL, acquired_at = NULL
+        WHERE sequence = ${sequence} AND acquired_by = ${lock}`)
+  }
+
+  #pending(queue: string): Statement.Fragment {
+    return this.#sql`FROM ${this.#table} WHERE queue_name = ${queue} AND state = 'pending'`
+  }
+
+  /** Reads only the first unlocked job and the running jobs before it. No job after it can be due sooner. */
+  #next(queue: string) {
+    const pending = this.#pending(queue)
+    const first = this.#sql`(SELECT visible_at ${pending} AND acquired_at IS NULL ORDER BY visible_at LIMIT 1)`
+    return this.#sql<Next>`SELECT ${first} AS visible, min(acquired_at) AS acquired
+      ${pending} AND visible_at < coalesce(${first}, ${textOf(maxTime)})`
+  }
+
+  #dueAtOf(next: Next | undefined): number {
+    return Math.min(timeOf(next?.visible), timeOf(next?.acquired) + this.#lockLifetime)
+  }
+}

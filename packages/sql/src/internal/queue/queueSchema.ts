@@ -1,0 +1,27 @@
+/** The schema of the job table: Effect's migrations, and an index that lets cleanup find the expired jobs. */
+import * as Effect from "effect/Effect"
+import * as PersistedQueue from "effect/persistence/PersistedQueue"
+import { Migrator, SqlClient, SqlError } from "effect/sql"
+
+/** Only reads if the schema is current, because a remote client may be forbidden to change it. */
+export const ensure = Effect.fnUntraced(
+  function*(tableName: string) {
+    const client = yield* SqlClient.SqlClient
+    const sql = client.withoutTransforms()
+    const [history, index] = [`${tableName}_migrations`, `idx_${tableName}_finished`]
+    const loader = PersistedQueue.migrationsSql({ tableName })
+    if ((yield* sql`SELECT 1 FROM sqlite_schema WHERE name = ${index}`).length > 0) {
+      const latest = Math.max(...(yield* loader).map(([id]) => id))
+      // Effect's migrator applies the client's name transform to its table.
+      if ((yield* client`SELECT 1 FROM ${client(history)} WHERE migration_id >= ${latest}`).length > 0) return
+    }
+    yield* Migrator.make({})({ loader, table: history })
+    yield* sql`CREATE INDEX IF NOT EXISTS ${sql(index)} ON ${
+      sql(tableName)
+    } (state, updated_at) WHERE state <> 'pending'`
+  },
+  Effect.catchTag(
+    "MigrationError",
+    (error) => SqlError.isSqlError(error.cause) ? Effect.fail(error.cause) : Effect.die(error)
+  )
+)
