@@ -1,0 +1,97 @@
+/** Tests the schedule, retries and failover of cron jobs. */
+import { assert, it } from "@effect/vitest"
+import { Cause, Cron, Effect, Exit, Schedule } from "effect"
+import { Raft } from "effect-raft"
+import { ids, minute, scenario, until } from "./CronCluster.ts"
+
+it.effect("each occurrence runs once, and nothing is written between occurrences", () =>
+  scenario(() => ({}), function*(cluster, { started }) {
+    const last = cluster.leader.run(Raft.Raft.use(({ status }) => Effect.map(status, ({ last }) => last)))
+    yield* until(2.02)
+    const before = yield* last
+    yield* until(2.99)
+    assert.deepStrictEqual([started, yield* last], [[1, 2], before])
+  }))
+
+it.effect.each([["all", [2, 4, 6, 8]], ["latest", [6, 8]], ["none", [8]]] as const)(
+  "after an outage, catchUp %s runs %j",
+  ([catchUp, expected]) =>
+    scenario(() => ({ catchUp, cron: Cron.parseUnsafe("*/2 * * * *") }), function*(cluster, { started }) {
+      yield* until(0.5)
+      for (const id of ids) yield* cluster.node(id).kill
+      yield* until(7.5)
+      for (const id of ids) yield* cluster.start(id)
+      yield* until(8.5)
+      assert.deepStrictEqual(started, [...expected])
+    })
+)
+
+it.effect.each(["kill", "isolate", "stop"] as const)(
+  "after %s, another node repeats the run, even without catching up",
+  (fault) =>
+    scenario(() => ({ catchUp: "none", work: Effect.sleep("100 seconds") }), function*(cluster, runs) {
+      yield* until(2.2)
+      yield* cluster.node(runs.node)[fault]
+      // A shutdown releases the claim before its lease expires.
+      yield* Effect.sleep(fault === "stop" ? "2 seconds" : "25 seconds")
+      assert.deepStrictEqual(runs.started, [1, 1])
+      yield* until(4.5)
+      assert.deepStrictEqual(runs.finished, [1])
+    })
+)
+
+it.effect("a shutdown lets a short run finish", () =>
+  scenario(() => ({ work: Effect.sleep("4 seconds") }), function*(cluster, runs) {
+    yield* until(1.02)
+    yield* cluster.node(runs.node).stop
+    yield* until(1.9)
+    assert.deepStrictEqual([runs.started, runs.finished], [[1], [1]])
+  }))
+
+it.effect("a run that outlasts its interval is not overlapped", () =>
+  scenario(() => ({ work: Effect.sleep("130 seconds") }), function*(_, { finished, started }) {
+    yield* until(3.5)
+    assert.deepStrictEqual([started, finished], [[1, 3], [1]])
+  }))
+
+it.effect.each(
+  [["fails", Effect.fail("no")], ["dies", Effect.die("no")], ["is interrupted", Effect.interrupt]] as const
+)(
+  "a run that %s is retried, and then yields to the next occurrence",
+  ([, work]) =>
+    scenario(() => ({ work, retry: Schedule.recurs(1) }), function*(_, { started }) {
+      yield* until(2.5)
+      assert.deepStrictEqual(started, [1, 1, 2, 2])
+    })
+)
+
+it.effect("skewed clocks neither repeat nor skip an occurrence", () =>
+  scenario((id) => ({ skew: id === "n1" ? 0.7 * minute : 0 }), function*(cluster, { started }) {
+    yield* until(2.5)
+    assert.deepStrictEqual(started, [1, 2, 3])
+    yield* cluster.node("n1").kill
+    yield* until(4.5)
+    assert.deepStrictEqual(started, [1, 2, 3, 4])
+  }))
+
+it.effect("a changed schedule has no backlog, and an occurrence of both schedules runs once", () => {
+  let cron = Cron.parseUnsafe("1,5,7 * * * *")
+  return scenario(() => ({ cron, catchUp: "all" }), function*(cluster, { started }) {
+    cron = Cron.parseUnsafe("2-6,8 * * * *")
+    for (const [index, id] of ids.entries()) {
+      yield* until(3.5 + index)
+      yield* cluster.node(id).stop
+      yield* cluster.start(id)
+    }
+    yield* until(8.5)
+    assert.deepStrictEqual(started, [1, 4, 5, 6, 8])
+  })
+})
+
+it.effect("a schedule that never occurs fails the layer", () =>
+  Effect.map(
+    Effect.exit(scenario(() => ({ cron: Cron.parseUnsafe("0 0 30 2 *") }), function*() {
+      yield* until(1)
+    })),
+    (exit) => assert.include(Exit.isFailure(exit) ? Cause.pretty(exit.cause) : "", "never occurs")
+  ))
