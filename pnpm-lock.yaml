@@ -7,6 +7,7 @@ settings:
 overrides:
   effect-raft: workspace:^
   '@effect-raft/cli': workspace:^
+  '@effect-raft/node': workspace:^
   '@effect-raft/sql': workspace:^
   '@effect-raft/storage': workspace:^
   '@effect-raft/stores': workspace:^
@@ -20,6 +21,9 @@ importers:
       '@effect-raft/cli':
         specifier: workspace:^
         version: link:packages/cli
+      '@effect-raft/node':
+        specifier: workspace:^
+        version: link:packages/node
       '@effect-raft/sql':
         specifier: workspace:^
         version: link:packages/sql
@@ -157,9 +161,9 @@ importers:
 
   examples/jobs:
     dependencies:
-      '@effect-raft/storage':
+      '@effect-raft/node':
         specifier: workspace:^
-        version: link:../../packages/storage
+        version: link:../../packages/node
       '@effect-raft/transport':
         specifier: workspace:^
         version: link:../../packages/transport
@@ -284,6 +288,29 @@ importers:
         version: link:../raft
     linkDirectory: false
     publishDirectory: ../../dist/cli
+
+  packages/node:
+    devDependencies:
+      '@effect-raft/sql':
+        specifier: workspace:^
+        version: link:../sql
+      '@effect-raft/storage':
+        specifier: workspace:^
+        version: link:../storage
+      '@effect-raft/testing':
+        specifier: workspace:^
+        version: link:../testing
+      '@effect-raft/transport':
+        specifier: workspace:^
+        version: link:../transport
+      effect:
+        specifier: 4.2.1
+        version: 4.2.1
+      effect-raft:
+        specifier: workspace:^
+        version: link:../raft
+    linkDirectory: false
+    publishDirectory: ../../dist/node
 
   packages/raft:
     devDependencies:

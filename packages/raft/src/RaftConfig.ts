@@ -238,16 +238,29 @@ const kindOf = (field: keyof Options): Environment.Kind<number> => {
   return isDuration(field) ? Environment.time(defaults[field]) : Environment.number
 }
 
-const settings = Record.map(
-  defaults,
-  (limit, field) => Config.withDefault(Environment.setting(`RAFT_${field}`, kindOf(field)), limit)
-)
+const settingsOver = (base: Options) =>
+  Record.map(
+    { ...defaults, ...base },
+    (limit, field) => Config.withDefault(Environment.setting(`RAFT_${field}`, kindOf(field)), limit)
+  )
 
 /** Adds the setting's full name, as the user wrote it, to the error. */
 const failWithSettingName = ({ expected, field, value }: ConfigError) =>
   Effect.flatMap(
     Environment.spellingOf(`RAFT_${field}`),
     (setting) => new ConfigError({ field, value, expected, setting })
+  )
+
+/**
+ * Reads the configuration as `layerConfig` does, but takes the settings that have no variable from `base`.
+ *
+ * @category constructors
+ * @since 0.6.0
+ */
+export const makeConfig = (base: Options): Effect.Effect<Options, ConfigError | Config.ConfigError> =>
+  Effect.andThen(
+    Environment.check(["RAFT"], fields, true),
+    Effect.flatMap(Config.all(settingsOver(base)), (options) => Effect.catch(make(options), failWithSettingName))
   )
 
 /**
@@ -260,8 +273,5 @@ const failWithSettingName = ({ expected, field, value }: ConfigError) =>
  */
 export const layerConfig: Layer.Layer<never, ConfigError | Config.ConfigError> = Layer.effect(
   RaftConfig,
-  Effect.andThen(
-    Environment.check(["RAFT"], fields, true),
-    Effect.flatMap(Config.all(settings), (options) => Effect.catch(make(options), failWithSettingName))
-  )
+  makeConfig(defaults)
 ).pipe(Layer.fresh)

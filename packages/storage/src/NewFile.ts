@@ -7,7 +7,7 @@
 import type { StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import { dirname } from "node:path"
-import { Disk } from "./internal/disk/disk.ts"
+import { Disk, makeDirectory as makeDurably } from "./internal/disk/disk.ts"
 
 /**
  * Fsyncs the file at `temporary`, and durably renames it to `target`, which must be on the same file system. If
@@ -31,3 +31,11 @@ export const publish: (temporary: string, target: string) => Effect.Effect<boole
   },
   Effect.uninterruptible
 )
+
+/**
+ * Durably creates a directory and its missing parents, accessible only to their owner.
+ *
+ * @category combinators
+ * @since 0.6.0
+ */
+export const makeDirectory: (directory: string) => Effect.Effect<void, StorageError> = makeDurably

@@ -67,7 +67,7 @@ describe("the environment", () => {
         tls_key: "m.key",
         tls_authority: "ca.pem",
         tls_isMutual: "no"
-      })(EnvConfig.options)
+      })(EnvConfig.read())
       const expected: Required<TcpOptions.TcpOptions> = {
         listen: "0.0.0.0:7000",
         secret: Redacted.make("the first secret"),
@@ -91,11 +91,11 @@ describe("the environment", () => {
 
   it.effect("leaves unset options at their defaults", () =>
     Effect.gen(function*() {
-      assert.deepStrictEqual(yield* withEnvironment({})(EnvConfig.options), {
+      assert.deepStrictEqual(yield* withEnvironment({})(EnvConfig.read()), {
         ...TcpOptions.defaults,
         clientSecret: undefined
       })
-      const { tls } = yield* withEnvironment({ tls_key: "m.key" })(EnvConfig.options)
+      const { tls } = yield* withEnvironment({ tls_key: "m.key" })(EnvConfig.read())
       assert.deepStrictEqual(tls, { certificate: "", key: "m.key", authority: "", isMutual: true })
     }))
 
@@ -159,7 +159,7 @@ describe("the environment", () => {
         clientSecret: "'single quotes"
       }
       const read = (env: Record<string, string>) =>
-        Effect.provide(withEnvironment(env)(EnvConfig.options), Logger.layer([logger]))
+        Effect.provide(withEnvironment(env)(EnvConfig.read()), Logger.layer([logger]))
       yield* read({ secret: "nothing 'around' it" })
       assert.lengthOf(lines, 0)
       const { otherSecret } = yield* read(secrets)

@@ -39,7 +39,7 @@ const address: Environment.Kind<string> = {
 }
 
 const settings = {
-  listen: Config.map(optionalSetting("listen", address), (listen = defaults.listen) => listen),
+  listen: optionalSetting("listen", address),
   secret: optionalSetting("secret", Environment.secret),
   otherSecret: optionalSetting("otherSecret", Environment.secret),
   clientSecret: optionalSetting("clientSecret", Environment.secret),
@@ -62,15 +62,17 @@ const warn = (field: string, secret: Redacted.Redacted<string> | undefined) =>
       `RAFT_TCP_${field} starts or ends with whitespace or a quote, which is treated as part of the secret`
     )
 
-/** The options, read from the settings under `RAFT_TCP`. */
-export const options: Effect.Effect<TcpOptions, Config.ConfigError> = Effect.gen(function*() {
-  yield* Environment.check(["RAFT", "TCP"], names)
-  const found = yield* Config.all({ ...settings, tls })
-  yield* warn("secret", found.secret)
-  yield* warn("otherSecret", found.otherSecret)
-  yield* warn("clientSecret", found.clientSecret)
-  return found
-})
+/** Reads the options from the settings under `RAFT_TCP`. `listen` is the default address. */
+export const read = Effect.fnUntraced(
+  function*(listen: string = defaults.listen): Effect.fn.Return<TcpOptions, Config.ConfigError> {
+    yield* Environment.check(["RAFT", "TCP"], names)
+    const found = yield* Config.all({ ...settings, tls })
+    yield* warn("secret", found.secret)
+    yield* warn("otherSecret", found.otherSecret)
+    yield* warn("clientSecret", found.clientSecret)
+    return { ...found, listen: found.listen ?? listen }
+  }
+)
 
 /**
  * Adds the user-facing setting name to an option error. A client may read its secret from either `secret` or

@@ -24,7 +24,7 @@ it.effect("validates the durations of a client transport", () =>
 
 it.effect("reads upper-case environment names", () =>
   Effect.gen(function*() {
-    const options = yield* EnvConfig.options.pipe(withEnvironment({
+    const options = yield* EnvConfig.read().pipe(withEnvironment({
       RAFT_TCP_LISTEN: "127.0.0.1:7999",
       RAFT_TCP_CLIENT_SECRET: "sixteen bytes or more",
       RAFT_TCP_IDLE_TIMEOUT: "7 s",

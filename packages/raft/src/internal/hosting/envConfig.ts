@@ -8,7 +8,7 @@ import * as MemberList from "../../MemberList.ts"
 import * as RaftConfig from "../../RaftConfig.ts"
 import * as WrappedMembers from "./wrappedMembers.ts"
 
-const members: Environment.Kind<ReadonlyArray<MemberList.Named>> = {
+export const members: Environment.Kind<ReadonlyArray<MemberList.Named>> = {
   expected: "a list of members with distinct ids and addresses, id=host:port,id=host:port,…",
   parse: (text) => Result.getOrUndefined(MemberList.parse(text)),
   why: (text) => Result.getOrUndefined(Result.flip(MemberList.parse(text)))
@@ -27,7 +27,7 @@ const attributes: Environment.Kind<Readonly<Record<string, string>>> = {
   }
 }
 
-const optional = <A>(name: string, kind: Environment.Kind<A>) =>
+export const optional = <A>(name: string, kind: Environment.Kind<A>) =>
   Config.withDefault(Environment.setting(`RAFT_${name}`, kind), undefined)
 
 const settings = {
@@ -41,7 +41,8 @@ const settings = {
 
 const names = [...Object.keys(settings), ...Object.keys(RaftConfig.defaults)]
 
-const missing = (message: string) => Effect.fail(new Config.ConfigError(new ConfigProvider.SourceError({ message })))
+export const reject = (message: string) =>
+  Effect.fail(new Config.ConfigError(new ConfigProvider.SourceError({ message })))
 
 /** Reads a remote client's options from `RAFT_*`. Node settings under the same prefix are allowed. */
 export const readClient = Effect.gen(function*() {
@@ -50,16 +51,22 @@ export const readClient = Effect.gen(function*() {
   const requestTimeout = optional("requestTimeout", Environment.time(RaftConfig.defaults.requestTimeout))
   const options = yield* Config.all({ cluster, members, requestTimeout })
   if (options.members === undefined) {
-    return yield* missing("RAFT_members is missing: set it to one or more members of the cluster")
+    return yield* reject("RAFT_members is missing: set it to one or more members of the cluster")
   }
   yield* WrappedMembers.check(options.members)
   return { ...options, members: options.members }
 })
 
-export const read = Effect.gen(function*() {
+/** Reads the node options that are set. */
+export const readGiven = Effect.gen(function*() {
   yield* Environment.check(["RAFT"], names, true)
-  const { id, members, ...others } = yield* Config.all(settings)
-  if (members !== undefined) yield* WrappedMembers.check(members)
+  const given = yield* Config.all(settings)
+  if (given.members !== undefined) yield* WrappedMembers.check(given.members)
+  return given
+})
+
+export const read = Effect.gen(function*() {
+  const { id, members, ...others } = yield* readGiven
   if (id !== undefined) return { ...others, id, bootstrap: members && { members } }
-  return yield* missing("RAFT_id is missing: set it to the id of this node")
+  return yield* reject("RAFT_id is missing: set it to the id of this node")
 })

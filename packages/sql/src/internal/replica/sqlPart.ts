@@ -2,6 +2,7 @@
 import type * as Part from "effect-raft/Part"
 import { Raft } from "effect-raft/Raft"
 import { RaftConfig } from "effect-raft/RaftConfig"
+import { DatabaseFile } from "effect-raft/shared/DatabaseFile"
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import type * as Duration from "effect/Duration"
@@ -155,12 +156,17 @@ const open = Effect.fnUntraced(function*(options: Options, runtime: Runtime) {
 
 /** Tests pass another `runtime` for an in-memory database. */
 export const definitionOf = (
-  options: Options,
+  options: Partial<Options>,
   runtime = loaded
 ): Part.Definition<SqlClient.SqlClient, SqlClient.SqlClient> => ({
   id,
   provides: SqlClient.SqlClient,
   attributes: { ...attributes, [SqliteVersions.attribute]: runtime.sqlite },
   recognizes: Machine.recognizes,
-  open: open(options, runtime)
+  open: Effect.flatMap(DatabaseFile, (provided) => {
+    const { file = provided } = options
+    return file === undefined
+      ? Effect.die(new TypeError("Sql.service has no database file: set `file`, or run the service with RaftNode"))
+      : open({ ...options, file }, runtime)
+  })
 })

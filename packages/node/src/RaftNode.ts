@@ -1,0 +1,168 @@
+/**
+ * A complete node in one layer: your services, storage, transport, settings and startup migrations.
+ *
+ * ```ts
+ * const node = RaftNode.layer([Counter.layer, Sql.service()], { directory: "data", migrate })
+ * const inTests = RaftNode.layerMemory([Counter.layer, Sql.service()], { migrate })
+ * ```
+ *
+ * To use another storage or transport, provide it to `Replicated.node` instead.
+ *
+ * @since 0.6.0
+ */
+import * as FileStorage from "@effect-raft/storage/FileStorage"
+import type { TcpOptionsError } from "@effect-raft/transport/TcpOptions"
+import type * as Locks from "effect-raft/Locks"
+import * as MemoryNetwork from "effect-raft/MemoryNetwork"
+import * as MemoryStorage from "effect-raft/MemoryStorage"
+import type * as Raft from "effect-raft/Raft"
+import * as RaftConfig from "effect-raft/RaftConfig"
+import type { Fatal, MembershipError } from "effect-raft/RaftError"
+import type { NodeLayer } from "effect-raft/Replicated"
+import type { Storage, StorageError } from "effect-raft/Storage"
+import { Transport, type TransportError } from "effect-raft/Transport"
+import type * as Config from "effect/Config"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import type { Scope } from "effect/Scope"
+import * as DataDirectory from "./internal/dataDirectory.ts"
+import * as Settings from "./internal/settings.ts"
+import * as SoleMember from "./internal/soleMember.ts"
+import * as Startup from "./internal/startup.ts"
+import * as VolumeIdentity from "./internal/volumeIdentity.ts"
+
+/**
+ * The services that a node hosts, such as `[Counter.layer, Sql.service(), ...Stores.services]`. `Locks.layer` is
+ * appended unless it is listed.
+ *
+ * @category models
+ * @since 0.6.0
+ */
+export type Services<Selves extends ReadonlyArray<unknown>> = { readonly [K in keyof Selves]: NodeLayer<Selves[K]> }
+
+/**
+ * What a node provides: the clients of its services, the locks and `Raft`.
+ *
+ * @category models
+ * @since 0.6.0
+ */
+export type Provided<Self> = Self | Locks.Locks | Raft.Raft
+
+/**
+ * Why a node did not start. `Lost` means that it lost the migration lock while `migrate` was running.
+ *
+ * @category errors
+ * @since 0.6.0
+ */
+export type StartError = StorageError | TransportError | MembershipError | Fatal | Locks.Lost
+
+/**
+ * The options that all layers of this module accept.
+ *
+ * @category models
+ * @since 0.6.0
+ */
+export interface StartOptions<E = never, R = never> {
+  /**
+   * A migrator, which can use the node's services. Every node except a witness runs it at each start, under a
+   * cluster-wide lock, so it must skip the migrations that are already applied. It needs no transaction or lock of its
+   * own. If it fails, the layer fails.
+   */
+  readonly migrate?: Effect.Effect<unknown, E, R> | undefined
+}
+
+/**
+ * Options for `layer`. An environment variable overrides the option of the same name.
+ *
+ * @category models
+ * @since 0.6.0
+ */
+export interface Options<E = never, R = never> extends StartOptions<E, R>, Settings.Options {}
+
+/**
+ * A production node, with `FileStorage` and `TcpTransport`. The layer finishes building once the node is ready and has
+ * run `migrate`. Until then it logs what it waits for, and the CLI can operate the node.
+ *
+ * | variables | a node with an empty directory |
+ * | --- | --- |
+ * | none | is the single node `n1`, on `127.0.0.1:7101` |
+ * | `RAFT_ID`, `RAFT_MEMBERS` | creates a cluster with these members |
+ * | `RAFT_ID`, `RAFT_TCP_LISTEN` | waits to be added to a cluster |
+ * | `RAFT_ID`, `RAFT_PEERS` | generates its ID, and creates a cluster only if every peer is empty |
+ *
+ * It also reads the variables of `Raft.layerConfig` and `TcpTransport.layerConfig`. They override a `RaftConfig.layer`
+ * that you provide.
+ *
+ * @category layers
+ * @since 0.6.0
+ */
+export const layer = <const Selves extends ReadonlyArray<unknown>, E = never, R = never>(
+  services: Services<Selves>,
+  options: Options<E, R>
+): Layer.Layer<
+  Provided<Selves[number]>,
+  E | StartError | Config.ConfigError | RaftConfig.ConfigError | TcpOptionsError,
+  Exclude<Exclude<R, Scope>, Provided<Selves[number]>>
+> =>
+  Layer.unwrap(Effect.gen(function*() {
+    const config = yield* RaftConfig.makeConfig(yield* RaftConfig.RaftConfig)
+    const { address, directory, node, peers, transport } = yield* Settings.read(options)
+    const { database, log } = yield* DataDirectory.layoutOf(directory)
+    const identity = peers && (yield* Effect.provideService(VolumeIdentity.of(log, node, peers), Transport, transport))
+    const started = Startup.nodeOf<Selves>(services, { ...node, ...identity }, database).pipe(
+      Layer.provide([
+        FileStorage.layer({ directory: log }),
+        Layer.succeed(Transport, transport),
+        Layer.succeed(RaftConfig.RaftConfig, config)
+      ])
+    )
+    return Startup.whenReady<Selves[number], StartError, never, E, R>(
+      started,
+      options.migrate,
+      SoleMember.moveTo(address)
+    )
+  }))
+
+/**
+ * The in-memory twin of `layer`, for tests: a single node that starts empty. It uses no file, port or node variable,
+ * and works in virtual time.
+ *
+ * @category layers
+ * @since 0.6.0
+ */
+export const layerMemory = <const Selves extends ReadonlyArray<unknown>, E = never, R = never>(
+  services: Services<Selves>,
+  { migrate }: StartOptions<E, R> = {}
+): Layer.Layer<Provided<Selves[number]>, E | StartError, Exclude<Exclude<R, Scope>, Provided<Selves[number]>>> => {
+  const network = Layer.fresh(Layer.provide(MemoryNetwork.layerTransport, MemoryNetwork.layer()))
+  const node = Startup.nodeOf<Selves>(services, SoleMember.at("n1"), ":memory:")
+  return Startup.whenReady<Selves[number], StartError, never, E, R>(
+    Layer.provide(node, [MemoryStorage.layer, network]),
+    migrate
+  )
+}
+
+/**
+ * Like `layerMemory`, for the nodes of a `TestCluster`, which supplies their IDs, storage and network.
+ *
+ * ```ts
+ * TestCluster.scenario(RaftNode.layerSimulated([Sql.service()], { migrate }), (cluster) => cluster.leader.kill)
+ * ```
+ *
+ * @category layers
+ * @since 0.6.0
+ */
+export const layerSimulated =
+  <const Selves extends ReadonlyArray<unknown>, E = never, R = never>(
+    services: Services<Selves>,
+    { migrate }: StartOptions<E, R> = {}
+  ) =>
+  (options: Raft.Options): Layer.Layer<
+    Provided<Selves[number]>,
+    E | StartError,
+    Storage | Transport | Exclude<Exclude<R, Scope>, Provided<Selves[number]>>
+  > =>
+    Startup.whenReady<Selves[number], StartError, Storage | Transport, E, R>(
+      Startup.nodeOf<Selves>(services, options, ":memory:"),
+      migrate
+    )

@@ -1,0 +1,52 @@
+/** Runs a migrator on one node at a time. */
+import * as Locks from "effect-raft/Locks"
+import * as Raft from "effect-raft/Raft"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
+import * as WaitLog from "./waitLog.ts"
+
+const lock = "effect-raft/migrate"
+
+/**
+ * A migrator that is built on promises ignores interruption. If it is interrupted or loses the lock, the node therefore
+ * stops before the lock passes on, so that the migrator's remaining statements fail.
+ */
+const fenced = <E, R>(migrate: Effect.Effect<unknown, E, R>, stopNode: Effect.Effect<void>) =>
+  Effect.flatMap(
+    Effect.forkChild(migrate),
+    (fiber) =>
+      Effect.onInterrupt(
+        Fiber.await(fiber),
+        () => Effect.all([Fiber.interrupt(fiber), stopNode], { concurrency: 2, discard: true })
+      )
+  )
+
+export const run = Effect.fnUntraced(function*<E, R>(
+  node: Context.Context<Locks.Locks | Raft.Raft>,
+  migrate: Effect.Effect<unknown, E, R>,
+  stopNode: Effect.Effect<void>
+) {
+  const { id, members } = yield* Context.get(node, Raft.Raft).status
+  if (members.some((member) => member.id === id && member.isWitness === true)) return
+  const migrator = Effect.provideContext(migrate, yield* Effect.context<R>())
+  let hasStarted = false
+  let failure = ""
+  const attempt = Locks.withLock(lock, () => {
+    hasStarted = true
+    return fenced(migrator, stopNode)
+  })
+  const untilRun = Effect.gen(function*() {
+    while (true) {
+      const result = yield* Effect.result(attempt)
+      if (result._tag === "Success") return yield* result.success
+      const error = result.failure
+      if (error._tag === "Fatal") return yield* error
+      if (hasStarted) return yield* new Locks.Lost({ lock })
+      failure = `. The last request failed: ${error.message}`
+      yield* Effect.sleep("1 second")
+    }
+  })
+  const why = Effect.sync(() => hasStarted ? "it is running the migrations" : `it needs the migration lock${failure}`)
+  yield* WaitLog.during(Effect.provideContext(untilRun, node), id, why)
+})

@@ -1,0 +1,70 @@
+/** Starts a node, and delays its dependents until it is ready and has run the migrator. */
+import * as Locks from "effect-raft/Locks"
+import * as Raft from "effect-raft/Raft"
+import type { Fatal } from "effect-raft/RaftError"
+import * as Replicated from "effect-raft/Replicated"
+import { DatabaseFile } from "effect-raft/shared/DatabaseFile"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Layer from "effect/Layer"
+import * as Scope from "effect/Scope"
+import * as Migration from "./migration.ts"
+import * as WaitLog from "./waitLog.ts"
+
+/**
+ * The node always hosts the locks. Otherwise the release that adds a migrator would also add a service, and its first
+ * node would not become ready before all others are upgraded.
+ */
+export const nodeOf = <Selves extends ReadonlyArray<unknown>>(
+  services: { readonly [K in keyof Selves]: Replicated.NodeLayer<Selves[K]> },
+  options: Raft.Options,
+  database: string
+) => {
+  const listed: ReadonlyArray<Replicated.NodeLayer<never>> = services
+  const all = listed.includes(Locks.layer) ? listed : [...listed, Locks.layer]
+  // The cast is safe: `all` has the layer of each service and of the locks.
+  const node = Replicated.node(all, options) as ReturnType<Replicated.NodeLayer<Selves[number] | Locks.Locks>>
+  return Layer.provide(node, Layer.succeed(DatabaseFile, database))
+}
+
+const whyNotReady = Effect.gen(function*() {
+  const raft = yield* Raft.Raft
+  const { applied, commit, id, leader, members } = yield* raft.status
+  if (!members.some((member) => member.id === id)) {
+    return `it is not a member of a cluster. Run \`effect-raft add ${id} ADDRESS\` or ` +
+      `\`effect-raft replace OLD ${id} ADDRESS\`. To create a cluster, set RAFT_MEMBERS`
+  }
+  const { blocked, reasons } = yield* raft.explain()
+  if (leader !== undefined) return blocked ?? `it has applied ${applied} of ${commit} entries`
+  const voters = members.filter(({ role }) => role === "voter").map(({ id }) => id)
+  return [`it needs a quorum of ${voters.join(", ")}`, ...reasons].join("; ")
+})
+
+const awaitReady = Effect.gen(function*() {
+  const { id } = yield* (yield* Raft.Raft).status
+  yield* WaitLog.during(Raft.ready, id, whyNotReady)
+})
+
+export const whenReady = <Self, NodeError, NodeInput, E, R>(
+  node: Layer.Layer<Self | Locks.Locks | Raft.Raft, NodeError, NodeInput>,
+  migrate: Effect.Effect<unknown, E, R> | undefined,
+  onReady: Effect.Effect<void, never, Raft.Raft> = Effect.void
+): Layer.Layer<
+  Self | Locks.Locks | Raft.Raft,
+  NodeError | E | Fatal | Locks.Lost,
+  NodeInput | Exclude<Exclude<R, Scope.Scope>, Self | Locks.Locks | Raft.Raft>
+> =>
+  Layer.fromBuildMemo(Effect.fnUntraced(function*(memoMap, outer) {
+    const scope = yield* Scope.fork(outer)
+    const services = yield* Layer.buildWithMemoMap(node, memoMap, scope)
+    const onNode = Effect.provideContext<Locks.Locks | Raft.Raft>(services)
+    yield* onNode(Effect.andThen(awaitReady, onReady))
+    if (migrate !== undefined) {
+      yield* Migration.run(
+        services,
+        Effect.provideContext(Effect.scoped(migrate), services),
+        Scope.close(scope, Exit.void)
+      )
+    }
+    return services
+  }))

@@ -1,0 +1,70 @@
+/**
+ * A node ID that is created with the data directory, for hosts whose name outlives their disk, such as Kubernetes pods.
+ *
+ * The ID is the host's name plus a random suffix, so a new disk never takes an old member's ID. Only the first peer
+ * creates the cluster, and only once every other peer has reported that it belongs to none.
+ */
+import * as NewFile from "@effect-raft/storage/NewFile"
+import type { Named } from "effect-raft/MemberList"
+import * as Operator from "effect-raft/Operator"
+import type * as Raft from "effect-raft/Raft"
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+import { randomBytes } from "node:crypto"
+import { existsSync, readFileSync, writeFileSync } from "node:fs"
+import { join } from "node:path"
+import { attempt, hasLog } from "./dataDirectory.ts"
+import * as WaitLog from "./waitLog.ts"
+
+const Member = Schema.Struct({ id: Schema.String, address: Schema.String })
+const Identity = Schema.fromJsonString(Schema.Struct({
+  id: Schema.String,
+  bootstrap: Schema.optionalKey(Schema.Struct({ members: Schema.Array(Member) }))
+}))
+
+const statusAt = (address: string, cluster: string | undefined) =>
+  Operator.connect({ members: [{ address }], cluster, patience: 2000 }).pipe(
+    Effect.flatMap((operator) => operator.node(address).status),
+    Effect.map((status) => ({ ...status, address })),
+    Effect.scoped,
+    Effect.result
+  )
+
+/** Returns the initial members once all others respond, or undefined as soon as one of them belongs to a cluster. */
+const discover = (self: Named, others: ReadonlyArray<Named>, cluster: string | undefined) => {
+  let failures: ReadonlyArray<string> = []
+  const poll = Effect.gen(function*() {
+    while (true) {
+      const results = yield* Effect.forEach(others, ({ address }) => statusAt(address, cluster), { concurrency: 8 })
+      const found = results.flatMap((result) => result._tag === "Success" ? [result.success] : [])
+      if (found.some(({ last, members }) => last > 0 || members.length > 0)) return undefined
+      if (found.length === others.length) return [self, ...found.map(({ address, id }) => ({ id, address }))]
+      failures = results.flatMap((result) => result._tag === "Failure" ? [result.failure.message] : [])
+      yield* Effect.sleep(500)
+    }
+  })
+  const why = Effect.sync(() => ["it creates a cluster only once all peers respond", ...failures].join("; "))
+  return WaitLog.during(poll, self.id, why)
+}
+
+/** Reads or creates the identity. It is stored in the log's directory, so that both are lost together. */
+export const of = Effect.fnUntraced(function*(
+  log: string,
+  { cluster, id: name }: Raft.Options,
+  [first, ...others]: ReadonlyArray<Named>
+) {
+  const file = join(log, "identity.json")
+  if (!existsSync(file)) {
+    // This log was restored, or created with `RAFT_MEMBERS`.
+    if (yield* hasLog(log)) return { id: name }
+    const suffix = randomBytes(4).toString("hex")
+    const id = `${name}-${suffix}`
+    const members = first?.id === name ? yield* discover({ ...first, id }, others, cluster) : undefined
+    const draft = `${file}.${suffix}.draft`
+    const text = JSON.stringify({ id, bootstrap: members && { members } })
+    yield* NewFile.makeDirectory(log)
+    yield* attempt("write", draft, () => writeFileSync(draft, text, { mode: 0o600 }))
+    yield* NewFile.publish(draft, file)
+  }
+  return yield* attempt("read", file, () => Schema.decodeSync(Identity)(readFileSync(file, "utf8")))
+})
