@@ -1,6 +1,7 @@
 /**
  * Runs Drizzle's Effect driver, `drizzle-orm/effect-sqlite-node`, on the replicated database. It needs the package
- * `@effect/sql-sqlite-node`, whose service the driver requires.
+ * `@effect/sql-sqlite-node`, whose service the driver requires, and `drizzle-orm` 1.0. For stable Drizzle, see the
+ * module `DrizzlePromise`.
  *
  * @since 0.1.0
  */

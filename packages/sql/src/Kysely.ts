@@ -3,11 +3,11 @@
  *
  * @since 0.1.0
  */
-import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
-import { SqlClient } from "effect/sql"
+import type { SqlClient } from "effect/sql"
 import { type Dialect, Kysely, type KyselyConfig, type Transaction, type TransactionBuilder } from "kysely"
+import { runInTransaction, type Services, services } from "./internal/client/promiseServices.ts"
 import * as Client from "./internal/client/sqlClient.ts"
 import * as Dialects from "./internal/kysely/dialect.ts"
 import * as Driver from "./internal/kysely/driver.ts"
@@ -26,16 +26,6 @@ export interface Options extends Omit<KyselyConfig, "dialect"> {
    */
   readonly withoutForeignKeys?: boolean | undefined
 }
-
-/**
- * The current services, without any open transaction, because a `Kysely` instance outlives the transaction in which it
- * is created.
- */
-const services: Effect.Effect<Driver.Services, never, SqlClient.SqlClient> = Effect.gen(function*() {
-  const sql = yield* SqlClient.SqlClient
-  const context = yield* Effect.context<SqlClient.SqlClient>()
-  return Context.add(Context.omit(sql.transactionService)(context), SqlClient.SqlClient, sql)
-})
 
 const dialectFor = Effect.fnUntraced(function*(purpose: Client.Purpose) {
   return Dialects.make(Driver.make(yield* services, { scope: yield* Effect.scope, purpose }))
@@ -63,7 +53,7 @@ const inTransaction = <DB, A>(callback: (transaction: Transaction<DB>) => Promis
 /** Replaces a builder's `execute` with a version that retries. Every isolation level is serializable. */
 const withRetries = <DB>(
   builder: TransactionBuilder<DB>,
-  context: Driver.Services,
+  context: Services,
   options: Options,
   isReadOnly: boolean
 ): TransactionBuilder<DB> => {
@@ -103,3 +93,23 @@ export const make = <DB>(options: Options = {}): Effect.Effect<Kysely<DB>, never
     const purpose = options.withoutForeignKeys === true ? "interactiveWithoutForeignKeys" : "interactive"
     return new ReplicatedKysely({ ...options, dialect: yield* dialectFor(purpose) })
   })
+
+/**
+ * Runs an effect in a Kysely transaction, so that its SQL commits or rolls back with the transaction. The promise
+ * rejects with the effect's error.
+ *
+ * ```ts
+ * await db.transaction().execute(async (trx) => {
+ *   await trx.insertInto("users").values({ name }).execute()
+ *   await Kysely.runEffect(trx, queue.offer({ name }))
+ * })
+ * ```
+ *
+ * @category transactions
+ * @since 0.6.0
+ */
+export const runEffect = async <A, E>(
+  transaction: Pick<Transaction<unknown>, "getExecutor" | "isTransaction">,
+  effect: Effect.Effect<A, E, SqlClient.SqlClient>
+): Promise<A> =>
+  runInTransaction(await transaction.getExecutor().provideConnection(async (each) => Driver.own(each).services), effect)

@@ -1,4 +1,5 @@
 /** The real Kysely package on a member and over HTTP. */
+import * as Sql from "@effect-raft/sql"
 import * as SqlKysely from "@effect-raft/sql/Kysely"
 import { describe, expect, it, vi } from "@effect/vitest"
 import { Effect, Exit, Scope } from "effect"
@@ -48,6 +49,25 @@ describe.each(backends)("Kysely on %s", (_, backend) => {
         yield* Effect.promise(() => createAccounts(db))
         yield* Effect.promise(() => body(db, client))
       }))
+
+  test("runs an effect in a transaction, and never outside it", async (db, client) => {
+    const insert = (name: string) => client`INSERT INTO accounts (owner_name, balance) VALUES (${name}, 0)`
+    const openBoth = (name: string) =>
+      db.transaction().execute(async (trx) => {
+        await SqlKysely.runEffect(trx, insert(name))
+        await open(trx, "once")
+        return trx
+      })
+    const before = await owners(db)
+    const ended = await openBoth("committed")
+    expect(await openBoth("rolled back").catch(Sql.mayHaveHappened)).toBe(false)
+    await expect(SqlKysely.runEffect(ended, insert("late"))).rejects.toThrow("already committed")
+    const controlled = await db.startTransaction().execute()
+    await SqlKysely.runEffect(controlled, insert("undone"))
+    await controlled.rollback().execute()
+    await expect(SqlKysely.runEffect(controlled, insert("late"))).rejects.toThrow(/transaction/i)
+    expect(await owners(db)).toEqual([...before, "committed", "once"])
+  })
 
   test("concurrent migrators without transactions apply a migration once", async (db) => {
     await open(db, "a")

@@ -6,14 +6,12 @@ import * as Scope from "effect/Scope"
 import { SqlClient, SqlError } from "effect/sql"
 import * as Stream from "effect/Stream"
 import type { CompiledQuery, DatabaseConnection, Driver, QueryResult, TransactionSettings } from "kysely"
+import type { Services } from "../client/promiseServices.ts"
 import type { Purpose } from "../client/sqlClient.ts"
 import type { Written } from "../protocol/statement.ts"
 import { begin, type InteractiveTransaction } from "./interactiveTransaction.ts"
 import { withInsertId } from "./lazyInsertId.ts"
 import * as MigrationLock from "./migrationLock.ts"
-
-/** The services with which statements run. */
-export type Services = Context.Context<SqlClient.SqlClient>
 
 /** The scope in which a driver begins transactions, and the purpose of those that may write. */
 interface OwnTransactions {
@@ -58,7 +56,7 @@ class Connection implements DatabaseConnection {
     this.#base = services
   }
 
-  get #services(): Services {
+  get services(): Services {
     return this.#transaction?.context ?? this.#base
   }
 
@@ -66,11 +64,11 @@ class Connection implements DatabaseConnection {
     { parameters, query, sql }: Pick<CompiledQuery, "parameters" | "sql"> & Partial<CompiledQuery>,
     options?: { readonly signal?: AbortSignal | undefined }
   ): Promise<QueryResult<Row>> {
-    const { raw } = Context.get(this.#services, SqlClient.SqlClient).unsafe(sql, parameters)
+    const { raw } = Context.get(this.services, SqlClient.SqlClient).unsafe(sql, parameters)
     const { signal } = this.#running
     if (this.#migration !== undefined && this.#transaction === undefined) await this.#migration.lock()
     try {
-      return resultOf(await Effect.runPromiseWith(this.#services)(withKyselyAdvice(raw), { signal }), query)
+      return resultOf(await Effect.runPromiseWith(this.services)(withKyselyAdvice(raw), { signal }), query)
     } catch (error) {
       // Hide the error of a cancelled query. Kysely has already rejected the caller's promise, and would print the
       // error.
@@ -81,8 +79,8 @@ class Connection implements DatabaseConnection {
 
   async *streamQuery<Row>({ parameters, sql }: CompiledQuery): AsyncIterableIterator<QueryResult<Row>> {
     // Skip the client's name transforms, because Kysely maps column names with its own plugins.
-    const { stream } = Context.get(this.#services, SqlClient.SqlClient).withoutTransforms().unsafe(sql, parameters)
-    for await (const rows of Stream.toAsyncIterableWith(Stream.chunks(stream), this.#services)) yield resultOf(rows)
+    const { stream } = Context.get(this.services, SqlClient.SqlClient).withoutTransforms().unsafe(sql, parameters)
+    for await (const rows of Stream.toAsyncIterableWith(Stream.chunks(stream), this.services)) yield resultOf(rows)
   }
 
   async cancelQuery(): Promise<void> {

@@ -75,12 +75,6 @@ const changesOf = (results: Results, before = 0, savepoints = new Savepoints<num
     return sum + (kindOf(sql) === "change" ? Number(written?.changes ?? rows.length) : 0)
   }, before)
 
-/** `SQLITE_CONSTRAINT`. */
-const constraint = 19
-
-/** Whether the SQL has the conflict clause `FAIL`. A column with that unquoted name also matches. */
-const hasFailClause = (sql: string): boolean => tokensOf(sql).some(({ word }) => word === "fail")
-
 const emit = <E>(request: Request, { rows, written }: ResultSet, onRows: OnRows<E>): Effect.Effect<void, E> =>
   written !== undefined || request.sql === noOp
     ? Effect.void
@@ -302,33 +296,17 @@ export class Session {
 
   #write<E>(steps: ReadonlyArray<Request>, onRows: OnRows<E>): Running<void, E> {
     this.#mayHaveKeptRows = false
-    const sent = write(this.#backend, steps, this.#ignoresForeignKeys, (rejection) => this.#rejected(steps, rejection))
+    const sent = write(this.#backend, steps, this.#ignoresForeignKeys, (...rejected) => this.#rejected(...rejected))
     return Effect.flatMap(
       this.#committing(Effect.map(sent, (resultSets) => resultsOf(steps, resultSets)), changesOf),
       (all) => Effect.forEach(all, (each) => emit(...each, onRows), { discard: true })
     )
   }
 
-  #rejected([step, ...others]: ReadonlyArray<Request>, rejection: Rejection): Running<never> {
+  #rejected(rejection: Rejection, mayHaveKeptRows = false): Running<never> {
     this.#failedStatement = rejection.label
-    const isLoneViolation = step !== undefined && others.length === 0 && (rejection.errcode & 0xff) === constraint
-    if (!isLoneViolation) return Errors.rejected(rejection)
-    return Effect.flatMap(this.#mayUseFailClause(step), (mayHaveKeptRows) => {
-      this.#mayHaveKeptRows = mayHaveKeptRows
-      const note = mayHaveKeptRows ? ". The conflict clause FAIL may have kept the rows before the error" : ""
-      return Errors.rejected({ ...rejection, message: rejection.message + note })
-    })
-  }
-
-  /**
-   * Whether the statement may have used the conflict clause `FAIL`. A reply does not name the clause, so this searches
-   * the statement and the schema. Returns true if the schema is unreadable.
-   */
-  #mayUseFailClause({ sql }: Request): Effect.Effect<boolean> {
-    if (hasFailClause(sql)) return Effect.succeed(true)
-    return this.#texts("SELECT sql FROM sqlite_schema WHERE sql LIKE '%fail%'").pipe(
-      Effect.map((definitions) => definitions.some(hasFailClause)),
-      Effect.orElseSucceed(() => true)
-    )
+    this.#mayHaveKeptRows = mayHaveKeptRows
+    const note = mayHaveKeptRows ? ". The conflict clause FAIL may have kept the rows before the error" : ""
+    return Errors.rejected({ ...rejection, message: rejection.message + note }, mayHaveKeptRows)
   }
 }

@@ -1,4 +1,6 @@
-/** The `PersistedQueueStore` of `SqlQueue`. It offers through Effect's SQL store, whose `take` would poll with writes. */
+/**
+ * The `PersistedQueueStore` of `SqlQueue`. It offers through Effect's SQL store, whose `take` would poll with writes.
+ */
 import * as Millis from "effect-raft/shared/Millis"
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"

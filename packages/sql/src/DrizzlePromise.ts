@@ -1,0 +1,130 @@
+/**
+ * Runs stable Drizzle, whose queries are promises, on the replicated database. It needs the package `drizzle-orm` 0.45.
+ * For the Effect driver of Drizzle 1.0, see the module `Drizzle`.
+ *
+ * @since 0.6.0
+ */
+import type { BatchItem, BatchResponse } from "drizzle-orm/batch"
+import { DefaultLogger, NoopLogger } from "drizzle-orm/logger"
+import { type MigrationConfig, readMigrationFiles } from "drizzle-orm/migrator"
+import {
+  createTableRelationsHelpers,
+  extractTablesRelationalConfig,
+  type ExtractTablesWithRelations
+} from "drizzle-orm/relations"
+import { BaseSQLiteDatabase, SQLiteAsyncDialect, type SQLiteTransaction } from "drizzle-orm/sqlite-core"
+import type { DrizzleConfig } from "drizzle-orm/utils"
+import * as Effect from "effect/Effect"
+import { Migrator, type SqlClient, type SqlError } from "effect/sql"
+import { runInTransaction, services } from "./internal/client/promiseServices.ts"
+import { withPurpose } from "./internal/client/sqlClient.ts"
+import { type RunResult, Session, transactions } from "./internal/drizzle/session.ts"
+
+export type { RunResult }
+
+/**
+ * Options for `make`: Drizzle's `schema`, `casing` and `logger`.
+ *
+ * @category models
+ * @since 0.6.0
+ */
+export interface Options<Schema extends Record<string, unknown>> extends Omit<DrizzleConfig<Schema>, "cache"> {}
+
+/**
+ * An asynchronous Drizzle database for SQLite.
+ *
+ * @category models
+ * @since 0.6.0
+ */
+export interface Database<Schema extends Record<string, unknown> = Record<string, never>>
+  extends BaseSQLiteDatabase<"async", RunResult, Schema>
+{
+  /** Runs the queries in order, in one transaction, and returns the result of each. */
+  batch<const Items extends ReadonlyArray<BatchItem<"sqlite">>>(items: Items): Promise<BatchResponse<Items>>
+}
+
+/**
+ * The argument of a `transaction` callback.
+ *
+ * @category models
+ * @since 0.6.0
+ */
+export type Transaction<Schema extends Record<string, unknown> = Record<string, never>> = SQLiteTransaction<
+  "async",
+  RunResult,
+  Schema,
+  ExtractTablesWithRelations<Schema>
+>
+
+/**
+ * Creates a Drizzle database for the current `SqlClient`, of a member or of a remote client.
+ *
+ * Like `withTransaction`, its `transaction(callback)` is serializable, and runs the callback again after a conflict.
+ * Only queries on the callback's argument belong to the transaction.
+ *
+ * @category constructors
+ * @since 0.6.0
+ */
+export const make = <Schema extends Record<string, unknown> = Record<string, never>>(
+  options: Options<Schema> = {}
+): Effect.Effect<Database<Schema>, never, SqlClient.SqlClient> =>
+  Effect.map(services, (context) => {
+    type Tables = ExtractTablesWithRelations<Schema>
+    const fullSchema = options.schema
+    const { tableNamesMap, tables } = extractTablesRelationalConfig<Tables>(
+      fullSchema ?? {},
+      createTableRelationsHelpers
+    )
+    const schema = fullSchema && { fullSchema, schema: tables, tableNamesMap }
+    const logger = options.logger === true ? new DefaultLogger() : options.logger || new NoopLogger()
+    const dialect = new SQLiteAsyncDialect(options)
+    const session = new Session<Schema, Tables>(context, { dialect, logger, schema })
+    return Object.assign(new BaseSQLiteDatabase("async", dialect, session, schema), {
+      // Each item maps its own result, which Drizzle's session does not express in its type.
+      batch: <Items extends ReadonlyArray<BatchItem<"sqlite">>>(items: Items) =>
+        session.batch(items) as Promise<BatchResponse<Items>>
+    })
+  })
+
+/**
+ * Applies the pending migrations of `drizzle-kit generate`, all in one transaction. Nodes may run it at the same time:
+ * each migration is applied once. It keeps Drizzle's own table of applied migrations.
+ *
+ * @category migrations
+ * @since 0.6.0
+ */
+export const migrate = (
+  config: MigrationConfig
+): Effect.Effect<void, Migrator.MigrationError | SqlError.SqlError, SqlClient.SqlClient> =>
+  // Drizzle reads the applied migrations before it begins its own transaction, so enclose both.
+  withPurpose(
+    "ordinary",
+    Effect.flatMap(Effect.context<SqlClient.SqlClient>(), (context) => {
+      const dialect = new SQLiteAsyncDialect()
+      const session = new Session(context, { dialect, logger: new NoopLogger(), schema: undefined })
+      const message = `the migrations in ${config.migrationsFolder} failed, and none was applied`
+      return Effect.tryPromise({
+        try: async () => dialect.migrate(readMigrationFiles(config), session, config),
+        catch: (cause) => new Migrator.MigrationError({ kind: "Failed", message, cause })
+      })
+    })
+  )
+
+/**
+ * Runs an effect in a Drizzle transaction, so that its SQL commits or rolls back with the transaction. The promise
+ * rejects with the effect's error.
+ *
+ * ```ts
+ * await db.transaction(async (tx) => {
+ *   await tx.insert(users).values({ name })
+ *   await DrizzlePromise.runEffect(tx, queue.offer({ name }))
+ * })
+ * ```
+ *
+ * @category transactions
+ * @since 0.6.0
+ */
+export const runEffect = <Schema extends Record<string, unknown>, A, E>(
+  transaction: Transaction<Schema>,
+  effect: Effect.Effect<A, E, SqlClient.SqlClient>
+): Promise<A> => runInTransaction(transactions.get(transaction), effect)
