@@ -13,8 +13,10 @@ const added = [
   // New settings.
   "\"acceptReplay\"",
   "\"featureLevel\"",
+  "\"maxElectionTimeout\"",
   "\"maxKeptBytes\"",
   "\"maxLogFormat\"",
+  "\"proposalDelay\"",
   "\"quietHeartbeatInterval\"",
   "\"shutdownTimeout\"",
   "\"clientSecret\"",

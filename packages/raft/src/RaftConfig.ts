@@ -34,6 +34,11 @@ export interface Options extends Settings.Settings {
    * known in time, and with `Unknown` if no result arrives. Default: 5000 ms.
    */
   readonly requestTimeout: number
+  /**
+   * How long the leader holds a command, so that later commands share its disk write and messages. A full batch does
+   * not wait. At most `heartbeatInterval`. Default: 0, which batches only the commands that are already waiting.
+   */
+  readonly proposalDelay?: number
   /** The maximum number of pending requests. Further requests fail with `Busy` (backpressure). Default: 16,384. */
   readonly maxRequests: number
   /** The maximum total size of pending commands, in bytes. Further commands fail with `Busy`. Default: 16 MiB. */
@@ -91,6 +96,8 @@ export type Input = Partial<Millis.WithDurations<Options, (typeof durations)[num
 
 const durations = [
   "electionTimeout",
+  "maxElectionTimeout",
+  "proposalDelay",
   "heartbeatInterval",
   "quietHeartbeatInterval",
   "commitDelay",
@@ -123,7 +130,9 @@ export const defaults: Required<Options> = {
   maxLogFormat: 1,
   featureLevel: 0,
   acceptReplay: 0,
-  shutdownTimeout: 1000
+  shutdownTimeout: 1000,
+  maxElectionTimeout: 0,
+  proposalDelay: 0
 }
 
 const fields = Struct.keys(defaults)
@@ -185,11 +194,19 @@ export const make = (options: Input): Effect.Effect<Options, ConfigError> => {
       return Effect.fail(new ConfigError({ field, value, expected }))
     }
   }
-  const { electionTimeout, heartbeatInterval } = config
+  const { electionTimeout, heartbeatInterval, maxElectionTimeout, proposalDelay } = config
   if (heartbeatInterval * 2 > electionTimeout) {
     const expected =
       `at least twice heartbeatInterval (${heartbeatInterval}), or one late heartbeat triggers an election`
     return Effect.fail(new ConfigError({ field: "electionTimeout", value: electionTimeout, expected }))
+  }
+  if (maxElectionTimeout !== 0 && maxElectionTimeout <= electionTimeout) {
+    const expected = `more than electionTimeout (${electionTimeout}), or 0 for twice that timeout`
+    return Effect.fail(new ConfigError({ field: "maxElectionTimeout", value: maxElectionTimeout, expected }))
+  }
+  if (proposalDelay > heartbeatInterval) {
+    const expected = `at most heartbeatInterval (${heartbeatInterval}), or followers resend their commands`
+    return Effect.fail(new ConfigError({ field: "proposalDelay", value: proposalDelay, expected }))
   }
   for (const [field, maximum] of maximums) {
     if (config[field] <= maximum) continue
@@ -200,6 +217,8 @@ export const make = (options: Input): Effect.Effect<Options, ConfigError> => {
 }
 
 const mayBeZero: ReadonlyArray<keyof Options> = [
+  "maxElectionTimeout",
+  "proposalDelay",
   "commitDelay",
   "snapshotEntries",
   "snapshotBytes",
@@ -219,6 +238,7 @@ const messageBytesLimit = 64 * 1024 * 1024
 
 const maximums = [
   ["electionTimeout", maxTimeout],
+  ["maxElectionTimeout", 2 * maxTimeout],
   ["maxClockDrift", 90],
   ["maxMessageBytes", messageBytesLimit],
   ["snapshotChunkBytes", messageBytesLimit],

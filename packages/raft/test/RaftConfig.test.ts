@@ -44,6 +44,8 @@ describe("the environment", () => {
         RAFT_shutdownTimeout: "2 s",
         RAFT_maxCommandBytes: "8 MiB",
         RAFT_maxRequests: "100\r",
+        RAFT_MAX_ELECTION_TIMEOUT: "3 s",
+        RAFT_PROPOSAL_DELAY: "2",
         RAFT_commitDelay: "0"
       })
 
@@ -54,6 +56,7 @@ describe("the environment", () => {
       assert.strictEqual(config.maxCommandBytes, 8 * 1024 * 1024)
       assert.strictEqual(config.maxRequests, 100)
       assert.strictEqual(config.commitDelay, 0)
+      assert.deepStrictEqual([config.maxElectionTimeout, config.proposalDelay], [3000, 2])
       assert.strictEqual(config.maxInbox, RaftConfig.defaults.maxInbox)
     }))
 
@@ -68,6 +71,8 @@ describe("the environment", () => {
       [{ RAFT_requestTimeout: "5 parsecs" }, `RAFT_requestTimeout is "5 parsecs", but must be`],
       [{ RAFT_maxRequests: "many" }, `RAFT_maxRequests is "many", but must be a whole number`],
       [{ RAFT_maxCommandBytes: "8 miles" }, `RAFT_maxCommandBytes is "8 miles", but must be a number of bytes`],
+      [{ RAFT_maxElectionTimeout: "500" }, "RAFT_maxElectionTimeout is 500, but must be more than electionTimeout"],
+      [{ RAFT_proposalDelay: "1 s" }, "RAFT_proposalDelay is 1000, but must be at most heartbeatInterval (75)"],
       [{ RAFT_heartbeatInterval: "400" }, "electionTimeout is 500, but must be at least twice heartbeatInterval (400)"]
     ] as const
   )(

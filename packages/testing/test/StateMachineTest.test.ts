@@ -43,6 +43,30 @@ StateMachineTest.suite("a typed service", words)
 const text = new TextDecoder()
 const bytes = (value: unknown) => new TextEncoder().encode(JSON.stringify(value))
 
+describe("a state machine without snapshots", () => {
+  const without = (subject: StateMachineTest.Subject): StateMachineTest.Subject => ({
+    ...subject,
+    machine: Effect.map(subject.machine, (machine) => ({ ...machine, ...StateMachine.noSnapshots }))
+  })
+  const failedCases = (subject: StateMachineTest.Subject) =>
+    Effect.filter(StateMachineTest.cases(subject), ([, check]) => Effect.map(Effect.exit(check), Exit.isFailure)).pipe(
+      Effect.map((failed) => failed.map(([title]) => title)),
+      Effect.provide(Logger.layer([]))
+    )
+
+  it.effect("passes, and so does a later version that has them", () =>
+    Effect.gen(function*() {
+      const subject = { ...words, histories: { first: yield* StateMachineTest.record(without(words)) } }
+      assert.deepStrictEqual([yield* failedCases(without(subject)), yield* failedCases(subject)], [[], []])
+    }))
+
+  it.effect("fails if it reads the clock, or if an older version took snapshots", () =>
+    Effect.gen(function*() {
+      assert.include((yield* failedCases(without(list("clock")))).join(), "regardless of the clock")
+      assert.deepStrictEqual(yield* failedCases(without(words)), ["restores the snapshot recorded by version 0.0"])
+    }))
+})
+
 /** A custom state machine for a list of words, with an optional injected bug. */
 const list = (
   bug?: "clock" | "chance" | "batch" | "read" | "restore" | "late" | "order"

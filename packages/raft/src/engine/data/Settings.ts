@@ -9,6 +9,11 @@ export interface Settings {
    * Default: 500.
    */
   readonly electionTimeout: number
+  /**
+   * The upper bound of that random time, for the members with the highest priority. It must exceed `electionTimeout`
+   * by several round trips, or votes often split. Default: 0, which means twice `electionTimeout`.
+   */
+  readonly maxElectionTimeout?: number
   /** The interval between an idle leader's heartbeats. Must be well below the election timeout. Default: 75. */
   readonly heartbeatInterval: number
   /**

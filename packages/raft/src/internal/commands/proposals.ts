@@ -165,6 +165,11 @@ export class Proposals {
     return this.waiting.length > 0
   }
 
+  get hasFullBatch(): boolean {
+    const { batch, waiting } = this
+    return waiting.length >= batch.count || waiting.reduce((sum, { size }) => sum + size, 0) >= batch.bytes
+  }
+
   /** Starts the timeouts of the commands that have arrived since the last call. */
   startTimeouts(now: number): void {
     this.endArrivals()

@@ -10,7 +10,7 @@ import * as Engine from "../../engine/Engine.ts"
 import * as SnapshotSending from "../../engine/rules/snapshots/SnapshotSending.ts"
 import type { Options as Config } from "../../RaftConfig.ts"
 import { NotLeader } from "../../RaftError.ts"
-import { StateMachine } from "../../StateMachine.ts"
+import { hasSnapshots, StateMachine } from "../../StateMachine.ts"
 import { Storage } from "../../Storage.ts"
 import type { Connection } from "../../Transport.ts"
 import { Applier } from "../driver/applier.ts"
@@ -106,7 +106,9 @@ const makeApplier = Effect.fnUntraced(
     forRebuild: Pick<RebuildParts, "requestEntry" | "takeSnapshot"> & { readonly exporter: SnapshotExport }
   ) {
     const { alarms, clock, config, current, forwards, inbox, record, spans, tail } = context
-    const { repair } = yield* StateMachine
+    const stateMachine = yield* StateMachine
+    // Without snapshots, a repair would discard a state that it cannot replace.
+    const repair = hasSnapshots(stateMachine) ? stateMachine.repair : undefined
     const storage = yield* Storage
     const { parts } = machine
     const waitIfPartIsAhead = () =>
@@ -232,7 +234,12 @@ export const assemble = Effect.fnUntraced(
     // Sending a snapshot to a member counts as progress, because a new snapshot must wait for the transfer.
     const progress = () => snapshotChunks + SnapshotSending.movedAt(current.state)
     const failure = () => applier.blockedReason ?? applier.snapshotFailure
-    const status = { progress, failure, isBackingOff: () => isBackingOff }
+    const status = {
+      progress,
+      failure,
+      isBackingOff: () => isBackingOff,
+      isSupported: hasSnapshots(yield* StateMachine)
+    }
     const operations = new AdminRequests(config, inbox.wake, status)
 
     const writer = makeWriter(context, storage, sender, applier)

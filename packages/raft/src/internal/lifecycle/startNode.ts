@@ -20,7 +20,7 @@ import * as MembershipCodec from "../../MembershipCodec.ts"
 import { defaults, type Options as Config, RaftConfig } from "../../RaftConfig.ts"
 import { type Fatal, MembershipError, Unreachable } from "../../RaftError.ts"
 import { crc32 } from "../../shared/Checksum.ts"
-import { StateMachine, type StuckEntries } from "../../StateMachine.ts"
+import { hasSnapshots, StateMachine, type StuckEntries } from "../../StateMachine.ts"
 import { Storage } from "../../Storage.ts"
 import { type Connection, type Envelope, type Past, Transport } from "../../Transport.ts"
 import type { Proposals } from "../commands/proposals.ts"
@@ -69,6 +69,12 @@ export interface Options {
   readonly forwards: boolean
 }
 
+/** Puts the snapshot thresholds out of reach if the state machine takes no snapshots. */
+const configFor = (machine: StateMachine["Service"], config: Config): Config =>
+  hasSnapshots(machine)
+    ? config
+    : { ...config, snapshotEntries: Number.MAX_SAFE_INTEGER, snapshotBytes: Number.MAX_SAFE_INTEGER }
+
 /** Opens the storage, and starts the engine from the recovered state. */
 const recover = Effect.fnUntraced(function*(options: Options, settings: Config, clock: EngineClock) {
   const { attributes: { version }, bootstrap, cluster, id } = options
@@ -116,9 +122,10 @@ const makeHandshake = (
 
 /** Joins the network. Incoming messages are queued in the inbox, and dropped if it is full. */
 const join = Effect.fnUntraced(function*({ cluster, id }: Options, context: NodeContext, handshake: PeerHandshake) {
-  const { current, inbox, tail } = context
+  const { activity, current, inbox, tail } = context
   const transport = yield* Transport
   const receive = (envelope: Envelope, from: number, past?: Past) => {
+    activity.messages.received[envelope.message._tag]++
     // Backpressure: drop entries while the disk is behind. The leader resends them.
     if (envelope.entries === undefined || !tail.isFull) inbox.message(envelope, from, past)
     else inbox.lost++
@@ -227,7 +234,7 @@ const proposeKnown = (proposals: Proposals) =>
   })
 
 export const make = Effect.fnUntraced(function*(options: Options) {
-  const config = yield* RaftConfig
+  const config = configFor(yield* StateMachine, yield* RaftConfig)
   const clock = new EngineClock(yield* Clock.Clock)
   const { snapshotAt, started: [state, first], watchDisk, ...kept } = yield* recover(options, config, clock)
   const current: Loop.Current = { state: setTarget(state, config.featureLevel ?? 0) }

@@ -4,7 +4,7 @@
  */
 import * as Effect from "effect/Effect"
 import * as SnapshotSections from "../../shared/SnapshotSections.ts"
-import { type Command, CommandUnsupported, type StateMachine } from "../../StateMachine.ts"
+import { type Command, CommandUnsupported, hasSnapshots, type StateMachine } from "../../StateMachine.ts"
 import { partSet } from "../driver/partSet.ts"
 import { type HostedPart, requestTo } from "./hostedPart.ts"
 import * as PartSnapshots from "./partSnapshots.ts"
@@ -50,7 +50,7 @@ export const make = (part: HostedPart): Machine => {
     ...machine,
     apply: (commands) => part.apply(commands),
     read: (query, applied, now) => part.call(({ read }) => read(query, applied, now)),
-    snapshot,
+    snapshot: hasSnapshots(machine) ? snapshot : machine.snapshot,
     restore: (bytes) => PartSnapshots.restore([target], bytes),
     agree: agree && ((agreed) => part.call(() => agree(agreed))),
     repair: repair && { ...repair, discard: part.call(() => part.discardIfDiverged) }

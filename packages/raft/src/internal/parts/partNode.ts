@@ -10,7 +10,7 @@ import * as MetricSeries from "../../shared/MetricSeries.ts"
 import * as Monotonic from "../../shared/Monotonic.ts"
 import { typedId } from "../../shared/SnapshotSections.ts"
 import * as Text from "../../shared/Text.ts"
-import { StateMachine } from "../../StateMachine.ts"
+import { hasSnapshots, StateMachine } from "../../StateMachine.ts"
 import { Storage } from "../../Storage.ts"
 import * as ChangeNotifier from "../commands/changes/changeNotifier.ts"
 import * as TypedCommands from "../commands/changes/typedCommands.ts"
@@ -53,6 +53,11 @@ const machineOf = Effect.fnUntraced(function*(
   const [first] = parts
   if (typed === undefined && first !== undefined && parts.length === 1) {
     return { machine: LonePart.make(first), queues: [], router: undefined, replayLimit: undefined }
+  }
+  const lacking = parts.find(({ machine }) => !hasSnapshots(machine))
+  if (lacking !== undefined) {
+    const reason = "the other services could not be backed up or repaired"
+    return yield* Effect.die(new TypeError(`${lacking.id} needs \`snapshot\` to share a node: ${reason}`))
   }
   const clock = yield* Clock.Clock
   // Parts with a disk come last in a snapshot, so that a restart can stop reading before them.

@@ -3,6 +3,7 @@
  * that exception as an error.
  */
 import { it } from "@effect/vitest"
+import { noSnapshots } from "effect-raft/StateMachine"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 
@@ -20,14 +21,25 @@ export const skippableTest = <E>(title: string, body: (skip: Skip) => Effect.Eff
 /** A case that succeeds with the reason why it was skipped, or with undefined if it ran. */
 export type SkippableCase = readonly [title: string, run: Effect.Effect<string | undefined>]
 
+const noSnapshotsDefect = Effect.runSync(Effect.catchDefect(noSnapshots.snapshot, Effect.succeed))
+
+/** Succeeds with `fallback` if the effect requests a snapshot from a state machine that takes none. */
+export const orIfNoSnapshots = <A, B>(effect: Effect.Effect<A>, fallback: B): Effect.Effect<A | B> =>
+  Effect.catchDefect(effect, (defect) => defect === noSnapshotsDefect ? Effect.succeed(fallback) : Effect.die(defect))
+
+const reasonToSkip = (run: SkippableCase[1]) => orIfNoSnapshots(run, "the state machine lacks `snapshot`")
+
 export const declareSkippable = ([title, run]: SkippableCase): void =>
-  skippableTest(title, (skip) => Effect.map(run, (reason) => reason === undefined ? undefined : skip(reason)))
+  skippableTest(
+    title,
+    (skip) => Effect.map(reasonToSkip(run), (reason) => reason === undefined ? undefined : skip(reason))
+  )
 
 /** Converts a case for a runner that cannot skip. */
 export const warnIfSkipped = ([title, run]: SkippableCase): readonly [title: string, check: Effect.Effect<void>] => [
   title,
   Effect.flatMap(
-    run,
+    reasonToSkip(run),
     (reason) => reason === undefined ? Effect.void : Effect.logWarning(`skipped "${title}": ${reason}`)
   )
 ]

@@ -29,11 +29,22 @@ export const awaitLeader = <R extends Role>(state: State<R>): State<R> => {
 export const electionTimeoutOf = ({ log, settings }: State): number =>
   Math.max(settings.electionTimeout, Log.membership(log).electionTimeout ?? 0)
 
+/**
+ * The range of the election timer, and the delay per priority rank, which keeps the ranks apart. A longer agreed
+ * timeout shifts a configured range, which therefore stays random.
+ */
+export const electionRange = (state: State): readonly [low: number, high: number, perRank: number] => {
+  const { electionTimeout, maxElectionTimeout = 0 } = state.settings
+  const timeout = electionTimeoutOf(state)
+  const width = maxElectionTimeout > electionTimeout ? maxElectionTimeout - electionTimeout : timeout
+  return [timeout, timeout + width, Math.max(timeout, width)]
+}
+
 export const randomElectionDeadline = (state: State): readonly [number, Chance.Seed] => {
   const { id, log, now, seed } = state
-  const electionTimeout = electionTimeoutOf(state)
-  const [wait, next] = Chance.between(seed, electionTimeout, 2 * electionTimeout)
-  return [now + wait + Membership.rank(Log.membership(log), id) * electionTimeout, next]
+  const [low, high, perRank] = electionRange(state)
+  const [wait, next] = Chance.between(seed, low, high)
+  return [now + wait + Membership.rank(Log.membership(log), id) * perRank, next]
 }
 
 export const updateMember = (

@@ -50,7 +50,8 @@ export const defersElection = (state: State): boolean => {
   const ranks = membership.voters
     .filter((voter) => voter !== id && Membership.mayLead(membership, voter))
     .map((voter) => Membership.rank(membership, voter))
-  return now < heardLeaderAt + (2 + Math.max(0, ...ranks)) * Roles.electionTimeoutOf(state)
+  const [, high, perRank] = Roles.electionRange(state)
+  return now < heardLeaderAt + (high + Math.max(0, ...ranks) * perRank)
 }
 
 // ---- the leader's view of other members ----

@@ -69,6 +69,7 @@ export interface Options {
     readonly maxMessageBytes: number
     readonly maxEntriesPerMessage: number
     readonly maxRequestBytes: number
+    readonly proposalDelay?: number
   }
 }
 
@@ -95,6 +96,8 @@ export class CommandRouter implements CommandSource {
   private firstLeaderAt = never
   /** The value of `readyTerm` at the last `collect`. */
   private collectedIn: Term | undefined
+  /** When the batch that waits for `proposalDelay` is due; `never` if none waits. */
+  private heldUntil = never
   private readonly leaderEntries: LeaderEntries
   private lastHandle: Handle = 0
   /** The most recent batch of local commands proposed to the engine. */
@@ -220,7 +223,19 @@ export class CommandRouter implements CommandSource {
   /** Whether `collect` may have work to do. */
   private hasWork(state: State): boolean {
     return this.options.proposals.isWaiting || this.receiver.hasArrivals || (isLeader(state) && this.clients.hasWork)
-      || this.readyTerm(state) !== this.collectedIn || this.leaderEntries.hasWork
+      || this.readyTerm(state) !== this.collectedIn || this.leaderEntries.hasWork || this.heldUntil < never
+  }
+
+  /** Starts, continues or ends the wait for more commands, and returns whether the batch waits. Only a leader waits. */
+  private holdBatch(now: number, state: State): boolean {
+    const { options: { limits: { proposalDelay = 0 }, proposals }, receiver } = this
+    if (proposalDelay === 0) return false
+    proposals.startTimeouts(now)
+    const isSteady = this.collectedIn !== undefined && this.readyTerm(state) === this.collectedIn
+    const isHeld = isSteady && now < this.heldUntil && (proposals.isWaiting || receiver.hasArrivals)
+      && !proposals.hasFullBatch && !receiver.hasFullBatch && !receiver.hasMore
+    this.heldUntil = isHeld ? Math.min(this.heldUntil, now + proposalDelay) : never
+    return isHeld
   }
 
   collect(now: number, state: State): ReadonlyArray<Input> {
@@ -231,6 +246,10 @@ export class CommandRouter implements CommandSource {
     }
     // Return early if there is no work. Half of all iterations only process a completed disk write.
     if (!this.hasWork(state)) return none
+    // The leader flushes its remote clients' commands first, so that they are appended in this iteration.
+    if (isLeader(state) && this.clients.hasWork) this.clients.flush(now, this.targetOf(state))
+    this.hasSentToSelf = false
+    if (this.holdBatch(now, state)) return none
     const time = this.stamp(now, state)
     const others = this.collectForwarded(now, state, time)
     const own = this.collectLocal(now, state, time)
@@ -239,9 +258,6 @@ export class CommandRouter implements CommandSource {
 
   /** Returns the proposal for forwarded commands and the leader's metadata entries. `time` comes from `stamp`. */
   private collectForwarded(now: number, state: State, time: number | undefined): Input | undefined {
-    // The leader flushes its remote clients' commands first, so that they are appended in this iteration.
-    if (isLeader(state) && this.clients.hasWork) this.clients.flush(now, this.targetOf(state))
-    this.hasSentToSelf = false
     const term = this.readyTerm(state)
     this.collectedIn = term
     const metadata = term === undefined || !hasSessions(state) ? [] : this.leaderEntries.next(now, time)
@@ -283,7 +299,7 @@ export class CommandRouter implements CommandSource {
     this.flush(now, state)
     if (now >= proposals.callers.expiry) proposals.expire(now, state)
     // Commands that were waiting for a leader are submitted in the next iteration.
-    const isDue = proposals.isWaiting && this.destination(now, state).route !== "wait"
+    const isDue = proposals.isWaiting && this.heldUntil === never && this.destination(now, state).route !== "wait"
     // If this node has just become ready as the leader, it needs another iteration to append the waiting forwarded
     // commands and metadata entries.
     const hasMore = this.receiver.hasArrivals || this.leaderEntries.hasWork
@@ -309,6 +325,8 @@ export class CommandRouter implements CommandSource {
 
   /** The next time at which the router needs a timer wakeup. */
   deadline(now: number, state: State): number {
+    // The leader's own entries wait with the batch.
+    if (this.heldUntil < never) return Math.min(this.callers.expiry, this.clients.deadline, this.heldUntil)
     const sessions = now < this.sessionsDeadline ? this.sessionsDeadline : never
     const isAlone = isLeader(state) && state.role.progress.length === 0
     const time = this.leaderEntries.due === never ? undefined : this.timeNow(now, state)

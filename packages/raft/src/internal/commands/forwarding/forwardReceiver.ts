@@ -104,6 +104,11 @@ export class ForwardReceiver {
     return this.arrivals.length > 0
   }
 
+  get hasFullBatch(): boolean {
+    const { bytes, count } = this.batchLimits
+    return this.bytes >= bytes || this.arrivals.reduce((sum, each) => sum + entriesIn(each), 0) >= count
+  }
+
   /** Queues a message for the next iteration, or drops it if the queue is full. */
   receive(from: NodeId, message: ForwardingMessage): void {
     const size = sizeOf(message)

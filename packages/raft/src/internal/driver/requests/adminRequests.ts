@@ -85,6 +85,8 @@ export interface SnapshotStatus {
   readonly failure: () => string | undefined
   /** Whether a snapshot has failed and the next attempt has not started. */
   readonly isBackingOff?: () => boolean
+  /** Whether the state machine takes snapshots. Default: `true`. */
+  readonly isSupported?: boolean
 }
 
 export class AdminRequests {
@@ -143,6 +145,10 @@ export class AdminRequests {
   }
 
   snapshot(): Effect.Effect<Index, Unknown | Fatal> {
+    if (this.snapshots.isSupported === false) {
+      const reason = "the state machine lacks `snapshot`, so the node keeps its whole log"
+      return Effect.fail(new Unknown({ position: undefined, reason }))
+    }
     return this.submit({
       inputOf: (request, now) => ({ _tag: "RequestSnapshot", now, request }),
       exitOf: snapshotExit,

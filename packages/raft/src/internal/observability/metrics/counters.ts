@@ -4,7 +4,8 @@
  * The loop calls `onIteration` after each iteration. That costs a few comparisons, regardless of the number of
  * commands.
  */
-import type { Index, NodeId } from "../../../engine/data/LogPosition.ts"
+import type { Index, NodeId, Term } from "../../../engine/data/LogPosition.ts"
+import type { Message } from "../../../engine/data/Message.ts"
 import { isLeader, type State } from "../../../engine/data/State.ts"
 import { Histogram } from "../../../shared/Histogram.ts"
 import type { Connection, Envelope } from "../../../Transport.ts"
@@ -17,6 +18,21 @@ interface AppendedEntries {
 
 /** The maximum number of batches timed concurrently. Further batches are not timed. */
 const maxBatches = 1024
+
+const zeroPerType = (): Record<Message["_tag"], number> => ({
+  RequestPreVote: 0,
+  PreVoteReply: 0,
+  RequestVote: 0,
+  VoteReply: 0,
+  AppendEntries: 0,
+  AppendReply: 0,
+  InstallSnapshot: 0,
+  SnapshotReply: 0,
+  TimeoutNow: 0,
+  RequestRead: 0,
+  ReadReply: 0,
+  Disowned: 0
+})
 
 export class Counters {
   /** How many elections this node has started. */
@@ -31,6 +47,11 @@ export class Counters {
   committed = 0
   /** How many messages the transport has rejected. */
   unsent = 0
+  /** How many messages the transport has accepted, and how many it has delivered to this node. */
+  readonly messages = { sent: zeroPerType(), received: zeroPerType() }
+  /** In how many terms this node has voted for another node. */
+  votesGranted = 0
+  private votedIn: Term = 0
   /**
    * When the newest snapshot was stored. If there is no snapshot or its age is unknown, this is the node's start time.
    */
@@ -41,12 +62,18 @@ export class Counters {
     this.snapshotAt = snapshotAt
   }
 
-  /** Wraps a connection to count the messages that it rejects. */
+  /** Wraps a connection to count outgoing messages and votes. */
   sending(connection: Connection): Pick<Connection, "send"> {
     return {
       send: (to: NodeId, envelope: Envelope) => {
         const isSent = connection.send(to, envelope)
-        if (!isSent) this.unsent++
+        const { message } = envelope
+        if (isSent) this.messages.sent[message._tag]++
+        else this.unsent++
+        if (message._tag === "VoteReply" && message.granted && message.term > this.votedIn) {
+          this.votedIn = message.term
+          this.votesGranted++
+        }
         return isSent
       }
     }

@@ -5,6 +5,7 @@
  */
 import * as Effect from "effect/Effect"
 import type * as Metric from "effect/Metric"
+import * as Struct from "effect/Struct"
 import type { NodeId } from "../../../engine/data/LogPosition.ts"
 import { find, lag } from "../../../engine/data/Progress.ts"
 import { isLeader } from "../../../engine/data/State.ts"
@@ -105,6 +106,12 @@ const activitySeries = (
   gauge("members_lost", "On the leader: number of unresponsive members", () => watch.lost.length),
   gauge("pending_commands", "Commands waiting for a response", () => commands.callers.count),
   total("entries_committed", "Entries committed by this node as the leader", () => activity.committed),
+  total("votes_granted", "Votes that this node granted to other candidates", () => activity.votesGranted),
+  ...Object.entries(activity.messages).flatMap(([verb, counts]) =>
+    Struct.keys(counts).map((type) =>
+      total(`messages_${verb}`, `Raft messages ${verb} by this node`, () => counts[type], { type })
+    )
+  ),
   ...counter("elections", "Elections in which this node was a candidate", () => activity.elections),
   ...counter("leader_changes", "Leader changes observed by this node", () => activity.leaderChanges),
   ...(["Busy", "NotLeader", "Unknown", "Fatal"] as const).flatMap((reason) =>

@@ -69,6 +69,25 @@ describe("the metrics of a node", () => {
       })
     ))
 
+  it.effect("count messages by type, and the votes for other nodes", () =>
+    observed(() =>
+      Effect.gen(function*() {
+        const nodes = yield* TestNodes.make({ ids: ["n1", "n2"] })
+        const { id } = yield* nodes.awaitLeader
+        yield* TestClock.adjust(1000)
+        const [leader, follower] = [yield* valuesOf(id), yield* valuesOf(id === "n1" ? "n2" : "n1")]
+        const both = (name: string) => [leader.get(name), follower.get(name)]
+
+        assert.deepStrictEqual(both("votes_granted_total"), [0, 1])
+        assert.deepStrictEqual(both("messages_sent_total RequestVote"), [1, 0])
+        assert.deepStrictEqual(both("messages_received_total RequestVote"), [0, 1])
+        assert.deepStrictEqual(both("messages_sent_total InstallSnapshot"), [0, 0])
+        const appends = leader.get("messages_sent_total AppendEntries") ?? 0
+        assert.isAbove(appends, 5)
+        assert.deepStrictEqual(both("messages_received_total AppendEntries"), [0, appends])
+      })
+    ))
+
   it.effect("report the age of the latest snapshot", () =>
     observed(() =>
       Effect.gen(function*() {
@@ -192,7 +211,7 @@ describe("the metrics of a node", () => {
         const named = (type: string) =>
           new Set(all.filter((each) => each.type === type).map(({ id }) => id.replace("effect_raft_", "")))
         const counters = ["elections", "leader_changes", "requests_failed", "messages_lost"]
-        const later = ["entries_committed"]
+        const later = ["entries_committed", "messages_sent", "messages_received", "votes_granted"]
         assert.deepStrictEqual(
           [...named("Counter")].sort(),
           [...counters, ...later].map((name) => `${name}_total`).sort()
