@@ -1,10 +1,204 @@
+import * as Sql from "@effect-raft/sql"
 import * as SqlQueue from "@effect-raft/sql/SqlQueue"
+import { TestCluster } from "@effect-raft/testing"
 import * as PersistedQueueStoreTest from "@effect-raft/testing/PersistedQueueStoreTest"
-import { Layer } from "effect"
-import { SqlClient } from "effect/sql"
+import { assert, it } from "@effect/vitest"
+import { Array, Clock, Duration, Effect, Fiber, Layer, Schema } from "effect"
+import { Raft, Replicated } from "effect-raft"
+import { Transport } from "effect-raft/Transport"
+import { PersistedQueue } from "effect/persistence"
+import { SqlClient, Statement } from "effect/sql"
 import { startMember } from "./singleMember.ts"
 
-PersistedQueueStoreTest.suite(
-  "SqlQueue",
-  Layer.provide(SqlQueue.layerStore(), Layer.effect(SqlClient.SqlClient, startMember()))
+const member = Layer.effect(SqlClient.SqlClient, startMember())
+
+PersistedQueueStoreTest.suite("SqlQueue", Layer.provide(SqlQueue.layerStore(), member))
+
+const ids = ["n1", "n2", "n3"]
+const database = (options: Raft.Options) => Sql.layer({ ...options, file: ":memory:", allows: ["read", "change"] })
+const node = (options: Raft.Options) => Layer.provideMerge(SqlQueue.layer(), database(options))
+
+const jobs = PersistedQueue.make({ name: "jobs", schema: Schema.Number, maxAttempts: 2 })
+const offer = (value: number, delay?: Duration.Input) => Effect.flatMap(jobs, (queue) => queue.offer(value, { delay }))
+const take = Effect.flatMap(jobs, (queue) => queue.take(Effect.succeed))
+const query = (text: string) => Effect.flatMap(SqlClient.SqlClient, (sql) => sql.unsafe(text).values)
+const states = query("SELECT state, attempts FROM effect_queue ORDER BY sequence")
+const lastIndex = Raft.Raft.use((raft) => Effect.map(raft.status, ({ last }) => last))
+const cleanup = (timeToLive: Duration.Duration) =>
+  PersistedQueue.PersistedQueueStore.use((store) => store.cleanup({ timeToLive, failedTimeToLive: undefined }))
+const inTransaction = <A, E, R>(effect: Effect.Effect<A, E, R>) =>
+  Effect.flatMap(SqlClient.SqlClient, (sql) => sql.withTransaction(effect))
+const fill = (count: number, state = "pending") =>
+  query(`WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ${count})
+    INSERT INTO effect_queue (id, queue_name, element, state, visible_at, created_at, updated_at)
+    SELECT '${state}' || i, 'jobs', i, '${state}', datetime(), datetime(), datetime() FROM n`)
+
+it.effect("idle workers write nothing, and a commit on another node wakes them", () =>
+  TestCluster.scenario(node, (cluster) =>
+    Effect.gen(function*() {
+      const worker = yield* Effect.forkChild(cluster.node("n2").run(take))
+      yield* cluster.node("n1").run(offer(1, "1 day"))
+      yield* Effect.sleep("20 seconds")
+      const before = yield* cluster.leader.run(lastIndex)
+      yield* Effect.sleep("6 minutes")
+      yield* cluster.leader.run(cleanup(Duration.zero))
+      assert.strictEqual(yield* cluster.leader.run(lastIndex), before)
+      yield* cluster.node("n1").run(Effect.flip(inTransaction(Effect.andThen(offer(2), Effect.fail("no")))))
+      yield* cluster.node("n1").run(inTransaction(offer(3)))
+      assert.strictEqual(yield* Effect.timeout(Fiber.join(worker), 100), 3)
+    })))
+
+it.effect("a commit wakes a remote client that may not change the schema", () =>
+  TestCluster.scenario(node, ({ leader, network }) =>
+    Effect.gen(function*() {
+      const client = yield* SqlQueue.layer().pipe(
+        Layer.provideMerge(Sql.layerClient()),
+        Layer.provide(Replicated.client([Sql.Remote], { members: ids.map((id) => ({ id, address: id })) })),
+        Layer.provide(Layer.succeed(Transport, Transport.of({ join: network.join }))),
+        Layer.build
+      )
+      for (const produce of [leader.run(offer(1)), Effect.provide(inTransaction(offer(1)), client)]) {
+        const worker = yield* Effect.forkChild(Effect.provide(take, client))
+        yield* Effect.delay(produce, 3300)
+        assert.strictEqual(yield* Effect.timeout(Fiber.join(worker), 200), 1)
+      }
+    })))
+
+it.effect("transactions that offer at the same time do not conflict", () =>
+  TestCluster.scenario(node, (cluster) =>
+    Effect.gen(function*() {
+      let attempts = 0
+      yield* Effect.forkChild(cluster.leader.run(Effect.forever(take)))
+      const body = Effect.suspend(() => Effect.andThen(offer(attempts++), Effect.sleep(attempts)))
+      yield* Effect.forEach([...ids, ...ids, ...ids], (id) => cluster.node(id).run(inTransaction(body)), {
+        concurrency: 9
+      })
+      yield* Effect.sleep(1000)
+      assert.strictEqual(attempts, 9)
+      assert.deepStrictEqual(yield* cluster.leader.run(states), Array.replicate(["completed", 1], 9))
+    })))
+
+it.effect("a dead worker's job runs again when its lock expires, and fails after its last attempt", () => {
+  const runs: Array<{ readonly id: string; readonly at: number }> = []
+  const hanging = (options: Raft.Options) => {
+    const record = Effect.map(Clock.currentTimeMillis, (at) => runs.push({ id: options.id, at }))
+    const work = Effect.flatMap(jobs, (queue) => queue.take(() => Effect.andThen(record, Effect.never)))
+    return Layer.provideMerge(Layer.effectDiscard(Effect.forkScoped(work)), node(options))
+  }
+  return TestCluster.scenario(hanging, (cluster) =>
+    Effect.gen(function*() {
+      yield* cluster.leader.run(offer(1))
+      yield* Effect.sleep(1000)
+      for (const attempt of [0, 1]) {
+        yield* cluster.start(yield* cluster.node(runs[attempt]!.id).kill)
+        yield* Effect.sleep("125 seconds")
+      }
+      assert.lengthOf(runs, 2)
+      assert.closeTo(runs[1]!.at - runs[0]!.at, 121_000, 500)
+      assert.deepStrictEqual(yield* cluster.leader.run(states), [["failed", 2]])
+    }))
+})
+
+it.effect("takes over the jobs of Effect's store, and each store respects the other's locks", () =>
+  TestCluster.scenario(database, ({ leader }) =>
+    leader.run(Effect.gen(function*() {
+      const locks = { lockExpiration: 4000, lockRefreshInterval: 1000 }
+      const older = yield* Layer.build(Layer.provide(PersistedQueue.layer, PersistedQueue.layerStoreSql(locks)))
+      yield* Effect.provide(Effect.andThen(offer(1), offer(2, "2 seconds")), older)
+      const newer = yield* Layer.build(SqlQueue.layer(locks))
+      assert.deepStrictEqual(yield* Effect.provide(Effect.all([take, take]), newer), [1, 2])
+      for (const [holder, other] of [[older, newer], [newer, older]] as const) {
+        yield* Effect.provide(offer(3), other)
+        const worker = yield* Effect.forkChild((yield* Effect.provide(jobs, holder)).take(() => Effect.never))
+        const next = yield* Effect.forkChild(Effect.delay(Effect.provide(take, other), 2000))
+        yield* Effect.sleep("12 seconds")
+        assert.isUndefined(next.pollUnsafe())
+        yield* Fiber.interrupt(worker)
+        assert.strictEqual(yield* Fiber.join(next), 3)
+      }
+      assert.deepStrictEqual(yield* states, Array.replicate(["completed", 1], 4))
+    })), { nodes: 1 }))
+
+it.effect("throughput grows with the number of workers at zone latency", () =>
+  Effect.gen(function*() {
+    const timeWith = (concurrency: number) =>
+      TestCluster.scenario(node, (cluster) =>
+        Effect.gen(function*() {
+          yield* cluster.leader.run(fill(96))
+          yield* cluster.network.change({ delay: [1, 2] })
+          const work = (id: string) => cluster.node(id).run(Effect.replicateEffect(take, 32, { concurrency }))
+          const [time, taken] = yield* Effect.timed(Effect.forEach(ids, work, { concurrency: 3 }))
+          assert.sameMembers(taken.flat(), Array.range(1, 96))
+          return Duration.toMillis(time)
+        }))
+    const [one, many] = [yield* timeWith(1), yield* timeWith(16)]
+    assert.isAbove(one / many, 8)
+  }))
+
+it.effect("a worker that is interrupted at any moment leaves its job available", () =>
+  TestCluster.scenario(node, (cluster) =>
+    cluster.node("n2").run(Effect.gen(function*() {
+      yield* cluster.network.change({ delay: [1, 1] })
+      yield* offer(1)
+      for (const millis of Array.range(0, 20)) {
+        yield* Effect.timeoutOption((yield* jobs).take(() => Effect.never), millis)
+        assert.deepStrictEqual(yield* Effect.delay(states, 100), [["pending", 0]])
+      }
+    }))))
+
+it.effect("a claim whose response is lost costs no attempt, and does not wait for its lock", () =>
+  TestCluster.scenario(node, (cluster) =>
+    Effect.gen(function*() {
+      const leader = yield* cluster.leader.run(Raft.Raft.use((raft) => Effect.map(raft.status, ({ id }) => id)))
+      const follower = leader === "n1" ? "n2" : "n1"
+      yield* cluster.leader.run(fill(2))
+      // The first claim sees the backlog, so the second is sent without a query.
+      yield* cluster.node(follower).run(take)
+      yield* cluster.network.cut(leader, follower)
+      const worker = yield* Effect.forkChild(cluster.node(follower).run(take))
+      yield* Effect.sleep("70 seconds")
+      assert.deepStrictEqual((yield* cluster.leader.run(states))[1], ["pending", 1])
+      yield* cluster.heal
+      assert.strictEqual(yield* Effect.timeout(Fiber.join(worker), "15 seconds"), 2)
+      assert.deepStrictEqual((yield* cluster.leader.run(states))[1], ["completed", 1])
+    })))
+
+it.live("no statement scans or sorts the table, and cleanup deletes more than one batch", () =>
+  Effect.gen(function*() {
+    yield* Layer.build(SqlQueue.layer())
+    yield* Effect.andThen(fill(1200, "completed"), fill(1000))
+    const statements = new Map<string, ReadonlyArray<unknown>>()
+    yield* Effect.all([offer(0), take, cleanup(Duration.zero)]).pipe(
+      Effect.provide(SqlQueue.layer()),
+      Effect.provideService(
+        Statement.CurrentTransformer,
+        (each) => Effect.as(Effect.sync(() => statements.set(...each.compile())), each)
+      )
+    )
+    const sql = yield* SqlClient.SqlClient
+    const plans = yield* Effect.forEach(
+      statements,
+      ([text, params]) => sql.unsafe(`EXPLAIN QUERY PLAN ${text}`, params)
+    )
+    assert.match(JSON.stringify(plans), /idx_effect_queue_take.*idx_effect_queue_finished/)
+    assert.notMatch(JSON.stringify(plans), /SCAN effect_queue|TEMP B-TREE/)
+    assert.deepStrictEqual(yield* query("SELECT count(*) FROM effect_queue"), [[1000]])
+  }).pipe(Effect.provide(member)))
+
+it.live("a job that is no JSON or has the wrong type fails at once, with the reason", () =>
+  Effect.gen(function*() {
+    yield* fill(3)
+    yield* query("UPDATE effect_queue SET element = iif(sequence = 1, '{', 'true') WHERE sequence < 3")
+    assert.strictEqual(yield* take, 3)
+    const failures = yield* query("SELECT last_failure FROM effect_queue WHERE state = 'failed' ORDER BY sequence")
+    assert.match(failures.join(), /SyntaxError.*Expected number/s)
+  }).pipe(Effect.provide(Layer.provideMerge(SqlQueue.layer(), member))))
+
+it.live.each([{ pollInterval: 0 }, { lockExpiration: -1 }, { lockRefreshInterval: 120_000 }])(
+  "rejects %o",
+  (options) =>
+    Effect.gen(function*() {
+      const exit = yield* Effect.exit(Layer.build(Layer.provide(SqlQueue.layer(options), member)))
+      assert.include(String(exit), `${Object.keys(options).join()} must be`)
+    })
 )
