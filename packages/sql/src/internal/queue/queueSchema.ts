@@ -6,16 +6,14 @@ import { Migrator, SqlClient, SqlError } from "effect/sql"
 /** Only reads if the schema is current, because a remote client may be forbidden to change it. */
 export const ensure = Effect.fnUntraced(
   function*(tableName: string) {
-    const client = yield* SqlClient.SqlClient
-    const sql = client.withoutTransforms()
+    const sql = (yield* SqlClient.SqlClient).withoutTransforms()
     const [history, index] = [`${tableName}_migrations`, `idx_${tableName}_finished`]
     const loader = PersistedQueue.migrationsSql({ tableName })
     if ((yield* sql`SELECT 1 FROM sqlite_schema WHERE name = ${index}`).length > 0) {
       const latest = Math.max(...(yield* loader).map(([id]) => id))
-      // Effect's migrator applies the client's name transform to its table.
-      if ((yield* client`SELECT 1 FROM ${client(history)} WHERE migration_id >= ${latest}`).length > 0) return
+      if ((yield* sql`SELECT 1 FROM ${sql(history)} WHERE migration_id >= ${latest}`).length > 0) return
     }
-    yield* Migrator.make({})({ loader, table: history })
+    yield* Effect.provideService(Migrator.make({})({ loader, table: history }), SqlClient.SqlClient, sql)
     yield* sql`CREATE INDEX IF NOT EXISTS ${sql(index)} ON ${
       sql(tableName)
     } (state, updated_at) WHERE state <> 'pending'`
