@@ -44,8 +44,8 @@ it.live.each(backends)(
         (effect) => kysely.transaction().execute((each) => SqlKysely.runEffect(each, effect))
       ]
       for (const transaction of transactions) {
-        const failing = Effect.andThen(queue.offer("rolled back"), Effect.fail(new Error("refused")))
-        yield* Effect.promise(() => expect(transaction(failing)).rejects.toThrow("refused"))
+        const failing = Effect.andThen(queue.offer("rolled back"), Effect.fail("refused"))
+        yield* Effect.promise(() => expect(transaction(failing)).rejects.toBe("refused"))
         yield* Effect.promise(() => transaction(queue.offer("committed")))
         expect(yield* queue.take(Effect.succeed)).toBe("committed")
       }

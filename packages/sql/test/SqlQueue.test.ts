@@ -1,6 +1,6 @@
 import * as Sql from "@effect-raft/sql"
 import * as SqlQueue from "@effect-raft/sql/SqlQueue"
-import { TestCluster } from "@effect-raft/testing"
+import { RunningClock, TestCluster } from "@effect-raft/testing"
 import * as PersistedQueueStoreTest from "@effect-raft/testing/PersistedQueueStoreTest"
 import { assert, it } from "@effect/vitest"
 import { Array, Clock, Duration, Effect, Fiber, Layer, Schema } from "effect"
@@ -10,7 +10,7 @@ import { PersistedQueue } from "effect/persistence"
 import { SqlClient, Statement } from "effect/sql"
 import { startMember } from "./singleMember.ts"
 
-const member = Layer.effect(SqlClient.SqlClient, startMember())
+const member = Layer.provideMerge(Layer.effect(SqlClient.SqlClient, startMember()), RunningClock.layer)
 
 PersistedQueueStoreTest.suite("SqlQueue", Layer.provide(SqlQueue.layerStore(), member))
 
@@ -163,7 +163,7 @@ it.effect("a claim whose response is lost costs no attempt, and does not wait fo
       assert.deepStrictEqual((yield* cluster.leader.run(states))[1], ["completed", 1])
     })))
 
-it.live("no statement scans or sorts the table, and cleanup deletes more than one batch", () =>
+it.effect("no statement scans or sorts the table, and cleanup deletes more than one batch", () =>
   Effect.gen(function*() {
     yield* Layer.build(SqlQueue.layer())
     yield* Effect.andThen(fill(1200, "completed"), fill(1000))
@@ -185,7 +185,7 @@ it.live("no statement scans or sorts the table, and cleanup deletes more than on
     assert.deepStrictEqual(yield* query("SELECT count(*) FROM effect_queue"), [[1000]])
   }).pipe(Effect.provide(member)))
 
-it.live("a job that is no JSON or has the wrong type fails at once, with the reason", () =>
+it.effect("a job that is no JSON or has the wrong type fails immediately, with the reason", () =>
   Effect.gen(function*() {
     yield* fill(3)
     yield* query("UPDATE effect_queue SET element = iif(sequence = 1, '{', 'true') WHERE sequence < 3")
@@ -194,7 +194,7 @@ it.live("a job that is no JSON or has the wrong type fails at once, with the rea
     assert.match(failures.join(), /SyntaxError.*Expected number/s)
   }).pipe(Effect.provide(Layer.provideMerge(SqlQueue.layer(), member))))
 
-it.live.each([{ pollInterval: 0 }, { lockExpiration: -1 }, { lockRefreshInterval: 120_000 }])(
+it.effect.each([{ pollInterval: 0 }, { lockExpiration: -1 }, { lockRefreshInterval: 120_000 }])(
   "rejects %o",
   (options) =>
     Effect.gen(function*() {
