@@ -53,7 +53,9 @@ const write = (name: string, files: ReadonlyMap<string, string>): URL => {
 const runNode = async (name: string, files: ReadonlyMap<string, string>, args: ReadonlyArray<string>) => {
   const folder = write(name, files)
   try {
-    const options = { cwd: fileURLToPath(folder), timeout: 240_000, env: environment }
+    // Another test may use the default port.
+    const env = { ...environment, RAFT_TCP_LISTEN: "127.0.0.1:0" }
+    const options = { cwd: fileURLToPath(folder), timeout: 240_000, env }
     return (await run(process.execPath, args, options)).stdout
   } catch (error) {
     // The error message contains only stderr, so append stdout.

@@ -12,7 +12,7 @@ const busyWarnings = [
 ]
 
 const isBusyWarning = (line: string): boolean =>
-  line.includes("WARN") && busyWarnings.some((warning) => warning.test(line))
+  line.includes(" is waiting to start: ") || line.includes("WARN") && busyWarnings.some((warning) => warning.test(line))
 
 /** Removes log records. A record is one line, or several if its annotations do not fit on one. */
 const without = (printed: string, isRemoved: (record: string) => boolean): string =>

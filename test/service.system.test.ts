@@ -4,11 +4,12 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { spawn, spawnSync } from "node:child_process"
+import { execFile, spawn, spawnSync } from "node:child_process"
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
+import { promisify } from "node:util"
 import { freePorts } from "./freePorts.ts"
 import { programOf, sources } from "./programs.ts"
 
@@ -49,7 +50,7 @@ const settings = Effect.gen(function*() {
   }
 })
 
-type Settings = Effect.Success<typeof settings>
+type Settings = Omit<Effect.Success<typeof settings>, "RAFT_members">
 
 /** A bundle of the script that the unit runs. */
 const program = programOf("jobs")
@@ -99,7 +100,7 @@ const enqueue = ({ JOBS_PORT }: Settings) =>
 /** The settings that Kubernetes gives the nodes, with local addresses. */
 const onKubernetes = Effect.gen(function*() {
   const [, name = "", names = ""] =
-    /kind: StatefulSet\nmetadata: \{ name: (\w+) \}[^]*RAFT_members, value: "(.*?)"/.exec(pods) ?? []
+    /kind: StatefulSet\nmetadata: \{ name: (\w+) \}[^]*RAFT_peers, value: "(.*?)"/.exec(pods) ?? []
   const members = names.split(",").map((member) => member.split("="))
   const ports = yield* freePorts(2 * members.length)
   const here = members.map(([id], index) => `${id}=127.0.0.1:${ports[index]}`).join()
@@ -108,7 +109,7 @@ const onKubernetes = Effect.gen(function*() {
       assert.deepStrictEqual([id, address], [`${name}-${index}`, `${name}-${index}.${name}:7101`])
       return {
         RAFT_id: id ?? "",
-        RAFT_members: here,
+        RAFT_peers: here,
         RAFT_TCP_listen: `127.0.0.1:${ports[index]}`,
         JOBS_DATA: yield* temporary,
         JOBS_HOST: "127.0.0.1",
@@ -117,8 +118,30 @@ const onKubernetes = Effect.gen(function*() {
     }))
 })
 
+type Started = Effect.Success<ReturnType<typeof start>>
+
+/** Waits until the log matches, and returns the first group. */
+const logged = Effect.fnUntraced(function*({ child, log }: Started, pattern: RegExp) {
+  while (!pattern.test(log())) {
+    assert.isNull(child.exitCode, log())
+    yield* Effect.sleep(50)
+  }
+  return pattern.exec(log())?.[1] ?? ""
+})
+
+const stop = Effect.fnUntraced(function*({ exited, log, signal }: Started) {
+  signal("SIGTERM")
+  assert.strictEqual(yield* Effect.promise(() => exited), 0, log())
+})
+
+/** Runs the CLI as `kubectl exec` does, in a pod's environment. */
+const exec = (env: Settings, ...args: ReadonlyArray<string>) =>
+  Effect.promise(async () =>
+    (await promisify(execFile)(process.execPath, [programOf("effect-raft"), ...args], { env })).stdout
+  )
+
 describe("the deployment files", () => {
-  it.live("the Kubernetes pods bootstrap a cluster and are ready once all have started", ({ skip }) =>
+  it.live("the Kubernetes pods bootstrap a cluster and replace a lost volume in place", ({ skip }) =>
     Effect.gen(function*() {
       const reason = missing("unshare", ...namespace, "true")
       if (reason !== undefined) return skip(reason)
@@ -130,10 +153,26 @@ describe("the deployment files", () => {
       assert.match(pods, /image: \S+:\S+/)
       const nodes = yield* Effect.forEach(settings, (env) => start(env))
       yield* Effect.forEach(settings, untilReady)
-      for (const { exited, log, signal } of nodes.slice(0, 1)) {
-        signal("SIGTERM")
-        assert.strictEqual(yield* Effect.promise(() => exited), 0, log())
-      }
+      const [first = assert.fail(), second = assert.fail(), third = assert.fail()] = settings
+      yield* enqueue(first)
+      const [old = ""] = /jobs-0-\w+/.exec(yield* exec(second, "members")) ?? []
+      yield* Effect.forEach(nodes, stop, { concurrency: 3 })
+
+      // The pod that created the cluster returns first, with an empty volume.
+      const empty = { ...first, JOBS_DATA: yield* temporary }
+      const waiting = yield* start(empty)
+      yield* logged(waiting, /only once all peers respond/)
+      yield* Effect.forEach([second, third], (env) => start(env))
+      const id = yield* logged(waiting, /replace OLD (\S+)/)
+      assert.notStrictEqual(id, old)
+      yield* stop(waiting)
+      yield* logged(yield* start(empty), /replace OLD/)
+      yield* untilReady(second)
+      yield* exec(second, "replace", old, id, first.RAFT_TCP_listen)
+      yield* untilReady(empty)
+      const { status } = yield* Effect.promise(() => fetch(`http://127.0.0.1:${empty.JOBS_PORT}/jobs/${jobs}`))
+      assert.strictEqual(status, 200)
+      assert.notInclude(yield* exec(empty, "members"), old)
     }).pipe(Effect.scoped))
 
   it("systemd accepts the unit", ({ skip }) => {

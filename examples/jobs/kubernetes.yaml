@@ -8,9 +8,15 @@
 # If no node becomes ready, fix and apply the file, then run `kubectl delete pod -l app=jobs`. A rolling update would
 # stall, because it waits for each pod to be ready, and readiness needs a quorum.
 #
-# To scale to five nodes, set `replicas: 5`, add jobs-3 and jobs-4 to RAFT_members, and apply the file. Once the new pods run:
+# A node's ID is its pod's name plus a suffix that is created with the volume. A pod that loses its volume logs its new
+# ID, and waits until you replace the old member from another pod:
 #
-#     kubectl exec jobs-0 -- npx effect-raft add jobs-3 jobs-3.jobs:7101      # and then jobs-4
+#     kubectl logs jobs-2
+#     kubectl exec jobs-0 -- npx effect-raft replace jobs-2-OLD jobs-2-NEW jobs-2.jobs:7101
+#
+# To scale to five nodes, set `replicas: 5`, add jobs-3 and jobs-4 to RAFT_peers, and apply the file. Once the new pods run:
+#
+#     kubectl exec jobs-0 -- npx effect-raft add jobs-3-NEW jobs-3.jobs:7101      # and then jobs-4
 #
 # Before scaling back to three, `remove` both.
 
@@ -52,7 +58,7 @@ spec:
           envFrom: [{ secretRef: { name: jobs } }]
           env:
             - { name: RAFT_id, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
-            - { name: RAFT_members, value: "jobs-0=jobs-0.jobs:7101,jobs-1=jobs-1.jobs:7101,jobs-2=jobs-2.jobs:7101" }
+            - { name: RAFT_peers, value: "jobs-0=jobs-0.jobs:7101,jobs-1=jobs-1.jobs:7101,jobs-2=jobs-2.jobs:7101" }
           readinessProbe: { httpGet: { path: /ready, port: 8080 }, timeoutSeconds: 5 }
           # Keeps serving until the pod has been removed from the Service endpoints.
           lifecycle: { preStop: { exec: { command: [sleep, "3"] } } }

@@ -42,7 +42,7 @@ type Scenario = (folder: string, program: string) => Effect.Effect<void, never, 
 const threeCounters: Scenario = Effect.fnUntraced(function*(folder, text) {
   const program = yield* withFreePorts(text)
   const first = yield* start(folder, program, "n1")
-  yield* first.awaitOutput("leader unknown")
+  yield* first.awaitOutput(text.includes("RaftNode") ? "it needs a quorum" : "leader unknown")
   // A reader takes longer than `requestTimeout` to open the second terminal.
   yield* Effect.sleep("6 seconds")
   const nodes = [first, yield* start(folder, program, "n2"), yield* start(folder, program, "n3")]

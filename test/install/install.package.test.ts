@@ -20,6 +20,8 @@ const env = {
   ...Object.fromEntries(
     Object.entries(process.env).filter(([name]) => !/^(VITEST|NODE_ENV|NODE_OPTIONS|npm_)/.test(name))
   ),
+  // Another test may use the default port.
+  RAFT_TCP_LISTEN: "127.0.0.1:0",
   PATH: [join(root, "node_modules/.bin"), process.env["PATH"]].join(delimiter)
 }
 

@@ -32,7 +32,7 @@ const whyNotReady = Effect.gen(function*() {
   const { applied, commit, id, leader, members } = yield* raft.status
   if (!members.some((member) => member.id === id)) {
     return `it is not a member of a cluster. Run \`effect-raft add ${id} ADDRESS\` or ` +
-      `\`effect-raft replace OLD ${id} ADDRESS\`. To create a cluster, set RAFT_MEMBERS`
+      `\`effect-raft replace OLD ${id} ADDRESS\`. A new cluster needs RAFT_MEMBERS or RAFT_PEERS on every node`
   }
   const { blocked, reasons } = yield* raft.explain()
   if (leader !== undefined) return blocked ?? `it has applied ${applied} of ${commit} entries`

@@ -1,0 +1,88 @@
+/** The in-memory layers, and startup migrations in a simulated cluster. */
+import { RaftNode } from "@effect-raft/node"
+import * as Sql from "@effect-raft/sql"
+import { RunningClock, TestCluster } from "@effect-raft/testing"
+import { assert, it } from "@effect/vitest"
+import { Context, Effect, Layer } from "effect"
+import { Locks, Raft } from "effect-raft"
+import { SqlClient } from "effect/sql"
+
+/** Like many third-party migrators, it inspects the schema and then changes it, without a transaction. */
+const migrator = (pause: Effect.Effect<void>) =>
+  Effect.gen(function*() {
+    const sql = yield* SqlClient.SqlClient
+    if ((yield* sql`SELECT 1 FROM sqlite_master WHERE name = 'users'`).length > 0) return
+    yield* pause
+    yield* sql`CREATE TABLE users (name TEXT)`
+    yield* sql`INSERT INTO users VALUES ('Ada')`
+  })
+
+const users = SqlClient.SqlClient.use((sql) => sql`SELECT name FROM users`)
+const expectMigrated = Effect.map(users, (rows) => assert.deepEqual(rows, [{ name: "Ada" }]))
+const slow = migrator(Effect.sleep("1 minute"))
+
+it.effect("starts and migrates while the test clock stands still", () =>
+  Effect.provide(expectMigrated, RaftNode.layerMemory([Sql.service()], { migrate: migrator(Effect.void) })))
+
+it.effect("starts under RunningClock, with the locks listed", () =>
+  Effect.provide(
+    Locks.withLock(expectMigrated, "report"),
+    Layer.provide(RaftNode.layerMemory([Locks.layer, Sql.service()], { migrate: slow }), RunningClock.layer)
+  ))
+
+it.effect("keeps two in-memory nodes apart", () =>
+  Effect.gen(function*() {
+    const other = yield* Layer.build(RaftNode.layerMemory([Sql.service()]))
+    assert.isTrue(yield* Effect.isFailure(Effect.provideContext(users, other)))
+    yield* expectMigrated
+  }).pipe(Effect.provide(RaftNode.layerMemory([Sql.service()], { migrate: migrator(Effect.void) }))))
+
+it.effect("gives the migrator its own dependencies, and fails with its error", () =>
+  Effect.gen(function*() {
+    class Reason extends Context.Service<Reason, string>()("test/Reason") {}
+    const node = RaftNode.layerMemory([], { migrate: Effect.flatMap(Reason, Effect.fail) })
+    assert.strictEqual(yield* Effect.flip(Layer.build(Layer.provide(node, Layer.succeed(Reason, "bad")))), "bad")
+  }))
+
+it.effect.each([{}, { n3: { isWitness: true } }])(
+  "migrates once if nodes start together: %j",
+  (members) =>
+    TestCluster.scenario(
+      RaftNode.layerSimulated([Sql.service()], { migrate: slow }),
+      (cluster) =>
+        Effect.gen(function*() {
+          yield* cluster.start(yield* cluster.leader.kill)
+          for (const id of ["n1", "n2"]) yield* cluster.node(id).run(expectMigrated)
+        }),
+      { members }
+    )
+)
+
+it.effect.each(["isolate", "stop", "kill"] as const)("ends a migrator's writes before the next starts: %s", (fault) => {
+  const writers: Array<string> = []
+  let isDeployed = false
+  const migrate = Effect.gen(function*() {
+    const sql = yield* SqlClient.SqlClient
+    const { id } = yield* (yield* Raft.Raft).status
+    if (!isDeployed) return yield* Effect.asVoid(sql`CREATE TABLE IF NOT EXISTS steps (node TEXT)`)
+    for (let step = 0; step < 40; step++) {
+      if (yield* Effect.isSuccess(sql`INSERT INTO steps VALUES (${id})`)) writers.push(id)
+      yield* Effect.sleep("1 second")
+    }
+  }).pipe(Effect.uninterruptible)
+  return TestCluster.scenario(
+    RaftNode.layerSimulated([Sql.service()], { migrate }),
+    (cluster) =>
+      Effect.gen(function*() {
+        isDeployed = true
+        yield* Effect.forkChild(Effect.exit(cluster.start(yield* cluster.node("n1").stop)))
+        while (writers.length === 0) yield* Effect.sleep(100)
+        yield* Effect.forkChild(cluster.node("n1")[fault])
+        yield* Effect.forkChild(cluster.start(yield* cluster.node("n2").stop))
+        while (!writers.includes("n2")) yield* Effect.sleep(100)
+        yield* cluster.heal
+        yield* Effect.sleep("1 minute")
+        assert.deepStrictEqual(writers.slice(writers.indexOf("n2")), Array(40).fill("n2"))
+      })
+  )
+})

@@ -1,0 +1,45 @@
+/** The settings of a production node. Reading them opens no port. */
+import { assert, it } from "@effect/vitest"
+import { ConfigProvider, Effect } from "effect"
+import * as Settings from "../../src/internal/settings.ts"
+
+const read = (env: Record<string, string | undefined>, options: Partial<Settings.Options> = {}) =>
+  Effect.provide(
+    Settings.read({ directory: "data", ...options }),
+    ConfigProvider.layer(ConfigProvider.fromEnvRecord(env))
+  )
+
+const exposed = { RAFT_TCP_LISTEN: "0.0.0.0:7101" }
+const secret = { RAFT_TCP_SECRET: "0123456789abcdef" }
+
+it.effect("is a single node on loopback without settings, and waits to be added with only an ID", () =>
+  Effect.gen(function*() {
+    assert.deepStrictEqual((yield* read({})).node.bootstrap, { members: [{ id: "n1", address: "127.0.0.1:7101" }] })
+    assert.isUndefined((yield* read({ RAFT_ID: "n1" })).node.bootstrap)
+  }))
+
+it.effect("prefers variables to options", () =>
+  Effect.gen(function*() {
+    const env = { RAFT_id: "b", RAFT_DIRECTORY: "other", RAFT_TCP_LISTEN: "127.0.0.1:2" }
+    const { address, directory, node } = yield* read(env, { id: "a", cluster: "c", listen: "127.0.0.1:1" })
+    assert.deepStrictEqual([address, directory, node.id, node.cluster], ["127.0.0.1:2", "other", "b", "c"])
+  }))
+
+it.effect.each([secret, { RAFT_ALLOWS_INSECURE: "true" }])(
+  "may listen beyond loopback with %j",
+  (env) => Effect.map(read({ ...exposed, ...env }), ({ address }) => assert.strictEqual(address, "0.0.0.0:7101"))
+)
+
+it.effect.each([
+  { env: exposed, error: "could act as a node" },
+  { env: { ...exposed, ...secret, RAFT_TCP_IS_SECRET_OPTIONAL: "true" }, error: "could act as a node" },
+  { env: { RAFT_ID: "a", RAFT_MEMBERS: "a=a.invalid:1" }, error: "could act as a node" },
+  { env: { RAFT_MEMBERS: "n1=127.0.0.1:1" }, error: "RAFT_ID is missing" },
+  { env: { RAFT_ID: "b", RAFT_PEERS: "a=127.0.0.1:1" }, error: "must be one of a" },
+  { env: { RAFT_MEMBERS: "a=127.0.0.1:1", RAFT_PEERS: "a=127.0.0.1:1" }, error: "remove one" },
+  { env: { RAFT_ID: "" }, error: "is empty" },
+  { env: { RAFT_DIRECTRY: "data" }, error: "use RAFT_DIRECTORY" }
+])(
+  "rejects $env",
+  ({ env, error }) => Effect.map(Effect.flip(read(env)), ({ message }) => assert.include(message, error))
+)
