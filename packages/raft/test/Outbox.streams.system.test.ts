@@ -58,6 +58,7 @@ const run = Effect.fnUntraced(
 const fixed = Stream.make("x", "x", "y").pipe(Stream.rechunk(1))
 const sender = Replicated.watch(Mails, "Sender")
 const batches = Stream.flattenIterable(Replicated.watch(Mails, "Batch"))
+const dotted = <E, R>(items: Stream.Stream<string | null, E, R>) => Stream.map(items, (item) => item && `${item}.`)
 const slowly = <E, R>(items: Stream.Stream<string | null, E, R>) => Stream.tap(items, () => Effect.sleep(300))
 
 it.effect.each([
@@ -83,6 +84,19 @@ it.effect.each([
     next: Stream.zipLatestWith(Stream.concat(Stream.make("x"), Stream.never), sender, (item) => item),
     expected: "x"
   },
+  { name: "a deduplicated watch", next: Stream.changes(watch), expected: "aab" },
+  { name: "a mapped, buffered watch", next: dotted(Stream.buffer(watch, { capacity: 4 })), expected: "a.a.b." },
+  { name: "a mapped, merged watch of lists", next: Stream.merge(dotted(batches), Stream.never), expected: "a.a.b." },
+  {
+    name: "a mapped, zipped watch",
+    next: Stream.zipLatestWith(dotted(watch), sender, (item) => item),
+    expected: "a.a.b."
+  },
+  { name: "a mapped, debounced watch", next: Stream.debounce(dotted(watch), 100), expected: "a.a.b." },
+  { name: "a watch that is switched", next: Stream.switchMap(dotted(watch), Stream.succeed), expected: "a.a.b." },
+  { name: "a watch that ends", next: Stream.take(watch, 1), expected: "aab" },
+  { name: "a watch that times out", next: Stream.timeout(dotted(watch), 1000), expected: "a.a.b." },
+  { name: "a watch with a very slow operator", next: Stream.tap(watch, () => Effect.sleep(9000)), expected: "aab" },
   { name: "a buffered watch", next: Stream.buffer(watch, { capacity: 4 }), expected: "aab" },
   { name: "a merged watch", next: Stream.merge(watch, Stream.tap(fixed, () => Effect.sleep(2000))), expected: "aabxxy" }
 ])(
@@ -90,6 +104,13 @@ it.effect.each([
   ({ expected, next }) =>
     Effect.map(run(["a", "a", "b"], { next }), (attempts) => assert.strictEqual(attempts.join(""), expected))
 )
+
+it.effect("an equal item that arrives much later passes a filter and deduplication", () =>
+  Effect.gen(function*() {
+    const addLater = Effect.forkDetach(Effect.delay(Mails.use(({ Add }) => Add({ items: ["a"] })), "17 seconds"))
+    const next = Stream.changes(Stream.filter(watch, (item) => item !== null))
+    assert.deepStrictEqual(yield* run(["a"], { next, work: () => addLater }), ["a", "a"])
+  }))
 
 it.effect("an item that done does not remove is repeated with backoff", () =>
   Effect.map(run(["a"], { done: () => Effect.void }), ({ length }) => assert.closeTo(length, 20, 3)))

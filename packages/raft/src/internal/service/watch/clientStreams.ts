@@ -5,6 +5,7 @@ import type { Place } from "../../commands/changes/changeBuffer.ts"
 import type { RequestError } from "../../driver/requests/requestErrors.ts"
 import * as Attachment from "../../primitives/attachment.ts"
 import { copyOf } from "../determinism/resultCopy.ts"
+import type { Operation } from "../registry.ts"
 import type { Change } from "./changeStream.ts"
 import * as WatchObserver from "./watchObserver.ts"
 import type { Watched } from "./watchStream.ts"
@@ -27,16 +28,20 @@ export const attach = streamsOf.attach
 
 /**
  * Watches a query. The stream copies the payload when it starts, so the caller can then reuse the object. For a mock
- * client, the stream emits one result and stays open.
+ * client, the stream emits one result and stays open. `schema` describes the results.
  */
-export const watch = (client: object, watched: Watched): Stream.Stream<unknown, RequestError> =>
+export const watch = (
+  client: object,
+  watched: Watched,
+  schema?: Operation["success"]
+): Stream.Stream<unknown, RequestError> =>
   Stream.unwrap(Effect.map(WatchObserver.Current, (observer) => {
     const { options, tag } = watched
     const payload = copyOf(watched.payload)
     const query = (client as Queries)[tag]
     const results = streamsOf.find(client)?.watch({ options, payload, tag }) ??
       Stream.concat(query === undefined ? Stream.empty : Stream.fromEffect(query(payload, options)), Stream.never)
-    return observer?.observe(results) ?? results
+    return observer?.observe(results, schema) ?? results
   }))
 
 /** Streams the changes of a service. A mock client has none. */

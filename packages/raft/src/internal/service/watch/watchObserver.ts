@@ -3,7 +3,7 @@
  *
  * A watch emits only results that differ from its previous one. `Outbox`, for example, removes each result from the
  * state after processing it. If the next result is equal, the watch emits nothing, and `Outbox` would miss that result.
- * The consumer cannot restart its whole stream instead, because other sources would repeat or lose elements.
+ * Restarting the whole stream is the last resort, because other sources may repeat or lose elements.
  */
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
@@ -11,13 +11,24 @@ import * as Effect from "effect/Effect"
 import * as Equal from "effect/Equal"
 import * as Latch from "effect/Latch"
 import * as Option from "effect/Option"
+import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
+import type { Operation } from "../registry.ts"
+
+/** The results that mean "no item". */
+const emptyResults = [null, undefined, [], Option.none()]
 
 interface Watch {
   /** Queries the current result. */
   readonly current: Effect.Effect<Option.Option<unknown>, unknown>
   /** Open while the watch must restart. */
   readonly restart: Latch.Latch
+  /** Whether the query can return an empty result. Otherwise it probably supplies a setting rather than items. */
+  readonly suppliesItems: boolean
+  /** Whether the operators have requested the result after `last`. */
+  isPulled: boolean
+  /** The latest result that the consumer has recognized. */
+  recognized: unknown
   /** The last emitted result; null before the first. */
   last: unknown
   /** Whether the consumer's own fiber pulls the watch. Concurrent operators, such as `merge`, use other fibers. */
@@ -28,6 +39,14 @@ interface Watch {
   restartAt: number | undefined
 }
 
+/**
+ * Whether a watch waits for a change although it still has an item. A new result behind a concurrent operator does not
+ * count if earlier results were recognized, because it is probably in a buffer.
+ */
+const isStuck = ({ isPulled, isSequential, last, recognized, suppliesItems }: Watch): boolean =>
+  isPulled && !emptyResults.some((empty) => Equal.equals(empty, last)) &&
+  (isSequential || suppliesItems && (recognized === undefined || Equal.equals(recognized, last)))
+
 export class WatchObserver {
   private readonly watches = new Set<Watch>()
   /** The watches whose last element was outdated, and whose next non-null result has not reached the consumer. */
@@ -35,6 +54,8 @@ export class WatchObserver {
   private readonly consumer: number
   /** The number of consecutive results that were equal to the previous result of their watch. */
   repeats = 0
+  /** Whether the stream has started a watch that supplies items. */
+  hasWatchedItems = false
 
   /** `consumer` is the ID of the fiber that runs the stream. */
   constructor(consumer: number) {
@@ -53,18 +74,14 @@ export class WatchObserver {
         Array.isArray(last) && Equal.equals(last.at(-1), element)
       if (!isSource) continue
       watch.isConsumed = true
+      watch.recognized = last
       this.awaited.delete(watch)
     }
   }
 
-  /** Whether the consumer still lacks the result that replaces an outdated element. */
-  get awaitsResult(): boolean {
-    return this.awaited.size > 0
-  }
-
-  /** Whether a watch has emitted that result. An operator is then delaying it, or has dropped it. */
+  /** For an idle consumer: whether a watch has an item that an operator may have dropped or made unrecognizable. */
   get isResultWithheld(): boolean {
-    return [...this.awaited].some(({ last }) => last !== null)
+    return [...this.awaited].some(({ last }) => last !== null) || [...this.watches].some(isStuck)
   }
 
   /** Schedules a restart of each marked watch, unless a restart is already scheduled. */
@@ -103,12 +120,17 @@ export class WatchObserver {
   }
 
   /** Registers a watch while it runs. The watch remains pull-based, so it buffers no results. */
-  observe<E>(results: Stream.Stream<unknown, E>): Stream.Stream<unknown, E> {
+  observe<E>(results: Stream.Stream<unknown, E>, schema?: Operation["success"]): Stream.Stream<unknown, E> {
+    const suppliesItems = schema !== undefined && emptyResults.some((empty) => Schema.is(schema)(empty))
+    this.hasWatchedItems ||= suppliesItems
     return Stream.suspend(() => {
       const [current, restart] = [Stream.runHead(results), Latch.makeUnsafe()]
       const watch: Watch = {
         current,
         restart,
+        suppliesItems,
+        isPulled: false,
+        recognized: undefined,
         last: null,
         isSequential: false,
         isConsumed: false,
@@ -116,9 +138,10 @@ export class WatchObserver {
       }
       this.watches.add(watch)
       const end = Effect.andThen(restart.await, Cause.done())
+      const onPull = Effect.sync(() => watch.isPulled = true)
       const untilRestart = Stream.transformPull(
         results,
-        (pull) => Effect.as(restart.close, Effect.raceFirst(end, pull))
+        (pull) => Effect.as(restart.close, Effect.andThen(onPull, Effect.raceFirst(end, pull)))
       )
       return Stream.forever(untilRestart).pipe(
         Stream.tap((result) => Effect.map(Effect.fiberId, (fiber) => this.record(watch, result, fiber))),
@@ -130,6 +153,7 @@ export class WatchObserver {
   private record(watch: Watch, result: unknown, fiber: number): void {
     this.repeats = result !== null && Equal.equals(result, watch.last) ? this.repeats + 1 : 0
     watch.last = result
+    watch.isPulled = false
     watch.isSequential = fiber === this.consumer
     watch.isConsumed = false
     watch.restartAt = undefined
