@@ -6,8 +6,8 @@ import * as Result from "effect/Result"
 /** The new state and the reply. */
 type Pair = readonly [state: unknown, reply: unknown]
 
-/** A `Pair`, or one of the command's declared errors. */
-export type HandlerResult = Pair | Result.Result<never, unknown>
+/** A `Pair`, or a `Result` of a `Pair` or of one of the command's declared errors. */
+export type HandlerResult = Pair | Result.Result<Pair, unknown>
 
 /**
  * Handles a promise's rejection, because an unhandled rejection would exit the process on every node. Throws if the
@@ -18,6 +18,20 @@ export const ignoreRejection = (value: unknown): void => {
 }
 
 export const isPair = (outcome: unknown): outcome is Pair => Array.isArray(outcome)
+
+const isSuccess = (outcome: unknown): outcome is { readonly success: Pair } =>
+  Result.isResult(outcome) && Result.isSuccess(outcome) && isPair(outcome.success)
+
+/** Returns the `Pair` in a successful `Result`, and any other value unchanged. */
+export const unwrap = (outcome: unknown): unknown => !isPair(outcome) && isSuccess(outcome) ? outcome.success : outcome
+
+/** Replaces the new state. Errors and invalid values pass through. */
+export const mapState = (outcome: HandlerResult, map: (state: unknown) => unknown): HandlerResult => {
+  const pair = unwrap(outcome)
+  if (!isPair(pair)) return outcome
+  const mapped: Pair = [map(pair[0]), pair[1]]
+  return pair === outcome ? mapped : Result.succeed(mapped)
+}
 
 /** Throws if the reply cannot be inspected. */
 export const replyOf = (outcome: Pair): unknown => {
@@ -32,7 +46,7 @@ export const replyOf = (outcome: Pair): unknown => {
  */
 export const errorOf = (name: string, outcome: unknown): unknown => {
   if (Result.isResult(outcome) && Result.isFailure(outcome)) return outcome.failure
-  ignoreRejection(outcome)
+  ignoreRejection(Result.isResult(outcome) ? Result.getOrUndefined(outcome) : outcome)
   throw new TypeError(`${name} returned ${describe(outcome)}`)
 }
 
@@ -41,6 +55,7 @@ const describe = (outcome: unknown): string => {
   const mustBeSync = "Handlers run synchronously on every node, so they cannot wait for anything"
   if (Predicate.isPromise(outcome)) return `a promise. ${mustBeSync}`
   if (outcome instanceof Error) return "an error. To fail with it, return Result.fail(error)"
+  if (isSuccess(outcome)) return `a successful Result. ${expected}, until you run \`effect-raft finalize\``
   if (Result.isResult(outcome)) return `a successful Result. ${expected}`
   if (Effect.isEffect(outcome)) return `an Effect. ${mustBeSync}`
   return `${

@@ -218,14 +218,19 @@ export type Handlers<D extends Definition> =
  */
 export type ClusterTime = number & { readonly "no date"?: never }
 
-type CommandFunction<D extends Definition, T extends keyof D["commands"]> = (
+type Outcome<D extends Definition, T extends keyof D["commands"]> = readonly [
+  state: D["state"]["Type"],
+  reply: ReplyOf<D["commands"][T]>
+]
+
+type CommandFunction<D extends Definition, T extends keyof D["commands"], AnyResult extends boolean = true> = (
   state: D["state"]["Type"],
   payload: PayloadOf<D["commands"][T]>,
   at: LogPosition,
   now: ClusterTime
 ) =>
-  | readonly [state: D["state"]["Type"], reply: ReplyOf<D["commands"][T]>]
-  | Result.Result<never, ErrorOf<D["commands"][T]>>
+  | Outcome<D, T>
+  | Result.Result<AnyResult extends true ? Outcome<D, T> : never, ErrorOf<D["commands"][T]>>
 
 /**
  * The handlers that `toLayer` accepts: `Handlers`, extended with the cluster time and declared errors.
@@ -235,11 +240,13 @@ type CommandFunction<D extends Definition, T extends keyof D["commands"]> = (
  * estimates the time as the latest timestamp in its log plus the time since the restart. The next command corrects the
  * estimate. A command with an `error` schema may return `Result.fail(error)` instead of a new state.
  *
+ * `toLayer` accepts `Functions<D, true>`, whose commands may also return a successful `Result`, as `Result.gen` does.
+ *
  * @category models
  * @since 0.1.0
  */
-export type Functions<D extends Definition> =
-  & { readonly [T in keyof D["commands"]]: CommandFunction<D, T> }
+export type Functions<D extends Definition, AnyResult extends boolean = false> =
+  & { readonly [T in keyof D["commands"]]: CommandFunction<D, T, AnyResult> }
   & {
     readonly [T in keyof D["queries"]]: (
       state: D["state"]["Type"],
@@ -378,7 +385,7 @@ export interface ServiceClass<Self, Id extends string, D extends Definition>
    */
   readonly toLayer: (
     initial: D["state"]["Type"],
-    handlers: Functions<D>,
+    handlers: Functions<D, true>,
     options?: LayerOptions<D["state"]["Type"]> & { readonly previous?: PreviousHandlers<D> | undefined }
   ) => NodeLayer<Self>
   /** Encodes a command in its log format, for tests and for tools that read a log. */

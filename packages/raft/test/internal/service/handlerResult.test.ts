@@ -1,13 +1,15 @@
 /**
- * Tests handlers that return or throw values that cannot be inspected. Each fails only its own command, and no node
- * stops.
+ * Tests the values that handlers return or throw. An invalid value fails only its own command, and no node stops.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Cause, Effect, Exit, Logger, Result, Schema } from "effect"
+import { Cause, Context, Effect, Exit, Logger, Result, Schema } from "effect"
+import * as Locks from "effect-raft/Locks"
 import * as Replicated from "effect-raft/Replicated"
 import { TestClock } from "effect/testing"
 import * as TestNodes from "../../TestNodes.ts"
+import * as TypedCluster from "../../TypedCluster.ts"
 import * as TypedNodes from "../../TypedNodes.ts"
+import { settle } from "../../VirtualTime.ts"
 
 const trap = (): never => {
   throw new Error("this value cannot be inspected")
@@ -38,7 +40,8 @@ const oddities = {
     return [state, 0]
   },
   "returns an error": () => new Error("rejected"),
-  "returns a successful Result": (state: number) => Result.succeed([state, 0])
+  "returns a Result without a pair": (state: number) => Result.succeed(state),
+  "returns a Result of a rejected promise": () => Result.succeed(Promise.reject(new Error("later")))
 }
 
 const Act = Replicated.command({ payload: { how: Schema.String }, success: Schema.Any })
@@ -89,4 +92,55 @@ describe("a handler", () => {
       // Node reports an unhandled rejection after the current event loop iteration, which would fail the test.
       yield* Effect.promise(() => new Promise((resolve) => setImmediate(resolve)))
     }))
+})
+
+class Stock extends Replicated.Service<Stock>()("test/Stock", {
+  state: Schema.Int,
+  commands: {
+    Take: Replicated.command({ payload: { count: Schema.Int }, success: Schema.String, error: Schema.String })
+  },
+  queries: {}
+}) {
+  static readonly layer = Stock.toLayer(5, {
+    Take: (stock, { count }) =>
+      Result.gen(function*() {
+        const left = yield* count > stock ? Result.fail("sold out") : Result.succeed(stock - count)
+        return [left, `${left} left`]
+      })
+  })
+}
+
+describe.each([["alone", []], ["beside another service", [Locks.layer]]] as const)("`Result.gen` %s", (_, others) => {
+  const start = Effect.fnUntraced(function*(cluster: Effect.Success<ReturnType<typeof TypedCluster.make>>, id = "n1") {
+    const node = yield* settle(
+      cluster.start<Stock>(id, (options) => Replicated.node([...others, Stock.layer], options))
+    )
+    return (count: number) => settle(Context.get(node, Stock).Take({ count }), 10)
+  })
+
+  it.effect.each([1, 3])("succeeds or fails from the first command of %i nodes", (size) =>
+    Effect.gen(function*() {
+      const ids = TypedCluster.ids.slice(0, size)
+      const cluster = yield* TypedCluster.make({}, ids)
+      const takes = yield* Effect.forEach(ids, (id) => start(cluster, id))
+      const replies = yield* Effect.forEach(takes, (take) => take(0), { concurrency: size })
+      assert.deepStrictEqual(replies, ids.map(() => "5 left"))
+      const [take = assert.fail()] = takes
+      assert.deepStrictEqual(
+        [yield* take(2), yield* Effect.flip(take(4)), yield* take(3)],
+        ["3 left", "sold out", "0 left"]
+      )
+    }))
+
+  it.effect("cannot succeed before finalization, also in a later replay", () =>
+    Effect.gen(function*() {
+      const config = { featureLevel: 1 }
+      const cluster = yield* TypedCluster.make(config, ["n1"])
+      const cause = yield* Effect.flip(Effect.sandbox((yield* start(cluster))(2)))
+      assert.include(Cause.pretty(cause), "effect-raft finalize")
+      config.featureLevel = 2
+      const take = yield* start(cluster)
+      yield* settle(Effect.sleep(5000), 100)
+      assert.deepStrictEqual([yield* take(1), yield* (yield* start(cluster))(1)], ["4 left", "3 left"])
+    }).pipe(Effect.provide(Logger.layer([]))))
 })
