@@ -131,7 +131,7 @@ const open = Effect.fnUntraced(function*(options: Options, runtime: Runtime) {
     const read = ConfirmedWrites.readOf(mixed)
     const unchecked = LocalBackend.make({ ...raft, propose, read }, call, readers, config, format)
     const local = ConfirmedWrites.of(unchecked, mixed)
-    yield* Effect.forkScoped(Format4.verifyWhenEqual(raft, call, compareInTurn))
+    yield* Effect.forkScoped(Format4.verifyWhenEqual(raft, call, compareInTurn, () => gate.record !== undefined))
     const vacuuming = vacuums.extend(replica.guard?.(local) ?? local, { ...raft, propose }, format)
     const announcing = withNotices(vacuuming, () => health?.diskBytes ?? 0)
     yield* Effect.forkScoped(vacuums.run(raft, call, health?.file))

@@ -34,6 +34,9 @@ export interface Options {
 /** The polling interval, in milliseconds. */
 const pollInterval = 250
 
+/** After this many polls without a commit or slow work, the node is idle, and is polled at the longer interval. */
+const [idlePolls, idleInterval] = [240, 5000] as const
+
 /** The maximum bytes of entries read in one call. */
 const maxReadBytes = 1024 * 1024
 
@@ -136,8 +139,9 @@ export const run = Effect.fnUntraced(function*(options: Options) {
   let ages = new Map<RunningCall, number>()
   let raised: ReadonlyArray<StuckAlarm> = []
   const countPoll = ageCounter(options.record)
+  let [quietPolls, lastCommit] = [0, 0]
   while (true) {
-    yield* Effect.sleep(pollInterval)
+    yield* Effect.sleep(quietPolls < idlePolls ? pollInterval : idleInterval)
     const found = stuck?.current()
     const isStuck = found !== undefined && countPoll(found)
     if (isStuck && found.position.index <= snapshot()) stuck?.abandon?.(found.position)
@@ -150,6 +154,8 @@ export const run = Effect.fnUntraced(function*(options: Options) {
     ]
     yield* setAlarms(alarms, raised, current)
     raised = current
+    quietPolls = found === undefined && ages.size === 0 && commit() === lastCommit ? quietPolls + 1 : 0
+    lastCommit = commit()
     if (stuck === undefined || entry === undefined) continue
     if (entry.position.index !== slow) [slow, next] = [entry.position.index, entry.position.index + 1]
     while (next <= commit() && stuck.current()?.position.index === slow) {

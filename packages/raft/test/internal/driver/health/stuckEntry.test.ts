@@ -40,3 +40,31 @@ it.effect("a slow entry's time adds up over restarts, and its alarm is logged as
     assert.deepStrictEqual(levels, ["Warn", "Warn"])
   }).pipe(Effect.provide(Logger.layer([Logger.make(({ logLevel }) => levels.push(logLevel))])))
 })
+
+it.effect("an idle node is polled rarely, and still reports a stuck entry", () =>
+  Effect.gen(function*() {
+    const record = new OperatorStore({ storage: {}, kept: undefined })
+    const alarms = new Alarms({ record, clock: yield* Clock.Clock, id: "n1" })
+    let [calls, isStuck] = [0, false]
+    const current = () => {
+      calls++
+      return isStuck ? { position: { term: 1, index: 1 }, description: "", isStuck } : undefined
+    }
+    yield* Effect.forkChild(StuckEntry.run({
+      stuck: { current, skipCommand: () => new Uint8Array(), lookAhead: () => {} },
+      alarms,
+      record,
+      storage: { read: () => Effect.never },
+      tail: { read: () => undefined, start: 0 },
+      commit: () => 1,
+      snapshot: () => 0,
+      commandsIn: () => []
+    }))
+    yield* TestClock.adjust("2 minutes")
+    calls = 0
+    yield* TestClock.adjust("1 minute")
+    assert.isAtMost(calls, 24)
+    isStuck = true
+    yield* TestClock.adjust("5 seconds")
+    assert.lengthOf(alarms.all, 1)
+  }).pipe(Effect.provide(Logger.layer([]))))

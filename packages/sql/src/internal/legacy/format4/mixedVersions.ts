@@ -19,6 +19,9 @@ type Node = Pick<Raft["Service"], "peers" | "status">
 /** The interval at which the leader checks whether a comparison of all rows is due, in milliseconds. */
 const pollInterval = 1000
 
+/** That interval at format version 5, where only a write from before the upgrade can still need a comparison. */
+const upgradedInterval = 60_000
+
 /** Sets the flag if the command can store a computed value. For `base`, see `writtenRows.ts`. */
 export const checked = ({ id, ignoresForeignKeys, steps }: Command): Command => {
   const isChecked = steps.some(({ sql }) => kindOf(sql) === "change" || storesQuery(sql))
@@ -37,13 +40,15 @@ export const awaitQuorum = ({ status }: Node, awaitAgreement: Effect.Effect<bool
 export const verifyWhenEqual = <E>(
   raft: Node,
   call: Call<Database>,
-  scan: Effect.Effect<void, E>
+  scan: Effect.Effect<void, E>,
+  isUpgraded: () => boolean
 ): Effect.Effect<never> =>
   Effect.gen(function*() {
+    yield* Effect.sleep(isUpgraded() ? upgradedInterval : pollInterval)
     const { id, leader } = yield* raft.status
     if (leader !== id || !(yield* versionsOf(raft)).every((each) => each === version)) return
     if (yield* call("isUnverified")) yield* scan
-  }).pipe(Effect.ignoreCause, Effect.delay(pollInterval), Effect.forever)
+  }).pipe(Effect.ignoreCause, Effect.forever)
 
 /**
  * Whether the header of a database names another SQLite version as its last writer. Call it before the process opens
