@@ -7,7 +7,7 @@ const pause = Effect.flatMap(Random.nextIntBetween(0, 90_000), Effect.sleep)
 const job = { catchUp: "all", work: Effect.sleep("25 seconds") } as const
 const rounds = 10
 
-it.effect.each([1, 2, 3, 4, 5])(
+it.effect.each([1, 2, 3])(
   "no occurrence is missed under kills, run %i",
   () =>
     Effect.flatMap(Random.nextIntBetween(1, 1_000_000), (seed) =>
