@@ -110,10 +110,13 @@ class Stock extends Replicated.Service<Stock>()("test/Stock", {
   })
 }
 
-describe.each([["alone", []], ["beside another service", [Locks.layer]]] as const)("`Result.gen` %s", (_, others) => {
+describe.each(["alone", "beside another service"])("`Result.gen` %s", (place) => {
   const start = Effect.fnUntraced(function*(cluster: Effect.Success<ReturnType<typeof TypedCluster.make>>, id = "n1") {
     const node = yield* settle(
-      cluster.start<Stock>(id, (options) => Replicated.node([...others, Stock.layer], options))
+      cluster.start<Stock>(
+        id,
+        place === "alone" ? Stock.layer : (options) => Replicated.node([Locks.layer, Stock.layer], options)
+      )
     )
     return (count: number) => settle(Context.get(node, Stock).Take({ count }), 10)
   })
