@@ -128,6 +128,23 @@ describe("an empty project", () => {
     timeout
   )
 
+  it.live("runs the latest Drizzle and drizzle-kit, and installs the release candidate", () =>
+    Effect.gen(function*() {
+      const [directory, [port]] = [yield* project, yield* freePorts(1)]
+      yield* npm(11, directory, "install", "drizzle-orm", "drizzle-kit", ...tarballs())
+      cpSync(join(import.meta.dirname, "drizzleProgram.ts"), join(directory, "main.ts"))
+      const schema = readFileSync(join(root, "packages/sql/test/drizzleKit/schema.ts"), "utf8")
+      // Adding the defaults rebuilds the tables.
+      for (const [at, version] of [schema.replace(/\.default\(\w+\)/g, ""), schema].entries()) {
+        writeFileSync(join(directory, "schema.ts"), version)
+        yield* run(directory, "npx", "drizzle-kit", "generate", "--dialect=sqlite", "--schema=schema.ts")
+        assert.lengthOf(globSync("drizzle/*.sql", { cwd: directory }), at + 1)
+        assert.include(yield* run(directory, "node", "main.ts", `127.0.0.1:${port}`), `posts: ${at + 1}`)
+      }
+      yield* npm(11, directory, "install", "drizzle-orm@1.0.0-rc.6", "@effect/sql-sqlite-node")
+      yield* npm(11, directory, "ls")
+    }), timeout)
+
   it.live(
     "installs the tarballs with pnpm, alongside the oldest supported version of Effect",
     () =>
