@@ -221,7 +221,11 @@ export class SessionStateMachine implements ApplyTarget {
     const { machine, sessionTable } = this.options
     return Effect.flatMap(
       SessionTableSnapshot.restore(machine, sessionTable, snapshot),
-      () => machine.agree?.(sessionTable.agreed) ?? Effect.void
+      () => {
+        // The typed services must know the log's first service, even if the snapshot has no state for them.
+        this.services.agree(sessionTable.agreed)
+        return machine.agree?.(sessionTable.agreed) ?? Effect.void
+      }
     )
   }
 

@@ -40,6 +40,17 @@ describe.each([[1, false], [1, true], [3, false], [3, true]])("%i nodes, snapsho
     }))
 })
 
+it.effect("an unused first service can be rolled back after a snapshot without typed state", () =>
+  Effect.gen(function*() {
+    const cluster = yield* Releases.make("#words A")
+    yield* cluster.use("n1", "words")
+    for (const [count, list] of ["#words B A", "#words A"].entries()) {
+      yield* cluster.snapshot
+      yield* cluster.restart("n3", list)
+      assert.strictEqual(yield* cluster.use("n3", "A"), count + 1)
+    }
+  }))
+
 it.effect("a new cluster may start with different orders", () =>
   Effect.gen(function*() {
     const node: MixedCluster.NodeOf = (disk, options) =>
