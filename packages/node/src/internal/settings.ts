@@ -13,7 +13,9 @@ import * as SoleMember from "./soleMember.ts"
 export interface Options extends Pick<Raft.Options, "cluster" | "attributes" | "allowsRemoteChanges"> {
   /** The data directory (`RAFT_DIRECTORY`), with the log in `raft` and the SQL database in `app.db`. */
   readonly directory: string | Config.Config<string>
-  /** The node ID (`RAFT_ID`). Without an ID, a new node creates a single-node cluster as `n1`. */
+  /**
+   * The node ID (`RAFT_ID`), required beyond loopback. Without it, a new node creates a single-node cluster as `n1`.
+   */
   readonly id?: string | undefined
   /** The initial members (`RAFT_MEMBERS`). A new node with an `id` but no members waits to be added. */
   readonly members?: ReadonlyArray<Membership.Member> | undefined
@@ -31,11 +33,19 @@ const settings = {
   allowsInsecure: optional("allowsInsecure", Environment.boolean)
 }
 
-const rejectExposed = (tcp: TcpOptions.TcpOptions) => {
+const rejectExposed = (tcp: TcpOptions.TcpOptions, id: string | undefined, allowsInsecure = false) => {
   const location = Address.locate(tcp.listen)
-  return location === undefined || Address.isLocal(location) || TcpOptions.isGuarded(tcp) ? Effect.void : reject(
-    `any process that reaches ${tcp.listen} could act as a node: require a secret (RAFT_TCP_SECRET) or mutual TLS, ` +
-      "or set RAFT_ALLOWS_INSECURE=true on a trusted network"
+  if (location === undefined || Address.isLocal(location)) return Effect.void
+  if (!allowsInsecure && !TcpOptions.isGuarded(tcp)) {
+    return reject(
+      `any process that reaches ${tcp.listen} could act as a node: require a secret (RAFT_TCP_SECRET) or mutual TLS, ` +
+        "or set RAFT_ALLOWS_INSECURE=true on a trusted network"
+    )
+  }
+  // Without an ID, each replica would create its own cluster, and so would a member that has lost its directory.
+  return id !== undefined ? Effect.void : reject(
+    `RAFT_ID is missing, but is required to listen on ${tcp.listen}. A node that has run without it is n1. ` +
+      "A new cluster also needs RAFT_MEMBERS"
   )
 }
 
@@ -54,7 +64,7 @@ export const read = Effect.fnUntraced(function*(options: Options) {
     return yield* reject(`RAFT_ID is ${id ?? "missing"}, but must be one of ${ids}. To join a cluster, omit that list`)
   }
   const { options: tcp, transport } = yield* TcpTransport.makeConfig(options.listen ?? self?.address)
-  if (allowsInsecure !== true) yield* rejectExposed(tcp)
+  yield* rejectExposed(tcp, id, allowsInsecure)
   const node: Raft.Options = {
     ...id === undefined ? SoleMember.at(tcp.listen) : { id, bootstrap: members && { members } },
     cluster: given.cluster ?? options.cluster,

@@ -9,7 +9,7 @@ const read = (env: Record<string, string | undefined>, options: Partial<Settings
     ConfigProvider.layer(ConfigProvider.fromEnvRecord(env))
   )
 
-const exposed = { RAFT_TCP_LISTEN: "0.0.0.0:7101" }
+const exposed = { RAFT_ID: "n1", RAFT_TCP_LISTEN: "0.0.0.0:7101" }
 const secret = { RAFT_TCP_SECRET: "0123456789abcdef" }
 
 it.effect("is a single node on loopback without settings, and waits to be added with only an ID", () =>
@@ -37,6 +37,7 @@ it.effect.each([
   { env: { RAFT_MEMBERS: "n1=127.0.0.1:1" }, error: "RAFT_ID is missing" },
   { env: { RAFT_ID: "b", RAFT_PEERS: "a=127.0.0.1:1" }, error: "must be one of a" },
   { env: { RAFT_MEMBERS: "a=127.0.0.1:1", RAFT_PEERS: "a=127.0.0.1:1" }, error: "remove one" },
+  { env: { ...exposed, ...secret, RAFT_ID: undefined }, error: "RAFT_ID is missing" },
   { env: { RAFT_ID: "" }, error: "is empty" },
   { env: { RAFT_DIRECTRY: "data" }, error: "use RAFT_DIRECTORY" }
 ])(
