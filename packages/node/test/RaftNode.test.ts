@@ -4,7 +4,7 @@ import * as Sql from "@effect-raft/sql"
 import { RunningClock, TestCluster } from "@effect-raft/testing"
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
-import { Locks, Raft } from "effect-raft"
+import { Locks, Raft, ReplicatedCron } from "effect-raft"
 import { SqlClient } from "effect/sql"
 
 /** Like many third-party migrators, it inspects the schema and then changes it, without a transaction. */
@@ -85,4 +85,25 @@ it.effect.each(["isolate", "stop", "kill"] as const)("ends a migrator's writes b
         assert.deepStrictEqual(writers.slice(writers.indexOf("n2")), Array(40).fill("n2"))
       })
   )
+})
+
+it.effect("a rolling deploy adds a migrator and a service, which waits only for the remaining nodes", () => {
+  let isDeployed = false
+  const before = RaftNode.layerSimulated([Sql.service()])
+  const after = RaftNode.layerSimulated([Sql.service(), ReplicatedCron.layer], { migrate: migrator(Effect.void) })
+  const register = Effect.flatMap(
+    Effect.flatMap(Effect.serviceOption(ReplicatedCron.ReplicatedCron), (jobs) => Effect.fromOption(jobs)),
+    (jobs) => jobs.Register({ name: "job", schedule: "* * * * *", since: 1 })
+  )
+  const node: typeof before = (options) => isDeployed ? after(options).pipe(Layer.orDie) : before(options)
+  return TestCluster.scenario(node, (cluster) =>
+    Effect.gen(function*() {
+      isDeployed = true
+      for (const id of ["n1", "n2"]) yield* cluster.start(yield* cluster.node(id).stop)
+      yield* cluster.node("n3").run(expectMigrated)
+      const { message } = yield* cluster.node("n1").run(Effect.flip(register))
+      assert.include(message, "run it: n3 does not advertise the service; try again")
+      yield* cluster.start(yield* cluster.node("n3").stop)
+      assert.strictEqual(yield* cluster.node("n1").run(register), 1)
+    }))
 })

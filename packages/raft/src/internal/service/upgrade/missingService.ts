@@ -1,7 +1,6 @@
 /** Explains why the cluster has not enabled a typed service, based on the commands that a member advertises. */
 import type { OtherMember } from "../../../StateMachine.ts"
-import { capabilitiesOf, commandsAttribute, digestsAttribute } from "../../primitives/peerAttributes.ts"
-import { firstIn, isEnabled } from "../../primitives/serviceCapabilities.ts"
+import { commandsAttribute, digestsAttribute } from "../../primitives/peerAttributes.ts"
 import type { Described } from "../registry.ts"
 import { advertisedNames } from "./commandCompatibility.ts"
 
@@ -16,14 +15,12 @@ export const diagnoseFirst = (member: OtherMember): string | undefined =>
  * service.
  */
 export const diagnoseLater = (service: Described, first: Described) => (member: OtherMember): string | undefined => {
-  const capabilities = capabilitiesOf(member)
-  if (firstIn(capabilities) !== undefined) return isEnabled(service.id, capabilities) ? undefined : lacks(member)
-  // Versions before 0.6.0 do not advertise their first service.
   const names = advertisedNames(member)
   if (names === undefined) return diagnoseFirst(member)
   const has = ({ commands }: Described, prefix = "") =>
     Object.keys(commands).some((tag) => names.includes(prefix + tag))
   if (has(service, `${service.id}/`)) return undefined
+  if (service === first && Object.keys(first.commands).every((tag) => names.includes(tag))) return undefined
   if (!has(service) || has(first)) return lacks(member)
   return `${member.id} appears to list ${service.id} first, but this node lists ${first.id} first. ` +
     "Keep the original first typed service first in Replicated.node"
