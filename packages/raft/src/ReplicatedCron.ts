@@ -233,7 +233,8 @@ export const make = <E, R>(options: Options<E, R>): Layer.Layer<never, never, Re
     const runNext = (since: number) =>
       Effect.flatMap(awaitDue(options, since), (at) => withGracePeriod(claimAndRun(options, at, millis), grace))
     yield* persistently(name, register).pipe(
-      Effect.flatMap((since) => Effect.forever(persistently(name, runNext(since)))),
+      // During a rolling deploy, a process that started later may register first.
+      Effect.flatMap((since) => Effect.forever(persistently(name, runNext(Math.min(since, now))))),
       Effect.tapDefect((defect) => withGuardedLoggers(Effect.logError(`the cron job ${name} stopped`, defect))),
       Effect.forkScoped
     )

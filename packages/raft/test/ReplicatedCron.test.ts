@@ -88,6 +88,22 @@ it.effect("a changed schedule has no backlog, and an occurrence of both schedule
   })
 })
 
+it.effect("a schedule counts from its first process, even if a later process registers it", () => {
+  let cron = Cron.parseUnsafe("30 * * * *")
+  return scenario(() => ({ cron }), function*(cluster, { started }) {
+    cron = Cron.parseUnsafe("1 * * * *")
+    yield* cluster.node("n1").isolate
+    yield* cluster.start(yield* cluster.node("n1").stop)
+    yield* until(1.2)
+    yield* cluster.start(yield* cluster.node("n2").stop)
+    yield* until(1.5)
+    assert.deepStrictEqual(started, [])
+    yield* cluster.heal
+    yield* until(2)
+    assert.deepStrictEqual(started, [1])
+  })
+})
+
 it.effect("a schedule that never occurs fails the layer", () =>
   Effect.map(
     Effect.exit(scenario(() => ({ cron: Cron.parseUnsafe("0 0 30 2 *") }), function*() {
