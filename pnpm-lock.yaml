@@ -71,11 +71,11 @@ importers:
         specifier: ^0.65.0
         version: 0.65.0
       drizzle-orm:
-        specifier: ^0.45.4
-        version: 0.45.4(kysely@0.29.10)
-      drizzle-orm-rc:
-        specifier: npm:drizzle-orm@1.0.0-rc.6
-        version: drizzle-orm@1.0.0-rc.6(@effect/sql-pg@4.2.1(effect@4.2.1))(@effect/sql-sqlite-node@4.2.1(effect@4.2.1))(effect@4.2.1)
+        specifier: 1.0.0-rc.6
+        version: 1.0.0-rc.6(@effect/sql-pg@4.2.1(effect@4.2.1))(@effect/sql-sqlite-node@4.2.1(effect@4.2.1))(effect@4.2.1)
+      drizzle-orm-stable:
+        specifier: npm:drizzle-orm@^0.45.4
+        version: drizzle-orm@0.45.4(kysely@0.29.10)
       effect:
         specifier: 4.2.1
         version: 4.2.1

@@ -12,6 +12,7 @@ import { bundlePrograms } from "../test/bundle.ts"
 import { isServer, runServer } from "../test/guide/servers.ts"
 import { environment, isSuite, withFreePorts } from "../test/guide/snippets.ts"
 import { withoutRoutine } from "../test/printed.ts"
+import { linkStableDrizzle } from "./packages.ts"
 
 const root = new URL("../", import.meta.url)
 // The examples run inside the project, so that their imports resolve to the workspace packages.
@@ -82,6 +83,7 @@ describe("the guide", () => {
   const bundles = new URL("bundles/", work)
 
   beforeAll(async () => {
+    linkStableDrizzle(fileURLToPath(work))
     const sources = new Map<string, string>()
     for (const { name, text } of scripts) sources.set(`${name}.ts`, await Effect.runPromise(withFreePorts(text)))
     const folder = write("sources", sources)

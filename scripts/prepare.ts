@@ -5,9 +5,8 @@
  * git, it builds the packages into `dist`, which the root manifest's dependencies point to.
  */
 import { execFileSync } from "node:child_process"
-import { rmSync, symlinkSync } from "node:fs"
-import { join } from "node:path"
-import { copyPackage, folders, manifestOf } from "./packages.ts"
+import { join, resolve } from "node:path"
+import { copyPackage, folders, linkPackage, linkStableDrizzle, manifestOf } from "./packages.ts"
 
 const run = (command: string, ...args: ReadonlyArray<string>) =>
   execFileSync(command, args, { stdio: "inherit", shell: process.platform === "win32" })
@@ -15,11 +14,8 @@ const run = (command: string, ...args: ReadonlyArray<string>) =>
 if (!process.env["npm_config_user_agent"]?.startsWith("npm/")) run("effect-tsgo", "patch")
 else {
   const sources = folders.map((folder) => join("packages", folder))
-  for (const source of sources) {
-    const link = join("node_modules", manifestOf(source).name)
-    rmSync(link, { recursive: true, force: true })
-    symlinkSync(join(process.cwd(), source), link, "junction")
-  }
+  for (const source of sources) linkPackage(".", manifestOf(source).name, resolve(source))
+  linkStableDrizzle("packages/sql")
   run("tsc", "-b", ...sources)
   for (const folder of folders) copyPackage(join("packages", folder), join("dist", folder))
 }

@@ -5,7 +5,7 @@
 import { assert, beforeAll, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { execFile } from "node:child_process"
-import { cpSync, globSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
+import { cpSync, globSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { basename, join } from "node:path"
 import { promisify } from "node:util"
 import { bundlePrograms } from "../bundle.ts"
@@ -52,10 +52,6 @@ const current = globSync("docs/guide/*.md", { cwd: root }).map((page) => readFil
 )
 
 installCurrent(work)
-// The released guides install Drizzle's release candidate.
-const drizzle = join(work, "node_modules/drizzle-orm")
-rmSync(drizzle, { recursive: true, force: true })
-symlinkSync(join(root, "node_modules/drizzle-orm-rc"), drizzle, "junction")
 for (const release of releases) {
   rmSync(join(work, release), { recursive: true, force: true })
   for (const folder of ["examples", "guide"]) {

@@ -1,9 +1,9 @@
 /** The order workload through Drizzle, which has separate table and query builders for each dialect. */
-import { eq, inArray, sql } from "drizzle-orm-rc"
-import * as PgDriver from "drizzle-orm-rc/effect-postgres"
-import * as SqliteDriver from "drizzle-orm-rc/effect-sqlite-node"
-import * as Pg from "drizzle-orm-rc/pg-core"
-import * as Sqlite from "drizzle-orm-rc/sqlite-core"
+import { eq, inArray, sql } from "drizzle-orm"
+import * as PgDriver from "drizzle-orm/effect-postgres"
+import * as SqliteDriver from "drizzle-orm/effect-sqlite-node"
+import * as Pg from "drizzle-orm/pg-core"
+import * as Sqlite from "drizzle-orm/sqlite-core"
 import { Effect } from "effect"
 import * as SqlSchema from "./sqlSchema.ts"
 
