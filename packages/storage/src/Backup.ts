@@ -24,6 +24,7 @@ import * as TemporaryFile from "./internal/backup/temporaryFile.ts"
 import { crc32 } from "./internal/disk/crc32.ts"
 import { Disk } from "./internal/disk/disk.ts"
 import { failed, writeAll } from "./internal/disk/file.ts"
+import * as Inspect from "./internal/inspection/inspect.ts"
 import * as NewFile from "./NewFile.ts"
 
 /**
@@ -127,7 +128,7 @@ export interface Reading<E = StorageError> extends Made {
  */
 export const read = Effect.fnUntraced(
   function*({ allowsDiverged = false, atLeast = 0, directory }: Omit<Options, "file">) {
-    const path = resolve(directory)
+    const path = yield* Inspect.locate(directory)
     const source = yield* BackupSource.open(path)
     if (source === undefined) return yield* backupError("NoSnapshot", path, "the node has not taken a snapshot yet")
     const { alarms, log, owner, snapshot } = source

@@ -16,7 +16,6 @@ import * as StateFiles from "effect-raft/shared/StateFiles"
 import type { Identity, StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
-import { resolve } from "node:path"
 import * as Divergence from "./internal/backup/divergence.ts"
 import * as InterruptedRestore from "./internal/backup/interruptedRestore.ts"
 import { crc32 } from "./internal/disk/crc32.ts"
@@ -159,7 +158,7 @@ export interface Report {
  */
 export const inspect = (directory: string): Effect.Effect<Report, NotAStorage | StorageError> =>
   Effect.scoped(Effect.gen(function*() {
-    const path = resolve(directory)
+    const path = yield* Inspect.locate(directory)
     const found = yield* Inspect.inspect(path)
     const { files, hidden, isUnfinished, owner, recovered, snapshots } = found
     const { log, snapshot } = recovered

@@ -13,7 +13,6 @@ import { type Identity, type RetainedSnapshot, snapshotBytes, type StorageError 
 import * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
 import type * as Stream from "effect/Stream"
-import { resolve } from "node:path"
 import * as EntriesFile from "./internal/archive/entriesFile.ts"
 import * as ReadArchive from "./internal/archive/readArchive.ts"
 import * as Divergence from "./internal/backup/divergence.ts"
@@ -74,7 +73,7 @@ const batchBytes = 1024 * 1024
 export const open = Effect.fnUntraced(function*(
   directory: string
 ): Effect.fn.Return<RetainedLog, NotAStorage | StorageError, Scope> {
-  const path = resolve(directory)
+  const path = yield* Inspect.locate(directory)
   const found = yield* Inspect.inspect(path)
   const { alarms, archiveDirectory, lost, olderSnapshots, owner, read, recovered, snapshots, startupErrors, takenAt } =
     found

@@ -17,7 +17,6 @@ import type { TransportError } from "effect-raft/Transport"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import { resolve } from "node:path"
 import * as FileStorage from "./FileStorage.ts"
 import { inspect, NotAStorage } from "./Inspection.ts"
 import * as Inspect from "./internal/inspection/inspect.ts"
@@ -37,7 +36,7 @@ export const summarize = Effect.fnUntraced(function*(
   const { damage, entries, hardState, isRestorationInterrupted, membership, owner, snapshot } = yield* inspect(
     directory
   )
-  const path = resolve(directory)
+  const path = yield* Inspect.locate(directory)
   if (owner === undefined || damage.length > 0 || isRestorationInterrupted === true) {
     return yield* new NotAStorage({
       path,
@@ -84,7 +83,7 @@ export const carryOut = (
   directory: string
 ): Effect.Effect<void, NotAStorage | StorageError | TransportError | MembershipError | NotLeader | Unknown | Fatal> =>
   Effect.scoped(Effect.gen(function*() {
-    const path = resolve(directory)
+    const path = yield* Inspect.locate(directory)
     const { membership, owner, stateFiles = [] } = yield* inspect(path)
     if (owner === undefined) return yield* new NotAStorage({ path, detail: "cannot determine which node owns it" })
     const database = yield* Inspect.databaseAt(path)

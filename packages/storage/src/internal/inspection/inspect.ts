@@ -10,8 +10,8 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Result from "effect/Result"
 import * as Scope from "effect/Scope"
-import { statSync } from "node:fs"
-import { join } from "node:path"
+import { existsSync, statSync } from "node:fs"
+import { join, resolve } from "node:path"
 import { Disk } from "../disk/disk.ts"
 import { failed } from "../disk/file.ts"
 import * as SnapshotNames from "../snapshots/snapshotNames.ts"
@@ -23,6 +23,21 @@ import { type InspectionResult, NotAStorage } from "./inspectionResult.ts"
 
 /** The maximum number of passes before an inspection fails. */
 const maxPasses = 10
+
+/** A path that cannot be listed has no log. The inspection then reports why. */
+const hasLog = Effect.fnUntraced(function*(directory: string) {
+  if ((yield* Segment.sequences(directory)).length > 0) return true
+  return (yield* (yield* Disk).list(directory)).some((name) => SnapshotNames.parse(name) !== undefined)
+}, Effect.orElseSucceed(() => false))
+
+/**
+ * The absolute path of the storage that a user means by `path`. `RaftNode` keeps its log in the subdirectory `raft`.
+ */
+export const locate = Effect.fnUntraced(function*(path: string) {
+  const nested = resolve(path, "raft")
+  const wasUsed = existsSync(join(nested, "lock")) || existsSync(nested) && (yield* hasLog(nested))
+  return wasUsed && !(yield* hasLog(resolve(path))) ? nested : resolve(path)
+})
 
 /** Inspects a directory or a database. The files stay open until the scope closes. */
 export const inspect = Effect.fnUntraced(function*(path: string) {
