@@ -1,7 +1,8 @@
 /** The production layer, with real files and sockets. */
 import { RaftNode } from "@effect-raft/node"
 import * as Sql from "@effect-raft/sql"
-import { FileStorage } from "@effect-raft/storage"
+import { Backup, FileStorage, Inspection, Survival } from "@effect-raft/storage"
+import * as RetainedLog from "@effect-raft/storage/RetainedLog"
 import { TcpTransport } from "@effect-raft/transport"
 import { assert, it } from "@effect/vitest"
 import { ConfigProvider, Context, Effect, Fiber, Layer } from "effect"
@@ -71,3 +72,25 @@ it.live.each([{ log: "raft", list: "RAFT_MEMBERS" }, { log: ".", list: "RAFT_PEE
       assert.deepEqual(yield* Effect.provide(users, node), [{ name: "Ada" }])
     })
 )
+
+it.live("offline tools find the log in the data directory", () =>
+  Effect.gen(function*() {
+    const [address = ""] = yield* addresses(1)
+    const directory = yield* temporary
+    const snapshot = Raft.Raft.use((raft) => raft.snapshot)
+    const atLeast = yield* Effect.provide(snapshot, nodeOf(directory, { RAFT_TCP_LISTEN: address }))
+    assert.strictEqual((yield* Inspection.inspect(directory)).directory, join(directory, "raft"))
+    assert.strictEqual((yield* Survival.summarize(directory)).id, "n1")
+    yield* RetainedLog.open(directory)
+    yield* Backup.make({ directory, file: join(directory, "backup"), atLeast })
+  }))
+
+it.live("a remote client reaches a node with a generated ID by its address", () =>
+  Effect.gen(function*() {
+    const [down = "", address = ""] = yield* addresses(2)
+    yield* Layer.build(nodeOf(yield* temporary, { RAFT_ID: "a", RAFT_PEERS: `a=${address}` }))
+    const client = Replicated.client([Locks.Locks], { members: [{ address: down }, { address }] }).pipe(
+      Layer.provide(TcpTransport.layerClient())
+    )
+    assert.isAbove(yield* Effect.provide(Locks.withLock("report", Effect.succeed), client), 0)
+  }))

@@ -14,7 +14,7 @@ import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
 import type { Member } from "../../engine/data/membership/Member.ts"
 import { Raft } from "../../Raft.ts"
-import { Transport, type TransportError } from "../../Transport.ts"
+import { type Contact, Transport, type TransportError } from "../../Transport.ts"
 import { generateClientId } from "../commands/sessions/sessionKey.ts"
 import { share } from "../driver/peers/channels.ts"
 import * as Deadlines from "../primitives/deadlines.ts"
@@ -49,9 +49,11 @@ export interface RequestOptions<Time extends Duration.Input = number> {
  * @category models
  * @since 0.1.0
  */
-export interface ClientOptions<Time extends Duration.Input = number> extends RequestOptions<Time> {
-  /** One or more members of the cluster. The client discovers the rest. */
-  readonly members: ReadonlyArray<Member>
+export interface ClientOptions<Time extends Duration.Input = number, Node extends Contact = Member>
+  extends RequestOptions<Time>
+{
+  /** One or more members of the cluster. The client discovers the rest. Over TCP, the IDs are optional. */
+  readonly members: ReadonlyArray<Member | Node>
   /** The cluster name, which must match that of the nodes. Default: `"raft"`. */
   readonly cluster?: string | undefined
 }
@@ -109,7 +111,7 @@ const layerOf = <const S extends Services, E, R>(
  */
 export const client = <const S extends Services>(
   services: S,
-  options: ClientOptions<Duration.Input>
+  options: ClientOptions<Duration.Input, Contact>
 ): Layer.Layer<S[number]["Identifier"], TransportError, Transport> => {
   const connect = Effect.gen(function*() {
     const transport = yield* Transport

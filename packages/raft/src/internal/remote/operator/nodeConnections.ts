@@ -46,8 +46,9 @@ export class NodeConnections {
     return [...reported, ...configured.filter(({ id }) => !reported.some((member) => member.id === id))]
   }
 
-  get configured(): ReadonlyArray<NodeId> {
-    return this.#configured.flatMap(({ address, id = this.#found.get(address) }) => id ?? [])
+  /** The configured nodes. Each is named by its address until its ID is known. */
+  get configured(): ReadonlyArray<string> {
+    return this.#configured.map(({ address, id }) => id ?? this.idOf(address))
   }
 
   /** The IDs of the reported members, or of the configured nodes if none were reported. */
