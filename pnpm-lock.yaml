@@ -106,18 +106,15 @@ importers:
 
   examples/accounts:
     dependencies:
+      '@effect-raft/node':
+        specifier: workspace:^
+        version: link:../../packages/node
       '@effect-raft/sql':
         specifier: workspace:^
         version: link:../../packages/sql
-      '@effect-raft/storage':
-        specifier: workspace:^
-        version: link:../../packages/storage
       '@effect-raft/stores':
         specifier: workspace:^
         version: link:../../packages/stores
-      '@effect-raft/transport':
-        specifier: workspace:^
-        version: link:../../packages/transport
       '@effect/platform-node':
         specifier: 4.2.1
         version: 4.2.1(effect@4.2.1)(redis@6.3.1)

@@ -15,6 +15,7 @@ import { folders } from "../../scripts/packages.ts"
 import { freePorts } from "../freePorts.ts"
 import { withoutBusyWarnings } from "../printed.ts"
 import { root, tsc } from "../released/Release.ts"
+import { runAccounts } from "./accounts.ts"
 
 const env = {
   ...Object.fromEntries(
@@ -113,6 +114,7 @@ describe("an empty project", () => {
       yield* npm(12, directory, "install", "--allow-git=root", `git+file://${repository}`, ...tools)
       yield* npm(12, directory, "ls")
       yield* work(directory, [newer])
+      yield* runAccounts(directory, env)
     }), timeout)
 
   it.live(
@@ -124,6 +126,7 @@ describe("an empty project", () => {
         yield* npm(11, directory, "install", ...tools)
         yield* npm(11, directory, "ls")
         yield* work(directory, [])
+        yield* runAccounts(directory, env)
       }),
     timeout
   )

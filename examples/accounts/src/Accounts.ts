@@ -1,11 +1,12 @@
 /**
  * Accounts and transfers in SQL.
  *
- * This module uses only Effect's SQL modules, so it runs on any database that has a `SqlClient`.
+ * This module uses only Effect's own modules, so it runs on any database that has a `SqlClient`.
  */
 import { Effect, Schema, Stream } from "effect"
 import { Model } from "effect/schema"
 import { SqlClient, SqlModel } from "effect/sql"
+import * as Receipts from "./Receipts.ts"
 
 export class Account extends Model.Class<Account>("Account")({
   /** Assigned by SQLite. */
@@ -47,8 +48,8 @@ export const watch = (id: number) =>
  * Transfers money and returns the source account. `id` is an idempotency key: if a client retries after a lost
  * response, the transfer is applied once.
  *
- * The transaction may be retried or rolled back, so it must have no side effects other than SQL. It therefore adds the
- * receipt to an outbox table, and not to the job queue.
+ * The transaction may be retried or rolled back, so it must have no side effects other than SQL. The job queue is a
+ * table, so the receipt's job commits with the transfer.
  */
 export const transfer = Effect.fnUntraced(function*(id: string, { amount, from, to }: Transfer) {
   const sql = yield* SqlClient.SqlClient
@@ -61,7 +62,7 @@ export const transfer = Effect.fnUntraced(function*(id: string, { amount, from, 
     yield* sql`INSERT INTO transfers ${sql.insert({ id, sender: from, receiver: to, amount })}`
     yield* sql`UPDATE accounts SET balance = balance - ${amount} WHERE id = ${from}`
     yield* sql`UPDATE accounts SET balance = balance + ${amount} WHERE id = ${to}`
-    yield* sql`INSERT INTO outbox (transfer) VALUES (${id})`
+    yield* Receipts.enqueue(id)
     return yield* find(from)
   }))
 })

@@ -1,4 +1,5 @@
 /** The HTTP API. Every node serves every request. */
+import * as Sql from "@effect-raft/sql"
 import { Effect, Layer, Schema, Stream } from "effect"
 import { Raft } from "effect-raft"
 import { HttpRouter, HttpServerResponse } from "effect/http"
@@ -41,13 +42,12 @@ export class Api extends HttpApi.make("api").add(
   )
 ) {}
 
-/** Maps SQL errors to the outcome that a client can rely on. Other SQL errors are application bugs. */
+const outcomeOf = (error: unknown) => Effect.fail(Sql.mayHaveHappened(error) ? new Unknown() : new Unavailable())
+
+/** Maps transient SQL errors to the outcome that a client can rely on. Other SQL errors are application bugs. */
 const toApiError = {
-  SqlError: (error: SqlError.SqlError): Effect.Effect<never, Unavailable | Unknown> => {
-    const { _tag } = error.reason
-    if (_tag === "LockTimeoutError" || _tag === "SerializationError") return Effect.fail(new Unavailable())
-    return _tag === "ConnectionError" ? Effect.fail(new Unknown()) : Effect.die(error)
-  },
+  SqlError: (error: SqlError.SqlError) =>
+    error.isRetryable || Sql.mayHaveHappened(error) ? outcomeOf(error) : Effect.die(error),
   SchemaError: (error: Schema.SchemaError) => Effect.die(error)
 }
 
@@ -68,7 +68,11 @@ const handlers = HttpApiBuilder.group(Api, "accounts", (group) =>
     .handle("open", ({ payload }) => Effect.catchTags(Accounts.open(payload), toApiError))
     .handle("find", ({ params }) => Effect.catchTags(Accounts.find(params.id), toApiError))
     .handle("watch", ({ params }) => Effect.catchTags(watch(params.id), toApiError))
-    .handle("transfer", ({ params, payload }) => Effect.catchTags(Accounts.transfer(params.id, payload), toApiError)))
+    .handle(
+      "transfer",
+      ({ params, payload }) =>
+        Effect.catchTags(Accounts.transfer(params.id, payload), { ...toApiError, PersistedQueueError: outcomeOf })
+    ))
 
 /** Readiness probe for a load balancer: 200 while this node can serve requests. */
 const ready = HttpRouter.add(

@@ -1,20 +1,29 @@
 /** Three node processes of the example, on free ports and in a temporary directory. */
 import { Effect, Schedule } from "effect"
 import { type ChildProcess, spawn } from "node:child_process"
-import { mkdtempSync, rmSync } from "node:fs"
+import { cpSync, mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { createInterface } from "node:readline"
 import { freePorts } from "../../../test/freePorts.ts"
 import { programOf } from "../../../test/programs.ts"
-import { copyPrograms } from "../../../test/released/Release.ts"
+import { copyPrograms, unpack } from "../../../test/released/Release.ts"
 
 const program = programOf("accounts")
 export const numbers = [1, 2, 3]
 export const token = "secret"
 
-const sqlOnlyProgramOf = (release: string) =>
-  join(copyPrograms(release, [join(import.meta.dirname, "sqlOnlyNode.ts")]), "sqlOnlyNode.ts")
+/** A node of 0.4.0, which has only SQL. */
+export const sqlOnlyProgram = () =>
+  join(copyPrograms("0f91b06", [join(import.meta.dirname, "sqlOnlyNode.ts")]), "sqlOnlyNode.ts")
+
+/** A node of 0.5.0, with receipts that stay pending. */
+export const stalledProgram = () => {
+  const folder = join(unpack("159a3f6"), "programs/accounts")
+  const main = "test/stalledNode.ts"
+  for (const file of [main, "src/Migrations.ts"]) cpSync(join(import.meta.dirname, "..", file), join(folder, file))
+  return join(folder, main)
+}
 
 /** An HTTP response. `status` is undefined if none arrived. */
 interface HttpResult {
@@ -42,18 +51,17 @@ export class Cluster {
     return new Set(this.output.flatMap((line) => /receipt for transfer ([\w-]+)/.exec(line)?.[1] ?? []))
   }
 
-  /** Starts a node of the example, or a SQL-only node of a released version. */
-  start(number: number, release?: string): void {
+  /** Starts a node of the example, or the program of a released version. */
+  start(number: number, file = program): void {
     const id = `n${number}`
     const members = numbers.map((each) => `n${each}=127.0.0.1:${this.#ports[each - 1]}`).join()
     const listen = `127.0.0.1:${this.#ports[number - 1]}`
-    const file = release === undefined ? program : sqlOnlyProgramOf(release)
     const child = spawn(process.execPath, [file], {
       stdio: ["ignore", "pipe", "pipe"],
       env: {
         ...process.env,
-        ...(release === undefined
-          ? { RAFT_ID: id, RAFT_MEMBERS: members, RAFT_TCP_LISTEN: listen }
+        ...(file === program
+          ? { RAFT_ID: id, RAFT_MEMBERS: members }
           : { RAFT_id: id, RAFT_members: members, RAFT_TCP_listen: listen }),
         // Docker does not strip the quotes around values in an env file.
         DATA: `"${join(this.directory, `n${number}`)}"`,

@@ -1,7 +1,9 @@
 /** Runs three node processes and kills them in turn while clients transfer money. */
+import * as Sql from "@effect-raft/sql"
+import * as SqlQueue from "@effect-raft/sql/SqlQueue"
 import { assert, it } from "@effect/vitest"
-import { Context, Effect, Latch, Layer, Random } from "effect"
-import { SqlClient } from "effect/sql"
+import { type Context, Effect, Latch, Layer, Random } from "effect"
+import { SqlError } from "effect/sql"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import * as Seeds from "../../../packages/raft/test/Seeds.ts"
@@ -47,20 +49,21 @@ const byHttp = (cluster: Cluster, first: number): Send => {
 }
 
 /** Runs the transactions in this process, as a remote SQL client. */
-const bySql = (sql: SqlClient.SqlClient): Send => (id, transfer) =>
-  Accounts.transfer(id, transfer).pipe(
-    Effect.provideService(SqlClient.SqlClient, sql),
-    Effect.match({
-      onSuccess: (): Outcome => "moved",
-      onFailure: (error): Outcome => {
-        if (error._tag === "NotEnough") return "refused"
-        assert.strictEqual(error._tag, "SqlError", String(error))
-        const reason = error._tag === "SqlError" ? error.reason._tag : undefined
-        assert.include(["ConnectionError", "LockTimeoutError", "SerializationError"], reason)
-        return reason === "ConnectionError" ? "unknown" : undefined
-      }
-    })
-  )
+const bySql =
+  (services: Context.Context<Effect.Services<ReturnType<typeof Accounts.transfer>>>): Send => (id, transfer) =>
+    Accounts.transfer(id, transfer).pipe(
+      Effect.provideContext(services),
+      Effect.match({
+        onSuccess: (): Outcome => "moved",
+        onFailure: (error): Outcome => {
+          if (error._tag === "NotEnough") return "refused"
+          const cause = error._tag === "PersistedQueueError" ? error.cause : error
+          const reason = SqlError.isSqlError(cause) ? cause.reason._tag : String(cause)
+          assert.include(["ConnectionError", "LockTimeoutError", "SerializationError"], reason)
+          return Sql.mayHaveHappened(error) ? "unknown" : undefined
+        }
+      })
+    )
 
 /** Sends transfers until `isDone`. Retries each transfer until it is applied or rejected. */
 const client = Effect.fnUntraced(function*(send: Send, name: number, transfers: Transfers, isDone: () => boolean) {
@@ -128,10 +131,7 @@ it.live(
         isDone = true
       })
       const remoteClients = yield* Effect.replicateEffect(
-        Effect.map(
-          Layer.build(Layer.fresh(RemoteSql.layer(nodes.urls, token))),
-          (services) => Context.get(services, SqlClient.SqlClient)
-        ),
+        Layer.build(Layer.fresh(Layer.provideMerge(SqlQueue.layer(), RemoteSql.layer(nodes.urls, token)))),
         2
       )
       const senders = [byHttp(nodes, 1), byHttp(nodes, 2), ...remoteClients.map(bySql)]

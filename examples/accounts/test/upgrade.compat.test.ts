@@ -1,22 +1,24 @@
-/** Upgrades three SQL-only processes of a released version to the example, one at a time. */
+/** Upgrades three processes of a released version to the example, one at a time. */
 import { assert, it } from "@effect/vitest"
 import { Effect, Schedule, Stream } from "effect"
 import { FetchHttpClient } from "effect/http"
 import { HttpApiClient } from "effect/http-api"
 import { Api } from "../src/Api.ts"
-import { cluster, numbers, until } from "./Cluster.ts"
+import { type Cluster, cluster, numbers, sqlOnlyProgram, stalledProgram, until } from "./Cluster.ts"
+
+const transferOn = (nodes: Cluster) => (number: number, id: string) =>
+  Effect.repeat(nodes.request(number, "PUT", `/transfers/${id}`, { from: 1, to: 2, amount: 10 }), {
+    schedule: Schedule.spaced(50),
+    while: ({ status }) => status === 503 || status === 504
+  })
 
 it.live(
-  "keeps its data in a rolling upgrade, and gains the job, the singleton and the live endpoint",
+  "keeps its data in a rolling upgrade, and gains the job, the cron job and the live endpoint",
   () =>
     Effect.gen(function*() {
       const nodes = yield* cluster
-      const transfer = (number: number, id: string) =>
-        Effect.repeat(nodes.request(number, "PUT", `/transfers/${id}`, { from: 1, to: 2, amount: 10 }), {
-          schedule: Schedule.spaced(50),
-          while: ({ status }) => status === 503 || status === 504
-        })
-      for (const number of numbers) nodes.start(number, "0f91b06")
+      const transfer = transferOn(nodes)
+      for (const number of numbers) nodes.start(number, sqlOnlyProgram())
       yield* Effect.forEach(numbers, (number) => nodes.untilReady(number))
 
       for (const number of numbers) {
@@ -51,3 +53,18 @@ it.live(
       assert.notInclude(events, "failure")
     }).pipe(Effect.provide(FetchHttpClient.layer))
 )
+
+it.live("sends the receipts that 0.5.0 left in its outbox and its queue", () =>
+  Effect.gen(function*() {
+    const [nodes, released] = [yield* cluster, stalledProgram()]
+    for (const number of numbers) nodes.start(number, released)
+    yield* Effect.forEach(numbers, (number) => nodes.untilReady(number))
+    for (const number of numbers) {
+      yield* nodes.end(number, "SIGTERM")
+      nodes.start(number)
+      yield* nodes.untilReady(number)
+    }
+    assert.deepStrictEqual((yield* transferOn(nodes)(1, "new")).body, { id: 1, owner: "Ada", balance: 60 })
+    yield* until(() => nodes.receipts.size === 4)
+    assert.sameMembers([...nodes.receipts], ["queued", "old-1", "old-2", "new"])
+  }))
