@@ -202,3 +202,13 @@ it.effect.each([{ pollInterval: 0 }, { lockExpiration: -1 }, { lockRefreshInterv
       assert.include(String(exit), `${Object.keys(options).join()} must be`)
     })
 )
+
+it.effect("a worker that cannot acknowledge its job can be interrupted", () =>
+  TestCluster.scenario(node, (cluster) =>
+    Effect.gen(function*() {
+      yield* cluster.node("n1").run(offer(1))
+      const loseQuorum = Effect.andThen(cluster.node("n2").kill, cluster.node("n3").kill)
+      const work = Effect.flatMap(jobs, (queue) => queue.take(() => loseQuorum))
+      const [took] = yield* cluster.node("n1").run(Effect.timed(Effect.timeoutOption(work, "1 second")))
+      assert.isBelow(Duration.toSeconds(took), 15)
+    })))

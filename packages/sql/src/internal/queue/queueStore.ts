@@ -55,17 +55,24 @@ const settingsOf = (options: Options, sql: SqlClient.SqlClient) => {
   return { expiration, pollInterval, refreshInterval, tableName: options.tableName ?? "effect_queue" }
 }
 
+const isOutage = ({ reason }: SqlError.SqlError): boolean =>
+  reason._tag === "LockTimeoutError" || reason._tag === "ConnectionError"
+
 const retryOutages = <A, R>(idempotent: Effect.Effect<A, SqlError.SqlError, R>, duration: number) =>
-  Effect.retry(idempotent, {
-    while: ({ reason }) => reason._tag === "LockTimeoutError" || reason._tag === "ConnectionError",
-    schedule: Schedule.upTo(Schedule.spaced(retryDelay), { duration })
-  })
+  Effect.retry(idempotent, { while: isOutage, schedule: Schedule.upTo(Schedule.spaced(retryDelay), { duration }) })
 
 /** A worker survives a failed write, because the job is recovered when its lock expires. */
 const persist = (job: Job, write: Effect.Effect<unknown, SqlError.SqlError>, duration: number) =>
-  Effect.catch(
-    Effect.asVoid(retryOutages(write, duration)),
-    (error) => Effect.logWarning(`the job ${job.id} could not be updated, and may run again: ${error.message}`)
+  retryOutages(write, patience.release).pipe(
+    // This runs in finalizers, where a longer wait must not delay a shutdown.
+    Effect.catchIf(
+      (error) => isOutage(error) && duration > patience.release,
+      () => Effect.interruptible(retryOutages(write, duration))
+    ),
+    Effect.asVoid,
+    Effect.catch((error) =>
+      Effect.logWarning(`the job ${job.id} could not be updated, and may run again: ${error.message}`)
+    )
   )
 
 const describe = (cause: Cause.Cause<unknown>): string => {
