@@ -4,7 +4,7 @@ import * as Sql from "@effect-raft/sql"
 import { RunningClock, TestCluster } from "@effect-raft/testing"
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
-import { Locks, Raft, ReplicatedCron } from "effect-raft"
+import { Locks, Raft, Replicated, ReplicatedCron } from "effect-raft"
 import { SqlClient } from "effect/sql"
 
 /** Like many third-party migrators, it inspects the schema and then changes it, without a transaction. */
@@ -107,3 +107,26 @@ it.effect("a rolling deploy adds a migrator and a service, which waits only for 
       assert.strictEqual(yield* cluster.node("n1").run(register), 1)
     }))
 })
+
+it.effect.each([{ typed: [] }, { typed: [ReplicatedCron.layer] }])(
+  "migrates in a rolling deploy from a release without locks: %#",
+  ({ typed }) => {
+    let isDeployed = false
+    const services = [Sql.service({ file: ":memory:" }), ...typed] as const
+    const after = RaftNode.layerSimulated(services, { migrate: slow })
+    const node = (options: Raft.Options): Layer.Layer<
+      SqlClient.SqlClient | Raft.Raft,
+      never,
+      Layer.Services<ReturnType<typeof after>>
+    > => isDeployed ? Layer.orDie(after(options)) : Layer.orDie(Replicated.node(services, options))
+    return TestCluster.scenario(node, (cluster) =>
+      Effect.gen(function*() {
+        yield* cluster.node("n1").run(SqlClient.SqlClient.use((sql) => sql`CREATE TABLE old (name TEXT)`))
+        isDeployed = true
+        for (const id of ["n1", "n2", "n3"]) {
+          yield* Effect.timeout(cluster.start(yield* cluster.node(id).stop), "2 minutes")
+          yield* cluster.node(id).run(expectMigrated)
+        }
+      }))
+  }
+)

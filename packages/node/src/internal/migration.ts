@@ -1,6 +1,7 @@
 /** Runs a migrator on one node at a time. */
 import * as Locks from "effect-raft/Locks"
 import * as Raft from "effect-raft/Raft"
+import type { RequestError } from "effect-raft/Replicated"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
@@ -21,6 +22,13 @@ const fenced = <E, R>(migrate: Effect.Effect<unknown, E, R>, stopNode: Effect.Ef
         () => Effect.all([Fiber.interrupt(fiber), stopNode], { concurrency: 2, discard: true })
       )
   )
+
+/**
+ * Whether the cluster has never had locks, and a member is known to run a release without them. A rolling deploy
+ * replaces that member only after this node has started. A member that is merely unreachable does not count.
+ */
+const predatesLocks = (error: RequestError | Locks.Lost): boolean =>
+  error._tag === "Busy" && error.kind === "ServicePending" && error.message.includes("does not advertise the service")
 
 export const run = Effect.fnUntraced(function*<E, R>(
   node: Context.Context<Locks.Locks | Raft.Raft>,
@@ -43,6 +51,11 @@ export const run = Effect.fnUntraced(function*<E, R>(
       const error = result.failure
       if (error._tag === "Fatal") return yield* error
       if (hasStarted) return yield* new Locks.Lost({ lock })
+      if (predatesLocks(error)) {
+        hasStarted = true
+        yield* Effect.logWarning(`${id} runs the migrations without the lock, because a member hosts no locks yet`)
+        return yield* migrator
+      }
       failure = `. The last request failed: ${error.message}`
       yield* Effect.sleep("1 second")
     }

@@ -13,7 +13,7 @@ import * as WaitLog from "./waitLog.ts"
 
 /**
  * The node always hosts the locks. Otherwise the release that adds a migrator would also add a service, and its first
- * node would not become ready before all others are upgraded.
+ * node would have to migrate without the lock.
  */
 export const nodeOf = <Selves extends ReadonlyArray<unknown>>(
   services: { readonly [K in keyof Selves]: Replicated.NodeLayer<Selves[K]> },

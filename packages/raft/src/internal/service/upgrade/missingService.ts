@@ -4,6 +4,7 @@ import { commandsAttribute, digestsAttribute } from "../../primitives/peerAttrib
 import type { Described } from "../registry.ts"
 import { advertisedNames } from "./commandCompatibility.ts"
 
+/** The startup migration of `RaftNode` matches this text. */
 const lacks = ({ id }: OtherMember): string => `${id} does not advertise the service`
 
 /** Reports a member without any typed service. */
