@@ -51,11 +51,15 @@ const write = (name: string, files: ReadonlyMap<string, string>): URL => {
 }
 
 /** Runs Node.js in a temporary folder with these files, and returns its stdout. */
-const runNode = async (name: string, files: ReadonlyMap<string, string>, args: ReadonlyArray<string>) => {
+const runNode = async (
+  name: string,
+  files: ReadonlyMap<string, string>,
+  args: ReadonlyArray<string>,
+  variables = {}
+) => {
   const folder = write(name, files)
   try {
-    // Another test may use the default port.
-    const env = { ...environment, RAFT_TCP_LISTEN: "127.0.0.1:0" }
+    const env = { ...environment, ...variables }
     const options = { cwd: fileURLToPath(folder), timeout: 240_000, env }
     return (await run(process.execPath, args, options)).stdout
   } catch (error) {
@@ -121,7 +125,9 @@ describe("the guide", () => {
 
   it.each([...new Set(scripts.map(({ page }) => page))])("documents the actual output in %s", async (page) => {
     for (const { name, text } of scripts.filter((program) => program.page === page)) {
-      const printed = await runNode(name, new Map(), [fileURLToPath(new URL(`${name}.mjs`, bundles))])
+      // Another test may use the default port. A program with its own address already has a free one.
+      const variables = /127\.0\.0\.1:\d/.test(text) ? {} : { RAFT_TCP_LISTEN: "127.0.0.1:0" }
+      const printed = await runNode(name, new Map(), [fileURLToPath(new URL(`${name}.mjs`, bundles))], variables)
       assert.strictEqual(withoutRoutine(printed), expected(text))
     }
   })

@@ -57,7 +57,7 @@ it.live("a node bundled with esbuild runs, including its storage worker thread",
     const [port] = yield* freePorts(1)
     const address = `127.0.0.1:${port}`
     build(
-      "running-nodes.md",
+      "deploy.md",
       cwd,
       `${service}
       import { NodeRuntime } from "@effect/platform-node"

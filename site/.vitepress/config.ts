@@ -5,11 +5,11 @@ import { type DefaultTheme, defineConfig, type MarkdownRenderer } from "vitepres
 
 const pathOf = (relative: string): string => fileURLToPath(new URL(relative, import.meta.url))
 
-/** The guide's sidebar mirrors its README: each `##` heading is a section, and each table row is a page. */
+/** The guide's sidebar mirrors its README: each `##` heading is a section, and each list item is a page. */
 const guideSidebar = (): Array<DefaultTheme.SidebarItem> =>
   readFileSync(pathOf("../../docs/guide/README.md"), "utf8").split(/^## /m).slice(1).map((section) => ({
     text: section.slice(0, section.indexOf("\n")),
-    items: [...section.matchAll(/^\| \[(.+?)\]\((\..+?)\.md\)/gm)].map(([, text = "", page = ""]) => ({
+    items: [...section.matchAll(/^- \[(.+?)\]\((\..+?)\.md\)/gm)].map(([, text = "", page = ""]) => ({
       text,
       link: new URL(page, "file:///guide/").pathname
     }))
