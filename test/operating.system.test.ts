@@ -13,10 +13,11 @@ import { freePorts } from "./freePorts.ts"
 import { KvCluster, type NoResponse } from "./KvCluster.ts"
 import { programOf } from "./programs.ts"
 
-const page = readFileSync(new URL("../docs/guide/operating.md", import.meta.url), "utf8")
+const pages = ["operating", "membership", "backups", "disaster-recovery"]
+  .map((name) => readFileSync(new URL(`../docs/guide/${name}.md`, import.meta.url), "utf8"))
 const main = programOf("effect-raft")
 
-const blocks = [...page.matchAll(/^```(?:sh)?\n(.*?)^```$/gms)].map(([, block = ""]) => block)
+const blocks = [...pages.join("").matchAll(/^```\w*\n(.*?)^```$/gms)].map(([, block = ""]) => block)
 
 /** The commands in the guide. */
 const commands = blocks.join("").split("\n").filter((line) => line.startsWith("effect-raft "))
@@ -25,8 +26,8 @@ const commands = blocks.join("").split("\n").filter((line) => line.startsWith("e
 const secret = randomBytes(32).toString("base64")
 
 /** The guide's settings file, with its blank secret filled in. */
-const settings = (blocks.find((block) => block.includes("RAFT_TCP_secret=")) ?? "")
-  .replace(/(?<=RAFT_TCP_secret=)$/m, secret)
+const settings = (blocks.find((block) => block.includes("RAFT_TCP_SECRET=")) ?? "")
+  .replace(/(?<=RAFT_TCP_SECRET=)$/m, secret)
 
 /** The status columns that the guide shows. */
 const columns = blocks.join("").split("\n").find((line) => line.startsWith("  id  address"))?.trim().split(/ +/) ?? []
@@ -130,11 +131,11 @@ const steps: ReadonlyArray<readonly [command: string, step: Step]> = [
   ["effect-raft move n2 10.0.0.12:7101", { output: /Address of member n2 updated to 127\.0\.0\.1/ }],
   ["effect-raft transfer n1", { output: /n1 is the leader/ }],
   ["effect-raft backup monday.backup", { output: /Backup of cluster kv saved to .* \(entry \d+/ }],
-  ["effect-raft doctor /var/lib/kv", { output: /OK: all checksums are valid/ }],
   [
     "effect-raft restore monday.backup restored --cluster kv-2 --members n1=10.0.0.1:7101,n2=10.0.0.2:7101,n3=10.0.0.3:7101",
     { output: /Restored cluster kv-2 from kv/ }
   ],
+  ["effect-raft doctor /var/lib/kv", { output: /OK: all checksums are valid/ }],
   ["effect-raft recover --dry-run", { before: loseQuorum, output: /Members to remove permanently: n2, n4, n6/ }],
   ["effect-raft recover --yes", { output: /n1 is the leader/ }]
 ]

@@ -69,7 +69,7 @@ export const hasLostHeader = (path: string): boolean => {
 }
 
 const unlessLog = "  These steps do not apply to the file of a SqliteStorage, which is the log itself. "
-  + "In that case, see \"Data loss or corruption on a disk\" in the troubleshooting guide."
+  + "In that case, see \"Recover from corruption\" in the disaster recovery guide."
 
 /** Formats the result. */
 export const print = ({ detail, path, state }: Examined): ReadonlyArray<string> => {
