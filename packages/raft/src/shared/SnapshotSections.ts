@@ -16,6 +16,7 @@ import * as Schema from "effect/Schema"
 import type { Scope } from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { SnapshotUnsupported } from "../StateMachine.ts"
+import * as Bytes from "./Bytes.ts"
 import * as Text from "./Text.ts"
 
 /**
@@ -61,15 +62,8 @@ export interface Section<E = never> extends Entry {
   readonly bytes: Stream.Stream<Uint8Array, E>
 }
 
-const concat = (left: Uint8Array, right: Uint8Array): Uint8Array => {
-  const both = new Uint8Array(left.length + right.length)
-  both.set(left)
-  both.set(right, left.length)
-  return both
-}
-
 const framed = (chunk: Uint8Array): Uint8Array => {
-  const frame = concat(new Uint8Array(sizeBytes), chunk)
+  const frame = Bytes.concat([new Uint8Array(sizeBytes), chunk])
   new DataView(frame.buffer).setUint32(0, chunk.length)
   return frame
 }
@@ -87,7 +81,7 @@ export const write = <E>(sections: ReadonlyArray<Section<E>>): Stream.Stream<Uin
     Stream.concat(Stream.map(bytes, (chunk) => chunk.length === 0 ? chunk : framed(chunk)), Stream.make(framed(empty)))
   return sections.reduce<Stream.Stream<Uint8Array, E>>(
     (all, section) => Stream.concat(all, frames(section)),
-    Stream.make(concat(Uint8Array.of(...magic, version), framed(contents)))
+    Stream.make(Bytes.concat([Uint8Array.of(...magic, version), framed(contents)]))
   )
 }
 
@@ -129,7 +123,7 @@ class ByteReader<E> {
   take(count: number, taken: Uint8Array = empty): Effect.Effect<Uint8Array, E> {
     return taken.length === count ? Effect.succeed(taken) : Effect.flatMap(
       this.next(count - taken.length),
-      (chunk) => chunk === undefined ? Effect.succeed(taken) : this.take(count, concat(taken, chunk))
+      (chunk) => chunk === undefined ? Effect.succeed(taken) : this.take(count, Bytes.concat([taken, chunk]))
     )
   }
 

@@ -82,7 +82,7 @@ export const plan = Effect.fnUntraced(
   }
 )
 
-export const summaryOf = ({ changes, commits }: Totals): string =>
+const summaryOf = ({ changes, commits }: Totals): string =>
   `${FormatUnits.of(commits, "transaction", "transactions")} committed, ${
     FormatUnits.of(changes, "row", "rows")
   } changed`

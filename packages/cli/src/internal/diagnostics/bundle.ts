@@ -39,7 +39,7 @@ const ofMember = ({ operator }: Connect.Cluster, id: LogPosition.NodeId) => {
 }
 
 /** Collects diagnostics from all reachable members. */
-export const collect = Effect.fnUntraced(function*(cluster: Connect.Cluster) {
+const collect = Effect.fnUntraced(function*(cluster: Connect.Cluster) {
   const at = new Date(yield* Clock.currentTimeMillis).toISOString()
   const report = yield* Status.reportOf(cluster)
   const members = yield* Effect.forEach(StatusReport.reachableIds(report), (id) => ofMember(cluster, id), {

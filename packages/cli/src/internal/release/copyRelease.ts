@@ -38,14 +38,6 @@ const isFolderName = (name: string): boolean =>
   // oxlint-disable-next-line no-control-regex
   !/[\\:*?"<>|\u0000- ]/.test(name) && name.split("/").every((part) => part !== "" && !part.startsWith("."))
 
-export interface Copied {
-  /** The checkout directory for the project. */
-  readonly folder: string
-  readonly hash: string
-  /** The workspace packages whose build output is not in git. The checkout uses the working tree's build instead. */
-  readonly built: ReadonlyArray<string>
-}
-
 /** Checks out a tag or commit, unless it is already checked out. */
 export const make = Effect.fnUntraced(function*(name: string, directory: string) {
   if (!isFolderName(name)) {

@@ -37,7 +37,7 @@ export const matcher = (search: string): (statement: Statement) => boolean => {
 }
 
 /** The time in UTC with milliseconds, in the format that `--before` accepts. */
-export const timeOf = (millis: number): string => new Date(millis).toJSON() ?? "unknown"
+const timeOf = (millis: number): string => new Date(millis).toJSON() ?? "unknown"
 
 const indexWidth = 9
 

@@ -9,6 +9,7 @@
  * bits per byte, least significant first, with the high bit as continuation flag). The encoding is canonical.
  */
 import type { Index } from "../../engine/data/LogPosition.ts"
+import * as Bytes from "../../shared/Bytes.ts"
 import * as Text from "../../shared/Text.ts"
 
 /** The first byte of a `marked` entry; see `Entries.Kind`. */
@@ -151,9 +152,7 @@ export class Writer {
   }
 
   #number(value: number): void {
-    let rest = value
-    for (; rest >= 128; rest = Math.floor(rest / 128)) this.#memory[this.#at++] = rest % 128 + 128
-    this.#memory[this.#at++] = rest
+    this.#at = Bytes.putVarint(this.#memory, this.#at, value)
   }
 
   #put(value: Uint8Array): void {

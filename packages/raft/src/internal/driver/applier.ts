@@ -21,7 +21,6 @@ import * as Entries from "../../Entries.ts"
 import { type Busy, Fatal } from "../../RaftError.ts"
 import { CommandFailed, type RepairControl } from "../../StateMachine.ts"
 import type { Storage, StorageError } from "../../Storage.ts"
-import * as Eager from "../primitives/eager.ts"
 import { SerialTasks } from "../primitives/serialTasks.ts"
 import { ApplyBatches } from "./applyBatches.ts"
 import type { Applied, ApplyTarget } from "./applyTarget.ts"
@@ -472,7 +471,7 @@ export class Applier {
     const waiting = this.options.snapshots.throttle(this.lastApplied, entries.bytes.length)
     if (waiting !== undefined) return waiting
     this.lastStarted = Entries.last(entries)
-    return Eager.flatMap(this.options.machine.apply(entries), (applied) => {
+    return Effect.flatMapEager(this.options.machine.apply(entries), (applied) => {
       const hasWorked = applied.commands.length > 0
       const elapsed = hasWorked ? this.log.measure(applied.startedAt, () => applied.commands.toArray()) : 0
       const size = this.batches.consume(entries, applied.last)

@@ -7,7 +7,6 @@
 import * as Effect from "effect/Effect"
 import type { WriteId } from "../../engine/data/Durability.ts"
 import type { Storage, StorageError, StorageWrite } from "../../Storage.ts"
-import * as Eager from "../primitives/eager.ts"
 import { SerialTasks } from "../primitives/serialTasks.ts"
 import type { EngineClock } from "./engineClock.ts"
 
@@ -55,7 +54,7 @@ export const make = ({ beforeInstall, clock, inBackground, onPersisted, onTimed,
     const written = beforeInstall !== undefined && changes.some(isInstall)
       ? Effect.andThen(beforeInstall, () => store(changes, options))
       : (store.now ?? store)(changes, options)
-    return Eager.map(written, () => {
+    return Effect.mapEager(written, () => {
       busySince = undefined
       onTimed(clock.now() - startedAt)
       onPersisted(write)

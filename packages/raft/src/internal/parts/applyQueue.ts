@@ -20,16 +20,16 @@ import type { HostedPart } from "./hostedPart.ts"
 import { lostReply, QueuedReply, QueuedResult, Waiters } from "./replies.ts"
 
 /** The queue limits. Above them, this node rejects the part's new commands. */
-export const limits = { commands: 16_384, bytes: 16 * 1024 * 1024 }
+const limits = { commands: 16_384, bytes: 16 * 1024 * 1024 }
 
 /**
  * The applier pauses when a queue reaches this multiple of `limits`. The queue can exceed `limits`, because other
  * members still admit commands.
  */
-export const overflowFactor = 4
+const overflowFactor = 4
 
 /** The maximum number of queued queries. Further queries are rejected. */
-export const maxQueries = 16_384
+const maxQueries = 16_384
 
 /** The size in bytes at which a queued batch stops accepting commands. */
 const maxBatchBytes = 1024 * 1024

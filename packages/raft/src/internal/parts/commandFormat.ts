@@ -7,6 +7,7 @@
  * A part that defines `recognizes`, such as SQL, identifies its own commands and gets no prefix. An existing log
  * therefore stays valid when an application adds SQL to its typed services, or typed services to SQL.
  */
+import * as Bytes from "../../shared/Bytes.ts"
 import * as Text from "../../shared/Text.ts"
 
 const marker = Uint8Array.of(0xff, 0x50)
@@ -33,10 +34,5 @@ export const idIn = (command: Uint8Array): string | undefined => {
   }
 }
 
-export const withPrefix = (prefix: Uint8Array, command: Uint8Array): Uint8Array => {
-  if (prefix.length === 0) return command
-  const whole = new Uint8Array(prefix.length + command.length)
-  whole.set(prefix)
-  whole.set(command, prefix.length)
-  return whole
-}
+export const withPrefix = (prefix: Uint8Array, command: Uint8Array): Uint8Array =>
+  prefix.length === 0 ? command : Bytes.concat([prefix, command])

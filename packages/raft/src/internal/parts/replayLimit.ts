@@ -14,7 +14,7 @@ import type { Fatal, Unknown } from "../../RaftError.ts"
  * The limit, as a multiple of `snapshotEntries`. Each snapshot copies the database, so a lower limit would be
  * expensive.
  */
-export const factor = 20
+const factor = 20
 
 export class ReplayLimit {
   readonly #limit: number

@@ -12,7 +12,6 @@ import { type Command, CommandFailed, CommandUnsupported, type OtherMember } fro
 import * as TypedCommands from "../commands/changes/typedCommands.ts"
 import type { ApplyPacked, PackedCommands } from "../driver/packedCommands.ts"
 import { lacks, type ServiceKind } from "../driver/peers/serviceKinds.ts"
-import * as Eager from "../primitives/eager.ts"
 import { capabilitiesOf } from "../primitives/peerAttributes.ts"
 import { machineCapability } from "../primitives/serviceCapabilities.ts"
 import type { ApplyQueue } from "./applyQueue.ts"
@@ -110,7 +109,7 @@ export class Router {
     const ofTyped = offsets.length === 0 || applyTyped === undefined
       ? Effect.succeed([])
       : this.#applyTyped(TypedCommands.pick(commands, offsets), applyTyped)
-    return Eager.flatMap(ofTyped, (typedReplies) => {
+    return Effect.flatMapEager(ofTyped, (typedReplies) => {
       const replies = this.#dispatch(commands, owners, typedReplies)
       const waits = this.#options.queues.flatMap((queue) => queue.backpressure() ?? [])
       return waits.length === 0 ? Effect.succeed(replies) : Effect.as(Effect.all(waits), replies)

@@ -1,24 +1,16 @@
 /**
- * Eager combinators: continue synchronously if an effect has already succeeded.
+ * Lets a caller continue synchronously if an effect has already succeeded.
  *
  * An `Exit` is an effect that is already complete. Most in-memory writes and most command batches return an `Exit`, and
  * running a fiber for them would cost more than the work itself.
  */
-import * as Effect from "effect/Effect"
+import type * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import type { StateMachine } from "../../StateMachine.ts"
 import * as Attachment from "./attachment.ts"
 
 export const hasSucceeded = <A, E>(effect: Effect.Effect<A, E>): effect is Exit.Success<A, E> =>
   Exit.isExit(effect) && Exit.isSuccess(effect)
-
-export const map = <A, B, E>(effect: Effect.Effect<A, E>, use: (value: A) => B): Effect.Effect<B, E> =>
-  hasSucceeded(effect) ? Effect.succeed(use(effect.value)) : Effect.map(effect, use)
-
-export const flatMap = <A, B, E>(
-  effect: Effect.Effect<A, E>,
-  use: (value: A) => Effect.Effect<B, E>
-): Effect.Effect<B, E> => hasSucceeded(effect) ? use(effect.value) : Effect.flatMap(effect, use)
 
 /**
  * A synchronous variant of a state machine's `read`, which saves a third of a query's CPU time. The variant is attached

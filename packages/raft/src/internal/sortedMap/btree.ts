@@ -82,7 +82,7 @@ export const isAt = <K extends Key>(keys: ReadonlyArray<K>, index: number, key: 
 }
 
 /** Returns the index of the child that would contain `key`. */
-export const childFor = <K extends Key>({ keys }: Branch<K, unknown>, key: Key): number => {
+const childFor = <K extends Key>({ keys }: Branch<K, unknown>, key: Key): number => {
   const index = countBefore(keys, key)
   return isAt(keys, index, key) ? index : Math.max(0, index - 1)
 }

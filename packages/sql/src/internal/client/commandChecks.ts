@@ -6,6 +6,7 @@
  * and return no rows. If the assertion fails, every member aborts the command with a conflict. `explain` converts that
  * conflict to the check's error. An assertion is atomic with its command, so a concurrent write cannot invalidate it.
  */
+import { literal } from "../database/catalog.ts"
 import { ownTable, reservedDenial } from "../determinism/authorizer.ts"
 import { denied } from "../determinism/errorClassification.ts"
 import { internalSources, localReadDenial } from "../determinism/unreportedReads.ts"
@@ -129,10 +130,10 @@ export const hasSideEffects = (
 
 /** Builds the assertion that no row refers to the table that a `DROP TABLE` statement has dropped. */
 const orphansOfDrop = (sql: string): string => {
-  const name = finalNameOf(sql).replaceAll("'", "''")
+  const name = literal(finalNameOf(sql))
   return `${dropTag} SELECT 1 FROM sqlite_schema AS child CROSS JOIN pragma_foreign_key_list(child.name) AS key
     CROSS JOIN pragma_foreign_key_check(child.name) AS orphan
-    WHERE child.type = 'table' AND key."table" = '${name}' COLLATE NOCASE AND orphan.fkid = key.id LIMIT 1`
+    WHERE child.type = 'table' AND key."table" = ${name} COLLATE NOCASE AND orphan.fkid = key.id LIMIT 1`
 }
 
 /** Whether the text has a letter that JavaScript converts to lower case and SQLite does not. */

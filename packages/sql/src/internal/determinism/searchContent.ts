@@ -41,8 +41,9 @@ export const confirmStaleRank = (database: DatabaseSync): void => {
   }
 }
 
-const advice = "A full-text index may not match its content. For an index f, run INSERT INTO f (f) VALUES ('rebuild'). "
-  + "If it is contentless, use 'delete-all' and insert its rows again"
+export const ifContentless = "If it is contentless, use 'delete-all' and insert its rows again"
+const advice = "A full-text index may not match its content. "
+  + `For an index f, run INSERT INTO f (f) VALUES ('rebuild'). ${ifContentless}`
 
 /**
  * Adds advice to the error of a stale index. If a function such as `highlight` has found no content row, FTS5 keeps

@@ -34,13 +34,13 @@ export interface Stamp {
 
 const statOf = (path: string) => statSync(path, { bigint: true, throwIfNoEntry: false })
 
-export const stampOf = (file: string): Stamp => {
+const stampOf = (file: string): Stamp => {
   const main = statOf(file)
   const identity = `${main?.ino} ${statOf(`${file}-wal`)?.ino} ${statOf(`${file}-shm`)?.ino}`
   return { identity, size: Number(main?.size ?? 0), modifiedAt: Number(main?.mtimeNs ?? 0) }
 }
 
-export const isSame = (one: Stamp, other: Stamp | undefined): boolean =>
+const isSame = (one: Stamp, other: Stamp | undefined): boolean =>
   one.identity === other?.identity && one.size === other.size && one.modifiedAt === other.modifiedAt
 
 /** The main file alone, or with its WAL and WAL index. */

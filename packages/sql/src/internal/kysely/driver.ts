@@ -8,6 +8,7 @@ import * as Stream from "effect/Stream"
 import type { CompiledQuery, DatabaseConnection, Driver, QueryResult, TransactionSettings } from "kysely"
 import type { Services } from "../client/promiseServices.ts"
 import type { Purpose } from "../client/sqlClient.ts"
+import { quote } from "../database/catalog.ts"
 import type { Written } from "../protocol/statement.ts"
 import { begin, type InteractiveTransaction } from "./interactiveTransaction.ts"
 import { withInsertId } from "./lazyInsertId.ts"
@@ -125,7 +126,7 @@ export const own = (connection: DatabaseConnection): Connection => {
 }
 
 const savepointStatement = (verb: string) => async (connection: DatabaseConnection, name: string) => {
-  await own(connection).executeQuery({ sql: `${verb} "${name.replaceAll("\"", "\"\"")}"`, parameters: [] })
+  await own(connection).executeQuery({ sql: `${verb} ${quote(name)}`, parameters: [] })
 }
 
 export const make = (services: Services, transactions: Transactions): Driver => ({

@@ -10,7 +10,7 @@
  */
 import { constants, DatabaseSync } from "node:sqlite"
 import { KeyPragmas, keysPragma, type Observed } from "../client/keyPragmas.ts"
-import { quote } from "../database/catalog.ts"
+import { literal, quote } from "../database/catalog.ts"
 import { finalNameOf, scan } from "../parsing/scanner.ts"
 import { kindOf } from "../parsing/statementKind.ts"
 import type { Request } from "../protocol/statement.ts"
@@ -28,8 +28,6 @@ export const isGuard = ({ sql }: Observed): boolean => sql.endsWith(mark)
 
 /** Whether a statement may change the schema or a pragma. */
 export const isStructural = ({ sql }: Observed): boolean => ["schema", "savepoint"].includes(kindOf(sql))
-
-const literal = (text: string): string => `'${text.replaceAll("'", "''")}'`
 
 const keys = "sqlite_schema AS child CROSS JOIN pragma_foreign_key_list(child.name) AS key"
 

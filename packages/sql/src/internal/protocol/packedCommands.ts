@@ -1,4 +1,5 @@
 /** Commands packed into one buffer, which is faster to copy to a worker process than many small buffers. */
+import * as Bytes from "effect-raft/shared/Bytes"
 export interface PackedCommands {
   /** The end offset of each command in `bytes`. */
   readonly ends: ReadonlyArray<number>
@@ -8,9 +9,7 @@ export interface PackedCommands {
 export const pack = (commands: ReadonlyArray<Uint8Array>): PackedCommands => {
   let size = 0
   const ends = commands.map(({ length }) => size += length)
-  const bytes = new Uint8Array(size)
-  commands.forEach((command, offset) => bytes.set(command, ends[offset - 1] ?? 0))
-  return { ends, bytes }
+  return { ends, bytes: Bytes.concat(commands) }
 }
 
 /** Returns the commands as subarrays, without copying. */

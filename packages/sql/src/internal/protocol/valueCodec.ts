@@ -1,4 +1,5 @@
 /** A deterministic binary encoding of SQL values. */
+import * as Bytes from "effect-raft/shared/Bytes"
 import * as Text from "effect-raft/shared/Text"
 import { Buffer } from "node:buffer"
 import type { Value } from "./statement.ts"
@@ -18,12 +19,7 @@ export class Writer {
   /** Writes an integer from 0 to 2^53 as a varint. */
   natural(value: number): void {
     this.#reserve(8)
-    let rest = value
-    while (rest >= 128) {
-      this.#bytes[this.#at++] = rest % 128 + 128
-      rest = Math.floor(rest / 128)
-    }
-    this.#bytes[this.#at++] = rest
+    this.#at = Bytes.putVarint(this.#bytes, this.#at, value)
   }
 
   text(value: string): void {

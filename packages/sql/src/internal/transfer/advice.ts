@@ -1,5 +1,6 @@
 /** What to do about a file that an import rejects. The SQL between backticks runs in the `sqlite3` shell. */
-import { quote } from "../database/catalog.ts"
+import { literal, quote } from "../database/catalog.ts"
+import { ifContentless } from "../determinism/searchContent.ts"
 import { tokensOf, unquoted } from "../parsing/scanner.ts"
 import { isInternal } from "./internalTables.ts"
 
@@ -24,8 +25,7 @@ export const howToEdit = "Open the copy with sqlite3, and enter `.dbconfig defen
 
 export const howToRebuild = (index: string): string => `\`INSERT INTO ${index} (${index}) VALUES ('rebuild');\``
 
-export const howToRepairIndex = `For a full-text index, run ${howToRebuild("<table>")}. `
-  + "If it is contentless, use 'delete-all' and insert its rows again"
+export const howToRepairIndex = `For a full-text index, run ${howToRebuild("<table>")}. ${ifContentless}`
 
 /** `IS NULL` would not do, because SQLite optimizes it to false for a `NOT NULL` column. */
 export const howToCorrect = "For a NULL, run `UPDATE <table> SET <column> = <value> WHERE typeof(<column>) = 'null';`. "
@@ -48,7 +48,7 @@ const removeVirtual = ({ name }: Definition, all: ReadonlyArray<Definition>): st
     type === "trigger" &&
     tokensOf(sql).some((token, at, tokens) => isUse(tokens[at - 1]?.word) && unquoted(token) === name.toLowerCase())
   )
-  const removal = inSchema(`DELETE FROM sqlite_schema WHERE type = 'table' AND name = '${name.replaceAll("'", "''")}'`)
+  const removal = inSchema(`DELETE FROM sqlite_schema WHERE type = 'table' AND name = ${literal(name)}`)
   return `To remove it and the triggers that use it, run \`${[...triggers.map(drop), removal].join(" ")}\`. `
     + "Its shadow tables remain as ordinary tables"
 }

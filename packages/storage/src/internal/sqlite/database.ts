@@ -4,6 +4,7 @@
  *
  * `Databases` is a `Context.Reference` so that tests can substitute a full or failing database.
  */
+import * as Bytes from "effect-raft/shared/Bytes"
 import { Corrupt, Failed, Locked, StorageError } from "effect-raft/Storage"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -157,12 +158,7 @@ export class Thread {
 const valuesOf = ({ values }: Statement, buffers: Array<ArrayBuffer>): ReadonlyArray<Value> =>
   values.map((value) => {
     if (typeof value !== "object" || value === null) return value
-    const bytes = new Uint8Array(value.reduce((size, chunk) => size + chunk.length, 0))
-    let at = 0
-    for (const chunk of value) {
-      bytes.set(chunk, at)
-      at += chunk.length
-    }
+    const bytes = Bytes.concat(value)
     buffers.push(bytes.buffer)
     return bytes
   })

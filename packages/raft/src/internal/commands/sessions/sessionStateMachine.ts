@@ -138,7 +138,7 @@ export class SessionStateMachine implements ApplyTarget {
       this.newest = batch
       return Effect.succeed(batch)
     }
-    return Eager.map(this.applyOwn(commands), (replies) => {
+    return Effect.mapEager(this.applyOwn(commands), (replies) => {
       this.newest = this.truncateAtUnsupported({ ...batch, replies })
       return this.newest
     })

@@ -7,6 +7,7 @@
  */
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
+import * as Bytes from "../../../shared/Bytes.ts"
 import { SnapshotCapabilities } from "../../../shared/SnapshotCapabilities.ts"
 import * as Text from "../../../shared/Text.ts"
 import { SnapshotUnavailable, SnapshotUnsupported, type StateMachine } from "../../../StateMachine.ts"
@@ -52,14 +53,6 @@ export function* chunks({ sessions, ...others }: Saved): Generator<Uint8Array, v
 
 const sessionsPerChunk = 128
 
-const join = (left: Uint8Array, right: Uint8Array): Uint8Array => {
-  if (left.length === 0) return right
-  const both = new Uint8Array(left.length + right.length)
-  both.set(left)
-  both.set(right, left.length)
-  return both
-}
-
 const none = new Uint8Array(0)
 
 type Machine = StateMachine["Service"]
@@ -74,7 +67,7 @@ export class SnapshotSplitter {
   /** Consumes a chunk, and returns the bytes that belong to the state. */
   push(chunk: Uint8Array): Uint8Array {
     if (this.isHeaderDone) return chunk
-    const bytes = join(this.waiting, chunk)
+    const bytes = this.waiting.length === 0 ? chunk : Bytes.concat([this.waiting, chunk])
     const hasNoTable = magic.some((byte, i) => i < bytes.length && bytes[i] !== byte)
     const size = headBytes + (bytes.length < headBytes
       ? 0

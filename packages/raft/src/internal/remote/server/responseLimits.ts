@@ -10,7 +10,7 @@ import { weightOf } from "../../primitives/sizeEstimate.ts"
 import { maxCalls, type Outcome, type Response, type Update, write } from "../protocol/clientMessages.ts"
 
 /** The approximate maximum response size in bytes. A single outcome may exceed it. */
-export const maxResponseBytes = 1024 * 1024
+const maxResponseBytes = 1024 * 1024
 const limits = { count: Number.POSITIVE_INFINITY, bytes: maxResponseBytes }
 
 /** Estimates an outcome's size. Skips the `ok` wrapper, which costs more to measure than a typical short reply. */

@@ -29,7 +29,7 @@ const within = (name: string | number, { path, what }: Problem): Problem => {
 }
 
 /** Finds values that `JSON.stringify` would alter. */
-export const inspect = (json: unknown): Inspection => {
+const inspect = (json: unknown): Inspection => {
   if (typeof json === "string" || typeof json === "boolean" || json === null) return "plain"
   if (typeof json === "number") {
     if (json !== 0) return Number.isFinite(json) ? "plain" : { path: "", what: String(json) }
