@@ -46,7 +46,7 @@ it.live(
       for (const { http, id } of [leader, cluster.otherThan(leader.id)]) {
         const acknowledged = new Map(clients.acknowledged)
         const file = join(dirname(cluster.dataOf(id)), `${id}.backup`)
-        yield* effectRaft("backup", cluster.dataOf(id), file, "--ask", `http://${http}/admin/snapshot`)
+        yield* effectRaft("backup", cluster.dataOf(id), file, "--snapshot-url", `http://${http}/admin/snapshot`)
         yield* effectRaft("doctor", cluster.dataOf(id))
         backups.push({ file, acknowledged })
       }

@@ -35,7 +35,8 @@ const accepted = [
   /(?:ConfigError|TcpOptionsError|limits) cannot be used as before\. Target requires/,
   // New flags. Applications run these commands, and do not construct their flags.
   /Doctor(?:\.|: )command cannot be used as before\. Property 'listsSources' is missing/,
-  /LastResort(?:\.|: )command cannot be used as before\. Property 'dryRun' is missing/,
+  /LastResort(?:\.|: )command cannot be used as before\. (?:Property 'execute' is missing|.*: dryRun, execute)/,
+  /(?:Backup|Restore)(?:\.|: )command cannot be used as before\. Property '(?:snapshotUrl|restoreId)' is missing/,
   // This lists all commands for a running cluster, so it grows with new ones.
   /Running(?:\.|: )commands cannot be used as before\. Source has \d+ element/,
   // These services are part of `Command.Environment`, so every application that runs a command provides them.

@@ -67,7 +67,7 @@ export const serviceOf = (id: string, release: Release = {}) => {
   }
   const layer = key.toLayer(wrap(initial), handlers as never, {
     ...previous && { previous: { Charge: handlerOf(previous) } },
-    ...struct === "migrated" && { earlier: [Replicated.migrateFrom(Charges, wrap)] },
+    ...struct === "migrated" && { migrations: [Replicated.migrateFrom(Charges, wrap)] },
     ...isTimed && { due: () => Infinity, onDue: (state: State) => state }
   } as never)
   return {

@@ -30,7 +30,7 @@ const layerFull = Layer.effect(
 ).pipe(Layer.provide(MemoryStorage.layer))
 
 const nodeOn = (disk: typeof MemoryStorage.layer) =>
-  Counter.layer({ id: "n1", bootstrap: { members: [{ id: "n1", address: "" }] }, endsProcess: true }).pipe(
+  Counter.layer({ id: "n1", bootstrap: { members: [{ id: "n1", address: "" }] }, exitOnFatal: true }).pipe(
     Layer.provide([disk, MemoryNetwork.layerTransport]),
     Layer.provide(MemoryNetwork.layer())
   )

@@ -149,7 +149,7 @@ export class Jobs extends Replicated.Service<Jobs>()("example/Jobs", {
       return next
     },
     // The state of the first version was only the map of jobs.
-    earlier: [
+    migrations: [
       Replicated.migrateFrom(
         Schema.HashMap(Schema.String, Job),
         (jobs) => HashMap.reduce(jobs, empty, (queue, job, id) => put(queue, id, job))

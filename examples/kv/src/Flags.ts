@@ -35,7 +35,7 @@ export interface Serve {
   /** The path of the file that contains the shared secret. */
   readonly secretFile: string | undefined
   /** The paths of this node's certificate, its private key, and the CA certificate. */
-  readonly tls: Readonly<Record<"certificate" | "key" | "authority", string>> | undefined
+  readonly tls: Readonly<Record<"certificate" | "key" | "ca", string>> | undefined
 }
 
 export interface Start {
@@ -184,11 +184,11 @@ const announcedOf = (values: Values, http: Address.Address, address: string): Pa
 }
 
 const tlsOf = (values: Values): Parsed<Serve["tls"]> => {
-  const [certificate, key, authority] = ["--tls-cert", "--tls-key", "--tls-ca"].map((flag) => values.get(flag))
-  if (certificate !== undefined && key !== undefined && authority !== undefined) {
-    return Result.succeed({ certificate, key, authority })
+  const [certificate, key, ca] = ["--tls-cert", "--tls-key", "--tls-ca"].map((flag) => values.get(flag))
+  if (certificate !== undefined && key !== undefined && ca !== undefined) {
+    return Result.succeed({ certificate, key, ca })
   }
-  return certificate === undefined && key === undefined && authority === undefined
+  return certificate === undefined && key === undefined && ca === undefined
     ? Result.succeed(undefined)
     : Result.fail("--tls-cert, --tls-key and --tls-ca must be given together")
 }

@@ -56,7 +56,7 @@ const networkOf = ({ address, listen, maxProtocol, secretFile, tls }: Flags.Serv
     RAFT_TCP_secret: secretFile === undefined ? undefined : secretIn(secretFile),
     RAFT_TCP_tls_certificate: tls?.certificate,
     RAFT_TCP_tls_key: tls?.key,
-    RAFT_TCP_tls_authority: tls?.authority
+    RAFT_TCP_tls_ca: tls?.ca
   }
   const given = Object.fromEntries(Object.entries(flags).filter(([, value]) => value !== undefined))
   // `RAFT_TCP_listen` overrides `RAFT_TCP_LISTEN`, so set the default only if `RAFT_TCP_LISTEN` is absent.

@@ -25,7 +25,7 @@ const runnerAt = (number: number) => ({
  * supervisor that restarts it.
  */
 export const layerRunner = (number: number, directory: string) => {
-  const stores = Stores.layer({ id: `n${number}`, bootstrap: { members }, lockExpiration, endsProcess: true }).pipe(
+  const stores = Stores.layer({ id: `n${number}`, bootstrap: { members }, lockExpiration, exitOnFatal: true }).pipe(
     Layer.provide(FileStorage.layer({ directory })),
     Layer.provide(TcpTransport.layer({ listen: `127.0.0.1:${basePort + number}` }))
   )

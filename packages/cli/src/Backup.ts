@@ -5,9 +5,10 @@
  * @since 0.1.0
  */
 import * as Command from "effect/cli/Command"
+import * as Option from "effect/Option"
 import * as Backup from "./internal/backup/backup.ts"
 
-const { ask, directory } = Backup.parameters
+const { ask, directory, snapshotUrl } = Backup.parameters
 
 /**
  * The `backup` subcommand for a local data directory.
@@ -18,6 +19,7 @@ const { ask, directory } = Backup.parameters
  */
 export const command = Command.make(
   "backup",
-  { directory, file: Backup.file, ask },
-  ({ ask, directory, file }) => Backup.fromDirectory(directory, ask, { pattern: file, keep: undefined })
+  { directory, file: Backup.file, ask, snapshotUrl },
+  ({ ask, directory, file, snapshotUrl }) =>
+    Backup.fromDirectory(directory, Option.firstSomeOf([snapshotUrl, ask]), { pattern: file, keep: undefined })
 )

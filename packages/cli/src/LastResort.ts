@@ -1,5 +1,5 @@
 /**
- * The `effect-raft last-resort` subcommand: offline disaster recovery after permanent quorum loss.
+ * The `effect-raft unsafe-recover` subcommand: offline disaster recovery after permanent quorum loss.
  *
  * @stability experimental
  * @since 0.1.0
@@ -22,76 +22,87 @@ import { Failure, nothingChanged } from "./internal/terminal/failure.ts"
 import * as Output from "./internal/terminal/output.ts"
 import { commandLine } from "./internal/terminal/shellQuote.ts"
 
+const named = <Name extends string>(name: Name) =>
+  Command.make(
+    name,
+    {
+      directories: Paths.argument("directory").pipe(
+        Argument.withDescription("Data directories or database files of all survivors. The nodes must be stopped"),
+        Argument.atLeast(1)
+      ),
+      also: Flag.String("also").pipe(
+        Flag.withMetavar("SUMMARY"),
+        Flag.withDescription("Summary of a survivor on another machine, as printed by this command there"),
+        Flag.atLeast(0)
+      ),
+      dryRun: Flag.Boolean("dry-run").pipe(
+        Flag.withDescription("Print the plan without applying it (the default)"),
+        Flag.withDefault(false)
+      ),
+      carryOut: Flag.Boolean("carry-out").pipe(Flag.withHidden, Flag.withDefault(false)),
+      execute: Flag.Boolean("execute").pipe(
+        Flag.withDescription("Apply the plan without confirmation. Without this flag nothing is changed"),
+        Flag.withDefault(false)
+      )
+    },
+    Effect.fnUntraced(function*({ also, carryOut, directories, dryRun, execute }) {
+      const local = yield* Effect.forEach(directories, (directory) => Survivor.summarize(directory))
+      const remote = yield* Effect.forEach(also, (text) => Effect.fromResult(decode(text)))
+      const summaries = [...local.map(({ summary }) => summary), ...remote]
+      const plan = LastResort.plan(summaries)
+      if (typeof plan === "string") return yield* nothingChanged(plan)
+      const mayLose = plan.mayLose || local.some(({ snapshotIndex }) => snapshotIndex > plan.last.index)
+      yield* Output.say(PrintPlan.print({ ...plan, mayLose }))
+      const leaderDirectory = local.find(({ summary }) => summary.id === plan.leader)?.directory
+      if (dryRun || !(execute || carryOut)) {
+        const tokens = local.map(({ summary }) => encode(summary))
+        const remote = commandOf(["DIRECTORY"], [...tokens, ...also])
+        return yield* Output.say(printNext(plan, leaderDirectory, `${commandOf(directories, also)} --execute`, remote))
+      }
+      if (leaderDirectory === undefined) {
+        return yield* nothingChanged(
+          `run this command on the machine of ${plan.leader}, which has the most up-to-date log`
+        )
+      }
+      yield* Effect.mapError(
+        Survival.carryOut(plan, leaderDirectory),
+        (error) =>
+          error._tag === "StorageError" || error._tag === "NotAStorage"
+            ? error
+            : new Failure({ code: 1, sentence: `${plan.leader} failed to become leader: ${error.message}` })
+      )
+      yield* Output.say(
+        `Done. Start ${plan.leader} on its data directory; it is now the only voter. Then start the other survivors, and add
+new members with new IDs and empty disks.`
+      )
+    })
+  ).pipe(
+    Command.withShortDescription("Recover from permanent quorum loss (offline)"),
+    Command.withDescription(
+      "Disaster recovery: forces a new membership on the survivors after permanent quorum loss. Acknowledged commands "
+        + "may be lost. Make sure that the lost nodes cannot rejoin. By default only prints the plan. If the survivors "
+        + "are running, use `effect-raft recover`."
+    ),
+    Command.withExamples([
+      { command: "effect-raft unsafe-recover /var/lib/kv", description: "Print the plan" },
+      { command: "effect-raft unsafe-recover /var/lib/kv --execute", description: "Apply the plan" }
+    ])
+  )
+
 /**
- * The `last-resort` subcommand.
+ * The `unsafe-recover` subcommand.
  *
+ * @category commands
+ * @since 0.6.0
+ */
+export const unsafeRecover = named("unsafe-recover")
+
+/**
+ * @deprecated Use `unsafeRecover`.
  * @category commands
  * @since 0.1.0
  */
-export const command = Command.make(
-  "last-resort",
-  {
-    directories: Paths.argument("directory").pipe(
-      Argument.withDescription("Data directories or database files of all survivors. The nodes must be stopped"),
-      Argument.atLeast(1)
-    ),
-    also: Flag.String("also").pipe(
-      Flag.withMetavar("SUMMARY"),
-      Flag.withDescription("Summary of a survivor on another machine, as printed by this command there"),
-      Flag.atLeast(0)
-    ),
-    dryRun: Flag.Boolean("dry-run").pipe(
-      Flag.withDescription("Print the plan without applying it (the default)"),
-      Flag.withDefault(false)
-    ),
-    carryOut: Flag.Boolean("carry-out").pipe(
-      Flag.withDescription("Apply the plan without confirmation. Without this flag nothing is changed"),
-      Flag.withDefault(false)
-    )
-  },
-  Effect.fnUntraced(function*({ also, carryOut, directories, dryRun }) {
-    const local = yield* Effect.forEach(directories, (directory) => Survivor.summarize(directory))
-    const remote = yield* Effect.forEach(also, (text) => Effect.fromResult(decode(text)))
-    const summaries = [...local.map(({ summary }) => summary), ...remote]
-    const plan = LastResort.plan(summaries)
-    if (typeof plan === "string") return yield* nothingChanged(plan)
-    const mayLose = plan.mayLose || local.some(({ snapshotIndex }) => snapshotIndex > plan.last.index)
-    yield* Output.say(PrintPlan.print({ ...plan, mayLose }))
-    const leaderDirectory = local.find(({ summary }) => summary.id === plan.leader)?.directory
-    if (dryRun || !carryOut) {
-      const tokens = local.map(({ summary }) => encode(summary))
-      const remote = commandOf(["DIRECTORY"], [...tokens, ...also])
-      return yield* Output.say(printNext(plan, leaderDirectory, `${commandOf(directories, also)} --carry-out`, remote))
-    }
-    if (leaderDirectory === undefined) {
-      return yield* nothingChanged(
-        `run this command on the machine of ${plan.leader}, which has the most up-to-date log`
-      )
-    }
-    yield* Effect.mapError(
-      Survival.carryOut(plan, leaderDirectory),
-      (error) =>
-        error._tag === "StorageError" || error._tag === "NotAStorage"
-          ? error
-          : new Failure({ code: 1, sentence: `${plan.leader} failed to become leader: ${error.message}` })
-    )
-    yield* Output.say(
-      `Done. Start ${plan.leader} on its data directory; it is now the only voter. Then start the other survivors, and add
-new members with new IDs and empty disks.`
-    )
-  })
-).pipe(
-  Command.withShortDescription("Recover from permanent quorum loss (offline)"),
-  Command.withDescription(
-    "Disaster recovery: forces a new membership on the survivors after permanent quorum loss. Acknowledged commands "
-      + "may be lost. Make sure that the lost nodes cannot rejoin. By default only prints the plan. If the survivors "
-      + "are running, use `effect-raft recover`."
-  ),
-  Command.withExamples([
-    { command: "effect-raft last-resort /var/lib/kv", description: "Print the plan" },
-    { command: "effect-raft last-resort /var/lib/kv --carry-out", description: "Apply the plan" }
-  ])
-)
+export const command = named("last-resort")
 
 const Position = Schema.Struct({ term: Schema.Natural, index: Schema.Natural })
 
@@ -124,7 +135,7 @@ const decode = (text: string): Result.Result<LastResort.Summary, Failure> => {
 }
 
 const commandOf = (directories: ReadonlyArray<string>, also: ReadonlyArray<string>): string =>
-  commandLine("effect-raft", "last-resort", ...directories, ...also.flatMap((text) => ["--also", text]))
+  commandLine("effect-raft", "unsafe-recover", ...directories, ...also.flatMap((text) => ["--also", text]))
 
 const printNext = (
   { leader }: LastResort.Plan,

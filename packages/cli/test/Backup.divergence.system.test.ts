@@ -74,12 +74,12 @@ it.live.each(["files", "sqlite"])(
 )
 
 it.live.each(["files", "sqlite"])(
-  "doctor and last-resort warn only about the directory of a diverged node: %s",
+  "doctor and unsafe-recover warn only about the directory of a diverged node: %s",
   (kind) =>
     Effect.gen(function*() {
       const root = yield* temporary
       yield* diverge(root, kind)
-      for (const command of [["doctor"], ["doctor", "--sources"], ["doctor", "--json"], ["last-resort"]]) {
+      for (const command of [["doctor"], ["doctor", "--sources"], ["doctor", "--json"], ["unsafe-recover"]]) {
         const { code, out } = yield* effectRaft(...command, join(root, "n2"))
         assert.include(out, "the state of n2 has diverged from n1, n3")
         assert.strictEqual(code, command[0] === "doctor" ? 1 : 0)

@@ -52,25 +52,25 @@ describe("effect-raft backup", () => {
       )
     }))
 
-  it.effect("with --ask, requests a snapshot first and requires the returned index", () =>
+  it.effect("with --snapshot-url, requests a snapshot first and requires the returned index", () =>
     Effect.gen(function*() {
       const { directory, root } = yield* backedUp
       const file = join(root, "more.backup")
       const backupWithResponse = Effect.fnUntraced(function*(status: number, body: string) {
         const url = yield* application(status, body)
-        const { code, err } = yield* effectRaft("backup", directory, file, "--ask", url)
+        const { code, err } = yield* effectRaft("backup", directory, file, "--snapshot-url", url)
         return [code, err.replace(url, "URL")]
       })
 
       assert.deepStrictEqual(yield* backupWithResponse(503, "busy"), [
         2,
         "Nothing was backed up: URL did not take a snapshot. It returned 503: busy\n"
-        + "If the cluster has no leader, run `effect-raft snapshot ID` first and omit --ask"
+        + "If the cluster has no leader, run `effect-raft snapshot ID` first and omit --snapshot-url"
       ])
       assert.strictEqual((yield* backupWithResponse(200, "fine"))[0], 2)
       assert.deepStrictEqual(yield* backupWithResponse(200, `{"index":5}`), [
         2,
-        `${directory}: its latest snapshot ends at entry 4, but the backup must include entry 5. Check that --ask points to the node that owns this directory`
+        `${directory}: its latest snapshot ends at entry 4, but the backup must include entry 5. Check that --snapshot-url points to the node that owns this directory`
       ])
       assert.isFalse(existsSync(file))
       assert.deepStrictEqual(yield* backupWithResponse(200, `{"index":4}`), [0, ""])
@@ -246,7 +246,7 @@ describe("effect-raft restore", () => {
       yield* fails(2, /two members have the address host:1/, ...clusterFlags, "n1=host:1,n2=host:1")
       yield* fails(2, /two members have the id n1/, ...clusterFlags, "n1=host:1,n1=host:2")
       yield* fails(2, /n9 is not in the member list/, ...clusterFlags, members, "--only", "n9")
-      yield* fails(2, /--restoration requires --only/, ...clusterFlags, members, "--restoration", "3")
+      yield* fails(2, /--restore-id requires --only/, ...clusterFlags, members, "--restore-id", "3")
       yield* fails(2, /the name of the cluster is 0 bytes long/, "--cluster", "", "--members", members)
       yield* fails(2, /the name of the cluster is 300 bytes long/, "--cluster", "c".repeat(300), "--members", members)
       yield* fails(2, /the name of a member is 256 bytes long/, ...clusterFlags, `${"n".repeat(256)}=host:1`)

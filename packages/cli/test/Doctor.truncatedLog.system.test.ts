@@ -47,13 +47,13 @@ it.live("doctor warns about the log even if the database is corrupt", () =>
     assert.include(out, "WARNING: the log ends before the last entry")
   }))
 
-it.live("last-resort recovers a quorum that cannot elect a leader", () =>
+it.live("unsafe-recover recovers a quorum that cannot elect a leader", () =>
   Effect.gen(function*() {
     const { path, run, write } = yield* setUp()
-    assert.include((yield* run("last-resort", path("n1"), path("n2"))).err, "a quorum of voters remains")
-    const [, token = ""] = /--also (\S+)/.exec((yield* run("last-resort", path("n1"))).out) ?? []
-    assert.include((yield* run("last-resort", path("n3"), "--also", token)).out, "Acknowledged commands may be lost")
-    const { code, err } = yield* run("last-resort", path("n1"), path("n3"), "--carry-out")
+    assert.include((yield* run("unsafe-recover", path("n1"), path("n2"))).err, "a quorum of voters remains")
+    const [, token = ""] = /--also (\S+)/.exec((yield* run("unsafe-recover", path("n1"))).out) ?? []
+    assert.include((yield* run("unsafe-recover", path("n3"), "--also", token)).out, "Acknowledged commands may be lost")
+    const { code, err } = yield* run("unsafe-recover", path("n1"), path("n3"), "--execute")
     assert.strictEqual(code, 0, err)
     assert.include((yield* run("doctor", path("n3"))).out, "n3.db is intact")
     assert.deepStrictEqual(yield* write(["n3", "n1"], "INSERT INTO t VALUES (2)"), [[[2]], [[2]]])
@@ -64,14 +64,14 @@ it.live("disaster recovery is neither applied nor recommended for a sole voter",
   Effect.gen(function*() {
     const { path, run } = yield* setUp(["n1"])
     const before = yield* run("doctor", path("n1"))
-    assert.include((yield* run("last-resort", path("n1"), "--carry-out")).err, "effect-raft doctor")
+    assert.include((yield* run("unsafe-recover", path("n1"), "--execute")).err, "effect-raft doctor")
     assert.deepStrictEqual((yield* run("doctor", path("n1"))).out, before.out)
     assert.notMatch(before.out, /^ {2}log .* effect-raft recover$/m)
   }))
 
-it.live("doctor accepts a short log once last-resort has accepted the loss", () =>
+it.live("doctor accepts a short log once unsafe-recover has accepted the loss", () =>
   Effect.gen(function*() {
     const { path, succeed } = yield* setUp()
-    yield* succeed("last-resort", path("n1"), "--carry-out")
+    yield* succeed("unsafe-recover", path("n1"), "--execute")
     yield* succeed("doctor", path("n1"))
   }))

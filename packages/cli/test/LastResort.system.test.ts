@@ -15,28 +15,28 @@ const three = ["n1", "n2", "n3"]
 const databaseIn = ({ directory }: { readonly directory: string }) =>
   SqliteStorage.layer({ file: join(directory, "node.db") })
 
-describe("effect-raft last-resort", () => {
+describe("effect-raft unsafe-recover", () => {
   it.effect.each([["files", fill], ["a database", fillDatabase]] as const)(
-    "prints the plan, and with --carry-out makes the survivor the only voter (%s)",
+    "prints the plan, and with --execute makes the survivor the only voter (%s)",
     ([, fillIt]) =>
       Effect.gen(function*() {
         const directory = join(yield* temporary, "it's n1")
         yield* fillIt(directory, three)
         const before = yield* Inspection.inspect(directory)
 
-        const shown = yield* effectRaft("last-resort", directory)
+        const shown = yield* effectRaft("unsafe-recover", directory)
 
         assert.strictEqual(shown.code, 0, shown.err)
         assert.include(shown.out, "New leader: n1 (most up-to-date log, last index 12). Survivors: n1.")
         assert.include(shown.out, "Members to remove permanently: n2, n3.")
         assert.include(shown.out, "Known to be committed: up to entry 4.\n8 later entries may be uncommitted")
         assert.include(shown.out, "Acknowledged commands may be lost")
-        assert.include(shown.out, `effect-raft last-resort '${directory.replace("'", `'\\''`)}' --carry-out`)
-        assert.deepStrictEqual(yield* effectRaft("last-resort", directory, "--dry-run"), shown)
-        assert.strictEqual((yield* effectRaft("last-resort", directory, "--dry-run", "--carry-out")).out, shown.out)
+        assert.include(shown.out, `effect-raft unsafe-recover '${directory.replace("'", `'\\''`)}' --execute`)
+        assert.deepStrictEqual(yield* effectRaft("unsafe-recover", directory, "--dry-run"), shown)
+        assert.strictEqual((yield* effectRaft("unsafe-recover", directory, "--dry-run", "--execute")).out, shown.out)
         assert.deepStrictEqual(yield* Inspection.inspect(directory), before)
 
-        const done = yield* TestClock.withLive(effectRaft("last-resort", directory, "--carry-out"))
+        const done = yield* TestClock.withLive(effectRaft("unsafe-recover", directory, "--execute"))
 
         assert.strictEqual(done.code, 0, done.err)
         assert.include(done.out, "Start n1 on its data directory; it is now the only voter.")
@@ -44,7 +44,7 @@ describe("effect-raft last-resort", () => {
         assert.deepStrictEqual([membership.voters, damage], [["n1"], []])
         assert.deepStrictEqual(snapshot, before.snapshot)
         assert.isAtLeast(entries?.last ?? 0, 13)
-        const again = yield* effectRaft("last-resort", directory)
+        const again = yield* effectRaft("unsafe-recover", directory)
         assert.include(again.err, "a quorum of voters remains")
       })
   )
@@ -56,7 +56,7 @@ describe("effect-raft last-resort", () => {
       const [name = ""] = filesOf(directory, ".snapshot")
       copyFileSync(join(directory, name), join(directory, name.replace("04-", "20-")))
 
-      const { out } = yield* effectRaft("last-resort", directory)
+      const { out } = yield* effectRaft("unsafe-recover", directory)
 
       assert.match(out, /WARNING: the log of n1 ends at entry 12, but .* includes entry 20/)
       assert.include(out, "Acknowledged commands may be lost")
@@ -66,21 +66,24 @@ describe("effect-raft last-resort", () => {
     Effect.gen(function*() {
       const directory = join(yield* temporary, "n1")
       yield* fill(directory, ["n1", "n2", "n3", "n4", "n5"])
-      const [, token = ""] = /--also (\S+)/.exec((yield* effectRaft("last-resort", directory)).out) ?? []
+      const [, token = ""] = /--also (\S+)/.exec((yield* effectRaft("unsafe-recover", directory)).out) ?? []
       const other = Buffer.from(`${Buffer.from(token, "base64url")}`.replace(`"id":"n1"`, `"id":"n2"`)).toString(
         "base64url"
       )
 
-      const { code, out } = yield* effectRaft("last-resort", directory, "--also", other)
+      const { code, out } = yield* effectRaft("unsafe-recover", directory, "--also", other)
 
       assert.strictEqual(code, 0)
       assert.include(out, "Survivors: n1, n2.")
       assert.include(out, "Members to remove permanently: n3, n4, n5.")
-      assert.include(out, `--also ${other} --carry-out`)
-      assert.include(out, `  effect-raft last-resort DIRECTORY --also ${token} --also ${other}\n`)
-      assert.include((yield* effectRaft("last-resort", directory, "--also", token)).err, "a survivor is listed twice")
+      assert.include(out, `--also ${other} --execute`)
+      assert.include(out, `  effect-raft unsafe-recover DIRECTORY --also ${token} --also ${other}\n`)
       assert.include(
-        (yield* effectRaft("last-resort", directory, "--also", "n2")).err,
+        (yield* effectRaft("unsafe-recover", directory, "--also", token)).err,
+        "a survivor is listed twice"
+      )
+      assert.include(
+        (yield* effectRaft("unsafe-recover", directory, "--also", "n2")).err,
         "--also n2 is not a valid summary"
       )
     }))
@@ -95,7 +98,7 @@ describe("effect-raft last-resort", () => {
         yield* Context.get(running, Storage).open({ cluster: "kv", node: "n1", incarnation: 7 })
 
         // Live clock: the command first waits in case the node is shutting down.
-        const { code, err } = yield* TestClock.withLive(effectRaft("last-resort", directory, "--carry-out"))
+        const { code, err } = yield* TestClock.withLive(effectRaft("unsafe-recover", directory, "--execute"))
 
         assert.strictEqual(code, 2)
         assert.match(err, /^Nothing was changed: \S+n1\S* is in use. Stop the node that is using it first$/)
@@ -108,7 +111,7 @@ describe("effect-raft last-resort", () => {
       yield* fill(directory, three)
       corrupt(directory, filesOf(directory, ".wal")[0] ?? "", "entry 2.")
 
-      const { code, err } = yield* effectRaft("last-resort", directory)
+      const { code, err } = yield* effectRaft("unsafe-recover", directory)
 
       assert.strictEqual(code, 2)
       assert.include(err, "it is corrupt, so it cannot be used for offline disaster recovery")

@@ -38,7 +38,14 @@ describe.runIf(hasBash)("Bash completion", () => {
       }
       assert.deepStrictEqual(after("docto"), ["doctor"])
       const both = ["nightly.backup", "node"]
-      const lines = [["doctor"], ["last-resort"], ["last-resort", "other"], ["backup"], ["backup", "node"], ["restore"]]
+      const lines = [
+        ["doctor"],
+        ["unsafe-recover"],
+        ["unsafe-recover", "other"],
+        ["backup"],
+        ["backup", "node"],
+        ["restore"]
+      ]
       for (const line of [...lines, ["restore", "nightly.backup"], ["status", "--settings"]]) {
         assert.deepStrictEqual(after(...line, "n"), both, line.join(" "))
       }

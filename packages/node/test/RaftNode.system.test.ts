@@ -27,7 +27,7 @@ const users = SqlClient.SqlClient.use((sql) => sql`SELECT name FROM users`)
 const config = RaftConfig.layer(busyMachine)
 
 const nodeOf = (directory: string, env: Record<string, string>) =>
-  RaftNode.layer([Sql.service()], { directory, migrate, endsProcess: false }).pipe(
+  RaftNode.layer([Sql.service()], { directory, migrate, exitOnFatal: false }).pipe(
     Layer.provide([config, ConfigProvider.layer(ConfigProvider.fromEnvRecord(env))])
   )
 

@@ -140,10 +140,19 @@ describe("an operator", () => {
       assert.deepInclude(yield* Effect.flip(call(remote.snapshot)), { _tag: "Unreachable", reason: "Absent" })
     })))
 
+  it.effect.each([{ responseTimeout: 0 }, { patience: 0 }])(
+    "rejects %o",
+    (options) =>
+      TestNodes.seeded(Effect.gen(function*() {
+        const defect = yield* Effect.catchDefect(connect(yield* TestNodes.make(), options), Effect.succeed)
+        assert.include(String(defect), "responseTimeout is 0")
+      }))
+  )
+
   it.effect("gets responses over a network that drops and duplicates messages", () =>
     TestNodes.seeded(Effect.gen(function*() {
       const { leader, nodes } = yield* start()
-      const remote = (yield* connect(nodes, { patience: 30_000 })).node(leader.id)
+      const remote = (yield* connect(nodes, { responseTimeout: 30_000 })).node(leader.id)
       yield* nodes.network.change({ loss: 0.2, duplication: 0.2, delay: [1, 5] })
       for (const id of ["n4", "n5", "n6"]) {
         yield* call(remote.changeMembership({ _tag: "AddLearner", member: TestNodes.member(id) }))
@@ -221,7 +230,7 @@ describe("an operator", () => {
       const index = yield* call(node.snapshot)
       assert.isAbove(index, 0)
       for (const request of [{ open: "snapshot" }, { ask: "status", payload: {} }]) {
-        const response = Replicated.answer(JSON.stringify(request))
+        const response = Replicated.handleRequest(JSON.stringify(request))
         assert.include(yield* call(Effect.provide(response, services)), `"not":"understood"`)
       }
     })))

@@ -95,12 +95,14 @@ describe("upper-case environment names", () => {
     Effect.gen(function*() {
       const env = {
         RAFT_ID: "n1",
-        RAFT_ENDS_PROCESS: "true",
+        RAFT_EXIT_ON_FATAL: "true",
         RAFT_MAX_REQUESTS: "9",
         RAFT_MAX_REQUEST_BYTES: "1 KiB",
         RAFT_electionTimeout: "2 s"
       }
-      assert.deepInclude(yield* EnvConfig.read.pipe(withEnvironment(env)), { id: "n1", endsProcess: true })
+      assert.deepInclude(yield* EnvConfig.read.pipe(withEnvironment(env)), { id: "n1", exitOnFatal: true })
+      const deprecated = withEnvironment({ RAFT_ID: "n1", RAFT_ENDS_PROCESS: "true" })
+      assert.deepInclude(yield* deprecated(EnvConfig.read), { endsProcess: true })
       assert.deepInclude(yield* configIn(env), { maxRequests: 9, maxRequestBytes: 1024, electionTimeout: 2000 })
     }))
 

@@ -42,7 +42,7 @@ const first = shop({ Order: [euros, add] })
 const discounts = shop({ Order: [both, reduced] })
 const ending = { due: (total: number) => total > 50 ? 1000 : Infinity, onDue: () => 0 }
 
-/** A version with a different state, which `earlier` migrates from the sum. */
+/** A version with a different state, which `migrations` migrates from the sum. */
 const inCents = (earlier: (total: number) => { readonly cents: number }) =>
   Replicated.Service()("app/Shop", {
     state: Struct({ cents: Int }),
@@ -53,7 +53,7 @@ const inCents = (earlier: (total: number) => { readonly cents: number }) =>
     {
       Order: ({ cents }: { readonly cents: number }, order: Order) => [{ cents: cents + 100 * order.euros }, undefined]
     },
-    { earlier: [Replicated.earlierState(Int, earlier)] }
+    { migrations: [Replicated.earlierState(Int, earlier)] }
   )
 
 class Stoppable extends Replicated.Service<Stoppable>()("app/Shop", {
@@ -72,7 +72,7 @@ const stoppable = Stoppable.toLayer(
   {
     due: ({ isTimed, total }) => isTimed ? ending.due(total) : Infinity,
     onDue: (state) => ({ ...state, total: 0 }),
-    earlier: [Replicated.migrateFrom(Int, (total) => ({ total, isTimed: true }))]
+    migrations: [Replicated.migrateFrom(Int, (total) => ({ total, isTimed: true }))]
   }
 )
 

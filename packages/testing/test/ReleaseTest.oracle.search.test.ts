@@ -137,7 +137,7 @@ const tally = (...migrations: ReadonlyArray<(count: number) => string>) =>
     state: Text,
     initial: "",
     next: (marks) => `${String(marks)}|`,
-    earlier: migrations.map((migrate) => Replicated.migrateFrom(Int, migrate))
+    migrations: migrations.map((migrate) => Replicated.migrateFrom(Int, migrate))
   })
 
 type Change = readonly [name: string, before: Version, after: Version]

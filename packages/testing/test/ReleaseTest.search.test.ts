@@ -49,7 +49,7 @@ class Second extends Replicated.Service<Second>()("app/Shop", {
         ],
         Return: (state, { cents }) => [{ ...state, cents: state.cents - cents + now() }, undefined]
       },
-      { earlier: [Replicated.earlierState(Int, migrate)] }
+      { migrations: [Replicated.earlierState(Int, migrate)] }
     )
 }
 
@@ -80,7 +80,7 @@ describe("a new version fails", () => {
       ["if it ignores a field", First.by(({ euros }) => euros), /Order \{"euros":0,"discount":1\}/],
       ["if it removes a field", withoutDiscount, /new version stops applying [^]*a field unknown to this version/],
       [
-        "with a different state and no `earlier`",
+        "with a different state and no `migrations`",
         Replicated.Service()("app/Shop", { state: Text, commands: { Order }, queries: {} }).toLayer("", {
           Order: (all: string) => [all, undefined]
         }),
@@ -102,7 +102,7 @@ describe("a new version fails", () => {
         Second.make({ first: 1 }),
         /\{"cents":0,"gifts":1\}[^]*\{"cents":0,"gifts":0\}/
       ],
-      ["if `earlier` loses data", Second.make({ migrate: () => ({ cents: 0, gifts: 0 }) }), /Order \{"euros":1\}/]
+      ["if `migrations` loses data", Second.make({ migrate: () => ({ cents: 0, gifts: 0 }) }), /Order \{"euros":1\}/]
     ] as const
   )("%s", ([, next, expected]) => Effect.map(messageOf(First.layer, next), (found) => assert.match(found, expected)))
 })
@@ -172,7 +172,7 @@ describe("the order of keys", () => {
       Schema.ReadonlyMap(Text, Int),
       new Map(),
       (all, word) => new Map(all).set(word, 1),
-      { earlier: [Replicated.earlierState(Record(Text, Int), (all) => new Map(Object.entries(all)))] }
+      { migrations: [Replicated.earlierState(Record(Text, Int), (all) => new Map(Object.entries(all)))] }
     )
     return Effect.map(messageOf(record, next), (found) => assert.match(found, /\[\["",1\],\["2",1\]\]/))
   })
@@ -182,7 +182,7 @@ describe("the order of keys", () => {
       Schema.HashMap(Text, Int),
       HashMap.empty(),
       (all, word) => HashMap.set(all, word, 1),
-      { earlier: [Replicated.earlierState(Record(Text, Int), (all) => HashMap.fromIterable(Object.entries(all)))] }
+      { migrations: [Replicated.earlierState(Record(Text, Int), (all) => HashMap.fromIterable(Object.entries(all)))] }
     )
     return Effect.map(messageOf(record, next), (found) => assert.strictEqual(found, "passes"))
   })

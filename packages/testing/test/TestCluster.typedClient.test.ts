@@ -25,7 +25,7 @@ const layer = (isStrict: boolean) =>
     Layer.provide(MemoryStorage.layer),
     Layer.provide(MemoryNetwork.layerTransport),
     Layer.provide(MemoryNetwork.layer()),
-    Layer.provide(Layer.succeed(Replicated.RefusesInvalidStates, isStrict))
+    Layer.provide(Layer.succeed(Replicated.RejectInvalidStates, isStrict))
   )
 
 const retryUntilLeader = <A>(effect: Effect.Effect<A, Replicated.RequestError>) =>

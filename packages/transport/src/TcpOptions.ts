@@ -98,6 +98,27 @@ export type Input = Partial<
   Millis.WithDurations<TcpOptions, "handshakeTimeout" | "idleTimeout" | "backoffMin" | "backoffMax">
 >
 
+/**
+ * TLS credentials. Each is PEM or DER, given as a file path or as content.
+ *
+ * @category models
+ * @since 0.6.0
+ */
+export interface Tls extends Omit<Credentials.Options, "authority"> {
+  /** The certificate authorities that this node trusts. Prefer a CA dedicated to this cluster. */
+  readonly ca: string | Uint8Array
+}
+
+/**
+ * The options that the layers accept: `Input`, with `tls.ca`.
+ *
+ * @category models
+ * @since 0.6.0
+ */
+export interface LayerOptions extends Omit<Input, "tls"> {
+  readonly tls?: Tls | Credentials.Options | undefined
+}
+
 const day = 86_400_000
 
 /** The integer options, each with its default, minimum and maximum. */
@@ -178,10 +199,11 @@ export class TcpOptionsError extends Schema.TaggedError<TcpOptionsError>()("TcpO
  * @category constructors
  * @since 0.1.0
  */
-export const make = (given: Input): Effect.Effect<TcpOptions, TcpOptionsError> => {
+export const make = ({ tls, ...given }: LayerOptions): Effect.Effect<TcpOptions, TcpOptionsError> => {
   const options = {
     ...defaults,
     ...given,
+    tls: tls && "ca" in tls ? { ...tls, authority: tls.ca } : tls,
     handshakeTimeout: Millis.of(given.handshakeTimeout ?? defaults.handshakeTimeout),
     idleTimeout: Millis.of(given.idleTimeout ?? defaults.idleTimeout),
     backoffMin: Millis.of(given.backoffMin ?? defaults.backoffMin),

@@ -33,7 +33,7 @@ const plainRoute = HttpRouter.add(
   "/raft",
   Effect.gen(function*() {
     const request = yield* HttpServerRequest.HttpServerRequest
-    return HttpServerResponse.text(yield* Replicated.answer(yield* request.text))
+    return HttpServerResponse.text(yield* Replicated.handleRequest(yield* request.text))
   })
 )
 

@@ -65,7 +65,7 @@ describe("the environment", () => {
         backoffMax: "5 s",
         tls_certificate: "m.pem",
         tls_key: "m.key",
-        tls_authority: "ca.pem",
+        tls_ca: "ca.pem",
         tls_isMutual: "no"
       })(EnvConfig.read())
       const expected: Required<TcpOptions.TcpOptions> = {
@@ -99,6 +99,27 @@ describe("the environment", () => {
       assert.deepStrictEqual(tls, { certificate: "", key: "m.key", authority: "", isMutual: true })
     }))
 
+  it.effect.each(["tls_ca", "TLS_CA", "tls_authority", "TLS_AUTHORITY"])(
+    "reads the CA from %s",
+    (name) =>
+      Effect.gen(function*() {
+        assert.strictEqual((yield* EnvConfig.read()).tls?.authority, "nowhere.pem")
+        const { message } = yield* Effect.flip(Effect.provide(Effect.void, TcpTransport.layerConfig))
+        assert.include(message, `RAFT_TCP_${name} is invalid: ENOENT`)
+      }).pipe(
+        withEnvironment({ tls_certificate: import.meta.filename, tls_key: import.meta.filename, [name]: "nowhere.pem" })
+      )
+  )
+
+  it.effect.each([{ ca: "ca.pem" }, { authority: "ca.pem" }])(
+    "takes the CA as the option %o",
+    (ca) =>
+      Effect.gen(function*() {
+        const { tls } = yield* TcpOptions.make({ tls: { certificate: "m.pem", key: "m.key", ...ca } })
+        assert.strictEqual(tls?.authority, "ca.pem")
+      })
+  )
+
   const invalid: ReadonlyArray<Record<string, string>> = [
     { secret: "short" },
     { isSecretOptional: "true" },
@@ -127,7 +148,7 @@ describe("the environment", () => {
           Effect.map(({ message }) => message)
         )
       const others = ["listen", "secret", "otherSecret", "clientSecret", "isSecretOptional"]
-      const files = ["tls_certificate", "tls_key", "tls_authority"]
+      const files = ["tls_certificate", "tls_key", "tls_ca"]
       for (const option of [...others, ...files, ...TcpOptions.limits]) {
         const name = `RAFT_TCP_${option}`
         for (const value of ["", "  ", `""`, "''", `" "`]) {

@@ -40,7 +40,7 @@ const startNode = Effect.fnUntraced(function*(options: Options, raft?: Partial<R
 })
 
 const operatorAt = (address: string, options: Options = {}, cluster?: string) =>
-  Operator.connect({ members: [{ address }], cluster, patience: 500 }).pipe(
+  Operator.connect({ members: [{ address }], cluster, responseTimeout: 500 }).pipe(
     Effect.provide(TcpTransport.layerClient(options)),
     Effect.map((operator) => operator.node(address))
   )

@@ -23,8 +23,8 @@ export interface Options extends Pick<Raft.Options, "cluster" | "attributes" | "
   readonly listen?: string | undefined
   /** Allows listening beyond loopback without a secret or mutual TLS (`RAFT_ALLOWS_INSECURE`). Default: `false`. */
   readonly allowsInsecure?: boolean | undefined
-  /** Exits the process on a fatal error (`RAFT_ENDS_PROCESS`); see `Raft.Options`. Default: `true`. */
-  readonly endsProcess?: boolean | undefined
+  /** Exits the process on a fatal error (`RAFT_EXIT_ON_FATAL`); see `Raft.Options`. Default: `true`. */
+  readonly exitOnFatal?: boolean | undefined
 }
 
 const settings = {
@@ -70,7 +70,7 @@ export const read = Effect.fnUntraced(function*(options: Options) {
     cluster: given.cluster ?? options.cluster,
     attributes: { ...options.attributes, ...given.attributes },
     allowsRemoteChanges: given.allowsRemoteChanges ?? options.allowsRemoteChanges,
-    endsProcess: given.endsProcess ?? options.endsProcess ?? true
+    exitOnFatal: given.exitOnFatal ?? given.endsProcess ?? options.exitOnFatal ?? true
   }
   return { address: self?.address ?? tcp.listen, directory, node, peers, transport }
 })

@@ -23,7 +23,7 @@ const Identity = Schema.fromJsonString(Schema.Struct({
 }))
 
 const statusAt = (address: string, cluster: string | undefined) =>
-  Operator.connect({ members: [{ address }], cluster, patience: 2000 }).pipe(
+  Operator.connect({ members: [{ address }], cluster, responseTimeout: 2000 }).pipe(
     Effect.flatMap((operator) => operator.node(address).status),
     Effect.map((status) => ({ ...status, address })),
     Effect.scoped,

@@ -21,12 +21,18 @@ const numbers = Record.map(
   (initial, field) => Config.map(optionalSetting(field, kindOf(field)), (value = initial) => value)
 )
 
+/** The name of the CA setting: the deprecated `tls_authority` if only that is set. */
+const caName = Config.map(
+  Config.all([optionalSetting("tls_ca", Environment.text), optionalSetting("tls_authority", Environment.text)]),
+  ([ca, authority]) => ca === undefined && authority !== undefined ? "tls_authority" : "tls_ca"
+)
+
 /** TLS is off if no file is set. If only some are set, loading the credentials fails later. */
 const tls = Config.map(
   Config.all({
     certificate: optionalSetting("tls_certificate", Environment.text),
     key: optionalSetting("tls_key", Environment.text),
-    authority: optionalSetting("tls_authority", Environment.text),
+    authority: Config.flatMap(caName, (name) => optionalSetting(name, Environment.text)),
     isMutual: optionalSetting("tls_isMutual", Environment.boolean)
   }),
   ({ authority = "", certificate = "", isMutual = true, key = "" }) =>
@@ -50,7 +56,7 @@ const settings = {
   ...numbers
 }
 
-const names = [...Object.keys(settings), "tls_certificate", "tls_key", "tls_authority", "tls_isMutual"]
+const names = [...Object.keys(settings), "tls_certificate", "tls_key", "tls_ca", "tls_isMutual"]
 
 /**
  * Warns of quotes or whitespace around a secret. Some env file loaders leave these in, and secrets are used verbatim.
@@ -65,7 +71,7 @@ const warn = (field: string, secret: Redacted.Redacted<string> | undefined) =>
 /** Reads the options from the settings under `RAFT_TCP`. `listen` is the default address. */
 export const read = Effect.fnUntraced(
   function*(listen: string = defaults.listen): Effect.fn.Return<TcpOptions, Config.ConfigError> {
-    yield* Environment.check(["RAFT", "TCP"], names)
+    yield* Environment.check(["RAFT", "TCP"], [...new Set([...names, yield* caName])])
     const found = yield* Config.all({ ...settings, tls })
     yield* warn("secret", found.secret)
     yield* warn("otherSecret", found.otherSecret)
@@ -82,10 +88,10 @@ export const failWithSettingName = (
   { expected, field, value }: TcpOptionsError,
   secret = "secret"
 ): Effect.Effect<never, TcpOptionsError | Config.ConfigError> => {
-  const [, file, problem] = field === "tls" ? /^(certificate|key|authority): (.*)$/s.exec(String(value)) ?? [] : []
+  const [, file, problem] = field === "tls" ? /^(certificate|key|ca): (.*)$/s.exec(String(value)) ?? [] : []
   const name = file === undefined ? field === "secret" ? secret : field : `tls_${file}`
   return Effect.flatMap(
-    Environment.spellingOf(`RAFT_TCP_${name}`),
+    Config.flatMap(caName, (ca) => Environment.spellingOf(`RAFT_TCP_${file === "ca" ? ca : name}`)),
     (setting) => new TcpOptionsError({ field, value: problem ?? value, expected, setting })
   )
 }

@@ -45,7 +45,8 @@ export const parameters = {
     Flag.withDescription("Node to read from over the network (default: a follower)"),
     Flag.optional
   ),
-  ask: Flag.String("ask").pipe(
+  ask: Flag.String("ask").pipe(Flag.withHidden, Flag.optional),
+  snapshotUrl: Flag.String("snapshot-url").pipe(
     Flag.withMetavar("URL"),
     Flag.withDescription(
       "Trigger a snapshot first with a POST to this URL, which must return {\"index\":…}. The directory backup then "
@@ -63,8 +64,9 @@ export const parameters = {
 export const command = Command.make(
   "backup",
   parameters,
-  ({ allowsDiverged, ask, directory, file, from, keep, skipsCompare, ...connection }) => {
-    const options = { ask, from, connection }
+  ({ allowsDiverged, ask, directory, file, from, keep, skipsCompare, snapshotUrl, ...connection }) => {
+    const url = Option.firstSomeOf([snapshotUrl, ask])
+    const options = { url, from, connection }
     const kept = Option.getOrUndefined(keep)
     if (Option.isNone(file) && allowsDiverged) return usageError("--allow-diverged requires a data directory")
     if (Option.isNone(file)) return fromCluster(options, { pattern: directory, keep: kept, skipsCompare })
@@ -73,7 +75,7 @@ export const command = Command.make(
       `Omit either ${directory} (to back up over the network) or --from, --nodes, --cluster and --settings`
     return network
       ? usageError(conflict)
-      : fromDirectory(directory, ask, { pattern: file.value, keep: kept, skipsCompare }, allowsDiverged)
+      : fromDirectory(directory, url, { pattern: file.value, keep: kept, skipsCompare }, allowsDiverged)
   }
 ).pipe(
   Command.withShortDescription("Back up a running cluster or a node's data directory"),
@@ -98,7 +100,7 @@ export const command = Command.make(
 )
 
 interface NetworkOptions {
-  readonly ask: Option.Option<string>
+  readonly url: Option.Option<string>
   readonly from: Option.Option<string>
   readonly connection: Connect.Flags
 }
@@ -107,9 +109,9 @@ const usageError = (message: string) => new Failure({ code: 2, sentence: message
 
 /** Backs up a running cluster over the network. */
 const fromCluster = Effect.fnUntraced(
-  function*({ connection, ask, from }: NetworkOptions, target: BackupTarget.Target) {
-    if (Option.isSome(ask)) {
-      return yield* usageError("--ask requires a data directory. A network backup triggers its own snapshot")
+  function*({ connection, from, url }: NetworkOptions, target: BackupTarget.Target) {
+    if (Option.isSome(url)) {
+      return yield* usageError("--snapshot-url requires a data directory. A network backup triggers its own snapshot")
     }
     if (yield* BackupTarget.isDirectory(target.pattern)) {
       return yield* usageError(
@@ -144,8 +146,8 @@ export const fromDirectory = Effect.fnUntraced(function*(
 const hints: { readonly [Reason in Backup.BackupError["reason"]]?: string } = {
   NoSnapshot:
     "Take one with `effect-raft snapshot ID`. A restarted node has no commit index until there is a leader. After "
-    + "permanent quorum loss, run `effect-raft last-resort` first",
-  TooOld: "Check that --ask points to the node that owns this directory",
+    + "permanent quorum loss, run `effect-raft unsafe-recover` first",
+  TooOld: "Check that --snapshot-url points to the node that owns this directory",
   Damaged: "Back up another node, or pass --allow-diverged if this is the state to keep",
   NoState: "The node is a witness. Back up another node"
 }
@@ -171,7 +173,7 @@ const requestSnapshot = Effect.fnUntraced(function*(url: string) {
   // The response must contain the snapshot's index. Otherwise the backup could miss acknowledged commands.
   if (parsed !== undefined) return parsed.index
   const message = `Nothing was backed up: ${url} did not take a snapshot. It returned ${status}: ${body}\n`
-    + "If the cluster has no leader, run `effect-raft snapshot ID` first and omit --ask"
+    + "If the cluster has no leader, run `effect-raft snapshot ID` first and omit --snapshot-url"
   return yield* new Failure({ code: 2, sentence: message })
 })
 

@@ -41,7 +41,8 @@ export const flags = {
     Flag.withDescription("Restore only this member, on its own machine"),
     Flag.optional
   ),
-  restoration: Flag.Int("restoration").pipe(
+  restoration: Flag.Int("restoration").pipe(Flag.withHidden, Flag.optional),
+  restoreId: Flag.Int("restore-id").pipe(
     Flag.withMetavar("NUMBER"),
     Flag.withDescription("Restore ID printed by the first --only run. Pass it for every further member"),
     Flag.optional
@@ -66,10 +67,11 @@ type Options = Command.Command.Config.Infer<typeof flags> & { readonly skipDatab
 export const run = Effect.fnUntraced(function*({ directory, dryRun, file, ...rest }: Options) {
   const members = yield* Effect.fromResult(MemberList.parse(rest.members)).pipe(Effect.mapError(usageError))
   const only = Option.getOrUndefined(rest.only)
-  if (Option.isSome(rest.restoration) && only === undefined) {
-    return yield* usageError("--restoration requires --only")
+  const restoreId = Option.firstSomeOf([rest.restoreId, rest.restoration])
+  if (Option.isSome(restoreId) && only === undefined) {
+    return yield* usageError("--restore-id requires --only")
   }
-  const restoration = Option.getOrUndefined(rest.restoration) ?? (yield* Random.nextIntBetween(1, 1_000_000_000))
+  const restoration = Option.getOrUndefined(restoreId) ?? (yield* Random.nextIntBetween(1, 1_000_000_000))
   const cluster: Restoration.Cluster = { name: rest.cluster, members, restoration }
 
   const backup = yield* Backup.open(file)
@@ -96,7 +98,7 @@ export const run = Effect.fnUntraced(function*({ directory, dryRun, file, ...res
   }
   yield* Output.say(print(backup.description, cluster, targets, dryRun))
   yield* Output.say(dryRun ? "Nothing was changed." : printNext(cluster, rest.storage))
-  const isFirst = only !== undefined && Option.isNone(rest.restoration)
+  const isFirst = only !== undefined && Option.isNone(restoreId)
   if (isFirst && !dryRun) {
     yield* Output.say(printRemainingCommands({ ...rest, file, directory }, cluster, only))
   }
@@ -169,7 +171,7 @@ const printRemainingCommands = (
   const shared = ["--cluster", name, "--members", MemberList.format(members), "--storage", storage]
   if (skipDatabaseCheck === true) shared.push("--skip-database-check")
   const commands = members.filter(({ id }) => id !== restoredId).map(({ id }) =>
-    commandLine("effect-raft", "restore", file, directory, ...shared, "--only", id, "--restoration", `${restoration}`)
+    commandLine("effect-raft", "restore", file, directory, ...shared, "--only", id, "--restore-id", `${restoration}`)
   )
   return [
     "Run these on the other members' machines, with the same backup:",

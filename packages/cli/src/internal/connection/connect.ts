@@ -117,7 +117,7 @@ export const statusAt = (
   id: LogPosition.NodeId,
   address: string
 ): Effect.Effect<RaftStatus, Unreachable | TransportError> =>
-  Operator.connect({ members: [{ id, address }], cluster: name, patience: probeTimeout }).pipe(
+  Operator.connect({ members: [{ id, address }], cluster: name, responseTimeout: probeTimeout }).pipe(
     Effect.flatMap((operator) => operator.node(id).status),
     Effect.scoped,
     Effect.provide(transport)

@@ -8,7 +8,7 @@ import type { Cluster } from "./connect.ts"
 
 const hints: { readonly [Reason in Unreachable["reason"]]?: string } = {
   Secret: "Set RAFT_TCP_clientSecret to the nodes' value, or RAFT_TCP_secret if they have no client secret",
-  Certificate: "Check RAFT_TCP_tls_certificate, RAFT_TCP_tls_key and RAFT_TCP_tls_authority",
+  Certificate: "Check RAFT_TCP_tls_certificate, RAFT_TCP_tls_key and RAFT_TCP_tls_ca",
   Version: "Upgrade the node or this CLI, whichever is older",
   Cluster: "Set the cluster name with --cluster",
   Name: "Specify the node ID, as in --nodes n1=HOST:PORT"

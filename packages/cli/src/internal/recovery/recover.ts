@@ -116,7 +116,7 @@ export const command = Command.make(
   Command.withDescription(
     "Disaster recovery after permanent quorum loss. Prints the new leader and the possible data loss, and prompts for "
       + "confirmation. Make sure that all survivors are reachable and that the lost nodes cannot rejoin. "
-      + `If the survivors are stopped, use \`effect-raft last-resort\`. ${HelpText.exitCodes}`
+      + `If the survivors are stopped, use \`effect-raft unsafe-recover\`. ${HelpText.exitCodes}`
   ),
   Command.withExamples([
     { command: "effect-raft recover --dry-run", description: "Print the plan" },

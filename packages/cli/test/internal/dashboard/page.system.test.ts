@@ -122,7 +122,7 @@ describe("the timeline", () => {
   })
 })
 
-describe("effect-raft page", () => {
+describe("effect-raft dashboard", () => {
   const content = (report: StatusReport): Page.Content => ({
     report,
     history: {
@@ -184,7 +184,7 @@ describe("effect-raft page", () => {
     RunningCluster.seeded(Effect.gen(function*() {
       const cluster = yield* RunningCluster.make()
       const [port = 0] = yield* freePorts(1)
-      yield* cluster.fork(["page", "--port", `${port}`])
+      yield* cluster.fork(["dashboard", "--port", `${port}`])
       const lines = yield* TestNodes.until(
         Effect.map(TestConsole.logLines, (all) => Option.liftPredicate(all, (all) => all.length > 0))
       )
@@ -192,7 +192,7 @@ describe("effect-raft page", () => {
       const page = yield* Effect.promise(async () => (await fetch(`http://127.0.0.1:${port}`)).text())
       assert.include(page, "Healthy")
 
-      const { code, err } = yield* cluster.effectRaft("page", "--port", `${port}`)
+      const { code, err } = yield* cluster.effectRaft("dashboard", "--port", `${port}`)
       assert.deepStrictEqual([code, err], [2, `127.0.0.1:${port} is in use. Choose another --port`])
     })))
 })

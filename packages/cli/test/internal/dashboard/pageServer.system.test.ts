@@ -1,4 +1,4 @@
-/** The errors of `effect-raft page` when it cannot listen. */
+/** The errors of `effect-raft dashboard` when it cannot listen. */
 import { assert, it, vi } from "@effect/vitest"
 import { Effect } from "effect"
 import { Server } from "node:net"
@@ -22,14 +22,14 @@ it.effect.each([
   RunningCluster.seeded(Effect.gen(function*() {
     const { effectRaft } = yield* RunningCluster.make()
     yield* failListen(cause)
-    const { code, err } = yield* effectRaft("page", "--port", "9200")
+    const { code, err } = yield* effectRaft("dashboard", "--port", "9200")
     assert.deepStrictEqual([code, err], [2, message])
   })))
 
 it.effect("page rejects a port that is out of range", () =>
   RunningCluster.seeded(Effect.gen(function*() {
     const { effectRaft } = yield* RunningCluster.make()
-    const { code, err } = yield* effectRaft("page", "--port", "65536")
+    const { code, err } = yield* effectRaft("dashboard", "--port", "65536")
     assert.strictEqual(code, 2, err)
     assert.include(err, "65535")
   })))

@@ -66,8 +66,8 @@ export interface ClientOptions<Time extends Duration.Input = number, Node extend
  */
 export interface HttpClientOptions<Time extends Duration.Input = number> extends RequestOptions<Time> {
   /**
-   * The URL of each member's client route (`ClientRoute`, or a route that calls `answer`). One URL is enough if the
-   * members are behind a proxy.
+   * The URL of each member's client route (`ClientRoute`, or a route that calls `handleRequest`). One URL is enough if
+   * the members are behind a proxy.
    */
   readonly urls: ReadonlyArray<string>
   /**
@@ -149,7 +149,7 @@ export const clientHttp = <const S extends Services>(
   )
 
 /**
- * Options for `answer`.
+ * Options for `handleRequest`.
  *
  * @category models
  * @since 0.1.0
@@ -183,9 +183,9 @@ const requestContextOf = (services: RequestServer["services"], { allows }: Answe
  * on behalf of your users (CSRF).
  *
  * @category combinators
- * @since 0.1.0
+ * @since 0.6.0
  */
-export const answer = (request: string, options: AnswerOptions = {}): Effect.Effect<string, never, Raft> =>
+export const handleRequest = (request: string, options: AnswerOptions = {}): Effect.Effect<string, never, Raft> =>
   Effect.flatMap(Raft, (raft) => {
     const server = NodeAccess.server.find(raft)
     if (server === undefined) return Effect.die(new Error("this node runs no typed service"))

@@ -35,6 +35,8 @@ const settings = {
   cluster: optional("cluster", Environment.text),
   members: optional("members", members),
   attributes: optional("attributes", attributes),
+  exitOnFatal: optional("exitOnFatal", Environment.boolean),
+  /** The deprecated name of `exitOnFatal`. */
   endsProcess: optional("endsProcess", Environment.boolean),
   allowsRemoteChanges: optional("allowsRemoteChanges", Environment.boolean)
 }

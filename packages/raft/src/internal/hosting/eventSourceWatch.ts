@@ -12,7 +12,7 @@ import { wait } from "../remote/client/http/longPoll.ts"
 import * as ClientMessages from "../remote/protocol/clientMessages.ts"
 import * as LosslessCodec from "../service/codec/losslessCodec.ts"
 import * as Registry from "../service/registry.ts"
-import { answer } from "./clientLayers.ts"
+import { handleRequest } from "./clientLayers.ts"
 
 /** The result of one long poll on a watched query. */
 export type PlainNews =
@@ -55,7 +55,7 @@ export const make = (service: object, tag: string, fields: Fields): Effect.Effec
     const payload = yield* Schema.encodeEffect(LosslessCodec.toSchema(query.payload))(decoded)
     return (last) =>
       Effect.map(
-        answer(JSON.stringify({ see: [id, tag, payload], unlike: last, seen: 0, wait, speaks: 2 })),
+        handleRequest(JSON.stringify({ see: [id, tag, payload], unlike: last, seen: 0, wait, speaks: 2 })),
         parseUpdate
       )
   })

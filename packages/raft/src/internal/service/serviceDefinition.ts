@@ -14,7 +14,7 @@ import type { MembershipError } from "../../RaftError.ts"
 import type * as StateMachine from "../../StateMachine.ts"
 import type { Storage, StorageError } from "../../Storage.ts"
 import type { Transport, TransportError } from "../../Transport.ts"
-import type { Place } from "../commands/changes/changeBuffer.ts"
+import type { Cursor } from "../commands/changes/changeBuffer.ts"
 import type { RequestError } from "../driver/requests/requestErrors.ts"
 
 type Codec = Schema.Codec<unknown, unknown>
@@ -292,7 +292,7 @@ export interface EarlierState<out State> {
  *
  * ```ts
  * Counter.toLayer({ total: 0, count: 0 }, handlers, {
- *   earlier: [Replicated.migrateFrom(Schema.Int, (total) => ({ total, count: 0 }))]
+ *   migrations: [Replicated.migrateFrom(Schema.Int, (total) => ({ total, count: 0 }))]
  * })
  * ```
  *
@@ -329,6 +329,8 @@ export interface LayerOptions<State> {
   /** Returns the state as of `now`. No command or query after the `due` time observes the previous state. */
   readonly onDue?: ((state: State, now: number) => State) | undefined
   /** Migrations from every older state schema, oldest first. Append one in each version that changes the schema. */
+  readonly migrations?: ReadonlyArray<EarlierState<State>> | undefined
+  /** @deprecated Use `migrations`. */
   readonly earlier?: ReadonlyArray<EarlierState<State>> | undefined
 }
 
@@ -417,9 +419,9 @@ export type Change<D extends Definition> =
       readonly tag: T
       readonly payload: PayloadOf<D["commands"][T]>
       readonly reply: ReplyOf<D["commands"][T]>
-      readonly at: Place
+      readonly at: Cursor
       readonly now: number
     }
   }[keyof D["commands"]]
-  | { readonly _tag: "Due"; readonly at: Place; readonly now: number }
-  | { readonly _tag: "Missed"; readonly at: Place }
+  | { readonly _tag: "Due"; readonly at: Cursor; readonly now: number }
+  | { readonly _tag: "Missed"; readonly at: Cursor }

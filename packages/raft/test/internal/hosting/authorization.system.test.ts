@@ -48,7 +48,7 @@ const writeSecrets = Effect.gen(function*() {
 })
 
 const send = (allows: Replicated.Allowed | undefined) => (request: object) =>
-  Replicated.answer(JSON.stringify(request), { allows })
+  Replicated.handleRequest(JSON.stringify(request), { allows })
 
 const queryOf = (service: string, tag: string, payload: unknown = {}) => ({
   see: [service, tag, payload],

@@ -128,7 +128,7 @@ describe("a disk that fails while its node is closing", () => {
 describe("the process of a node", () => {
   const codes: Array<unknown> = []
   /** Starts a single node on a disk that fails after bootstrap, proposes a command, and closes the node. */
-  const run = (endsProcess: boolean | undefined, isBroken: boolean) =>
+  const run = (given: Partial<Raft.Options>, isBroken: boolean) =>
     seeded(Effect.gen(function*() {
       codes.length = 0
       const exit = vi.spyOn(process, "exit").mockImplementation((code) => {
@@ -151,7 +151,7 @@ describe("the process of a node", () => {
         })
       )
       const network = Layer.provide(MemoryNetwork.layerTransport, MemoryNetwork.layer())
-      const options = { id: "n1", bootstrap: { members: [TestNodes.member("n1")] }, endsProcess }
+      const options = { id: "n1", bootstrap: { members: [TestNodes.member("n1")] }, ...given }
       yield* Effect.scoped(Effect.gen(function*() {
         const services = yield* Layer.build(Layer.provide(Raft.layer(options), [disk, machine, network]))
         const { propose } = Context.get(services, Raft.Raft)
@@ -162,10 +162,12 @@ describe("the process of a node", () => {
       return codes
     }))
 
-  it.effect("exits only if `endsProcess` is set and the node stopped on a fatal error", () =>
+  it.effect("exits only if `exitOnFatal` is set and the node stopped on a fatal error", () =>
     Effect.gen(function*() {
-      assert.deepStrictEqual([...(yield* run(true, true))], [1])
-      assert.deepStrictEqual([...(yield* run(true, false))], [])
-      assert.deepStrictEqual([...(yield* run(undefined, true))], [])
+      assert.deepStrictEqual([...(yield* run({ exitOnFatal: true }, true))], [1])
+      assert.deepStrictEqual([...(yield* run({ exitOnFatal: true }, false))], [])
+      assert.deepStrictEqual([...(yield* run({}, true))], [])
+      assert.deepStrictEqual([...(yield* run({ endsProcess: true }, true))], [1])
+      assert.deepStrictEqual([...(yield* run({ endsProcess: true, exitOnFatal: false }, true))], [])
     }))
 })

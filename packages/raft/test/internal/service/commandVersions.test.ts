@@ -261,7 +261,7 @@ describe("the previous handler", () => {
       const uses: Array<unknown> = []
       const request = { do: [["app/Shop", "Charge", { euros: 4 }]], key: "0102030405060708", first: 1, wait: 100 }
       const allows = ({ name, payload }: Replicated.Use) => (uses.push(name, payload), false)
-      const answer = yield* Effect.provide(Replicated.answer(JSON.stringify(request), { allows }), on("n1"))
+      const answer = yield* Effect.provide(Replicated.handleRequest(JSON.stringify(request), { allows }), on("n1"))
       assert.include(answer, "may not use app/Shop.Charge\"")
       assert.deepStrictEqual(uses, ["app/Shop.Charge", { cents: 400 }])
     })))

@@ -80,7 +80,7 @@ describe("a service that is added to a cluster", () => {
       const two = yield* start("n2", both)
       assert.strictEqual(yield* vote(two, 1), 6)
       const request = { do: [["app/Likes", "Add", { amount: 1 }]], key: "0123456789abcdef", first: 1, wait: 5000 }
-      const received = yield* settle(Effect.provide(Replicated.answer(JSON.stringify(request)), one))
+      const received = yield* settle(Effect.provide(Replicated.handleRequest(JSON.stringify(request)), one))
       assert.deepInclude(JSON.parse(received), { not: "now", pause: 1000 })
       const startedAt = yield* Clock.currentTimeMillis
       const { message } = yield* Effect.flip(like(one, 1))
@@ -138,7 +138,7 @@ describe("a service that is added to a cluster", () => {
     return seeded(Effect.gen(function*() {
       const { rafts, start } = yield* TypedCluster.make()
       const earlier = [Replicated.migrateFrom(Schema.Int, () => empty)]
-      const migrated = Votes.toLayer(empty, functions(60_000), { ...expiry, earlier })
+      const migrated = Votes.toLayer(empty, functions(60_000), { ...expiry, migrations: earlier })
       for (const id of ids) yield* start(id, (options) => Replicated.node([migrated, Likes.layer], options))
       yield* TestClock.adjust("5 seconds")
       for (const raft of rafts()) yield* settle(raft.snapshot)
@@ -343,7 +343,7 @@ describe("a remote client", () => {
       if (one === undefined) return assert.fail("the node is not running")
       yield* like(one, 5)
       const calls = [["app/Votes", "Add", { amount: 1 }], ["app/Likes", "Add", { amount: 2 }]]
-      const send = (request: object) => settle(Effect.provide(Replicated.answer(JSON.stringify(request)), one))
+      const send = (request: object) => settle(Effect.provide(Replicated.handleRequest(JSON.stringify(request)), one))
       const done = yield* send({ do: calls, key: "0123456789abcdef", first: 1, wait: 5000 })
       assert.deepStrictEqual(JSON.parse(done).outcomes, [{ ok: 1 }, { ok: 7 }])
       const seen = yield* send({ see: ["app/Likes", "Total", {}], seen: 0, wait: 5000 })

@@ -87,7 +87,7 @@ describe("a command", () => {
   it.effect("fails if it returns a state that fails a check, in services that opt in", () =>
     Effect.gen(function*() {
       const { apply, machine } = yield* make
-      const [, reply] = yield* Effect.provideService(apply(add(7), add(0.5)), Replicated.RefusesInvalidStates, true)
+      const [, reply] = yield* Effect.provideService(apply(add(7), add(0.5)), Replicated.RejectInvalidStates, true)
       assert.instanceOf(reply, CommandFailed)
       assert.strictEqual(yield* machine.read(total, 2), 7)
     }))

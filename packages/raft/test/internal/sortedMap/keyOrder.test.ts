@@ -55,5 +55,5 @@ it.effect.each<KeySchema>([Schema.Tuple([Schema.Int]), Schema.Array(Schema.Int)]
       const cluster = yield* TypedCluster.make({}, ["n1"])
       const node = yield* cluster.start("n1", Keys.toLayer(invalid(), { Rebuild: () => [invalid(), "done"] }))
       assert.strictEqual(yield* Effect.delay(Context.get(node, Keys).Rebuild({}), "2 seconds"), "done")
-    }).pipe(Effect.provideService(Replicated.RefusesInvalidStates, true), Effect.provide(virtualTime), Effect.scoped)
+    }).pipe(Effect.provideService(Replicated.RejectInvalidStates, true), Effect.provide(virtualTime), Effect.scoped)
 )

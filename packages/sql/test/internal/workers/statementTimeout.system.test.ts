@@ -78,7 +78,7 @@ it.live(
       assert.strictEqual(error.reason._tag, "ConnectionError")
       assert.include(error.message, "still applying entry")
       const transport = yield* Layer.build(Layer.provide(MemoryNetwork.layerTransport, network))
-      const operator = yield* Effect.provideContext(Operator.connect({ members, patience: 20_000 }), transport)
+      const operator = yield* Effect.provideContext(Operator.connect({ members, responseTimeout: 20_000 }), transport)
       yield* operator.node("n1").skipEntry!(Number(/entry (\d+)/.exec(error.message)?.[1]))
       yield* Effect.repeat(raft.status, {
         until: ({ alarms = [] }) => alarms.length === 0,

@@ -33,7 +33,7 @@ const poison = Effect.fnUntraced(function*(nodes: ReadonlyArray<Node>, sql: stri
 
 const connect = Effect.fnUntraced(function*({ members, network }: Effect.Success<ReturnType<typeof cluster>>) {
   const transport = yield* Layer.build(Layer.provide(MemoryNetwork.layerTransport, network))
-  return yield* Effect.provideContext(Operator.connect({ members, patience: 20_000 }), transport)
+  return yield* Effect.provideContext(Operator.connect({ members, responseTimeout: 20_000 }), transport)
 })
 
 it.live(

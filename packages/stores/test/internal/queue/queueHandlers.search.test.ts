@@ -69,7 +69,7 @@ it.effect("a worker takes an element over HTTP although `allows` forbids EnableR
     vi.stubGlobal(
       "fetch",
       async (_: unknown, { body }: { readonly body: string }) =>
-        new Response(await run(Replicated.answer(body, { allows })))
+        new Response(await run(Replicated.handleRequest(body, { allows })))
     )
     const client = yield* Layer.build(Replicated.clientHttp([Queues], { urls: ["http://n1.invalid/"] }))
     assert.strictEqual((yield* take(Context.get(client, Queues), 1)).id, "only")

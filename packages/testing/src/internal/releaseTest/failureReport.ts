@@ -31,7 +31,7 @@ const causes = {
   Upgraded: [
     "a node that always ran the new version has the state",
     "and a node upgraded at that point has",
-    "The initial state, `due` and `onDue` must keep their behaviour, and `earlier` must produce the same state as " +
+    "The initial state, `due` and `onDue` must keep their behaviour, and `migrations` must produce the same state as " +
     "the handlers."
   ],
   Replied: ["the new version replies with", "and the deployed version with", "A reply may only gain fields."],

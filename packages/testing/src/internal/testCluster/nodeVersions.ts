@@ -10,8 +10,10 @@ import * as Random from "effect/Random"
 /** One version of a service's nodes and clients. */
 export interface Release<Self> {
   readonly layer: (options: Raft.Options) => Layer.Layer<Self | Raft.Raft, unknown, Storage | Transport>
-  /** Replaces `Replicated.answer`, for nodes built on another version of effect-raft. */
-  readonly answer?: typeof Replicated.answer
+  /** Replaces `Replicated.handleRequest`, for nodes built on another version of effect-raft. */
+  readonly handleRequest?: typeof Replicated.handleRequest
+  /** @deprecated Use `handleRequest`. */
+  readonly answer?: typeof Replicated.handleRequest
   /** Creates remote clients. Default: `Replicated.client` with the service under test. */
   readonly client?: (options: Replicated.ClientOptions) => Layer.Layer<Self, TransportError, Transport>
   /** Creates HTTP clients. Default: `Replicated.clientHttp` with the service under test. */
@@ -34,8 +36,9 @@ export class NodeVersions<Self> {
     return version.layer(options)
   }
 
-  answerOf(id: string): typeof Replicated.answer {
-    return this.all[this.indexes.get(id) ?? 0]?.answer ?? Replicated.answer
+  answerOf(id: string): typeof Replicated.handleRequest {
+    const release = this.all[this.indexes.get(id) ?? 0]
+    return release?.handleRequest ?? release?.answer ?? Replicated.handleRequest
   }
 
   /** Returns the version of the client with this index. Versions are assigned round-robin. */

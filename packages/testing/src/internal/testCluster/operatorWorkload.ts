@@ -21,7 +21,7 @@ export const run = Effect.fnUntraced(
     const { cluster, ids, network } = simulated
     const members = ids.map((id) => ({ id, address: id }))
     const timeout = timeouts[yield* Random.nextIntBetween(0, 1)]
-    const operator = yield* Operator.connect({ cluster, members, patience: timeout, requestTimeout: 8000 }).pipe(
+    const operator = yield* Operator.connect({ cluster, members, responseTimeout: timeout, requestTimeout: 8000 }).pipe(
       Effect.provideService(Transport, Transport.of({ join: network.join }))
     )
     const update = Effect.gen(function*() {

@@ -31,7 +31,7 @@ export interface Options {
   /** This node's certificate and its intermediates. */
   readonly certificate: string | Uint8Array
   readonly key: string | Redacted.Redacted<Uint8Array>
-  /** The certificate authorities that this node trusts. Prefer a CA dedicated to this cluster. */
+  /** @deprecated Pass `ca` instead; see `TcpOptions.Tls`. */
   readonly authority: string | Uint8Array
   /**
    * Whether the dialling node must also present a certificate (mutual TLS). With `false`, also set a `secret`, or
@@ -136,7 +136,7 @@ export const load = (options: Options, before?: Current): Result.Result<Current,
     const sources = {
       certificate: attempt("certificate", () => read(options.certificate)),
       key: attempt("key", () => read(options.key)),
-      authority: attempt("authority", () => read(options.authority))
+      authority: attempt("ca", () => read(options.authority))
     }
     if (before?.sources !== undefined && isSame(sources, before.sources)) return Result.succeed(before)
     const material = prepare(sources)
@@ -154,8 +154,8 @@ const prepare = (sources: Sources): Current["material"] => {
   const own = chain.find((certificate) => certificate.checkPrivateKey(key))
   if (own === undefined) throw new Error("the key belongs to another certificate")
   // Keep only CA certificates, because `allowPartialTrustChain` makes OpenSSL trust every certificate in the list.
-  const authorities = attempt("authority", () => certificatesIn(sources.authority)).filter(({ ca }) => ca)
-  if (authorities.length === 0) throw new Error("authority: it contains no CA certificate")
+  const authorities = attempt("ca", () => certificatesIn(sources.authority)).filter(({ ca }) => ca)
+  if (authorities.length === 0) throw new Error("ca: it contains no CA certificate")
   return {
     cert: Buffer.from([own, ...chain.filter((certificate) => certificate !== own)].join("")),
     key: Buffer.from(key.export({ type: "pkcs8", format: "pem" })),
@@ -184,7 +184,7 @@ const contentIn = (text: string): Buffer | undefined => {
 }
 
 const read = (source: Options["certificate"] | Options["key"]): Buffer => {
-  if (source === "") throw new Error("no path is set, but TLS needs a certificate, its key and an authority")
+  if (source === "") throw new Error("no path is set, but TLS needs a certificate, its key and a CA")
   if (typeof source === "string") return contentIn(source) ?? readFileSync(source)
   return Buffer.from(Redacted.isRedacted(source) ? Redacted.value(source) : source)
 }

@@ -132,12 +132,12 @@ describe("the error message identifies", () => {
     [
       "a truncated file",
       { authority: Buffer.concat([Buffer.from("a\r\nb\rc\n"), files.authority.subarray(0, 200)]) },
-      "authority: the CERTIFICATE that starts on line 4 has no END line: the file is truncated or corrupt"
+      "ca: the CERTIFICATE that starts on line 4 has no END line: the file is truncated or corrupt"
     ],
     [
       "an unterminated certificate followed by another",
       { authority: Buffer.concat([files.authority.subarray(0, 200), files.authority]) },
-      "authority: the CERTIFICATE that starts on line 1 has no END line: the file is truncated or corrupt"
+      "ca: the CERTIFICATE that starts on line 1 has no END line: the file is truncated or corrupt"
     ],
     [
       "a key instead of a certificate",
@@ -167,7 +167,7 @@ describe("the error message identifies", () => {
     const found = Credentials.load({ ...files, certificate: "", key: Redacted.make(files.key) })
     assert.deepStrictEqual(
       found,
-      Result.fail("certificate: no path is set, but TLS needs a certificate, its key and an authority")
+      Result.fail("certificate: no path is set, but TLS needs a certificate, its key and a CA")
     )
   })
 })

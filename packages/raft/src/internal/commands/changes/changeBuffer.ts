@@ -2,7 +2,7 @@
  * The change buffer: the most recent state changes of a node, shared by all consumers of the change feed.
  *
  * It stores whole applied batches, so the cost per command is negligible. A full buffer evicts its oldest batches. A
- * reader passes a cursor (`Place`) to get the changes after it. If some of those changes have been evicted, the reader
+ * reader passes a cursor (`Cursor`) to get the changes after it. If some of those changes have been evicted, the reader
  * gets `Missed`.
  */
 import type { Run } from "../../../engine/data/Log.ts"
@@ -15,7 +15,7 @@ import { weightOf } from "../../primitives/sizeEstimate.ts"
  * A cursor into a cluster's history: just after the entry at `index`, or just before it if `isBefore` is set. Two
  * entries with the same index are identical only if `origin` and `term` also match.
  */
-export interface Place extends LogPosition {
+export interface Cursor extends LogPosition {
   /** The cluster ID. A cluster that was restored from a backup has a new ID. */
   readonly origin: number
   readonly isBefore?: true
@@ -29,14 +29,14 @@ interface Due {
 
 /** An applied command, or a time-driven change that was due. */
 export type Event =
-  | { readonly _tag: "Command"; readonly at: Place; readonly command: Command; readonly reply: unknown }
-  | { readonly _tag: "Due"; readonly at: Place; readonly due: Due }
+  | { readonly _tag: "Command"; readonly at: Cursor; readonly command: Command; readonly reply: unknown }
+  | { readonly _tag: "Due"; readonly at: Cursor; readonly due: Due }
 
 /** The changes after a cursor. */
 export type Page =
-  | { readonly _tag: "Missed"; readonly at: Place }
+  | { readonly _tag: "Missed"; readonly at: Cursor }
   /** `events` is complete up to `at`. `isFull` means that more changes may already be available. */
-  | { readonly _tag: "Events"; readonly events: ReadonlyArray<Event>; readonly at: Place; readonly isFull: boolean }
+  | { readonly _tag: "Events"; readonly events: ReadonlyArray<Event>; readonly at: Cursor; readonly isFull: boolean }
 
 /** A batch of applied entries. */
 export interface AppliedEntries {
@@ -135,7 +135,7 @@ const sliceOf = (batch: AppliedEntries, from: number, to: number): AppliedEntrie
 }
 
 export class ChangeBuffer {
-  /** Returns the cluster ID; see `Place`. */
+  /** Returns the cluster ID; see `Cursor`. */
   originOf: () => number = () => 0
   private batches: Array<BufferedBatch> = []
   private size = 0
@@ -176,7 +176,7 @@ export class ChangeBuffer {
   }
 
   /** Returns at most `limit` changes after a cursor. Without a cursor, starts at the first entry of the log. */
-  read(after: Place | undefined, limit: number): Page {
+  read(after: Cursor | undefined, limit: number): Page {
     const origin = this.originOf()
     const from = after ?? { ...start, origin }
     // Return an empty page during startup, because the node has no cluster ID yet to check the cursor against.
@@ -215,7 +215,7 @@ export class ChangeBuffer {
   }
 
   /** Whether changes after the cursor were evicted, or the cursor belongs to a different history. */
-  private isGone({ index, isBefore, origin, term }: Place, own: number): boolean {
+  private isGone({ index, isBefore, origin, term }: Cursor, own: number): boolean {
     const { floor } = this
     if (index < floor.index || (index === floor.index && isBefore === true)) return true
     const batch = this.batches.findLast(({ first }) => first <= index)
@@ -224,7 +224,7 @@ export class ChangeBuffer {
 }
 
 /** The changes in a batch that follow a cursor. */
-const eventsOf = (batch: BufferedBatch, from: Place, origin: number): ReadonlyArray<Event> => {
+const eventsOf = (batch: BufferedBatch, from: Cursor, origin: number): ReadonlyArray<Event> => {
   const { commands, due, first, replies } = batch
   const events: Array<Event> = []
   if (due !== undefined && first > from.index) {

@@ -19,7 +19,7 @@ export const differs = (services: Names, index: Index): string =>
 
 export const unmigrated = (services: Names): string =>
   `the state schema and the handlers of ${services.join(", ")} have both changed, so the replay cannot be checked. ` +
-  "Start the version that ran before this restart, or add a migration to `earlier`. " +
+  "Start the version that ran before this restart, or add a migration to `migrations`. " +
   "To roll back a new state field, accept the replay, which discards the field"
 
 export const reshaped = (services: Names): string =>

@@ -85,8 +85,8 @@ const RunQueries = Schema.Struct({
   knows: Knows
 })
 
-/** A position in a cluster's change stream; see `Place`. */
-const Place = Schema.Struct({
+/** A position in a cluster's change stream; see `Cursor`. */
+const Cursor = Schema.Struct({
   origin: Natural,
   term: Natural,
   index: Natural,
@@ -99,7 +99,7 @@ const Place = Schema.Struct({
  */
 const AwaitChanges = Schema.Struct({
   tell: Schema.String,
-  after: Schema.optionalKey(Place),
+  after: Schema.optionalKey(Cursor),
   wait: Natural,
   knows: Knows
 })
@@ -187,11 +187,11 @@ const Change = Schema.Union([
     tag: Schema.String,
     payload: Schema.Unknown,
     reply: Schema.Unknown,
-    at: Place,
+    at: Cursor,
     now: Schema.Finite
   }),
-  Schema.TaggedStruct("Due", { at: Place, now: Schema.Finite }),
-  Schema.TaggedStruct("Missed", { at: Place })
+  Schema.TaggedStruct("Due", { at: Cursor, now: Schema.Finite }),
+  Schema.TaggedStruct("Missed", { at: Cursor })
 ])
 export type Change = typeof Change.Type
 
@@ -205,7 +205,7 @@ const updateFields = {
   asOf: Schema.optionalKey(Natural),
   changes: Schema.optionalKey(Schema.Array(Change)),
   /** `changes` is complete up to this position. */
-  at: Schema.optionalKey(Place)
+  at: Schema.optionalKey(Cursor)
 }
 const Update = Schema.Struct(updateFields)
 export type Update = typeof Update.Type
@@ -225,7 +225,7 @@ export const Response = Schema.Struct({
   /** The member's last applied index. */
   seen: Natural,
   leader: Schema.optionalKey(Schema.String),
-  /** The cluster ID; see `Place`. It changes when the cluster is restored from a backup. */
+  /** The cluster ID; see `Cursor`. It changes when the cluster is restored from a backup. */
   origin: Schema.optionalKey(Natural),
   members: Schema.optionalKey(Schema.Array(Member)),
   /** The index of the latest membership change. */

@@ -1,7 +1,7 @@
 /** Associates a client with its streams, for `Replicated.watch` and `Replicated.changes`. */
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
-import type { Place } from "../../commands/changes/changeBuffer.ts"
+import type { Cursor } from "../../commands/changes/changeBuffer.ts"
 import type { RequestError } from "../../driver/requests/requestErrors.ts"
 import * as Attachment from "../../primitives/attachment.ts"
 import { copyOf } from "../determinism/resultCopy.ts"
@@ -13,7 +13,7 @@ import type { Watched } from "./watchStream.ts"
 /** The streams of a local or remote client. */
 export interface ClientStreams {
   readonly watch: (watched: Watched) => Stream.Stream<unknown, RequestError>
-  readonly changes: (after: Place | undefined) => Stream.Stream<Change, RequestError>
+  readonly changes: (after: Cursor | undefined) => Stream.Stream<Change, RequestError>
 }
 
 type Queries = Readonly<Record<string, (payload: unknown, options: unknown) => Effect.Effect<unknown, RequestError>>>
@@ -45,5 +45,5 @@ export const watch = (
   }))
 
 /** Streams the changes of a service. A mock client has none. */
-export const changes = (client: object, after: Place | undefined): Stream.Stream<Change, RequestError> =>
+export const changes = (client: object, after: Cursor | undefined): Stream.Stream<Change, RequestError> =>
   streamsOf.find(client)?.changes(after) ?? Stream.never

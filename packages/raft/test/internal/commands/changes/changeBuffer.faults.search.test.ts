@@ -40,7 +40,7 @@ const follow = Effect.fnUntraced(function*() {
   yield* Effect.forkChild(Effect.forever(counting))
   yield* Effect.forkChild(Effect.forever(restarting))
 
-  let after: Replicated.Place | undefined
+  let after: Replicated.Cursor | undefined
   let [last, received, missed, isAfterGap] = [0, 0, 0, false]
   for (let iteration = 0; iteration < 60; iteration++) {
     const changes = Stream.take(Replicated.changes(Tally, { after }), yield* Random.nextIntBetween(1, 20))

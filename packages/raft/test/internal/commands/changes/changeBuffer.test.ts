@@ -39,7 +39,7 @@ const cluster = Effect.gen(function*() {
   const on = <A, E>(id: string, effect: Effect.Effect<A, E, Words>) =>
     Effect.provide(effect, services.get(id) ?? assert.fail("the node is not running"))
   /** Collects the first `count` changes after a position. */
-  const takeChanges = (id: string, count: number, after?: Replicated.Place) =>
+  const takeChanges = (id: string, count: number, after?: Replicated.Cursor) =>
     on(id, Stream.runCollect(Stream.take(Replicated.changes(Words, { after }), count)))
   const add = (id: string, word: string) => Effect.exit(on(id, Effect.flatMap(Words, (words) => words.Add({ word }))))
   return { ...nodes, start, on, takeChanges, add }
@@ -59,7 +59,7 @@ describe("the changes of a service", () => {
       assert.deepStrictEqual(seen, [["Add", "a", 1], ["Add", "b", 2], ["Add", "c", 3], "Due", ["Add", "e", 1]])
       for (const id of ["n2", "n3"]) assert.deepStrictEqual(yield* settle(takeChanges(id, 5)), changes)
       for (const [i, { at }] of changes.slice(0, -1).entries()) {
-        const stored: Replicated.Place = JSON.parse(JSON.stringify(at))
+        const stored: Replicated.Cursor = JSON.parse(JSON.stringify(at))
         assert.deepStrictEqual(yield* settle(takeChanges("n3", 4 - i, stored)), changes.slice(i + 1))
       }
     })))
@@ -112,7 +112,7 @@ describe("the change buffer", () => {
       bytes: replies.length
     })
   }
-  const read = (buffer: ChangeBuffer, after: Replicated.Place | undefined): ReadonlyArray<unknown> => {
+  const read = (buffer: ChangeBuffer, after: Replicated.Cursor | undefined): ReadonlyArray<unknown> => {
     const page = buffer.read(after, 10_000)
     return page._tag === "Missed" ? ["Missed", page.at] : page.events.map(({ at }) => at.index)
   }
@@ -211,7 +211,7 @@ describe("the change buffer", () => {
     add(buffer, 1, 1, 10)
     add(buffer, 1, 11, 30)
     const seen: Array<number> = []
-    let after: Replicated.Place | undefined
+    let after: Replicated.Cursor | undefined
     for (
       let page = buffer.read(after, 7);
       page._tag === "Events" && page.events.length > 0;
@@ -242,7 +242,7 @@ describe("the change buffer", () => {
       bytes: 1
     })
     const counts: Array<number> = []
-    let after: Replicated.Place | undefined
+    let after: Replicated.Cursor | undefined
     for (
       let page = buffer.read(after, 9);
       page._tag === "Events" && page.events.length > 0;
@@ -259,7 +259,7 @@ describe("the change buffer", () => {
     const commands = PackedCommands.of([{ position: { term: 1, index: 1 }, payload: bytes }])
     const due = { now: 5, parts: undefined }
     buffer.add({ first: 1, last: 1, runs: [{ start: 1, term: 1 }], due, commands, replies: [0], bytes: 1 })
-    const tagsAfter = (after: Replicated.Place | undefined) => {
+    const tagsAfter = (after: Replicated.Cursor | undefined) => {
       const page = buffer.read(after, 10)
       return page._tag === "Missed" ? assert.fail("unexpected Missed") : page.events.map(({ _tag }) => _tag)
     }

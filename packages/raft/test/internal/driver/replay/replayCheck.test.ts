@@ -32,7 +32,7 @@ const boxed = (fee: number, earlier = [Replicated.migrateFrom(Schema.Int, (sum) 
   Boxed.toLayer(
     { sum: 0 },
     { Charge: ({ sum }, { amount }) => [{ sum: sum + amount + fee }, amount], Total: ({ sum }) => sum },
-    { earlier }
+    { migrations: earlier }
   )
 /** Has the handlers of `minified`, but cannot read its state. */
 const quoted = Replicated.Service<Billing>()("app/Billing", { ...definition, state: Schema.FiniteFromString })
@@ -131,7 +131,7 @@ describe("a sole member", () => {
             Charge: (old, { amount }) => [{ sum: old.sum + amount + fee, calls: old.calls + 1 }, amount],
             Total: (now) => now.sum + now.calls
           },
-          { earlier: [Replicated.migrateFrom(Schema.Int, (sum) => ({ sum, calls: 0 }))] }
+          { migrations: [Replicated.migrateFrom(Schema.Int, (sum) => ({ sum, calls: 0 }))] }
         )
       )
       assert.strictEqual(yield* n1.total, 100 + calls)

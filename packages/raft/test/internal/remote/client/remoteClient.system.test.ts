@@ -49,13 +49,13 @@ const start = Effect.gen(function*() {
   return { network, nodes, client }
 })
 
-/** Serves a node's `Replicated.answer` over HTTP, and returns the URL. */
+/** Serves a node's `Replicated.handleRequest` over HTTP, and returns the URL. */
 const route = (raft: Raft.Raft["Service"]) =>
   Effect.acquireRelease(
     Effect.callback<Server>((resume) => {
       const server = createServer(async (request, response) => {
         const text = (await request.setEncoding("utf8").toArray()).join("")
-        response.end(await Effect.runPromise(Effect.provideService(Replicated.answer(text), Raft.Raft, raft)))
+        response.end(await Effect.runPromise(Effect.provideService(Replicated.handleRequest(text), Raft.Raft, raft)))
       })
       server.listen(0, "127.0.0.1", () => resume(Effect.succeed(server)))
     }),
@@ -194,7 +194,7 @@ describe("a remote client", () => {
       const { raft } = node ?? assert.fail()
       const answer = (text: string, isAllowed: boolean) =>
         Effect.runPromise(
-          Effect.provideService(Replicated.answer(text, { allows: () => isAllowed }), Raft.Raft, raft)
+          Effect.provideService(Replicated.handleRequest(text, { allows: () => isAllowed }), Raft.Raft, raft)
         )
       const { fetch } = globalThis
       yield* Effect.addFinalizer(() => Effect.sync(() => void Object.assign(globalThis, { fetch })))

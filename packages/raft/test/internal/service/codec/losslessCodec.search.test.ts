@@ -124,7 +124,7 @@ const exchange = Effect.fnUntraced(
       Get: () => sent,
       Declared: () => declared
     }))
-    const request = (_: string, text: string) => Effect.provide(Replicated.answer(text), context)
+    const request = (_: string, text: string) => Effect.provide(Replicated.handleRequest(text), context)
     const local = Context.get(context, Echo)
     const client = (yield* Client.make({ members: () => ["n1"], request }, 5000))(Registry.find(Echo))
     const remote: typeof local = Object(client)
@@ -280,12 +280,12 @@ describe("a value of an overlapping union arrives whole, or the operation fails"
       const json = Effect.sync(() => LosslessCodec.make(schema).encode(declared))
       let input: unknown
       const from = cellOf(Schema.Null, null, null, {
-        earlier: [Replicated.migrateFrom(state, (old) => {
+        migrations: [Replicated.migrateFrom(state, (old) => {
           input = old
           return null
         })]
       })
-      const to = cellOf(state, null, null, { earlier: [Replicated.migrateFrom(Schema.Null, () => sent)] })
+      const to = cellOf(state, null, null, { migrations: [Replicated.migrateFrom(Schema.Null, () => sent)] })
       const lines = History.lines(schema, Schema.Null)
       const written = Effect.sync(() => lines.encode([{ _tag: "Invoke", order: 0, at: 0, client: "c", action: sent }]))
       return Effect.all({

@@ -238,7 +238,7 @@ describe("a snapshot that older versions restored", () => {
       const { restore, snapshot } = yield* serviceOf(Schema.Union([Narrow, Deposit])).toLayer(
         { all: [] },
         { Store: (state) => [state, undefined], Send: (state) => [state, undefined] },
-        { earlier: [Replicated.migrateFrom(Schema.Int, (a) => ({ all: [new Deposit({ a })] }))] }
+        { migrations: [Replicated.migrateFrom(Schema.Int, (a) => ({ all: [new Deposit({ a })] }))] }
       ).machine
       yield* restore(bytesOf("7"))
       assert.include(yield* Stream.mkString(Stream.decodeText(yield* snapshot)), `{"all":[{"a":7}]}`)

@@ -171,7 +171,10 @@ it.effect("a migration that returns such a key warns", () =>
     class Second extends Replicated.Service<Second>()("test/First", { state: ById, commands: {}, queries: {} }) {}
     const id = "7".padStart(3, "0")
     const earlier = [Replicated.migrateFrom(Int, () => ({ 7: "ann", [id]: "bob" }))]
-    const [before, after] = [yield* First.toLayer(0, {}).machine, yield* Second.toLayer({}, {}, { earlier }).machine]
+    const [before, after] = [
+      yield* First.toLayer(0, {}).machine,
+      yield* Second.toLayer({}, {}, { migrations: earlier }).machine
+    ]
     const warnings: Array<string> = []
     const logger = Logger.make(({ message }) => warnings.push(String(message)))
     yield* Effect.provide(after.restore(yield* before.snapshot), Logger.layer([logger]))

@@ -99,7 +99,7 @@ describe.each(normalized)("%s is kept as a snapshot restores it", (_, schema, gi
   it.effect("after a migration", () =>
     Effect.gen(function*() {
       const earlier = [Replicated.migrateFrom(Schema.Int, () => value)]
-      const machine = yield* layerOf(state, {}, {}, { earlier }).machine
+      const machine = yield* layerOf(state, {}, {}, { migrations: earlier }).machine
       yield* machine.restore(Stream.succeed(Text.encode("1")))
       assert.strictEqual(show(yield* get(machine)), expected)
     }))

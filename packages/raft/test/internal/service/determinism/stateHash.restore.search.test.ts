@@ -85,7 +85,7 @@ const serviceOf = ({ schema, value }: Case, origin: Origin) => {
   const layer = Replicated.Service()("test/Row", { state, commands, queries: {} }).toLayer(
     { value: origin === "command" ? null : value, contact: { email: 1 } },
     { Set: (row) => [{ value: row.value ?? value, contact }, undefined], Copy: (row) => [{ ...row }, row] },
-    { earlier: origin === "migration" ? [Replicated.migrateFrom(Int, () => ({ value, contact }))] : [] }
+    { migrations: origin === "migration" ? [Replicated.migrateFrom(Int, () => ({ value, contact }))] : [] }
   )
   const isSecond = origin === "second service"
   const { machine } = isSecond ? Replicated.describe([Other.toLayer(0, {}), layer]) : Replicated.describe([layer])

@@ -90,7 +90,7 @@ it.effect("a migration keeps a field that is a getter", () =>
     const { restore, snapshot } = yield* serviceOf(Struct({ b: optionalKey(Int) })).toLayer(
       {},
       { Store: (state) => [state, undefined] },
-      { earlier: [Replicated.migrateFrom(Int, () => derived)] }
+      { migrations: [Replicated.migrateFrom(Int, () => derived)] }
     ).machine
     yield* restore(Stream.encodeText(Stream.make("7")))
     assert.include(yield* Stream.mkString(Stream.decodeText(yield* snapshot)), `{"b":2}`)

@@ -135,7 +135,7 @@ it.effect("a migration result with an ambiguous tag equals its restored copy", (
   Effect.gen(function*() {
     const Tags = Replicated.Service()("test/Tags", { state: Tagged, commands: {}, queries: {} })
     const earlier = [Replicated.migrateFrom(Int, () => ({ tag: "1" as const }))]
-    const { machine } = Replicated.describe([Tags.toLayer({ tag: 1n }, {}, { earlier })])
+    const { machine } = Replicated.describe([Tags.toLayer({ tag: 1n }, {}, { migrations: earlier })])
     for (const first of ["legacy", "previous", "current"] as const) {
       const [live, restored] = [yield* machine, yield* machine]
       yield* live.restore(Stream.encodeText(Stream.make("0")))

@@ -50,7 +50,7 @@ class Second extends Replicated.Service<Second>()("test/Orders", {
       Ids: (orders) => [...HashMap.keys(orders)],
       Cents: (orders, { id }) => Option.getOrUndefined(HashMap.get(orders, id))?.cents
     },
-    { earlier: [Replicated.migrateFrom(Euros, HashMap.map((euros) => ({ cents: 100 * euros, note: "" })))] }
+    { migrations: [Replicated.migrateFrom(Euros, HashMap.map((euros) => ({ cents: 100 * euros, note: "" })))] }
   )
 }
 

@@ -39,7 +39,7 @@ class Second extends Replicated.Service<Second>()("test/Counter", {
         Total: ({ total }) => total,
         Count: ({ count }) => count
       },
-      { earlier: [Replicated.migrateFrom(Schema.Int, (total) => ({ total, count: countOf(total) }))] }
+      { migrations: [Replicated.migrateFrom(Schema.Int, (total) => ({ total, count: countOf(total) }))] }
     )
   static readonly layer = Second.layerWith(() => 0)
 }
@@ -54,7 +54,7 @@ class Third extends Replicated.Service<Third>()("test/Counter", {
     {},
     { Add: ({ sum = 0 }, { amount }) => [{ sum: sum + amount }, sum + amount], Total: ({ sum = 0 }) => sum },
     {
-      earlier: [
+      migrations: [
         Replicated.migrateFrom(Schema.Int, (sum) => ({ sum })),
         Replicated.migrateFrom(Schema.Struct({ total: Schema.Int, count: Schema.Int }), ({ total }) => ({
           sum: total
@@ -84,6 +84,13 @@ describe("the state of another version", () => {
       assert.strictEqual(yield* restoreAcross(First.layer, Second.layer), 7)
     }))
 
+  it.effect("is migrated by the deprecated option `earlier`", () =>
+    Effect.gen(function*() {
+      const earlier = [Replicated.migrateFrom(Schema.Int, (sum) => ({ sum }))]
+      const layer = Third.toLayer({}, { Add: (state) => [state, 0], Total: ({ sum = 0 }) => sum }, { earlier })
+      assert.strictEqual(yield* restoreAcross(First.layer, layer), 7)
+    }))
+
   it.effect("is rejected if it is newer", () =>
     Effect.gen(function*() {
       const exit = yield* Effect.exit(restoreAcross(Third.layer, Second.layer))
@@ -101,7 +108,7 @@ describe("the state of another version", () => {
         const wrong = Third.toLayer(
           {},
           { Add: (state) => [state, 0], Total: () => 0 },
-          { earlier: [Replicated.migrateFrom(Schema.Int, migrate)] }
+          { migrations: [Replicated.migrateFrom(Schema.Int, migrate)] }
         )
         const exit = yield* Effect.exit(restoreAcross(First.layer, wrong))
         assert.match(String(Exit.isFailure(exit) && exit.cause), pattern)
