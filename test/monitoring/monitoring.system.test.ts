@@ -2,42 +2,20 @@
  * Tests the alerts and dashboard in docs/monitoring against the metrics that nodes export, and with Prometheus if it is
  * installed (Debian package `prometheus`).
  */
-import * as MetricsRoute from "@effect-raft/transport/MetricsRoute"
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Metric, Schedule, Schema } from "effect"
-import { TestClock } from "effect/testing"
+import { Effect, Schedule, Schema } from "effect"
 import { spawn, spawnSync } from "node:child_process"
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import * as MixedCluster from "../../packages/raft/test/internal/parts/MixedCluster.ts"
-import * as TestNodes from "../../packages/raft/test/TestNodes.ts"
-import { startMember } from "../../packages/sql/test/singleMember.ts"
 import { busyMachine } from "../busyMachine.ts"
 import { freePorts } from "../freePorts.ts"
 import { KvCluster } from "../KvCluster.ts"
+import { printed } from "./allMetrics.ts"
 
 const docs = join(import.meta.dirname, "../../docs")
 const alerts = readFileSync(join(docs, "monitoring/alerts.yml"), "utf8")
 const dashboard = readFileSync(join(docs, "monitoring/dashboard.json"), "utf8")
-const page = readFileSync(join(docs, "guide/monitoring.md"), "utf8")
-
-/** The metrics output of a cluster that is set up to export every metric. */
-const printed = Effect.gen(function*() {
-  const nodes = yield* TestNodes.make({
-    storage: (_, storage) => ({ ...storage, size: () => 1 }),
-    transport: (_, __, { join }) => ({
-      join: (self, receive) => Effect.map(join(self, receive), (all) => ({ ...all, certificateRemaining: () => 1 }))
-    })
-  })
-  const leader = yield* nodes.awaitLeader
-  yield* TestNodes.result(leader.raft.propose("a"))
-  yield* MixedCluster.make({ ids: ["mixed"] })
-  const sql = yield* startMember({ id: "sql", bootstrap: { members: [{ id: "sql", address: "sql" }] } })
-  yield* MixedCluster.run(sql`CREATE TABLE t (a)`)
-  yield* TestClock.adjust(1000)
-  return yield* MetricsRoute.text
-}).pipe(TestNodes.seeded, Effect.provideService(Metric.MetricRegistry, new Map()))
 
 const namesIn = (text: string, pattern: RegExp): ReadonlyArray<string> =>
   [...new Set([...text.matchAll(pattern)].flatMap(([, name = ""]) => name))].sort()
@@ -62,14 +40,6 @@ describe("the exported metrics", () => {
       )
       assert.isAbove(rated.length, 3)
       assert.deepStrictEqual(rated.filter((name) => !counters.includes(name)), [])
-    }))
-
-  it.effect("match the guide, apart from deprecated names", () =>
-    Effect.gen(function*() {
-      const exported = namesIn(yield* printed, /^# HELP effect_raft_(\w+) (?!.* Use \w+$)/gm)
-      const tables = page.slice(page.indexOf("## Metrics"), page.indexOf("## Traces"))
-      const rows = namesIn(tables, /^\| (`.*?) (?:with .*?)?\|/gm)
-      assert.deepStrictEqual(namesIn(rows.join(), /`(\w+)`/g), exported)
     }))
 })
 

@@ -39,7 +39,10 @@ export interface Options extends Settings.Settings {
    * not wait. At most `heartbeatInterval`. Default: 0, which batches only the commands that are already waiting.
    */
   readonly proposalDelay?: number
-  /** The maximum number of pending requests. Further requests fail with `Busy` (backpressure). Default: 16,384. */
+  /**
+   * The maximum number of pending requests, separately for commands, queries and remote clients. A remote client's
+   * batch counts as one. Further requests fail with `Busy`. Default: 16,384.
+   */
   readonly maxRequests: number
   /** The maximum total size of pending commands, in bytes. Further commands fail with `Busy`. Default: 16 MiB. */
   readonly maxRequestBytes: number
@@ -47,7 +50,7 @@ export interface Options extends Settings.Settings {
   readonly maxCommandBytes: number
   /** The maximum number of queued incoming messages. Further messages are dropped. Default: 4096. */
   readonly maxInbox: number
-  /** The maximum size of the entries in one message, in bytes. A larger entry is sent alone. Default: 1 MiB. */
+  /** The maximum size of the entries in one message, at most 64 MiB. A larger entry is sent alone. Default: 1 MiB. */
   readonly maxMessageBytes: number
   /**
    * The size of the in-memory cache of recent log entries, in bytes. Followers that lag further behind are served from
@@ -73,14 +76,17 @@ export interface Options extends Settings.Settings {
   readonly featureLevel?: number
   /**
    * The maximum duration of a graceful shutdown, during which a leader transfers leadership and in-flight requests
-   * complete. With 0 the node stops immediately, and the remaining nodes elect a leader only after an election timeout.
-   * A sole member then saves a checkpoint of its typed services, however long that takes; with 0 it saves none.
-   * Default: 1000 ms.
+   * complete.
+   *
+   * With 0 the node stops immediately, and the remaining nodes elect a leader only after an election timeout. A sole
+   * member then saves a checkpoint of its typed services, however long that takes; with 0 it saves none. Default: 1000
+   * ms.
    */
   readonly shutdownTimeout?: number
   /**
    * Lets the node continue although its handlers compute a different state than before, up to this log index. Set it
-   * only to the index in the node's error message, and on all nodes. It can change acknowledged results. Default: 0.
+   * only to the highest index in the nodes' `replay` alarms, and on all nodes. It can change acknowledged results.
+   * Default: 0.
    */
   readonly acceptReplay?: number
 }

@@ -45,9 +45,10 @@ export interface Options {
    */
   readonly scanBytes?: number | undefined
   /**
-   * The size in bytes at which a new WAL segment starts. A segment exceeds this size by at most one batch. Only whole
-   * segments are deleted, so the directory needs up to this much space beyond the entries. Default: 64 MiB. Range: 64
-   * KiB to 1 GiB.
+   * The size in bytes at which a new WAL segment starts.
+   *
+   * A segment exceeds this size by at most one batch. Only whole segments are deleted, so the directory needs up to
+   * this much space beyond the entries. Default: 64 MiB. Range: 64 KiB to 1 GiB.
    */
   readonly segmentBytes?: number | undefined
   /**
@@ -57,12 +58,14 @@ export interface Options {
   readonly syncBytes?: number | undefined
   /**
    * The number of snapshots to retain, including the current one. Older snapshots serve only for point-in-time
-   * recovery. Recovery from a snapshot requires that the log still contains every later entry. Default: 1. Maximum:
-   * 1000.
+   * recovery.
+   *
+   * Recovery from a snapshot requires that the log still contains every later entry. Default: 1. Maximum: 1000.
    */
   readonly snapshotsKept?: number | undefined
   /**
-   * Where a batch of up to 512 KiB is fsynced.
+   * Where a batch of up to 512 KiB is fsynced: `"event-loop"`, `"thread-pool"` or `"adaptive"`. Use `"thread-pool"` if
+   * the process must never block on the disk. Default: `"adaptive"`.
    *
    * - `"event-loop"`: in a blocking call. This has the lowest latency, but blocks everything else in the process.
    * - `"thread-pool"`: in the background, without blocking the process.

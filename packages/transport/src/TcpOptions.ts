@@ -26,7 +26,7 @@ export interface TcpOptions {
    * all network interfaces. Default: `127.0.0.1:7101`, which is reachable only from the same machine.
    */
   readonly listen: string
-  /** Encrypts all connections and authenticates node IDs: see `Credentials`. Set it on all nodes or on none. */
+  /** Encrypts all connections and authenticates node IDs. Set it on all nodes or on none. */
   readonly tls: Credentials.Options | undefined
   /**
    * A secret shared by the cluster's nodes, at least 16 bytes and preferably random. Nodes reject peers that do not
@@ -47,19 +47,22 @@ export interface TcpOptions {
    */
   readonly isSecretOptional: boolean
   /**
-   * The newest protocol version that this node uses. Set it during a rolling upgrade to keep a rollback possible. The
-   * minimum is 2, which selects the oldest supported version. Default: the newest supported version.
+   * The newest protocol version that this node uses, from 3 to 5. 2 also selects the oldest supported version. Default:
+   * the newest supported version.
    */
   readonly maxProtocol: number
   /**
-   * The maximum message size, in bytes. The node never sends a larger message. If a peer does, the node closes the
-   * connection. Use the same value on all nodes. A command that does not fit in one message is rejected regardless of
-   * `maxCommandBytes`. Default: 16 MiB.
+   * The maximum message size, at most 1 GiB. Use the same value on all nodes.
+   *
+   * The node never sends a larger message. If a peer does, the node closes the connection. A command that does not fit
+   * in one message is rejected regardless of `maxCommandBytes`. Default: 16 MiB.
    */
   readonly maxFrameBytes: number
   /**
-   * The maximum number of bytes queued per peer; a single message may exceed this limit. Heartbeats, votes and
-   * responses may use another 64 KiB. Side-channel messages have their own budget of `maxQueueBytes`. Default: 32 MiB.
+   * The maximum number of bytes queued per peer; a single message may exceed this limit.
+   *
+   * Heartbeats, votes and responses may use another 64 KiB. Side-channel messages have their own budget of
+   * `maxQueueBytes`. Default: 32 MiB.
    */
   readonly maxQueueBytes: number
   /**
@@ -74,16 +77,18 @@ export interface TcpOptions {
    * Default: 1024.
    */
   readonly maxClients?: number
-  /** The timeout for connecting and, separately, for the handshake. Default: 2000. */
+  /** The timeout for connecting and, separately, for the handshake. Default: 2000 ms. */
   readonly handshakeTimeout: number
   /**
-   * How long a connection may receive nothing before the node closes it. An idle peer is pinged first. Messages to a
-   * dead peer are lost until this timeout expires, so keep it within a few election timeouts. Default: 2000.
+   * How long a connection may receive nothing before the node closes it.
+   *
+   * An idle peer is pinged first. Messages to a dead peer are lost until this timeout expires, so keep it within a few
+   * election timeouts. Default: 2000 ms.
    */
   readonly idleTimeout: number
-  /** The initial delay before redialling a peer. It doubles after each failure, up to `backoffMax`. Default: 50. */
+  /** The initial delay before redialling a peer. It doubles after each failure, up to `backoffMax`. Default: 50 ms. */
   readonly backoffMin: number
-  /** The maximum delay before redialling a peer. Jitter varies each delay between 80% and 120%. Default: 1000. */
+  /** The maximum delay before redialling a peer. Jitter varies each delay between 80% and 120%. Default: 1000 ms. */
   readonly backoffMax: number
 }
 

@@ -8,7 +8,9 @@ import { work } from "../Overview.ts"
 
 const states = ["waiting", "running", "failed", "done"] as const
 
-const gaugeOf = (attributes: Record<string, string>) =>
+type Labels = Record<"node" | "kind" | "name" | "state", string>
+
+export const gaugeOf = (attributes: Labels) =>
   Metric.gauge("effect_raft_work", {
     description:
       "Number of requests, workflows, cron job runs and queue elements that are waiting, running, failed or done",
@@ -21,7 +23,7 @@ export const make = Effect.gen(function*() {
   if (raft === undefined) return
   const { id: node } = yield* raft.status
   /** The series of the previous update. A series whose work has been deleted is reset to 0. */
-  let known = new Map<string, Record<string, string>>()
+  let known = new Map<string, Labels>()
   const update = Effect.gen(function*() {
     const counted = new Set<string>()
     for (const { kind, name, ...counts } of yield* work) {

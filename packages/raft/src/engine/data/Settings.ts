@@ -5,8 +5,8 @@
 /** The engine's limits and timeouts. All durations are in milliseconds. */
 export interface Settings {
   /**
-   * A follower starts an election after a random time of one to two election timeouts without leader contact (§3.4).
-   * Default: 500.
+   * A follower starts an election after a random time of one to two election timeouts without leader contact (§3.4). A
+   * leader without a quorum steps down after one timeout (CheckQuorum). Default: 500 ms.
    */
   readonly electionTimeout: number
   /**
@@ -14,22 +14,24 @@ export interface Settings {
    * by several round trips, or votes often split. Default: 0, which means twice `electionTimeout`.
    */
   readonly maxElectionTimeout?: number
-  /** The interval between an idle leader's heartbeats. Must be well below the election timeout. Default: 75. */
+  /** The interval between an idle leader's heartbeats. At most half of `electionTimeout`. Default: 75 ms. */
   readonly heartbeatInterval: number
   /**
    * The heartbeat interval while all members have the whole log and the current commit index. Capped at a third of the
-   * election timeout. `heartbeatInterval` applies instead if this value is absent or shorter.
+   * election timeout. `heartbeatInterval` applies instead if this value is absent or shorter. Default in `RaftConfig`:
+   * 150 ms.
    */
   readonly quietHeartbeatInterval?: number
   /**
    * How long the leader waits to piggyback the commit index on new entries before sending it separately. Followers
-   * apply entries up to this much later; reads are not delayed. Under load, this halves the number of messages.
-   * Default: 5.
+   * apply entries up to this much later; reads are not delayed.
+   *
+   * Under load, this halves the number of messages. Default: 5 ms.
    */
   readonly commitDelay: number
   /**
-   * The maximum clock drift between nodes, in percent. Leases are shorter than the election timeout by this fraction.
-   * If clocks drift more, lease reads may miss writes. Default: 10.
+   * The maximum clock drift between nodes, in percent, at most 90. Leases are shorter than the election timeout by this
+   * fraction. If clocks drift more, lease reads may miss writes. Default: 10.
    */
   readonly maxClockDrift: number
   /** The maximum number of entries per message. Default: 1,024. */
@@ -66,11 +68,14 @@ export interface Settings {
    */
   readonly entriesKept: number
   /**
-   * The maximum bytes of entries kept before a snapshot, rounded up. This limit applies even if `entriesKept` allows
-   * more. If absent, there is no limit. Default in `RaftConfig`: 64 MiB.
+   * The maximum bytes of entries kept before a snapshot, approximately. While a follower needs older entries, the
+   * leader keeps up to twice this and twice `entriesKept`.
+   *
+   * This limit applies even if `entriesKept` allows more. If absent, there is no limit. Default in `RaftConfig`: 64
+   * MiB.
    */
   readonly maxKeptBytes?: number
-  /** The size of a snapshot chunk in bytes. Default: 256 KiB. */
+  /** The size of a snapshot chunk in bytes, at most 64 MiB. Default: 256 KiB. */
   readonly snapshotChunkBytes: number
   /** The maximum number of unacknowledged chunks per follower. Default: 8. */
   readonly maxChunksInFlight: number

@@ -30,9 +30,10 @@ import { isReport, WriteBarrier } from "./writeBarrier.ts"
 
 export interface Options {
   /**
-   * How long a transaction with a reservation may be idle between its statements. A transaction gets a reservation
-   * after three conflicts, or when replaying it becomes slow, and other writers then wait for it. If the transaction's
-   * process dies, the writers wait until the lease expires. Default: 5 seconds.
+   * How long a transaction with a reservation may be idle between its statements.
+   *
+   * A transaction gets a reservation after three conflicts, or when replaying it becomes slow, and other writers then
+   * wait for it. If the transaction's process dies, the writers wait until the lease expires. Default: 5 seconds.
    */
   readonly reservationLease?: Duration.Input | undefined
 }

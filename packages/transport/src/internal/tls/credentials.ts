@@ -30,6 +30,7 @@ import { certificatesIn, keyIn } from "./pem.ts"
 export interface Options {
   /** This node's certificate and its intermediates. */
   readonly certificate: string | Uint8Array
+  /** The certificate's private key. */
   readonly key: string | Redacted.Redacted<Uint8Array>
   /** @deprecated Pass `ca` instead; see `TcpOptions.Tls`. */
   readonly authority: string | Uint8Array

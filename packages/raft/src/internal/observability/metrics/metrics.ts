@@ -103,10 +103,10 @@ const activitySeries = (
     ),
     attributes: { kind }
   })),
-  gauge("members_lost", "On the leader: number of unresponsive members", () => watch.lost.length),
+  gauge("members_lost", "On the leader: members unresponsive for electionTimeout", () => watch.lost.length),
   gauge("pending_commands", "Commands waiting for a response", () => commands.callers.count),
   total("entries_committed", "Entries committed by this node as the leader", () => activity.committed),
-  total("votes_granted", "Votes that this node granted to other candidates", () => activity.votesGranted),
+  total("votes_granted", "Votes granted to other candidates, excluding pre-votes", () => activity.votesGranted),
   ...Object.entries(activity.messages).flatMap(([verb, counts]) =>
     Struct.keys(counts).map((type) =>
       total(`messages_${verb}`, `Raft messages ${verb} by this node`, () => counts[type], { type })

@@ -1,0 +1,35 @@
+/** Tests the generated tables of the guide. */
+import { assert, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { pages } from "./reference.ts"
+import { rowsOf } from "./reference/settings.ts"
+import { fill } from "./reference/tables.ts"
+
+it.live("the tables of settings, commands and metrics are up to date", () =>
+  Effect.map(pages, (all) => {
+    for (const { current, generated } of all) assert.strictEqual(current, generated, "run pnpm reference")
+  }))
+
+it("a setting has its first paragraph and its default, unless it is deprecated", () => {
+  const source = `interface Options {
+    /**
+     * The delay (§3.4). At most
+     * a day.
+     *
+     * Details. Default: 0.5 s.
+     */
+    readonly delay?: number
+    /** @deprecated Use delay. */
+    readonly wait?: number
+  }`
+  assert.deepStrictEqual(rowsOf(source, "Options"), [["`delay`", "0.5 s", "The delay. At most a day."]])
+  assert.throws(() => rowsOf(source, "Renamed"), "found no options")
+  assert.throws(() => rowsOf("interface Options { /** A. */ a: 1; b: 2 }", "Options"), "Options.b has no JSDoc")
+})
+
+it("replaces only the marked table, and rejects a missing marker or table", () => {
+  const page = (table: string) => `<!--generated:a-->\n\n${table}\n| other |\n`
+  assert.strictEqual(fill(page("| old |\n"), { a: [["h"], ["x|y"]] }), page("| h |\n| --- |\n| x\\|y |\n"))
+  assert.throws(() => fill("", { a: [["h"]] }), "no marker for a")
+  assert.throws(() => fill(page(""), {}), "no table named a")
+})
