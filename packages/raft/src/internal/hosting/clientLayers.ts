@@ -195,3 +195,10 @@ export const handleRequest = (request: string, options: AnswerOptions = {}): Eff
     const context = requestContextOf(server.services, options)
     return HttpHooks.during((isClosing) => server.answer(request, { ...context, isClosing }))
   })
+
+/**
+ * @deprecated Use `handleRequest`.
+ * @category combinators
+ * @since 0.1.0
+ */
+export const answer: typeof handleRequest = handleRequest
