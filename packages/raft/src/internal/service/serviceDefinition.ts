@@ -385,11 +385,12 @@ export interface ServiceClass<Self, Id extends string, D extends Definition>
    * Creates nodes that start from the state `initial` and run `handlers`. Both arguments must be the same on every node
    * of a cluster, including after an upgrade. To change a handler, raise the `version` of its command.
    */
-  readonly toLayer: (
+  toLayer(
+    this: void,
     initial: D["state"]["Type"],
     handlers: Functions<D, true>,
     options?: LayerOptions<D["state"]["Type"]> & { readonly previous?: PreviousHandlers<D> | undefined }
-  ) => NodeLayer<Self>
+  ): NodeLayer<Self>
   /** Encodes a command in its log format, for tests and for tools that read a log. */
   readonly encodeCommand: <T extends keyof D["commands"] & string>(
     tag: T,
