@@ -55,6 +55,7 @@ export const settingTables = (): Tables => {
     sqlite: read("storage/src/SqliteStorage"),
     tcp: [
       ...read("transport/src/TcpOptions", "TcpOptions"),
+      ...read("transport/src/TcpOptions", "Tls", "tls."),
       ...read("transport/src/internal/tls/credentials", "Options", "tls.")
     ],
     clients: ["ClientOptions", "HttpClientOptions", "RequestOptions"].flatMap((type) => read(clients, type)),
