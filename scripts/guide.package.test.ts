@@ -167,7 +167,7 @@ const anchorsOf = (markdown: string): ReadonlyArray<string> =>
 describe("the pages", () => {
   const pages = globSync(["*.md", "docs/**/*.md", "{packages,examples}/**/*.md"], {
     cwd: fileURLToPath(root),
-    exclude: ["**/node_modules/**", "**/dist/**", "**/results/**", "docs/api/**"]
+    exclude: ["**/node_modules/**", "**/dist/**", "**/results/**", "docs/{api,source}/**"]
   })
 
   it.each(pages)("%s links only to existing pages and files", (page) => {

@@ -25,7 +25,7 @@ const patterns = [
 
 export const readSources = (root: string): Sources =>
   new Map(
-    globSync(patterns, { cwd: root, exclude: ["**/node_modules/**", "**/dist/**", "docs/api/**"] })
+    globSync(patterns, { cwd: root, exclude: ["**/node_modules/**", "**/dist/**", "docs/{api,source}/**"] })
       .map((file) => file.split(sep).join("/"))
       .toSorted()
       .map((file) => [file, readFileSync(join(root, file), "utf8")])

@@ -2,6 +2,7 @@
 import { globSync } from "node:fs"
 import { Application, OptionDefaults, type TypeDocOptions } from "typedoc"
 import type { PluginOptions } from "typedoc-plugin-markdown"
+import * as ApiOrder from "./apiOrder.ts"
 import * as EffectConventions from "./effectConventions.ts"
 
 const options: TypeDocOptions & PluginOptions = {
@@ -24,7 +25,8 @@ const options: TypeDocOptions & PluginOptions = {
   disableSources: true,
   blockTags: [...OptionDefaults.blockTags, "@stability"],
   excludeTags: ["@since"],
-  categoryOrder: ["services", "layers", "constructors", "*", "models"],
+  categoryOrder: ApiOrder.categoryOrder,
+  sort: ["source-order"],
   useCodeBlocks: true,
   hideBreadcrumbs: true,
   hidePageHeader: true,
@@ -37,6 +39,7 @@ const options: TypeDocOptions & PluginOptions = {
 
 const application = await Application.bootstrapWithPlugins(options)
 EffectConventions.install(application)
+ApiOrder.install(application)
 const project = await application.convert()
 if (project === undefined) throw new Error("TypeDoc could not read the packages")
 await application.generateOutputs(project)

@@ -1,7 +1,9 @@
-/** The documentation site: the pages in `docs`, without `docs/internals`, with local search. */
+/** The documentation site: the pages in `docs`, with local search. */
 import { globSync, readFileSync } from "node:fs"
+import { posix } from "node:path"
 import { fileURLToPath } from "node:url"
 import { type DefaultTheme, defineConfig, type MarkdownRenderer } from "vitepress"
+import { baseOf, pageOf, targetOf } from "../links.ts"
 
 const pathOf = (relative: string): string => fileURLToPath(new URL(relative, import.meta.url))
 
@@ -33,35 +35,16 @@ const apiSidebar = (): Array<DefaultTheme.SidebarItem> => {
     .sort((a, b) => Number(a.collapsed) - Number(b.collapsed))
 }
 
-/** The page that shows a file of the repository, if the site has one. */
-const pageOf = (file: string): string | undefined => {
-  if (file === "/CHANGELOG.md") return "/changelog.md"
-  if (file === "/docs/guide/README.md") return "/guide/"
-  return /^\/docs(\/(?!internals).*\.md)$/.exec(file)?.[1]
-}
-
-/**
- * Rewrites links to files that are not on the site: sources, examples and internals. They point into
- * `REPOSITORY_URL`, such as `https://host/owner/effect-raft/blob/main`, or become plain text if it is not set.
- */
-const linkToRepository = (markdown: MarkdownRenderer): void => {
-  const repository = process.env["REPOSITORY_URL"]
-  markdown.core.ruler.push("repository", ({ env, tokens }) => {
-    // This page includes the changelog, whose links are relative to the repository's root.
-    const source = env.relativePath === "changelog.md" ? "CHANGELOG.md" : `docs/${env.relativePath}`
-    const inline = tokens.flatMap(({ children }) => children ?? [])
-    for (const [index, link] of inline.entries()) {
-      if (link.type !== "link_open") continue
-      const href = link.attrGet("href") ?? ""
-      const { hash, pathname, protocol } = new URL(href, `file:///${source}`)
-      if (protocol !== "file:" || href.startsWith("#")) continue
-      const page = pageOf(pathname)
-      if (page !== undefined) link.attrSet("href", page + hash)
-      else if (repository !== undefined) link.attrSet("href", repository + pathname + hash)
-      else {
-        const close = inline.slice(index).find(({ type }) => type === "link_close")
-        for (const token of close === undefined ? [] : [link, close]) token.type = "text"
-      }
+/** Points links at the pages that show their files, and images at the files themselves. */
+const rewriteLinks = (markdown: MarkdownRenderer): void => {
+  markdown.core.ruler.push("links", ({ env, tokens }) => {
+    const page = `/${env.relativePath}`
+    for (const token of tokens.flatMap(({ children }) => children ?? [])) {
+      const href = token.attrGet("href") ?? token.attrGet("src")
+      const target = href === null ? undefined : targetOf(href, baseOf(page))
+      if (target === undefined) continue
+      if (token.type === "image") token.attrSet("src", posix.relative(posix.dirname(`/docs${page}`), target.file))
+      else token.attrSet("href", pageOf(target.file) + target.hash)
     }
   })
 }
@@ -74,17 +57,22 @@ export default defineConfig({
   title: "effect-raft",
   description: "Embedded Raft consensus for Effect",
   srcDir: "../docs",
-  srcExclude: ["internals/**"],
   rewrites: { "guide/README.md": "guide/index.md" },
+  // The examples link to the pages that they serve.
+  ignoreDeadLinks: "localhostLinks",
   vite: {
+    publicDir: pathOf("../../docs/monitoring"),
     // The largest chunk is the search index, which loads on demand.
     build: { chunkSizeWarningLimit: 4000 },
     // The pages are outside this folder, so they cannot resolve packages in its node_modules.
     resolve: { alias: [{ find: /^vue(\/server-renderer)?$/, replacement: `${pathOf("../node_modules")}/vue$1` }] }
   },
-  markdown: { config: linkToRepository, anchor: { slugify } },
+  markdown: { config: rewriteLinks, anchor: { slugify } },
   themeConfig: {
-    search: { provider: "local" },
+    search: {
+      provider: "local",
+      options: { miniSearch: { searchOptions: { boostDocument: (id: string) => id.startsWith("/guide/") ? 10 : 1 } } }
+    },
     outline: [2, 3],
     nav: [
       { text: "Guide", link: "/guide/" },
@@ -93,6 +81,6 @@ export default defineConfig({
       { text: "Evidence", link: "/evidence" },
       { text: "Changelog", link: "/changelog" }
     ],
-    sidebar: { "/guide/": guideSidebar(), "/api/": apiSidebar() }
+    sidebar: { "/guide/": [{ text: "Installation", link: "/guide/" }, ...guideSidebar()], "/api/": apiSidebar() }
   }
 })

@@ -14,6 +14,7 @@ import type { Services } from "../client/promiseServices.ts"
 import { withPurpose } from "../client/sqlClient.ts"
 import { execute } from "./statements.ts"
 
+/** The result of `run`. */
 export interface RunResult {
   /** The number of rows that the statement inserted, updated or deleted. */
   readonly changes: number | bigint
