@@ -48,6 +48,28 @@ describe("tidy", () => {
     )
   })
 
+  it("rejects a guide page that exceeds its word budget or has none", () => {
+    assert.deepStrictEqual(
+      violations({
+        "docs/guide/reads.md": "word\n".repeat(401),
+        "docs/guide/watching.md": "word ".repeat(500),
+        "docs/guide/new.md": ""
+      }),
+      [
+        "docs/guide/reads.md:1: the page has 401 words (maximum 400)",
+        "docs/guide/new.md:1: the page needs a word budget in scripts/guideRules.ts"
+      ]
+    )
+  })
+
+  it("rejects fourth-level headings and unnumbered versions in the prose of task pages", () => {
+    const text = "```sh\n#### an older version\n```\n### 0.4.0 or earlier\n#### Deep\nOlder\nreleases differ."
+    assert.deepStrictEqual(violations({ "docs/guide/sql.md": text, "docs/guide/limits.md": text }), [
+      "docs/guide/sql.md:5: a task page has at most three heading levels",
+      "docs/guide/sql.md:6: give the version's number, or move this to the changelog"
+    ])
+  })
+
   it("rejects generic file and folder names", () => {
     assert.deepStrictEqual(
       violations({ "packages/storage/test/helpers.ts": "", "packages/raft/src/Utils/Log.ts": "" }),

@@ -1,11 +1,12 @@
 /**
  * Project-specific lint checks: the sizes of files, functions and comments, names, vocabulary, direct use of time and
- * randomness, casts that suppress type errors, citations, and the rules in `testRules.ts`.
+ * randomness, casts that suppress type errors, citations, and the rules in `testRules.ts` and `guideRules.ts`.
  *
  * Each check is a row in `rules`: the files that it applies to, and a function that finds the violations in one file.
  */
 import { basename, join } from "node:path/posix"
 import { type ESTree, Visitor, type VisitorObject } from "vite"
+import { guideViolations } from "./guideRules.ts"
 import { engine, engineFile } from "./layers.ts"
 import { sections } from "./sections.ts"
 import { readSources, report, type Sources, type Violation } from "./sources.ts"
@@ -51,6 +52,7 @@ export const tidy = (sources: Sources): ReadonlyArray<Violation> => {
     ...misplacedTests([...modules.keys()]),
     ...nondeterministicUnitTests(modules),
     ...unreferencedRules(sources),
+    ...guideViolations(sources),
     ...longReadmes(sources),
     ...retiredWordsInMarkdown(sources)
   ]
