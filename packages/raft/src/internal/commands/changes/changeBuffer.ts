@@ -2,7 +2,7 @@
  * The change buffer: the most recent state changes of a node, shared by all consumers of the change feed.
  *
  * It stores whole applied batches, so the cost per command is negligible. A full buffer evicts its oldest batches. A
- * reader passes a cursor (`Cursor`) to get the changes after it. If some of those changes have been evicted, the reader
+ * reader passes a `Cursor` to get the changes after it. If some of those changes have been evicted, the reader
  * gets `Missed`.
  */
 import type { Run } from "../../../engine/data/Log.ts"
