@@ -20,8 +20,8 @@ const main = programOf("effect-raft")
 const blocks = [...pages.join("").matchAll(/^```\w*\n(.*?)^```$/gms)].map(([, block = ""]) => block)
 
 /** The commands in the guide. */
-const commands = blocks.join("").split("\n").filter((line) => line.startsWith("effect-raft "))
-  .map((line) => line.replace(/\s+#.*$/, ""))
+const commands = blocks.join("").split("\n").filter((line) => /^(?:npx )?effect-raft [a-z]/.test(line))
+  .map((line) => line.replaceAll(/^npx |\s+#.*$/g, ""))
 
 const secret = randomBytes(32).toString("base64")
 
@@ -130,7 +130,9 @@ const steps: ReadonlyArray<readonly [command: string, step: Step]> = [
   ],
   ["effect-raft move n2 10.0.0.12:7101", { output: /Address of member n2 updated to 127\.0\.0\.1/ }],
   ["effect-raft transfer n1", { output: /n1 is the leader/ }],
-  ["effect-raft backup monday.backup", { output: /Backup of cluster kv saved to .* \(entry \d+/ }],
+  ["effect-raft backup monday.backup --nodes 10.0.0.1:7101", {
+    output: /Backup of cluster kv saved to .* \(entry \d+/
+  }],
   [
     "effect-raft restore monday.backup restored --cluster kv-2 --members n1=10.0.0.1:7101,n2=10.0.0.2:7101,n3=10.0.0.3:7101",
     { output: /Restored cluster kv-2 from kv/ }
