@@ -127,12 +127,12 @@ const observer = (observe: (members: ReadonlyArray<Membership.Member>, spare: nu
   })
 })
 
-/** Runs an observer repeatedly while a fault is injected. */
+/** Runs an observer before a fault, and repeatedly while it is injected. */
 const during = (fault: Nemesis.Fault, observing: Nemesis.Fault): Nemesis.Fault => ({
   name: fault.name,
   happen: (controls) =>
     Effect.raceFirst(
-      fault.happen(controls),
+      Effect.andThen(observing.happen(controls), fault.happen(controls)),
       Effect.forever(Effect.andThen(observing.happen(controls), Effect.sleep(5)))
     )
 })
