@@ -2,7 +2,7 @@
 import { RaftNode } from "@effect-raft/node"
 import * as Sql from "@effect-raft/sql"
 import * as DrizzlePromise from "@effect-raft/sql/DrizzlePromise"
-import { sql } from "drizzle-orm"
+import { sql } from "drizzle-orm-stable"
 import { ManagedRuntime } from "effect"
 
 const migrate = DrizzlePromise.migrate({ migrationsFolder: "drizzle" })

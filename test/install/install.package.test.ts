@@ -135,7 +135,8 @@ describe("an empty project", () => {
     Effect.gen(function*() {
       const [directory, [port]] = [yield* project, yield* freePorts(1)]
       yield* npm(11, directory, "install", "drizzle-orm", "drizzle-kit", ...tarballs())
-      cpSync(join(import.meta.dirname, "drizzleProgram.ts"), join(directory, "main.ts"))
+      const source = readFileSync(join(import.meta.dirname, "drizzleProgram.ts"), "utf8")
+      writeFileSync(join(directory, "main.ts"), source.replace("drizzle-orm-stable", "drizzle-orm"))
       const schema = readFileSync(join(root, "packages/sql/test/drizzleKit/schema.ts"), "utf8")
       // Adding the defaults rebuilds the tables.
       for (const [at, version] of [schema.replace(/\.default\(\w+\)/g, ""), schema].entries()) {

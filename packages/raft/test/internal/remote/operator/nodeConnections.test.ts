@@ -37,9 +37,9 @@ describe("an operator", () => {
   it.effect("discovers the ID of a node from its address, and detects a new connection", () =>
     Effect.gen(function*() {
       const { connections, dialled, disconnect } = make([{ address: "a" }, { address: "b" }])
-      assert.deepStrictEqual(connections.configured, [])
+      assert.deepStrictEqual(connections.configured, ["a", "b"])
       assert.deepStrictEqual([yield* connections.reach("b"), yield* connections.reach("b")], ["n1", "n1"])
-      assert.deepStrictEqual([connections.configured, connections.idOf("b")], [["n1"], "n1"])
+      assert.deepStrictEqual([connections.configured, connections.idOf("b")], [["a", "n1"], "n1"])
       const first = connections.connectionOf("n1")
       disconnect()
       yield* connections.reach("n1")
