@@ -8,12 +8,22 @@ const markdown = (cells: ReadonlyArray<ReadonlyArray<string>>): string => {
   return [head, head.map(() => "---"), ...body].map((line) => `| ${line.join(" | ")} |`).join("\n")
 }
 
+/** Lists the rates in which another subject is more than a tenth ahead. */
+const lossesOf = ({ ratios }: Results): ReadonlyArray<string> => {
+  const losses = ratios.filter(({ median, unit }) => /\/s$|per second$/.test(unit) && median < 0.9)
+  return [...Map.groupBy(losses, ({ against }) => against)].map(([against, rates]) => {
+    const list = rates.map(({ median, what }) => `${what} (${median.toPrecision(2)} ×)`).join("; ")
+    return `**Slower than ${against}:** ${list}.`
+  })
+}
+
 const section = (results: Results): string =>
   [
     `## ${results.title}`,
     results.conditions,
     results.contestants.map(({ name, settings }) => `- ${name}: ${settings}`).join("\n"),
     markdown(figures(results)),
+    ...lossesOf(results),
     ...results.absent.map(({ name, why }) => `Skipped: ${name}. ${why}`),
     `${roundsOf(results)} of \`${results.command}\`.`
   ].join("\n\n")
