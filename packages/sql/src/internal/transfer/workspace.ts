@@ -1,6 +1,7 @@
 /** The temporary directory in which a transfer builds its target file, and the progress of that work. */
 import * as NewFile from "@effect-raft/storage/NewFile"
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import type { Scope } from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { existsSync, lstatSync, mkdtempSync, rmSync, statSync } from "node:fs"
@@ -32,12 +33,12 @@ export interface Workspace {
     step: string,
     work: Effect.Effect<A, E, R>,
     progress?: string | (() => number)
-  ) => Effect.Effect<A, E, R>
+  ) => Effect.Effect<A, E | SqlFileError, R>
   /** Makes a temporary file durable, and then gives it the target's name. Returns its size. */
   readonly publish: (file: string) => Effect.Effect<number, SqlFileError>
 }
 
-/** The interval at which progress is measured. */
+/** The interval at which progress is measured and a step's file is flushed. */
 const pollInterval = "250 millis"
 
 /** Owner-only permissions, because the files contain application data. */
@@ -62,6 +63,18 @@ export const writeFile = <E>(
   Effect.scoped(
     Effect.flatMap(created(path), (file) => Stream.runForEach(bytes, (chunk) => io(() => file.appendFile(chunk))))
   )
+
+/**
+ * Fsyncs what a step has written so far. Otherwise the whole file would be flushed at once, which stalls a node on the
+ * same disk. A failure must fail the step, because Linux reports a write error only once.
+ */
+const flush = (path: string) =>
+  io(async () => {
+    const file = await open(path, "r+").catch((error: NodeJS.ErrnoException) => {
+      if (error.code !== "ENOENT") throw error
+    })
+    await file?.datasync().finally(() => file.close())
+  }).pipe(Effect.uninterruptible)
 
 const publish = Effect.fnUntraced(function*(file: string, target: string) {
   yield* io(() => chmod(file, fileMode))
@@ -95,10 +108,19 @@ export const make = Effect.fnUntraced(function*(
     report,
     step: (step, work, progress) => {
       if (progress === undefined) return Effect.andThen(Effect.sync(() => report({ step })), work)
-      const measure = Effect.sync(() =>
-        report({ step, bytes: typeof progress === "string" ? sizeOfFile(progress) : progress() })
+      const measure = () => report({ step, bytes: typeof progress === "string" ? sizeOfFile(progress) : progress() })
+      return Effect.acquireUseRelease(
+        Effect.forkChild(work),
+        Effect.fnUntraced(function*(running) {
+          while (true) {
+            measure()
+            const result = yield* Effect.timeoutOption(Fiber.join(running), pollInterval)
+            if (result._tag === "Some") return result.value
+            if (typeof progress === "string") yield* flush(progress)
+          }
+        }),
+        Fiber.interrupt
       )
-      return Effect.raceFirst(Effect.forever(Effect.andThen(measure, Effect.sleep(pollInterval))), work)
     },
     publish: (file) => Effect.uninterruptible(publish(file, target))
   }
