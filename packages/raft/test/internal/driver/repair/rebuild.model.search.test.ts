@@ -215,7 +215,10 @@ it.effect.each(ties)(
   ({ idSuffix, isMissed, seed, wrong }) => simulate(seed, {}, (cluster) => oneTie(cluster, wrong, isMissed), idSuffix)
 )
 
-it.effect.each(seeds)(
+/** With these seeds, the returning node has a replay baseline among the dropped entries. */
+const droppedBaselineSeeds = [691_067, 691_076]
+
+it.effect.each([...new Set([...seeds, ...droppedBaselineSeeds])])(
   "a node that is added again after a disaster recovery serves no dropped command (seed %i)",
   (seed) => simulate(seed, { cannotCompare: seed % 4 !== 0, isVolatile: seed % 11 === 0 }, oneRecovery)
 )
