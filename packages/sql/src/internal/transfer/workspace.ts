@@ -65,7 +65,7 @@ export const writeFile = <E>(
   )
 
 /**
- * Fsyncs what a step has written so far. Otherwise the whole file would be flushed at once, which stalls a node on the
+ * Fsyncs what a step has written so far. Otherwise one flush would write the whole file, which stalls a node on the
  * same disk. A failure must fail the step, because Linux reports a write error only once.
  */
 const flush = (path: string) =>
