@@ -97,7 +97,7 @@ const restoreOf = ({ queues, replayLimit, router, typed }: Options): Machine["re
       id: typedId,
       reads: () => true,
       restore: (bytes) => Effect.map(typed.restore(bytes), () => void (router.isTypedUsed = true)),
-      restoreEmpty: Effect.void
+      restoreEmpty: Effect.map(typed.restore(SnapshotSections.write([])), () => void (router.isTypedUsed = false))
     })
   }
   return (snapshot) =>
