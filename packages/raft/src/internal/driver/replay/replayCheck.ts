@@ -169,9 +169,7 @@ export class ReplayCheck {
 
   private readonly check = Effect.fnUntraced({ self: this }, function*(baseline: Baseline) {
     const [{ checkpoint, hashes, index }, { files, typed }, { skipped }] = [baseline, this.options, this.trace]
-    // After a disaster recovery, the leader may have replaced the baseline's entry since this node started.
-    const term = Log.termAt(this.options.current.state.log, index)
-    if (typeof term === "number" && term !== baseline.term && skipped === undefined) return this.pass(baseline, false)
+    if (this.record.isDropped(baseline) && skipped === undefined) return this.pass(baseline, false)
     const replayed = yield* this.hash
     const services = Object.keys(hashes)
     const changed = services.filter((id) => replayed[id] !== hashes[id])

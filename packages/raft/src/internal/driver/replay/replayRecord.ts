@@ -56,15 +56,20 @@ export class ReplayRecord {
     this.wasStored = true
     // An older version keeps the record, but may have replayed the log with other handlers and served the result.
     if (followsOlderVersion || (this.isOnlyNode && termAtStart > (stored.term ?? termAtStart))) return
-    // A recovery may have replaced the entries that led to a baseline.
-    const { log, snapshot } = current.state
-    const isReplayed = (position: LogPosition) => position.index > snapshot.index && Log.holds(log, position)
+    const isReplayed = (position: LogPosition) =>
+      position.index > current.state.snapshot.index && !this.isDropped(position)
     const { baselines, handlers, reference } = stored
     this.value = {
       baselines: baselines.filter(isReplayed),
       handlers,
       ...(reference && isReplayed(reference) && { reference })
     }
+  }
+
+  /** Whether a disaster recovery has dropped this entry. The new leader may replace it long after the node's start. */
+  isDropped({ index, term }: LogPosition): boolean {
+    const actual = Log.termAt(this.options.current.state.log, index)
+    return actual !== term && actual !== "compacted"
   }
 
   private get isOnlyNode(): boolean {
