@@ -46,6 +46,7 @@ export class FakeDisk {
   control: RepairControl | undefined
   access: Part.Access | undefined
   onDiscard: (() => void) | undefined
+  onVerify: (() => void) | undefined
   reads = 0
   restores = 0
   resets = 0
@@ -91,7 +92,10 @@ const applierOf = (disk: FakeDisk): Pick<Part.Machine, "apply" | "stuck"> => {
     }
     disk.content.position = position
     if (word === "throw") return new CommandFailed({ command: "throw", defect: new Error("it threw") })
-    if (word === "verify") disk.content.verified = disk.content.items[0]
+    if (word === "verify") {
+      disk.content.verified = disk.content.items[0]
+      disk.onVerify?.()
+    }
     return word === "verify" || word === "hang" || word === "skip" ? 0 : disk.content.items.push(text)
   })
   return {

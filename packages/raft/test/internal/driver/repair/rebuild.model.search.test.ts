@@ -64,7 +64,7 @@ const resolveTie = Effect.fnUntraced(function*(cluster: Cluster) {
   return kept !== undefined
 })
 
-const oneWrongState = Effect.fnUntraced(function*(cluster: Cluster) {
+const oneWrongState = Effect.fnUntraced(function*(cluster: Cluster, isSampled: boolean) {
   const { all, disks, heal, step, trace } = cluster
   yield* Effect.andThen(run(cluster.write("n1")), TestClock.adjust(500))
   yield* Effect.replicateEffect(step(), yield* Random.nextIntBetween(0, 3))
@@ -74,6 +74,12 @@ const oneWrongState = Effect.fnUntraced(function*(cluster: Cluster) {
   for (const { disk, id } of all()) disk.onDiscard = () => void (isWrong(disk) || id === victim.id || outvoted.push(id))
   victim.disk.content.items[0] = "wrong"
   const isDeclared = (yield* Random.next) < 0.2
+  // A sampled hash shows the wrong word only at a later `verify`, and only beside a correct state.
+  let isDetectable = isDeclared || !isSampled
+  const wrongAfter = victim.disk.content.position.index
+  for (const { disk } of all()) {
+    disk.onVerify = () => void (isDetectable ||= !isWrong(disk) && disk.content.position.index > wrongAfter)
+  }
   if (isDeclared) victim.disk.control!.rebuild("the file is corrupt")
   trace.push(`\nwrong ${victim.id} ${isDeclared}`)
   const joinsAt = yield* Random.nextIntBetween(0, 20)
@@ -87,10 +93,11 @@ const oneWrongState = Effect.fnUntraced(function*(cluster: Cluster) {
 
   assert.deepStrictEqual(outvoted, [], "outvoted")
   const isCorrect = (id: string) => !isWrong(disks.get(id)!.part) || cluster.setAsideOn(id).join().includes(`["w0"`)
-  assert.isTrue([...disks.keys()].some(isCorrect), "no correct state is left")
+  const hasCorrect = [...disks.keys()].some(isCorrect)
+  assert.isTrue(hasCorrect || !isDetectable, "no correct state is left")
   yield* assertAvailable(cluster)
-  const isRepaired = !all().some(({ disk }) => isWrong(disk)) || (yield* resolveTie(cluster))
-  // The operator has accepted the wrong first word. All other acknowledged words must still be present.
+  const isRepaired = hasCorrect && (!all().some(({ disk }) => isWrong(disk)) || (yield* resolveTie(cluster)))
+  // The wrong first word stays. All other acknowledged words must still be present.
   if (!isRepaired) cluster.acknowledged.delete("w0")
   yield* cluster.assertModel
   if (!isRepaired) return
@@ -197,9 +204,12 @@ const seeds = Seeds.several(12, 150)
 /** With these seeds, a snapshot replaces the last correct state. */
 const laggingSeeds = [1014, 1152]
 
-it.effect.each([...new Set([...seeds, ...laggingSeeds])])(
+/** With this seed, both correct members need a snapshot before they apply a `verify`, a documented limit. */
+const undetectableSeed = 691_108
+
+it.effect.each([...new Set([...seeds, ...laggingSeeds, undetectableSeed])])(
   "a wrong state is repaired, and survives in no snapshot (seed %i)",
-  (seed) => simulate(seed, { isSampled: seed % 2 === 0 }, oneWrongState)
+  (seed) => simulate(seed, { isSampled: seed % 2 === 0 }, (cluster) => oneWrongState(cluster, seed % 2 === 0))
 )
 
 /** A multiple of 7 would select five members. */
