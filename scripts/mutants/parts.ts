@@ -19,6 +19,14 @@ export const parts: ReadonlyArray<Row> = [
     test: "packages/raft/test/internal/parts/partSnapshots.test.ts"
   },
   {
+    name: "snapshot-without-typed-state-keeps-it",
+    file: "raft/restoreState.ts",
+    find: "Effect.sync(reset)",
+    replace: "Effect.void",
+    removes: "resets the typed services if a snapshot has no state for them",
+    test: "packages/raft/test/internal/parts/partSnapshots.recovery.test.ts"
+  },
+  {
     name: "snapshot-while-a-part-is-ahead",
     file: "raft/driverWiring.ts",
     find: "parts?.isAhead(applier.applied) === true",
