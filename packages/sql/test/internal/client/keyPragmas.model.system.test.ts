@@ -6,8 +6,10 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Exit } from "effect"
 import type { SqlClient } from "effect/sql"
 import { DatabaseSync } from "node:sqlite"
+import * as Seeds from "../../../../raft/test/Seeds.ts"
 import { clientOf, serve } from "../../route.ts"
 import { startMember } from "../../singleMember.ts"
+import { seededRandom } from "../../statements.ts"
 
 /** An older orphan row and a malformed key, which no program touches. */
 const unrelated = `PRAGMA foreign_keys = OFF; CREATE TABLE a (id PRIMARY KEY, x);
@@ -26,6 +28,8 @@ interface State {
   readonly parents: ReadonlyArray<number>
   /** `isExempt` marks a row that became an orphan while foreign keys were off. */
   readonly children: ReadonlyArray<{ readonly table: string; readonly id: number; readonly isExempt: boolean }>
+  /** The violations that SQLite has stopped counting. Only the outer commit fails for them, through `isDoomed`. */
+  readonly uncounted: State["children"]
   readonly isOff: boolean
   readonly wasOff: boolean
   readonly isDoomed: boolean
@@ -34,6 +38,7 @@ interface State {
 const initial: State = {
   parents: [1],
   children: [{ table: "eager", id: 1, isExempt: false }],
+  uncounted: [],
   isOff: false,
   wasOff: false,
   isDoomed: false
@@ -49,13 +54,17 @@ interface Action {
 }
 
 const ok = (body: string): Action => ({ body, fails: false })
-const random = (count: number) => Math.floor(Math.random() * count)
 
 /** Generates a program while it computes the program's outcome. */
 class Model {
   state = initial
   hasTurnedOff = false
   #isDeferred = false
+  readonly #random: (limit: number) => number
+
+  constructor(seed: number) {
+    this.#random = seededRandom(seed)
+  }
 
   get commits(): boolean {
     return !this.state.isDoomed && this.#violations.length === 0
@@ -65,12 +74,16 @@ class Model {
     return this.state.children.filter(({ id, isExempt }) => !isExempt && !this.state.parents.includes(id))
   }
 
+  get #countsViolation(): boolean {
+    return this.#violations.some((row) => !this.state.uncounted.includes(row))
+  }
+
   block(depth: number): ReadonlyArray<Action> {
-    return Array.from({ length: 2 + random(4) }, () => this.#group(depth)).flat()
+    return Array.from({ length: 2 + this.#random(4) }, () => this.#group(depth)).flat()
   }
 
   #group(depth: number): ReadonlyArray<Action> {
-    const [before, kind, rollsBack] = [this.state, random(depth < 2 ? 9 : 1), random(2) === 0]
+    const [before, kind, rollsBack] = [this.state, this.#random(depth < 2 ? 9 : 1), this.#random(2) === 0]
     if (kind < 5) return [this.#statement()]
     if (kind > 6) return [this.#string(kind === 8, rollsBack)]
     const body = this.block(depth + 1)
@@ -84,7 +97,7 @@ class Model {
     const parts = hasBegin ? [this.#defer(true)] : []
     while (parts.length < 3 && !parts.at(-1)?.fails) parts.push(hasBegin ? this.#write() : this.#statement())
     if (endsInError) parts.push({ body: "DELETE FROM missing", fails: true })
-    const fails = parts.some((part) => part.fails) || hasBegin && !wasDeferred && this.#violations.length > 0
+    const fails = parts.some((part) => part.fails) || hasBegin && !wasDeferred && this.#countsViolation
     if (fails) this.state = before
     else if (hasBegin) this.#isDeferred = wasDeferred
     const text = parts.map(({ body }) => body).join("; ")
@@ -95,14 +108,19 @@ class Model {
     this.state = { ...this.state, ...change }
   }
 
+  /** Ending deferral resets SQLite's count of violations, and so does a write without foreign keys. */
+  #resetCount(): void {
+    this.#set({ isDoomed: !this.commits, uncounted: this.#violations })
+  }
+
   #defer(isOn: boolean): Action {
     this.#isDeferred = isOn
-    if (!isOn) this.#set({ isDoomed: !this.commits })
+    if (!isOn) this.#resetCount()
     return ok(`PRAGMA defer_foreign_keys = ${isOn}`)
   }
 
   #statement(): Action {
-    const [kind, isOn] = [random(5), random(2) === 0]
+    const [kind, isOn] = [this.#random(5), this.#random(2) === 0]
     if (kind > 1) return this.#write()
     if (kind === 0) return this.#defer(isOn)
     this.hasTurnedOff ||= !isOn
@@ -111,12 +129,17 @@ class Model {
   }
 
   #write(): Action {
-    const [{ children, isOff, parents, wasOff }, kind, id] = [this.state, random(7), 1 + random(2)]
-    // In plain SQLite too, adding the parent of an older orphan would cancel an unrelated violation.
+    const [{ children, isOff, parents, uncounted, wasOff }, kind, id] = [
+      this.state,
+      this.#random(7),
+      1 + this.#random(2)
+    ]
+    // In plain SQLite too, adding the parent of an older or uncounted orphan would cancel an unrelated violation.
     if (kind > 3 && children.some((row) => row.isExempt && row.id === id)) return ok("SELECT 1")
+    if (kind > 3 && this.#countsViolation && uncounted.some((row) => row.id === id)) return ok("SELECT 1")
     // SQLite does not count an immediate key's violation as resolved once deferral has ended.
     if (!this.#isDeferred && this.#violations.some(({ table }) => table === "eager")) return ok("SELECT 1")
-    if (isOff || kind === 3 && this.hasTurnedOff) this.#set({ isDoomed: !this.commits })
+    if (isOff || kind === 3 && this.hasTurnedOff) this.#resetCount()
     if (kind < 2) {
       const [table, isOrphan] = [kind === 0 ? "eager" : "lazy", !parents.includes(id)]
       const fails = isOrphan && table === "eager" && !isOff && !this.#isDeferred
@@ -175,14 +198,18 @@ const onPlainSqlite = (strings: ReadonlyArray<string>) => {
   return rows
 }
 
-const programs = process.env["SEED"] === undefined ? 40 : 400
+const programs = Seeds.amount(40, 400)
+
+/** The seeds of rare programs, in which a string's `COMMIT` follows a reset of SQLite's count of violations. */
+const rare = [12_035, 12_119, 13_914]
 
 it.live.each(["member", "HTTP", "batch"])("random programs match the model: %s", (path) =>
   Effect.gen(function*() {
     const member = yield* Effect.tap(startMember(), (sql) => sql.unsafe(unrelated))
     const sql = path === "HTTP" ? yield* clientOf({ urls: [yield* serve(member)], requestTimeout: 30_000 }) : member
-    for (let count = 0; count < (path === "HTTP" ? programs / 4 : programs);) {
-      const model = new Model()
+    for (let count = 0, drawn = 0; count < (path === "HTTP" ? programs / 4 : programs); drawn++) {
+      const seed = rare[drawn] ?? Seeds.first * 10_000 + drawn
+      const model = new Model(seed)
       const actions = model.block(0)
       const strings = flatten(actions).map(({ body }) => String(body))
       const catchesErrors = flatten(actions).some(({ fails }) => fails)
@@ -195,12 +222,12 @@ it.live.each(["member", "HTTP", "batch"])("random programs match the model: %s",
           ? Effect.asVoid(sql.batch(strings.map((text) => sql.unsafe(text))))
           : sql.withTransaction(run(sql, actions, wrong))
       )
-      const label = `${JSON.stringify(actions)}: ${String(exit)}`
+      const label = `program ${seed}: ${JSON.stringify(actions)}: ${String(exit)}`
       const expected = rowsOf(model.commits ? model.state : initial)
       assert.strictEqual(Exit.isSuccess(exit), model.commits, label)
       assert.deepStrictEqual((yield* sql.unsafe(content).values).flat(), expected, label)
-      if (!model.commits) continue
       assert.deepStrictEqual(wrong, [], label)
+      if (!model.commits) continue
       if (!model.hasTurnedOff && !catchesErrors) assert.deepStrictEqual(onPlainSqlite(strings), expected, label)
     }
   }).pipe(Effect.scoped))

@@ -89,6 +89,25 @@ it.live("a string's COMMIT keeps the last result, and reports a violation as a C
     assert.strictEqual((yield* Effect.flip(run(orphan))).reason._tag, "ConstraintError")
   }).pipe(Effect.scoped))
 
+it.live.each([undefer, `${off}; INSERT INTO other VALUES (1)`])(
+  "a violation fails the outer commit instead of a string's COMMIT after: %s",
+  (reset) =>
+    Effect.gen(function*() {
+      const member = yield* setup
+      const texts = ["SAVEPOINT s", "INSERT INTO lazy VALUES (9)", reset, `BEGIN; ${defer}; DELETE FROM c; COMMIT`]
+      for (const sql of [member, yield* clientOf({ urls: [yield* serve(member)], requestTimeout: 30_000 })]) {
+        const all = texts.map((text) => sql.unsafe(text))
+        const undone = [...all, sql`ROLLBACK TO s`]
+        yield* sql.withTransaction(Effect.all(undone))
+        yield* sql.batch(undone)
+        for (const kept of [sql.withTransaction(Effect.all(all)), sql.batch(all)]) {
+          assert.strictEqual((yield* Effect.flip(kept)).reason._tag, "ConstraintError")
+        }
+      }
+      assert.deepStrictEqual(yield* member.unsafe(content).values, [[1], [2]])
+    }).pipe(Effect.scoped)
+)
+
 it.live("VACUUM may share a string with pragmas that do nothing", () =>
   Effect.scoped(Effect.flatMap(setup, (sql) => sql`PRAGMA optimize; VACUUM; PRAGMA wal_checkpoint(TRUNCATE)`)))
 
