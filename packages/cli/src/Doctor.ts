@@ -7,11 +7,11 @@
 import * as Inspection from "@effect-raft/storage/Inspection"
 import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
-import * as Flag from "effect/cli/Flag"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import { existsSync, readdirSync, realpathSync, statSync } from "node:fs"
 import * as Paths from "./internal/flags/paths.ts"
+import { toggle } from "./internal/flags/toggle.ts"
 import * as AheadOfLog from "./internal/recovery/aheadOfLog.ts"
 import * as CorruptionAdvice from "./internal/recovery/corruptionAdvice.ts"
 import * as DivergenceWarning from "./internal/recovery/divergenceWarning.ts"
@@ -35,14 +35,8 @@ export const command = Command.make(
     directory: Paths.argument("directory").pipe(
       Argument.withDescription("Data directory or database file of a node")
     ),
-    listsSources: Flag.Boolean("sources").pipe(
-      Flag.withDescription("List the recovery sources even if nothing is corrupt"),
-      Flag.withDefault(false)
-    ),
-    json: Flag.Boolean("json").pipe(
-      Flag.withDescription("Print the report as one JSON object"),
-      Flag.withDefault(false)
-    )
+    listsSources: toggle("sources", "List the recovery sources even if nothing is corrupt"),
+    json: toggle("json", "Print the report as one JSON object")
   },
   Effect.fnUntraced(function*({ directory, json, listsSources }) {
     const inspected = yield* Progress.during(

@@ -16,6 +16,7 @@ import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import { Buffer } from "node:buffer"
 import * as Paths from "./internal/flags/paths.ts"
+import { toggle } from "./internal/flags/toggle.ts"
 import * as PrintPlan from "./internal/recovery/printPlan.ts"
 import * as Survivor from "./internal/recovery/survivor.ts"
 import { Failure, nothingChanged } from "./internal/terminal/failure.ts"
@@ -35,15 +36,9 @@ const named = <Name extends string>(name: Name) =>
         Flag.withDescription("Summary of a survivor on another machine, as printed by this command there"),
         Flag.atLeast(0)
       ),
-      dryRun: Flag.Boolean("dry-run").pipe(
-        Flag.withDescription("Print the plan without applying it (the default)"),
-        Flag.withDefault(false)
-      ),
+      dryRun: toggle("dry-run", "Print the plan without applying it (the default)"),
       carryOut: Flag.Boolean("carry-out").pipe(Flag.withHidden, Flag.withDefault(false)),
-      execute: Flag.Boolean("execute").pipe(
-        Flag.withDescription("Apply the plan without confirmation. Without this flag nothing is changed"),
-        Flag.withDefault(false)
-      )
+      execute: toggle("execute", "Apply the plan without confirmation. Without this flag nothing is changed")
     },
     Effect.fnUntraced(function*({ also, carryOut, directories, dryRun, execute }) {
       const local = yield* Effect.forEach(directories, (directory) => Survivor.summarize(directory))

@@ -9,6 +9,7 @@ import * as Schema from "effect/Schema"
 import * as Connect from "../connection/connect.ts"
 import * as HelpText from "../flags/helpText.ts"
 import * as Paths from "../flags/paths.ts"
+import { toggle } from "../flags/toggle.ts"
 import { Failure } from "../terminal/failure.ts"
 import * as BackupTarget from "./backupTarget.ts"
 import * as RemoteBackup from "./remoteBackup.ts"
@@ -34,12 +35,7 @@ export const parameters = {
     ),
     Flag.optional
   ),
-  skipsCompare: Flag.Boolean("skip-compare").pipe(
-    Flag.withDescription(
-      "Let --keep delete backups without first comparing the members' SQL rows"
-    ),
-    Flag.withDefault(false)
-  ),
+  skipsCompare: toggle("skip-compare", "Let --keep delete backups without first comparing the members' SQL rows"),
   from: Flag.String("from").pipe(
     Flag.withMetavar("ID"),
     Flag.withDescription("Node to read from over the network (default: a follower)"),
@@ -54,10 +50,7 @@ export const parameters = {
     ),
     Flag.optional
   ),
-  allowsDiverged: Flag.Boolean("allow-diverged").pipe(
-    Flag.withDescription("Back up a data directory even if its node's state has diverged"),
-    Flag.withDefault(false)
-  ),
+  allowsDiverged: toggle("allow-diverged", "Back up a data directory even if its node's state has diverged"),
   ...Connect.flags
 }
 

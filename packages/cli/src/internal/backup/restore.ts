@@ -11,6 +11,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import * as MemberList from "../flags/memberList.ts"
 import * as Paths from "../flags/paths.ts"
+import { toggle } from "../flags/toggle.ts"
 import { Failure } from "../terminal/failure.ts"
 import * as FormatUnits from "../terminal/formatUnits.ts"
 import * as Output from "../terminal/output.ts"
@@ -51,16 +52,10 @@ export const flags = {
     Flag.withDescription("Storage backend: files, or one SQLite database (node.db)"),
     Flag.withDefault("file")
   ),
-  dryRun: Flag.Boolean("dry-run").pipe(
-    Flag.withDescription("Validate without writing anything"),
-    Flag.withDefault(false)
-  )
+  dryRun: toggle("dry-run", "Validate without writing anything")
 }
 
-const skipDatabaseCheck = Flag.Boolean("skip-database-check").pipe(
-  Flag.withDescription("Restore even if the backup's SQL database is corrupt"),
-  Flag.withDefault(false)
-)
+const skipDatabaseCheck = toggle("skip-database-check", "Restore even if the backup's SQL database is corrupt")
 
 type Options = Command.Command.Config.Infer<typeof flags> & { readonly skipDatabaseCheck?: boolean }
 

@@ -8,6 +8,7 @@ import { createReadStream } from "node:fs"
 import * as Connect from "../connection/connect.ts"
 import * as Paths from "../flags/paths.ts"
 import * as Timeout from "../flags/timeout.ts"
+import { toggle } from "../flags/toggle.ts"
 import { nothingChanged } from "../terminal/failure.ts"
 import * as Output from "../terminal/output.ts"
 import * as DataMembers from "./dataMembers.ts"
@@ -16,9 +17,6 @@ import * as Script from "./script.ts"
 import * as ScriptText from "./scriptText.ts"
 import * as Shell from "./shell.ts"
 import { Streams } from "./streams.ts"
-
-const toggle = (name: string, description: string) =>
-  Flag.Boolean(name).pipe(Flag.withDescription(description), Flag.withDefault(false))
 
 const parameters = {
   sql: Argument.String("sql").pipe(

@@ -1,6 +1,5 @@
 /** `effect-raft status`: shows the status of every member and, if there is no leader, the reason. */
 import * as Command from "effect/cli/Command"
-import * as Flag from "effect/cli/Flag"
 import * as Console from "effect/Console"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
@@ -9,6 +8,7 @@ import * as Stdio from "effect/Stdio"
 import * as Terminal from "effect/Terminal"
 import * as Connect from "../connection/connect.ts"
 import * as PollNodes from "../connection/pollNodes.ts"
+import { toggle } from "../flags/toggle.ts"
 import { Failure } from "../terminal/failure.ts"
 import * as Output from "../terminal/output.ts"
 import * as Progress from "../terminal/progress.ts"
@@ -95,10 +95,7 @@ const watch = Effect.fnUntraced(function*(cluster: Connect.Cluster, json: boolea
 export const command = Command.make(
   "status",
   {
-    watch: Flag.Boolean("watch").pipe(
-      Flag.withDescription("Print every change until Ctrl-C. With --json, one line per change"),
-      Flag.withDefault(false)
-    ),
+    watch: toggle("watch", "Print every change until Ctrl-C. With --json, one line per change"),
     json: Output.flag,
     ...Connect.flags
   },

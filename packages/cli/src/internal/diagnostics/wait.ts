@@ -2,13 +2,13 @@
 import type { LogPosition } from "effect-raft/engine"
 import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
-import * as Flag from "effect/cli/Flag"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Connect from "../connection/connect.ts"
 import * as PollNodes from "../connection/pollNodes.ts"
 import * as UnreachableHints from "../connection/unreachableHints.ts"
 import * as Timeout from "../flags/timeout.ts"
+import { toggle } from "../flags/toggle.ts"
 import { Failure } from "../terminal/failure.ts"
 import * as FormatUnits from "../terminal/formatUnits.ts"
 import * as Output from "../terminal/output.ts"
@@ -78,10 +78,7 @@ export const command = Command.make(
       Argument.withDescription("Wait until this member is ready (default: wait for a leader)"),
       Argument.optional
     ),
-    all: Flag.Boolean("all").pipe(
-      Flag.withDescription("Wait until all members are reachable and caught up"),
-      Flag.withDefault(false)
-    ),
+    all: toggle("all", "Wait until all members are reachable and caught up"),
     timeout: Timeout.flag("Maximum time to wait"),
     ...Connect.flags
   },

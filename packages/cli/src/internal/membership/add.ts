@@ -8,6 +8,7 @@ import * as Option from "effect/Option"
 import * as Connect from "../connection/connect.ts"
 import * as UnreachableHints from "../connection/unreachableHints.ts"
 import * as HelpText from "../flags/helpText.ts"
+import { toggle } from "../flags/toggle.ts"
 import * as Output from "../terminal/output.ts"
 import * as ApplyChange from "./applyChange.ts"
 import * as CatchUp from "./catchUp.ts"
@@ -17,14 +18,8 @@ import * as NewVoterCheck from "./newVoterCheck.ts"
 const flags = {
   id: Argument.String("id").pipe(Argument.withDescription(HelpText.newNodeId)),
   address: Argument.String("address").pipe(Argument.withDescription("HOST:PORT at which peers reach the node")),
-  learner: Flag.Boolean("learner").pipe(
-    Flag.withDescription("Add as a learner, which replicates the log but does not vote"),
-    Flag.withDefault(false)
-  ),
-  witness: Flag.Boolean("witness").pipe(
-    Flag.withDescription("Add as a witness, which votes but stores no commands or state"),
-    Flag.withDefault(false)
-  ),
+  learner: toggle("learner", "Add as a learner, which replicates the log but does not vote"),
+  witness: toggle("witness", "Add as a witness, which votes but stores no commands or state"),
   priority: Flag.Int("priority").pipe(
     Flag.withMetavar("NUMBER"),
     Flag.withDescription(

@@ -9,21 +9,18 @@
 import { type LogPosition, Membership } from "effect-raft/engine"
 import type { RaftStatus } from "effect-raft/Raft"
 import { type Fatal, type MembershipError, NotLeader, type Unknown, type Unreachable } from "effect-raft/RaftError"
-import * as Flag from "effect/cli/Flag"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Schedule from "effect/Schedule"
 import type { Cluster } from "../connection/connect.ts"
 import * as FindLeader from "../connection/findLeader.ts"
 import * as Retry from "../connection/retry.ts"
+import { toggle } from "../flags/toggle.ts"
 import type { Failure } from "../terminal/failure.ts"
 import * as ChangeFailure from "./changeFailure.ts"
 
 export const flags = {
-  ignoreHealth: Flag.Boolean("ignore-health").pipe(
-    Flag.withDescription("Apply the change even if too few of the remaining voters are reachable"),
-    Flag.withDefault(false)
-  )
+  ignoreHealth: toggle("ignore-health", "Apply the change even if too few of the remaining voters are reachable")
 }
 
 /** Computes the change from the current membership, or fails if no valid change exists. */

@@ -1,7 +1,6 @@
 /** `effect-raft recover`: disaster recovery after permanent quorum loss, while the survivors are running. */
 import { LastResort } from "effect-raft/engine"
 import * as Command from "effect/cli/Command"
-import * as Flag from "effect/cli/Flag"
 import * as Console from "effect/Console"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
@@ -12,6 +11,7 @@ import * as NodeError from "../connection/nodeError.ts"
 import * as PollNodes from "../connection/pollNodes.ts"
 import * as UnreachableHints from "../connection/unreachableHints.ts"
 import * as HelpText from "../flags/helpText.ts"
+import { toggle } from "../flags/toggle.ts"
 import { nothingChanged } from "../terminal/failure.ts"
 import * as Output from "../terminal/output.ts"
 import * as Progress from "../terminal/progress.ts"
@@ -70,14 +70,8 @@ const confirm = Effect.fnUntraced(function*(leader: string) {
 })
 
 const flags = {
-  dryRun: Flag.Boolean("dry-run").pipe(
-    Flag.withDescription("Print the plan without applying it"),
-    Flag.withDefault(false)
-  ),
-  yes: Flag.Boolean("yes").pipe(
-    Flag.withDescription("Skip the confirmation prompt. For scripts whose plan has been reviewed"),
-    Flag.withDefault(false)
-  ),
+  dryRun: toggle("dry-run", "Print the plan without applying it"),
+  yes: toggle("yes", "Skip the confirmation prompt. For scripts whose plan has been reviewed"),
   json: Output.flag,
   ...Connect.flags
 }

@@ -2,13 +2,13 @@
 import type { RaftStatus } from "effect-raft/Raft"
 import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
-import * as Flag from "effect/cli/Flag"
 import * as Effect from "effect/Effect"
 import * as Connect from "../connection/connect.ts"
 import * as FindLeader from "../connection/findLeader.ts"
 import * as NodeError from "../connection/nodeError.ts"
 import * as PollNodes from "../connection/pollNodes.ts"
 import * as HelpText from "../flags/helpText.ts"
+import { toggle } from "../flags/toggle.ts"
 import { nothingChanged } from "../terminal/failure.ts"
 import * as Output from "../terminal/output.ts"
 
@@ -46,10 +46,7 @@ export const command = Command.make(
   "skip",
   {
     index: Argument.Int("index").pipe(Argument.withDescription("Log index from the `stuck` alarm")),
-    force: Flag.Boolean("force").pipe(
-      Flag.withDescription("Skip even if a minority of members is unreachable or has finished the entry"),
-      Flag.withDefault(false)
-    ),
+    force: toggle("force", "Skip even if a minority of members is unreachable or has finished the entry"),
     json: Output.flag,
     ...Connect.flags
   },

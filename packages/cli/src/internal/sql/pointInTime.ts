@@ -15,6 +15,7 @@ import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import * as HelpText from "../flags/helpText.ts"
 import * as Paths from "../flags/paths.ts"
+import { toggle } from "../flags/toggle.ts"
 import { Failure, type OfBackup } from "../terminal/failure.ts"
 import * as FormatUnits from "../terminal/formatUnits.ts"
 import * as Output from "../terminal/output.ts"
@@ -74,10 +75,7 @@ const logParameters = {
     Flag.withDescription(`List only this many of the newest matches, or all for 0 (default: ${defaultLimit})`),
     Flag.withDefault(defaultLimit)
   ),
-  json: Flag.Boolean("json").pipe(
-    Flag.withDescription("Print one line of JSON per entry, with all statements and parameters in full"),
-    Flag.withDefault(false)
-  )
+  json: toggle("json", "Print one line of JSON per entry, with all statements and parameters in full")
 }
 
 export const logCommand = Command.make(

@@ -1,13 +1,10 @@
 /** Command output, as human-readable text or as JSON. */
-import * as Flag from "effect/cli/Flag"
 import * as Console from "effect/Console"
 import * as Effect from "effect/Effect"
+import { toggle } from "../flags/toggle.ts"
 
 /** The `--json` flag. */
-export const flag = Flag.Boolean("json").pipe(
-  Flag.withDescription("Print the result as JSON"),
-  Flag.withDefault(false)
-)
+export const flag = toggle("json", "Print the result as JSON")
 
 /** Replaces control characters. Names are user-supplied, and could otherwise inject terminal escape sequences. */
 export const withoutControls = (text: string): string => text.replaceAll(/[^\P{Cc}\n]/gu, "\ufffd")
