@@ -115,20 +115,18 @@ export const command = Command.make(
     json: Output.flag,
     ...Connect.flags
   },
-  ({ id, json, ...connection }) =>
-    Connect.using(
-      connection,
-      Effect.fnUntraced(function*(cluster) {
-        const name = Option.getOrUndefined(id)
-        const taken = yield* Progress.during(
-          take(cluster, name),
-          Effect.succeed(`taking a snapshot on ${name ?? "the leader"}`)
-        )
-        const warning = taken.isComplete ? "" : " No quorum was reachable, so other nodes may have newer entries."
-        yield* Output.print(json, `Snapshot taken on ${taken.id} at entry ${taken.index}.${warning}`, taken)
-      }),
-      Connect.unlimited
-    )
+  Connect.handler(
+    Effect.fnUntraced(function*(cluster, { id, json }) {
+      const name = Option.getOrUndefined(id)
+      const taken = yield* Progress.during(
+        take(cluster, name),
+        Effect.succeed(`taking a snapshot on ${name ?? "the leader"}`)
+      )
+      const warning = taken.isComplete ? "" : " No quorum was reachable, so other nodes may have newer entries."
+      yield* Output.print(json, `Snapshot taken on ${taken.id} at entry ${taken.index}.${warning}`, taken)
+    }),
+    Connect.unlimited
+  )
 ).pipe(
   Command.withShortDescription("Take a snapshot on a node"),
   Command.withDescription(

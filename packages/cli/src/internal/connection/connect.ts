@@ -199,3 +199,8 @@ export const using = <A, E, R>(
     // Logging is off because the commands report unreachable nodes themselves.
     Effect.provideService(References.MinimumLogLevel, "None")
   )
+
+/** The handler of a command that is connected throughout. See `using`. */
+export const handler =
+  <Input extends Flags, A, E, R>(use: (cluster: Cluster, input: Input) => Effect.Effect<A, E, R>, timeout?: number) =>
+  (input: Input) => using(input, (cluster) => use(cluster, input), timeout)

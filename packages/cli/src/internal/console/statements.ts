@@ -58,8 +58,7 @@ export const runningCommand = Command.make(
     json: Output.flag,
     ...Connect.flags
   },
-  ({ json, member, ...connection }) =>
-    Connect.using(connection, (cluster) => list(cluster, Option.getOrUndefined(member), json))
+  Connect.handler((cluster, { json, member }) => list(cluster, Option.getOrUndefined(member), json))
 ).pipe(
   Command.withShortDescription("List the running statements"),
   Command.withDescription(
@@ -93,7 +92,7 @@ export const cancelCommand = Command.make(
     id: Argument.String("statement").pipe(Argument.withDescription("ID from `effect-raft sql running`")),
     ...Connect.flags
   },
-  ({ id, ...connection }) => Connect.using(connection, (cluster) => cancel(cluster, id))
+  Connect.handler((cluster, { id }) => cancel(cluster, id))
 ).pipe(
   Command.withShortDescription("Cancel a running statement"),
   Command.withDescription(

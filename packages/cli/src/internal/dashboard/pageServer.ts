@@ -97,7 +97,7 @@ const named = <Name extends string>(name: Name) =>
       ),
       ...Connect.flags
     },
-    ({ port, ...connection }) => Connect.using(connection, (cluster) => Effect.scoped(serve(cluster, port)))
+    Connect.handler((cluster, { port }) => Effect.scoped(serve(cluster, port)))
   ).pipe(
     Command.withShortDescription("Serve a cluster dashboard on localhost"),
     Command.withDescription(

@@ -118,18 +118,13 @@ const clear = Command.make(
 )
 
 export const command = base.pipe(
-  Command.withHandler(({ json, ...connection }) =>
-    Connect.using(
-      connection,
-      Effect.fnUntraced(function*(cluster) {
-        const poll = yield* PollNodes.withProgress(cluster)
-        if (poll.responses.size === 0) return yield* UnreachableHints.ofAll(poll.unreachable.values())
-        const alarms = AlarmTable.merge(poll.responses.values())
-        yield* Output.print(json, alarms.length === 0 ? "No alarms." : AlarmTable.print(alarms).join("\n"), { alarms })
-        yield* printErrors(warningsOf(poll))
-      })
-    )
-  ),
+  Command.withHandler(Connect.handler(Effect.fnUntraced(function*(cluster, { json }) {
+    const poll = yield* PollNodes.withProgress(cluster)
+    if (poll.responses.size === 0) return yield* UnreachableHints.ofAll(poll.unreachable.values())
+    const alarms = AlarmTable.merge(poll.responses.values())
+    yield* Output.print(json, alarms.length === 0 ? "No alarms." : AlarmTable.print(alarms).join("\n"), { alarms })
+    yield* printErrors(warningsOf(poll))
+  }))),
   Command.withSubcommands([clear]),
   Command.withShortDescription("List or clear alarms"),
   Command.withDescription(

@@ -70,32 +70,28 @@ export const command = Command.make(
     ),
     ...Connect.flags
   },
-  ({ file, ...connection }) =>
-    Connect.using(
-      connection,
-      Effect.fnUntraced(function*(cluster) {
-        const bundle = yield* Progress.during(collect(cluster), Effect.succeed("waiting for responses"))
-        const path = Option.getOrElse(
-          file,
-          () => sanitize(`effect-raft-${bundle.cluster}-${bundle.at.slice(0, 19)}.json`)
-        )
-        const text = `${JSON.stringify(bundle, undefined, 2)}\n`
-        const written = yield* FileSystem.FileSystem.pipe(
-          Effect.flatMap((files) => files.writeFileString(path, text, { flag: "wx", mode })),
-          Effect.result
-        )
-        if (Result.isFailure(written)) {
-          return yield* new Failure({ code: 2, sentence: `Cannot write ${path}: ${written.failure.message}` })
-        }
-        const count = Object.keys(bundle.members).length
-        yield* Output.say(`Diagnostics of ${count === 1 ? "1 member" : `${count} members`} saved to ${path}.`)
-        yield* Effect.forEach(
-          Object.entries(bundle.unreachable),
-          ([name, reason]) => Output.complain(`${name}: ${reason}`)
-        )
-        if (count === 0) return yield* new Failure({ code: 1 })
-      })
+  Connect.handler(Effect.fnUntraced(function*(cluster, { file }) {
+    const bundle = yield* Progress.during(collect(cluster), Effect.succeed("waiting for responses"))
+    const path = Option.getOrElse(
+      file,
+      () => sanitize(`effect-raft-${bundle.cluster}-${bundle.at.slice(0, 19)}.json`)
     )
+    const text = `${JSON.stringify(bundle, undefined, 2)}\n`
+    const written = yield* FileSystem.FileSystem.pipe(
+      Effect.flatMap((files) => files.writeFileString(path, text, { flag: "wx", mode })),
+      Effect.result
+    )
+    if (Result.isFailure(written)) {
+      return yield* new Failure({ code: 2, sentence: `Cannot write ${path}: ${written.failure.message}` })
+    }
+    const count = Object.keys(bundle.members).length
+    yield* Output.say(`Diagnostics of ${count === 1 ? "1 member" : `${count} members`} saved to ${path}.`)
+    yield* Effect.forEach(
+      Object.entries(bundle.unreachable),
+      ([name, reason]) => Output.complain(`${name}: ${reason}`)
+    )
+    if (count === 0) return yield* new Failure({ code: 1 })
+  }))
 ).pipe(
   Command.withShortDescription("Write a support bundle with the diagnostics of all nodes"),
   Command.withDescription(

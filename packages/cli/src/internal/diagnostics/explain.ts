@@ -76,35 +76,31 @@ export const command = Command.make(
     json: Output.flag,
     ...Connect.flags
   },
-  ({ entry, id, json, ...connection }) =>
-    Connect.using(
-      connection,
-      Effect.fnUntraced(function*(cluster) {
-        const poll = yield* PollNodes.withProgress(cluster)
-        const names = Option.match(id, { onNone: () => defaultTargets(poll), onSome: (id) => [id] })
-        if (names.length === 0) return yield* UnreachableHints.ofAll(poll.unreachable.values())
-        const explanations = yield* Effect.forEach(
-          names,
-          (name) =>
-            cluster.operator.node(name).explain(Option.getOrUndefined(entry)).pipe(
-              Effect.map((explanation) => [name, explanation] as const),
-              Effect.mapError(UnreachableHints.of)
-            )
+  Connect.handler(Effect.fnUntraced(function*(cluster, { entry, id, json }) {
+    const poll = yield* PollNodes.withProgress(cluster)
+    const names = Option.match(id, { onNone: () => defaultTargets(poll), onSome: (id) => [id] })
+    if (names.length === 0) return yield* UnreachableHints.ofAll(poll.unreachable.values())
+    const explanations = yield* Effect.forEach(
+      names,
+      (name) =>
+        cluster.operator.node(name).explain(Option.getOrUndefined(entry)).pipe(
+          Effect.map((explanation) => [name, explanation] as const),
+          Effect.mapError(UnreachableHints.of)
         )
-        const mentioned = new Set(explanations.flatMap(([, { reasons }]) => reasons))
-        const blocked = yield* BlockedMembers.find(cluster, poll)
-        const outage = BlockedMembers.outageOf(poll, blocked)
-        const others = [
-          ...Option.isSome(id) ? [] : problemsOf(poll, blocked, mentioned),
-          ...outage === undefined ? [] : [outage]
-        ]
-        const reports = explanations.map(([name, explanation]) =>
-          print(name, { ...explanation, reasons: explanation.reasons.map(markAlarm(poll)) })
-        )
-        const text = [...reports, ...others].join("\n\n")
-        yield* Output.print(json, text, Object.fromEntries(explanations))
-      })
     )
+    const mentioned = new Set(explanations.flatMap(([, { reasons }]) => reasons))
+    const blocked = yield* BlockedMembers.find(cluster, poll)
+    const outage = BlockedMembers.outageOf(poll, blocked)
+    const others = [
+      ...Option.isSome(id) ? [] : problemsOf(poll, blocked, mentioned),
+      ...outage === undefined ? [] : [outage]
+    ]
+    const reports = explanations.map(([name, explanation]) =>
+      print(name, { ...explanation, reasons: explanation.reasons.map(markAlarm(poll)) })
+    )
+    const text = [...reports, ...others].join("\n\n")
+    yield* Output.print(json, text, Object.fromEntries(explanations))
+  }))
 ).pipe(
   Command.withShortDescription("Explain why there is no leader or why an entry is not committed"),
   Command.withDescription(`Prints each queried node's view of the cluster. ${HelpText.queryExitCodes}`),

@@ -58,19 +58,15 @@ export const collect = Effect.fnUntraced(function*({ operator }: Cluster, ids: I
 export const command = Command.make(
   "history",
   { json: Output.flag, ...Connect.flags },
-  ({ json, ...connection }) =>
-    Connect.using(
-      connection,
-      Effect.fnUntraced(function*(cluster) {
-        const poll = yield* PollNodes.withProgress(cluster)
-        if (poll.responses.size === 0) return yield* UnreachableHints.ofAll(poll.unreachable.values())
-        const { events, failures, leaders } = yield* collect(cluster, poll.responses.keys())
-        const failed = [...poll.unreachable.values(), ...failures]
-        if (failures.length === poll.responses.size) return yield* UnreachableHints.ofAll(failed)
-        yield* Output.print(json, print(leaders, events), { leaders, events })
-        yield* Effect.forEach(failed, (error) => Output.complain(UnreachableHints.messageOf(error)), { discard: true })
-      })
-    )
+  Connect.handler(Effect.fnUntraced(function*(cluster, { json }) {
+    const poll = yield* PollNodes.withProgress(cluster)
+    if (poll.responses.size === 0) return yield* UnreachableHints.ofAll(poll.unreachable.values())
+    const { events, failures, leaders } = yield* collect(cluster, poll.responses.keys())
+    const failed = [...poll.unreachable.values(), ...failures]
+    if (failures.length === poll.responses.size) return yield* UnreachableHints.ofAll(failed)
+    yield* Output.print(json, print(leaders, events), { leaders, events })
+    yield* Effect.forEach(failed, (error) => Output.complain(UnreachableHints.messageOf(error)), { discard: true })
+  }))
 ).pipe(
   Command.withShortDescription("List leader changes, member events and operator actions"),
   Command.withDescription(

@@ -99,17 +99,13 @@ export const command = Command.make(
     json: Output.flag,
     ...Connect.flags
   },
-  ({ json, watch: isWatching, ...connection }) =>
-    Connect.using(
-      connection,
-      Effect.fnUntraced(function*(cluster) {
-        if (isWatching) return yield* watch(cluster, json)
-        const report = yield* Progress.during(reportOf(cluster), Effect.succeed("waiting for responses"))
-        yield* Output.print(json, StatusReport.print(report), report)
-        const isStuck = report.alarms.some(({ kind }) => kind === "stuck")
-        if (report.leader === null || isStuck || report.outage !== undefined) return yield* new Failure({ code: 1 })
-      })
-    )
+  Connect.handler(Effect.fnUntraced(function*(cluster, { json, watch: isWatching }) {
+    if (isWatching) return yield* watch(cluster, json)
+    const report = yield* Progress.during(reportOf(cluster), Effect.succeed("waiting for responses"))
+    yield* Output.print(json, StatusReport.print(report), report)
+    const isStuck = report.alarms.some(({ kind }) => kind === "stuck")
+    if (report.leader === null || isStuck || report.outage !== undefined) return yield* new Failure({ code: 1 })
+  }))
 ).pipe(
   Command.withShortDescription("Show the leader and each member's replication progress"),
   Command.withDescription(

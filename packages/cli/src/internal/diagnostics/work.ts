@@ -62,14 +62,10 @@ const about = "For clusters that run @effect-raft/stores (entities, workflows, c
 export const command = Command.make(
   "work",
   { json: Output.flag, ...Connect.flags },
-  ({ json, ...connection }) =>
-    Connect.using(
-      connection,
-      Effect.fnUntraced(function*(cluster) {
-        const [work, failures] = yield* withStores((stores) => Effect.all([stores.work, stores.failures]))(cluster)
-        yield* Output.print(json, [...printWork(work), ...printFailures(failures)].join("\n"), { work, failures })
-      })
-    )
+  Connect.handler(Effect.fnUntraced(function*(cluster, { json }) {
+    const [work, failures] = yield* withStores((stores) => Effect.all([stores.work, stores.failures]))(cluster)
+    yield* Output.print(json, [...printWork(work), ...printFailures(failures)].join("\n"), { work, failures })
+  }))
 ).pipe(
   Command.withShortDescription("Show waiting, running and failed work in Effect's stores"),
   Command.withDescription(`${about} Also prints the reason for each failure. ${HelpText.queryExitCodes}`),
@@ -103,15 +99,11 @@ export const retry = Command.make(
     ),
     ...Connect.flags
   },
-  ({ activities, id, name, ...connection }) =>
-    Connect.using(
-      connection,
-      Effect.fnUntraced(function*(cluster) {
-        const reason = yield* withStores(retryNamed(name, id, activities))(cluster)
-        if (reason !== undefined) return yield* nothingChanged(reason)
-        yield* Output.say(`Retrying ${name} ${id}.`)
-      })
-    )
+  Connect.handler(Effect.fnUntraced(function*(cluster, { activities, id, name }) {
+    const reason = yield* withStores(retryNamed(name, id, activities))(cluster)
+    if (reason !== undefined) return yield* nothingChanged(reason)
+    yield* Output.say(`Retrying ${name} ${id}.`)
+  }))
 ).pipe(
   Command.withShortDescription("Retry failed work in Effect's stores"),
   Command.withDescription(

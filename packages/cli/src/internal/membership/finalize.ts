@@ -32,16 +32,12 @@ const finalize = Effect.fnUntraced(
 export const command = Command.make(
   "finalize",
   { json: Output.flag, ...Connect.flags },
-  ({ json, ...connection }) =>
-    Connect.using(
-      connection,
-      Effect.fnUntraced(function*(cluster) {
-        const levels = yield* Progress.during(finalize(cluster), Effect.succeed("waiting for all members"))
-        const when = levels.previous === levels.featureLevel ? "already" : "now"
-        const result = `Cluster ${cluster.name} is ${when} at feature level ${levels.featureLevel}.`
-        yield* Output.print(json, `${result}\nAn older CLI cannot back it up, so upgrade your backup jobs.`, levels)
-      })
-    )
+  Connect.handler(Effect.fnUntraced(function*(cluster, { json }) {
+    const levels = yield* Progress.during(finalize(cluster), Effect.succeed("waiting for all members"))
+    const when = levels.previous === levels.featureLevel ? "already" : "now"
+    const result = `Cluster ${cluster.name} is ${when} at feature level ${levels.featureLevel}.`
+    yield* Output.print(json, `${result}\nAn older CLI cannot back it up, so upgrade your backup jobs.`, levels)
+  }))
 ).pipe(
   Command.withShortDescription("Finish an upgrade of effect-raft, which ends rollback"),
   Command.withDescription(

@@ -32,27 +32,23 @@ const print = (node: string, isLeader: boolean, membership: Membership.Membershi
 export const command = Command.make(
   "members",
   { json: Output.flag, ...Connect.flags },
-  ({ json, ...connection }) =>
-    Connect.using(
-      connection,
-      Effect.fnUntraced(function*(cluster) {
-        const poll = yield* PollNodes.withProgress(cluster)
-        const source = PollNodes.sourceOf(poll)
-        if (source === undefined) return yield* UnreachableHints.ofAll(poll.unreachable.values())
-        const { membership } = yield* Effect.mapError(cluster.operator.node(source.id).summary, UnreachableHints.of)
-        const { members, promoting, voters } = membership
-        const listed = members.map((member) => ({
-          ...member,
-          votes: voters.includes(member.id),
-          willVote: promoting.includes(member.id)
-        }))
-        yield* Output.print(json, print(source.id, source === poll.leader, membership), {
-          source: source.id,
-          leader: poll.leader?.id ?? null,
-          members: listed
-        })
-      })
-    )
+  Connect.handler(Effect.fnUntraced(function*(cluster, { json }) {
+    const poll = yield* PollNodes.withProgress(cluster)
+    const source = PollNodes.sourceOf(poll)
+    if (source === undefined) return yield* UnreachableHints.ofAll(poll.unreachable.values())
+    const { membership } = yield* Effect.mapError(cluster.operator.node(source.id).summary, UnreachableHints.of)
+    const { members, promoting, voters } = membership
+    const listed = members.map((member) => ({
+      ...member,
+      votes: voters.includes(member.id),
+      willVote: promoting.includes(member.id)
+    }))
+    yield* Output.print(json, print(source.id, source === poll.leader, membership), {
+      source: source.id,
+      leader: poll.leader?.id ?? null,
+      members: listed
+    })
+  }))
 ).pipe(
   Command.withShortDescription("List members and their addresses"),
   Command.withDescription(

@@ -20,18 +20,15 @@ export const command = Command.make(
     json: Output.flag,
     ...Connect.flags
   },
-  ({ address, id, json, ...connection }) =>
-    Connect.using(
-      connection,
-      (cluster) =>
-        ApplyChange.make(cluster, (membership) => TargetMembership.move(TargetMembership.of(membership), id, address), {
-          isReached: (members) => members.some((member) => member.id === id && member.address === address)
-        }).pipe(
-          (work) => Progress.during(work, Effect.succeed(`updating the address of ${id}`)),
-          Effect.flatMap((index) => Output.print(json, `Address of member ${id} updated to ${address}.`, { index })),
-          Effect.andThen(UnreachableHints.warn(cluster, id, address))
-        )
+  Connect.handler((cluster, { address, id, json }) =>
+    ApplyChange.make(cluster, (membership) => TargetMembership.move(TargetMembership.of(membership), id, address), {
+      isReached: (members) => members.some((member) => member.id === id && member.address === address)
+    }).pipe(
+      (work) => Progress.during(work, Effect.succeed(`updating the address of ${id}`)),
+      Effect.flatMap((index) => Output.print(json, `Address of member ${id} updated to ${address}.`, { index })),
+      Effect.andThen(UnreachableHints.warn(cluster, id, address))
     )
+  )
 ).pipe(
   Command.withShortDescription("Update a member's address"),
   Command.withDescription(

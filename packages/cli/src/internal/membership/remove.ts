@@ -34,17 +34,14 @@ export const command = Command.make(
     ...ApplyChange.flags,
     ...Connect.flags
   },
-  ({ id, ignoreHealth, json, ...connection }) =>
-    Connect.using(
-      connection,
-      (cluster) =>
-        remove(cluster, id, ignoreHealth).pipe(
-          (work) => Progress.during(work, Effect.succeed(`removing ${id}`)),
-          Effect.flatMap((index) =>
-            Output.print(json, `Member ${id} removed. If it is still running, stop it now.`, { index })
-          )
-        )
+  Connect.handler((cluster, { id, ignoreHealth, json }) =>
+    remove(cluster, id, ignoreHealth).pipe(
+      (work) => Progress.during(work, Effect.succeed(`removing ${id}`)),
+      Effect.flatMap((index) =>
+        Output.print(json, `Member ${id} removed. If it is still running, stop it now.`, { index })
+      )
     )
+  )
 ).pipe(
   Command.withShortDescription("Remove a member"),
   Command.withDescription(

@@ -24,29 +24,29 @@ export const command = Command.make(
     ...ApplyChange.flags,
     ...Connect.flags
   },
-  ({ address, id, ignoreHealth, json, old, timeout, ...connection }) =>
-    Connect.using(connection, (cluster) =>
-      Effect.andThen(
-        IdReuseCheck.check(cluster, id, address),
-        ApplyChange.make(
+  Connect.handler((cluster, { address, id, ignoreHealth, json, old, timeout }) =>
+    Effect.andThen(
+      IdReuseCheck.check(cluster, id, address),
+      ApplyChange.make(
+        cluster,
+        (membership) => TargetMembership.replace(membership, old, id, address),
+        { ignoresHealth: ignoreHealth }
+      )
+    ).pipe(
+      (work) =>
+        CatchUp.during(work, {
           cluster,
-          (membership) => TargetMembership.replace(membership, old, id, address),
-          { ignoresHealth: ignoreHealth }
-        )
-      ).pipe(
-        (work) =>
-          CatchUp.during(work, {
-            cluster,
-            id,
-            timeout,
-            pendingMessage:
-              `${old} remains a member until ${id} has caught up. To cancel, run \`effect-raft remove ${id}\`.`
-          }),
-        Effect.flatMap((index) => {
-          const result = `Member ${old} replaced by ${id}. If ${old} is still running, stop it now.`
-          return NewVoterCheck.report(cluster, id, index, result, json)
-        })
-      ))
+          id,
+          timeout,
+          pendingMessage:
+            `${old} remains a member until ${id} has caught up. To cancel, run \`effect-raft remove ${id}\`.`
+        }),
+      Effect.flatMap((index) => {
+        const result = `Member ${old} replaced by ${id}. If ${old} is still running, stop it now.`
+        return NewVoterCheck.report(cluster, id, index, result, json)
+      })
+    )
+  )
 ).pipe(
   Command.withShortDescription("Replace a member with a new node"),
   Command.withDescription(

@@ -36,21 +36,17 @@ export const command = Command.make(
     json: Output.flag,
     ...Connect.flags
   },
-  ({ id, json, ...connection }) =>
-    Connect.using(
-      connection,
-      Effect.fnUntraced(function*(cluster) {
-        const leader = yield* Progress.during(transfer(cluster, id), Effect.succeed(`transferring leadership to ${id}`))
-        if (leader !== id) return yield* new Failure({ code: 1, sentence: `${leader} became leader instead of ${id}` })
-        // A leader on an older version accepts a blocked target. A target can also become blocked while it catches up.
-        const blocked = yield* BlockedMembers.query(cluster, id)
-        if (blocked !== null) {
-          const sentence = `${id} was elected, but cannot serve requests and may not remain the leader: ${blocked}`
-          return yield* new Failure({ code: 1, sentence })
-        }
-        yield* Output.print(json, `${id} is the leader.`, { leader })
-      })
-    )
+  Connect.handler(Effect.fnUntraced(function*(cluster, { id, json }) {
+    const leader = yield* Progress.during(transfer(cluster, id), Effect.succeed(`transferring leadership to ${id}`))
+    if (leader !== id) return yield* new Failure({ code: 1, sentence: `${leader} became leader instead of ${id}` })
+    // A leader on an older version accepts a blocked target. A target can also become blocked while it catches up.
+    const blocked = yield* BlockedMembers.query(cluster, id)
+    if (blocked !== null) {
+      const sentence = `${id} was elected, but cannot serve requests and may not remain the leader: ${blocked}`
+      return yield* new Failure({ code: 1, sentence })
+    }
+    yield* Output.print(json, `${id} is the leader.`, { leader })
+  }))
 ).pipe(
   Command.withShortDescription("Transfer leadership to another member"),
   Command.withDescription(`Transfers leadership without waiting for an election timeout. ${HelpText.exitCodes}`),

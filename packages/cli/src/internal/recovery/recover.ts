@@ -79,32 +79,28 @@ const flags = {
 export const command = Command.make(
   "recover",
   flags,
-  ({ dryRun, json, yes, ...connection }) =>
-    Connect.using(
-      connection,
-      Effect.fnUntraced(function*(cluster) {
-        const poll = yield* PollNodes.withProgress(cluster)
-        const plan = yield* planOf(cluster, poll)
-        for (const warning of yield* OmittedSurvivors.check(cluster, poll, plan)) yield* Output.complain(warning)
-        for (const warning of DivergenceWarning.ofSurvivors(poll, plan.survivors)) yield* Output.complain(warning)
-        const text = print(plan, poll.unreachable)
-        if (dryRun) return yield* Output.print(json, `${text}\n\nNothing was changed.`, plan)
-        yield* Output.complain(text)
-        if (!yes) yield* confirm(plan.leader)
-        const index = yield* cluster.operator.node(plan.leader).forceMembership(plan).pipe(
-          // The request is idempotent, so it is safe to retry.
-          Effect.retry({ schedule: Schedule.spaced("500 millis"), times: 5, while: ({ _tag }) => _tag === "Unknown" }),
-          Effect.mapError((error) => NodeError.toFailure(error)),
-          (work) => Progress.during(work, Effect.succeed(`making ${plan.leader} the leader`))
-        )
-        const next = [
-          `${plan.leader} is the leader.`,
-          ...(plan.survivors.length > 1 ? ["The other surviving voters vote again once they have caught up."] : []),
-          ...(plan.lost.length > 0 ? ["Add new members with new IDs."] : [])
-        ].join(" ")
-        yield* Output.print(json, next, { leader: plan.leader, index })
-      })
+  Connect.handler(Effect.fnUntraced(function*(cluster, { dryRun, json, yes }) {
+    const poll = yield* PollNodes.withProgress(cluster)
+    const plan = yield* planOf(cluster, poll)
+    for (const warning of yield* OmittedSurvivors.check(cluster, poll, plan)) yield* Output.complain(warning)
+    for (const warning of DivergenceWarning.ofSurvivors(poll, plan.survivors)) yield* Output.complain(warning)
+    const text = print(plan, poll.unreachable)
+    if (dryRun) return yield* Output.print(json, `${text}\n\nNothing was changed.`, plan)
+    yield* Output.complain(text)
+    if (!yes) yield* confirm(plan.leader)
+    const index = yield* cluster.operator.node(plan.leader).forceMembership(plan).pipe(
+      // The request is idempotent, so it is safe to retry.
+      Effect.retry({ schedule: Schedule.spaced("500 millis"), times: 5, while: ({ _tag }) => _tag === "Unknown" }),
+      Effect.mapError((error) => NodeError.toFailure(error)),
+      (work) => Progress.during(work, Effect.succeed(`making ${plan.leader} the leader`))
     )
+    const next = [
+      `${plan.leader} is the leader.`,
+      ...(plan.survivors.length > 1 ? ["The other surviving voters vote again once they have caught up."] : []),
+      ...(plan.lost.length > 0 ? ["Add new members with new IDs."] : [])
+    ].join(" ")
+    yield* Output.print(json, next, { leader: plan.leader, index })
+  }))
 ).pipe(
   Command.withShortDescription("Recover from permanent quorum loss (online)"),
   Command.withDescription(

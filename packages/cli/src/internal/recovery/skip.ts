@@ -50,23 +50,19 @@ export const command = Command.make(
     json: Output.flag,
     ...Connect.flags
   },
-  ({ force, index, json, ...connection }) =>
-    Connect.using(
-      connection,
-      Effect.fnUntraced(function*(cluster) {
-        const { id } = yield* Effect.mapError(FindLeader.find(cluster), (error) => NodeError.toFailure(error))
-        const { responses } = yield* PollNodes.withProgress(cluster)
-        const [leader, { skipEntry }] = [responses.get(id), cluster.operator.node(id)]
-        if (leader === undefined || skipEntry === undefined) return yield* nothingChanged(`${id} did not respond`)
-        const rejection = rejectionOf(index, leader, responses, force)
-        if (rejection !== undefined) return yield* nothingChanged(rejection)
-        yield* Effect.mapError(
-          skipEntry(index),
-          (error) => error._tag === "Busy" ? nothingChanged(error.reason ?? error.message) : NodeError.toFailure(error)
-        )
-        yield* Output.print(json, `Entry ${index} is skipped on every member that had not finished it.`, { index })
-      })
+  Connect.handler(Effect.fnUntraced(function*(cluster, { force, index, json }) {
+    const { id } = yield* Effect.mapError(FindLeader.find(cluster), (error) => NodeError.toFailure(error))
+    const { responses } = yield* PollNodes.withProgress(cluster)
+    const [leader, { skipEntry }] = [responses.get(id), cluster.operator.node(id)]
+    if (leader === undefined || skipEntry === undefined) return yield* nothingChanged(`${id} did not respond`)
+    const rejection = rejectionOf(index, leader, responses, force)
+    if (rejection !== undefined) return yield* nothingChanged(rejection)
+    yield* Effect.mapError(
+      skipEntry(index),
+      (error) => error._tag === "Busy" ? nothingChanged(error.reason ?? error.message) : NodeError.toFailure(error)
     )
+    yield* Output.print(json, `Entry ${index} is skipped on every member that had not finished it.`, { index })
+  }))
 ).pipe(
   Command.withShortDescription("Skip a log entry that is stuck"),
   Command.withDescription(
