@@ -5,6 +5,7 @@
  */
 import * as Monotonic from "effect-raft/shared/Monotonic"
 import * as Effect from "effect/Effect"
+import * as Schedule from "effect/Schedule"
 
 /** The retry timeout and the delay between attempts, in milliseconds. */
 const timeout = 10_000
@@ -23,18 +24,10 @@ export const retry = Effect.fnUntraced(function*<A, E, R>(
   { resetsTimeout = () => false, isRetryable }: Options<E>
 ) {
   let start = yield* Monotonic.now
-  const onError = Effect.fnUntraced(function*(error: E) {
-    const time = yield* Monotonic.now
-    if (resetsTimeout(error)) start = time
-    if (!isRetryable(error) || time - start >= timeout) return yield* Effect.fail(error)
-    yield* Effect.sleep(delay)
-    return undefined
-  })
-  while (true) {
-    const found = yield* Effect.matchEffect(attempt, {
-      onFailure: onError,
-      onSuccess: (value) => Effect.succeed({ value })
+  const mayRetry = (error: E) =>
+    Effect.map(Monotonic.now, (time) => {
+      if (resetsTimeout(error)) start = time
+      return isRetryable(error) && time - start < timeout
     })
-    if (found !== undefined) return found.value
-  }
+  return yield* Effect.retry(attempt, { while: mayRetry, schedule: Schedule.spaced(delay) })
 })

@@ -5,7 +5,7 @@ import type { Cluster } from "../connection/connect.ts"
 import * as FindLeader from "../connection/findLeader.ts"
 import * as PollNodes from "../connection/pollNodes.ts"
 import * as UnreachableHints from "../connection/unreachableHints.ts"
-import { load } from "../sql/load.ts"
+import { load } from "../load.ts"
 import { nothingChanged } from "../terminal/failure.ts"
 
 export const loadSqlOperator = load(() => import("@effect-raft/sql/SqlOperator"))

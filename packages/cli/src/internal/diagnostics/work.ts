@@ -7,6 +7,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Connect from "../connection/connect.ts"
 import * as HelpText from "../flags/helpText.ts"
+import { load } from "../load.ts"
 import { Failure, nothingChanged } from "../terminal/failure.ts"
 import * as FormatUnits from "../terminal/formatUnits.ts"
 import * as Output from "../terminal/output.ts"
@@ -34,21 +35,12 @@ const printFailures = (failures: ReadonlyArray<Overview.Failure>): ReadonlyArray
 
 type Stores = typeof Overview
 
-/** Loads the stores lazily: they are optional, and require a newer Effect version than the CLI. */
-const load = Effect.tryPromise({
-  try: (): Promise<Stores> => import("@effect-raft/stores/Overview"),
-  catch: (cause) => {
-    const [firstLine] = String(cause instanceof Error ? cause.message : cause).split("\n")
-    return nothingChanged(`this command requires @effect-raft/stores to be installed: ${firstLine}`)
-  }
-})
-
 /** Runs a request against the cluster's stores. */
 const withStores = <A, E extends { readonly message: string }>(
   request: (stores: Stores) => Effect.Effect<A, E, Layer.Success<ReturnType<Stores["layerClient"]>>>
 ) =>
   Effect.fnUntraced(function*({ name, operator, transport }: Connect.Cluster) {
-    const stores = yield* load
+    const stores = yield* load((): Promise<Stores> => import("@effect-raft/stores/Overview"), "stores")
     const members = yield* operator.members
     const client = stores.layerClient({ members, cluster: name }).pipe(Layer.provide(Layer.succeedContext(transport)))
     return yield* Effect.mapError(

@@ -3,9 +3,9 @@ import * as SqliteHeader from "effect-raft/shared/SqliteHeader"
 import * as Effect from "effect/Effect"
 import type { Stdio } from "effect/Stdio"
 import { closeSync, existsSync, openSync, readSync } from "node:fs"
+import { load } from "../load.ts"
 import * as FormatUnits from "../terminal/formatUnits.ts"
 import * as Progress from "../terminal/progress.ts"
-import { load } from "./load.ts"
 
 export interface Examined {
   readonly path: string

@@ -11,12 +11,12 @@ import * as RemoteBackup from "../backup/remoteBackup.ts"
 import * as Connect from "../connection/connect.ts"
 import * as HelpText from "../flags/helpText.ts"
 import * as Paths from "../flags/paths.ts"
+import { load } from "../load.ts"
 import { Failure, type OfBackup } from "../terminal/failure.ts"
 import * as FormatUnits from "../terminal/formatUnits.ts"
 import * as Output from "../terminal/output.ts"
 import { commandLine } from "../terminal/shellQuote.ts"
 import { createFile } from "./createFile.ts"
-import { load } from "./load.ts"
 
 const loadSqlFile = load(() => import("@effect-raft/sql/SqlFile"))
 
