@@ -1,11 +1,12 @@
 /** Determines the owner of a database file, without changing the file or its WAL. */
 import * as SqliteHeader from "effect-raft/shared/SqliteHeader"
-import { closeSync, existsSync, openSync, readSync, statSync } from "node:fs"
+import { closeSync, existsSync, openSync, statSync } from "node:fs"
 import { DatabaseSync } from "node:sqlite"
 import { pathToFileURL } from "node:url"
 import { isIntact, type Position } from "../database/appliedIndex.ts"
 import { storedVersion } from "../database/formatVersion.ts"
 import { ownTable } from "../determinism/authorizer.ts"
+import { bytesAt } from "./bytesAt.ts"
 import { isViolated, readRequirement } from "./checkpointRecord.ts"
 import { findCorruption, isCorruption } from "./integrity.ts"
 import { headerBytes } from "./scrub.ts"
@@ -40,14 +41,8 @@ export const sizeOfFile = (path: string): number => statSync(path, { throwIfNoEn
  * schema format as corruption.
  */
 const hasValidHeader = (file: string): boolean => {
-  const descriptor = openSync(file, "r")
-  try {
-    const head = Buffer.alloc(headerBytes)
-    readSync(descriptor, head)
-    return SqliteHeader.hasMagic(head) && head.readUInt8(18) <= 2 && head.readUInt8(47) <= 4
-  } finally {
-    closeSync(descriptor)
-  }
+  const head = bytesAt(file, 0, headerBytes)
+  return SqliteHeader.hasMagic(head) && (head[18] ?? 0) <= 2 && (head[47] ?? 0) <= 4
 }
 
 /**

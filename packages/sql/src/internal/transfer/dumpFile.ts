@@ -1,7 +1,8 @@
 /** Loads a SQL dump into a new database, one statement at a time. The dump can reach no other file. */
-import { closeSync, openSync, readSync, statSync } from "node:fs"
+import { statSync } from "node:fs"
 import { constants, DatabaseSync } from "node:sqlite"
 import { errcodeOf } from "../database/errcode.ts"
+import { bytesAt } from "../files/bytesAt.ts"
 import { portable } from "../parsing/dump.ts"
 import { scan, textOf } from "../parsing/scanner.ts"
 import { statementsOf, type Tokens, transactionControlOf } from "../parsing/script.ts"
@@ -11,15 +12,6 @@ const chunkBytes = 64 * 1024
 
 /** The maximum number of characters in one statement. */
 const maxLength = 128 * 1024 * 1024
-
-const bytesAt = (file: string, position: number, length: number): Buffer => {
-  const [bytes, descriptor] = [Buffer.allocUnsafe(length), openSync(file, "r")]
-  try {
-    return bytes.subarray(0, readSync(descriptor, bytes, { position }))
-  } finally {
-    closeSync(descriptor)
-  }
-}
 
 /** Windows PowerShell writes redirected output as UTF-16. */
 const encodingOf = (file: string): string =>

@@ -1,9 +1,10 @@
 /** Reads another application's SQLite file without changing it, and without creating files next to it. */
 import * as SqliteHeader from "effect-raft/shared/SqliteHeader"
-import { closeSync, existsSync, openSync, readSync, realpathSync, statSync } from "node:fs"
+import { closeSync, existsSync, openSync, realpathSync, statSync } from "node:fs"
 import { DatabaseSync } from "node:sqlite"
 import { pathToFileURL } from "node:url"
 import { errcodeOf } from "../database/errcode.ts"
+import { bytesAt } from "../files/bytesAt.ts"
 import { isViolated, readApplied, readRequirement, recordPath } from "../files/checkpointRecord.ts"
 import { hasMismatchedWal } from "../files/walBinding.ts"
 import { hasFrames } from "../files/walFile.ts"
@@ -15,22 +16,12 @@ const journalModeOffset = 19
 /** How long to wait for the application's write lock, in milliseconds. */
 const timeout = 10_000
 
-const headerOf = (file: string): Buffer => {
-  if (!statSync(file).isFile()) throw new Error("it is not a regular file")
-  const descriptor = openSync(file, "r")
-  try {
-    const header = Buffer.alloc(journalModeOffset + 1)
-    return header.subarray(0, readSync(descriptor, header))
-  } finally {
-    closeSync(descriptor)
-  }
-}
-
 const examine = (path: string): { readonly file: string; readonly isWal: boolean } => {
   try {
     // Resolve symbolic links, because the WAL is next to the real file.
     const file = realpathSync(path)
-    const header = headerOf(file)
+    if (!statSync(file).isFile()) throw new Error("it is not a regular file")
+    const header = bytesAt(file, 0, journalModeOffset + 1)
     if (header.length === 0) throw new Error("it is empty")
     if (!SqliteHeader.hasMagic(header)) {
       throw new Error("it is not a SQLite database or a SQL dump. If it is encrypted or compressed, unpack it first")

@@ -4,10 +4,10 @@
  */
 import type { Raft } from "effect-raft/Raft"
 import * as Effect from "effect/Effect"
-import { closeSync, openSync, readSync } from "node:fs"
 import type { Database } from "../../database/database.ts"
 import { versionsOf } from "../../determinism/sqliteVersions.ts"
 import { storesQuery } from "../../divergence/writtenRows.ts"
+import { bytesAt } from "../../files/bytesAt.ts"
 import { kindOf } from "../../parsing/statementKind.ts"
 import type { Command } from "../../protocol/statement.ts"
 import { version } from "../../runtimes/runtime.ts"
@@ -55,16 +55,11 @@ export const verifyWhenEqual = <E>(
  * the database, because closing a descriptor releases the process's locks on the file.
  */
 export const isFromOtherVersion = (file: string): Effect.Effect<boolean> =>
-  Effect.acquireUseRelease(
-    Effect.try(() => openSync(file, "r")),
-    (descriptor) =>
-      Effect.try(() => {
-        const field = Buffer.alloc(4)
-        const own = version.split(".").reduce((number, part) => 1000 * number + Number(part), 0)
-        return readSync(descriptor, field, 0, 4, 96) === 4 && field.readUInt32BE() !== own
-      }),
-    (descriptor) => Effect.sync(() => closeSync(descriptor))
-  ).pipe(Effect.orElseSucceed(() => false))
+  Effect.try(() => {
+    const own = version.split(".").reduce((number, part) => 1000 * number + Number(part), 0)
+    const field = bytesAt(file, 96, 4)
+    return field.length === 4 && field.readUInt32BE() !== own
+  }).pipe(Effect.orElseSucceed(() => false))
 
 /** Takes a snapshot once the node has caught up, so that a rebuild replays no entry of the previous version. */
 export const snapshotAfterChange = (raft: Pick<Raft["Service"], "read" | "snapshot">): Effect.Effect<unknown> =>
