@@ -18,7 +18,6 @@ import { kindOf } from "../parsing/statementKind.ts"
 import { digest, isDigestOfError } from "../protocol/resultDigest.ts"
 import type { Command, Rejection, Reply, Step } from "../protocol/statement.ts"
 import { rejectionAt } from "../protocol/statementLabel.ts"
-import { forbidden } from "../remote/authorization.ts"
 import { cascades } from "../semantics/foreignKeys.ts"
 import { counterDenial, counterIn, explainsWrite, isDropTable } from "../semantics/textRules.ts"
 import { foreignKeyFailed } from "./errors.ts"
@@ -63,12 +62,12 @@ const standaloneCounter = (steps: ReadonlyArray<Step>): string | undefined => {
  * foreign key to an internal table), and adding a default that corrupts indexes.
  */
 export const definitionRejectionOf = (step: Step): Rejection | undefined => {
-  if (usesReservedName(step)) return { errcode: forbidden, message: reservedDenial }
+  if (usesReservedName(step)) return denied(reservedDenial)
   const isInexact = kindOf(step.sql) === "schema" && addsInexactColumn(step.sql)
-  return isInexact ? { errcode: forbidden, message: inexactDefaultDenial } : undefined
+  return isInexact ? denied(inexactDefaultDenial) : undefined
 }
 
-const misread = { errcode: forbidden, message: "unsupported syntax: use PRAGMA foreign_keys = ON" }
+const misread = denied("unsupported syntax: use PRAGMA foreign_keys = ON")
 
 /**
  * Applies the checks above to a command. Also rejects a misread pragma, and a standalone statement that calls
@@ -94,12 +93,13 @@ const errors = new Map<string, Rejection>([
     message: "FOREIGN KEY constraint failed: DROP TABLE would leave orphan rows, because it cannot cascade after a "
       + "rolled-back PRAGMA foreign_keys = OFF. Drop the table in a separate transaction"
   }],
-  [nameTag, {
-    errcode: forbidden,
-    message:
+  [
+    nameTag,
+    denied(
       "PRAGMA foreign_keys = OFF cannot stop a cascade to a table whose name may have non-ASCII capital letters. "
-      + "Wrap the migrator or the transaction in Sql.withoutForeignKeys"
-  }]
+        + "Wrap the migrator or the transaction in Sql.withoutForeignKeys"
+    )
+  ]
 ])
 
 const hasWord = (sql: string, keyword: string): boolean => {

@@ -5,6 +5,7 @@ import { type Busy, Unknown } from "effect-raft/RaftError"
 import * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
 import type { Database } from "../database/database.ts"
+import { messageOf } from "../database/errcode.ts"
 import * as SqliteVersions from "../determinism/sqliteVersions.ts"
 import * as FormatUpgrade from "../legacy/formatUpgrade.ts"
 import { encode, encodeV2 } from "../protocol/commandCodec.ts"
@@ -32,12 +33,10 @@ export const isReply = (reply: unknown): reply is Reply =>
 const resultLost = new Unknown({ position: undefined, reason: "the command was committed, but its result was lost" })
 
 /** The error if the caller stopped waiting for a logged command, which an operator may still skip. */
-const unapplied = (cause: unknown) => {
-  const detail = cause instanceof Error ? cause.message : String(cause)
-  return Effect.fail(
-    new Unknown({ position: undefined, reason: `the write is logged, but not applied yet: ${detail}` })
+const unapplied = (cause: unknown) =>
+  Effect.fail(
+    new Unknown({ position: undefined, reason: `the write is logged, but not applied yet: ${messageOf(cause)}` })
   )
-}
 
 export const replyOf = (reply: unknown): Effect.Effect<Reply, Unknown> => {
   if (!(reply instanceof Pending)) return isReply(reply) ? Effect.succeed(reply) : Effect.fail(resultLost)

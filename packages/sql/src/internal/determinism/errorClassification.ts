@@ -5,7 +5,8 @@ import { errcodeOf } from "../database/errcode.ts"
 import type { Rejection } from "../protocol/statement.ts"
 
 /** `SQLITE_AUTH` and `SQLITE_PERM`. Effect classifies the former as an authentication failure. */
-const [unauthorized, forbidden] = [23, 3] as const
+const unauthorized = 23
+export const forbidden = 3
 
 /** The error for a statement that must not be logged. */
 export const denied = (message: string): Rejection => ({ errcode: forbidden, message })
@@ -77,7 +78,7 @@ export const rejectionOf = (error: unknown, database: DatabaseSync, context: Sta
   // Errors thrown by SQL functions and out-of-range values have no code.
   if (!("errcode" in error) || typeof error.errcode !== "number") return { errcode: 1, message }
   const { errcode } = error
-  if (errcode === unauthorized) return { errcode: forbidden, message: context.denial ?? message }
+  if (errcode === unauthorized) return denied(context.denial ?? message)
   // Recognize a denied function by its message, because SQLite gives it the generic error code.
   if (message.startsWith("not authorized to use function")) return { errcode, message: context.denial ?? message }
   if (errcode === full && (context.isNearRowIdLimit() || hasNoRowIdLeft(database, context.changed))) {

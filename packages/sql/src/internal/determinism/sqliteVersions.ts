@@ -2,6 +2,7 @@
 import type { Raft } from "effect-raft/Raft"
 import * as Effect from "effect/Effect"
 import { tokenize } from "../legacy/format1/tokenizer.ts"
+import { otherMembers } from "../legacy/memberSupport.ts"
 import { kindOf, memoize } from "../parsing/statementKind.ts"
 import type { Command } from "../protocol/statement.ts"
 import { version } from "../runtimes/runtime.ts"
@@ -24,15 +25,8 @@ export const attribute = "sql"
 type Node = Pick<Raft["Service"], "peers" | "status">
 
 /** The SQLite version of each other member that applies commands; undefined if it has not connected yet. */
-export const versionsOf = ({ peers, status }: Node): Effect.Effect<ReadonlyArray<string | undefined>> =>
-  Effect.zipWith(
-    status,
-    peers,
-    ({ id, members }, peers) =>
-      members.filter((member) => member.id !== id && member.isWitness !== true).map((member) =>
-        peers.find((peer) => peer.id === member.id)?.attributes[attribute]
-      )
-  )
+export const versionsOf = (raft: Node): Effect.Effect<ReadonlyArray<string | undefined>> =>
+  Effect.map(otherMembers(raft), (others) => others.map(({ attributes }) => attributes?.[attribute]))
 
 /** Whether a member that applies commands has announced another version than `own`. */
 export const isMixed = (raft: Node, own: string): Effect.Effect<boolean> => {

@@ -20,24 +20,28 @@ export interface Members {
   readonly peers: Effect.Effect<ReadonlyArray<Member & { readonly attributes: Readonly<Record<string, string>> }>>
 }
 
-/** The other members with a database that run 0.5.0 or older. They keep no hashes of ranges, and ignore notes. */
-export const olderMembers = ({ peers, status }: Members): Effect.Effect<ReadonlyArray<string>> =>
+/** The other members that apply commands. A member that has not connected yet has no attributes. */
+export const otherMembers = ({ peers, status }: Members) =>
   Effect.zipWith(
     status,
     peers,
     ({ id: own, members }, peers) =>
-      members.filter(({ id, isWitness }) =>
-        id !== own && isWitness !== true && peers.some((peer) => peer.id === id && !("sql-compare" in peer.attributes))
-      ).map(({ id }) => id)
+      members.filter(({ id, isWitness }) => id !== own && isWitness !== true)
+        .map(({ id }) => ({ id, attributes: peers.find((peer) => peer.id === id)?.attributes }))
+  )
+
+/** The other members with a database that run 0.5.0 or older. They keep no hashes of ranges, and ignore notes. */
+export const olderMembers = (raft: Members): Effect.Effect<ReadonlyArray<string>> =>
+  Effect.map(
+    otherMembers(raft),
+    (others) =>
+      others.filter(({ attributes }) => attributes !== undefined && !("sql-compare" in attributes)).map(({ id }) => id)
   )
 
 /** The other members that apply commands, and either run 0.4.0 (`isOlder`) or have not connected. */
 export const lacking = (
-  { peers, status }: Members
+  raft: Members
 ): Effect.Effect<ReadonlyArray<{ readonly id: string; readonly isOlder: boolean }>> =>
-  Effect.zipWith(status, peers, (status, peers) =>
-    status.members.flatMap(({ id, isWitness }) => {
-      const peer = peers.find((each) => each.id === id)
-      const isLacking = id !== status.id && isWitness !== true && peer?.attributes["sql-format"] !== "4"
-      return isLacking ? [{ id, isOlder: peer !== undefined }] : []
-    }))
+  Effect.map(otherMembers(raft), (others) =>
+    others.filter(({ attributes }) => attributes?.["sql-format"] !== "4")
+      .map(({ attributes, id }) => ({ id, isOlder: attributes !== undefined })))

@@ -4,9 +4,9 @@
  */
 import { DatabaseSync } from "node:sqlite"
 import { quote } from "../database/catalog.ts"
+import { messageOf } from "../database/errcode.ts"
 import { portable } from "../parsing/dump.ts"
 import { scan, textOf, tokensOf, unquoted } from "../parsing/scanner.ts"
-import { messageOf } from "../transfer/rejection.ts"
 import type { Item } from "./consoleScript.ts"
 
 const schemaInsert = /^INSERT INTO sqlite_(?:schema|master)\(type,name,tbl_name,rootpage,sql\)\s*VALUES\('table',/

@@ -14,7 +14,7 @@ import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import type { Scope } from "effect/Scope"
 import type { Backend, View } from "../client/backend.ts"
-import type { Chunk } from "../database/connection/rowChunks.ts"
+import { type Chunk, rejectedChunk } from "../database/connection/rowChunks.ts"
 import type { Outcome, Rejection, Reply } from "../protocol/statement.ts"
 
 /** The source of the statements of the member's own `SqlClient`. */
@@ -85,7 +85,6 @@ const CurrentWrite = Context.Reference<Running | undefined>("@effect-raft/sql/Cu
 const aborted = 4
 
 const rejected = (rejection: Rejection) => ({ rejection })
-const rejectedChunk = (rejection: Rejection): Chunk => ({ outcome: { rejection }, isLast: true })
 
 export class RunningStatements {
   readonly #clock: Clock.Clock

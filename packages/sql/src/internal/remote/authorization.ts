@@ -1,4 +1,5 @@
 /** Authorization of the statements of remote clients. */
+import { denied } from "../determinism/errorClassification.ts"
 import { scan } from "../parsing/scanner.ts"
 import { kindOf, type StatementKind } from "../parsing/statementKind.ts"
 import type { Rejection, Step } from "../protocol/statement.ts"
@@ -14,9 +15,6 @@ export interface Use {
 
 /** An authorization policy: the permitted statement kinds, or a predicate that is called for each statement. */
 export type Allowed = ReadonlyArray<Use["kind"]> | ((use: Use) => boolean)
-
-/** `SQLITE_PERM`. */
-export const forbidden = 3
 
 /** The statement that represents `Sql.withoutForeignKeys` in the policy check. */
 const withoutKeys = { sql: "PRAGMA foreign_keys = OFF" }
@@ -57,9 +55,5 @@ export const rejectionOf = (
     return typeof allowed === "function" ? allowed({ kind, sql }) === true : allowed.includes(kind)
   }
   const rejected = [...ignoresKeys ? [withoutKeys] : [], ...steps].find((step) => !isAllowed(step))
-  return rejected &&
-    {
-      errcode: forbidden,
-      message: `${judge} does not allow: ${rejected.sql.trim().slice(0, 300)}${hintFor(rejected.sql)}`
-    }
+  return rejected && denied(`${judge} does not allow: ${rejected.sql.trim().slice(0, 300)}${hintFor(rejected.sql)}`)
 }

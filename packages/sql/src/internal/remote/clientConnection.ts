@@ -13,13 +13,22 @@ import * as Effect from "effect/Effect"
 import { Buffer } from "node:buffer"
 import type { Failure } from "../client/backend.ts"
 import { tooLarge } from "../client/errors.ts"
+import { messageOf } from "../database/errcode.ts"
+import { denied } from "../determinism/errorClassification.ts"
 import type { Rejection, Step } from "../protocol/statement.ts"
 import { currentOverride, type Limit, StatementTimeout, TimeoutLimit } from "../workers/statementTimeout.ts"
-import { type Allowed, forbidden, mayReserve, mayWatch, rejectionOf } from "./authorization.ts"
+import { type Allowed, mayReserve, mayWatch, rejectionOf } from "./authorization.ts"
 import type { ChangeFeed } from "./changeFeed.ts"
 import type { Member } from "./deduplication.ts"
 import type { Failover, MemberResponse } from "./failover.ts"
-import { encodeReply, maxRequestBytes, requestCodec, type RequestHead, responseCodec } from "./messages.ts"
+import {
+  encodeReply,
+  maxRequestBytes,
+  requestCodec,
+  type RequestHead,
+  requestTooLarge,
+  responseCodec
+} from "./messages.ts"
 import * as Server from "./server.ts"
 
 const toBase64 = ({ buffer, byteLength, byteOffset }: Uint8Array): string =>
@@ -28,21 +37,17 @@ const toBase64 = ({ buffer, byteLength, byteOffset }: Uint8Array): string =>
 /** Copies the bytes, because decoded blobs refer to them, and a small `Buffer` shares its memory with others. */
 const fromBase64 = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, "base64"))
 
-const messageOf = (defect: unknown): string => defect instanceof Error ? defect.message : String(defect)
-
-const requestTooLarge = tooLarge(`the request exceeds the maximum of ${maxRequestBytes} bytes`).rejection
-
 const cursorOf = (head: RequestHead): string | undefined => head._tag === "CatchUp" ? head.changesAfter : undefined
 
 /** An exception in `allows` rejects the statement, because a defect would make a write's outcome unknown. */
 const authorize = (allowed: Allowed, head: RequestHead, items: ReadonlyArray<Step>): Rejection | undefined => {
   if (cursorOf(head) !== undefined && !mayWatch(allowed)) {
-    return { errcode: forbidden, message: "the member does not allow reactive queries" }
+    return denied("the member does not allow reactive queries")
   }
   try {
     return rejectionOf(allowed, head, items, "the member")
   } catch (error) {
-    return { errcode: forbidden, message: `the member's \`allows\` function has thrown: ${messageOf(error)}` }
+    return denied(`the member's \`allows\` function has thrown: ${messageOf(error)}`)
   }
 }
 

@@ -10,7 +10,6 @@ import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
 import { Buffer } from "node:buffer"
-import { tooLarge } from "../client/errors.ts"
 import type { ResultSet, Step } from "../protocol/statement.ts"
 import { currentOverride } from "../workers/statementTimeout.ts"
 import {
@@ -18,6 +17,7 @@ import {
   maxRequestBytes,
   requestCodec,
   type RequestHead,
+  requestTooLarge,
   responseCodec,
   type ResponseHead,
   timeoutHeader
@@ -177,8 +177,7 @@ export const make = (options: HttpClientOptions<Duration.Input>): Failover => {
   const send = Effect.fnUntraced(function*(head: RequestHead, steps: ReadonlyArray<Step>, only?: string) {
     const body = requestCodec.encode(head, steps)
     if (body.length > maxRequestBytes) {
-      const { rejection } = tooLarge(`the request exceeds the maximum of ${maxRequestBytes} bytes`)
-      return { head: { _tag: "Done" as const, refusal: rejection }, items: [], member: only ?? "" }
+      return { head: { _tag: "Done" as const, refusal: requestTooLarge }, items: [], member: only ?? "" }
     }
     const isCommand = head._tag === "Commit"
     let end = (yield* Monotonic.now) + requestTimeout

@@ -114,6 +114,8 @@ export const keepaliveHeader = "effect-raft-keepalive"
 /** The maximum request size. Nodes accept larger commands only if `maxCommandBytes` is raised. */
 export const maxRequestBytes: number = 16 * 1024 * 1024
 
+export const requestTooLarge = tooLarge(`the request exceeds the maximum of ${maxRequestBytes} bytes`).rejection
+
 /** The maximum response size. The outcome of a command is exempt. */
 const maxResponseBytes: number = 64 * 1024 * 1024
 

@@ -14,6 +14,7 @@ import {
   keepaliveHeader,
   maxRequestBytes,
   requestCodec,
+  requestTooLarge,
   responseCodec,
   timeoutHeader
 } from "./messages.ts"
@@ -67,7 +68,7 @@ const handleRequest = Effect.fnUntraced(
       ByteSize.bytes(maxRequestBytes)
     )
     const bytes = yield* Effect.option(inTurn(Number(request.headers["content-length"]), body))
-    if (bytes._tag === "None") return yield* reject(413, `the request exceeds the maximum of ${maxRequestBytes} bytes`)
+    if (bytes._tag === "None") return yield* reject(413, requestTooLarge.message)
     const message = decoded(bytes.value)
     if (message === undefined) {
       return yield* reject(400, "the request is from an incompatible version of @effect-raft/sql")

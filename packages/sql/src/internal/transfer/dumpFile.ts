@@ -1,12 +1,12 @@
 /** Loads a SQL dump into a new database, one statement at a time. The dump can reach no other file. */
 import { statSync } from "node:fs"
 import { constants, DatabaseSync } from "node:sqlite"
-import { errcodeOf } from "../database/errcode.ts"
+import { errcodeOf, messageOf } from "../database/errcode.ts"
 import { bytesAt } from "../files/bytesAt.ts"
 import { portable } from "../parsing/dump.ts"
 import { scan, textOf } from "../parsing/scanner.ts"
 import { statementsOf, type Tokens, transactionControlOf } from "../parsing/script.ts"
-import { isCausedByContent, messageOf, Rejection } from "./rejection.ts"
+import { isCausedByContent, Rejection } from "./rejection.ts"
 
 const chunkBytes = 64 * 1024
 

@@ -15,8 +15,6 @@ export class Rejection extends Error {
   }
 }
 
-export const messageOf = (error: unknown): string => error instanceof Error ? error.message : String(error)
-
 /** Whether SQLite reported `SQLITE_ERROR` or `SQLITE_CONSTRAINT`, which the schema or the rows cause. */
 export const isCausedByContent = (error: unknown): boolean => [1, 19].includes(errcodeOf(error) & 0xff)
 

@@ -1,6 +1,7 @@
 /** Checks that the schema of an imported database works on the members, and behaves the same on all of them. */
 import { DatabaseSync } from "node:sqlite"
 import { hasContentOption, quote } from "../database/catalog.ts"
+import { messageOf } from "../database/errcode.ts"
 import { ownTable, tableDenial } from "../determinism/authorizer.ts"
 import { isDeterministic } from "../determinism/errorClassification.ts"
 import { localReadDenial } from "../determinism/unreportedReads.ts"
@@ -9,7 +10,7 @@ import { tokensOf, unquoted } from "../parsing/scanner.ts"
 import { schemaDenial } from "../semantics/unsupportedSchema.ts"
 import { adviceFor, type Definition, howToEdit, howToRebuild } from "./advice.ts"
 import { isInternal, isReplica } from "./internalTables.ts"
-import { isCausedByContent, listOf, messageOf, Rejection } from "./rejection.ts"
+import { isCausedByContent, listOf, Rejection } from "./rejection.ts"
 
 /** Selects all definitions except shadow tables, which their virtual table's module manages. */
 const definitionsQuery = `SELECT type, name, tbl_name AS owner, rootpage, sql FROM sqlite_schema WHERE sql NOT NULL

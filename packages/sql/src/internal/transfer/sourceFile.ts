@@ -3,12 +3,12 @@ import * as SqliteHeader from "effect-raft/shared/SqliteHeader"
 import { closeSync, existsSync, openSync, realpathSync, statSync } from "node:fs"
 import { DatabaseSync } from "node:sqlite"
 import { pathToFileURL } from "node:url"
-import { errcodeOf } from "../database/errcode.ts"
+import { errcodeOf, messageOf } from "../database/errcode.ts"
 import { bytesAt } from "../files/bytesAt.ts"
 import { isViolated, readApplied, readRequirement, recordPath } from "../files/checkpointRecord.ts"
 import { hasMismatchedWal } from "../files/walBinding.ts"
 import { hasFrames } from "../files/walFile.ts"
-import { messageOf, Rejection } from "./rejection.ts"
+import { Rejection } from "./rejection.ts"
 
 /** The offset of the header byte that is 2 in WAL mode. */
 const journalModeOffset = 19

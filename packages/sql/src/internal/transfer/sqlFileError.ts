@@ -1,6 +1,7 @@
 /** The error of imports, exports and point-in-time recovery. */
 import * as Schema from "effect/Schema"
-import { messageOf, reasons } from "./rejection.ts"
+import { messageOf } from "../database/errcode.ts"
+import { reasons } from "./rejection.ts"
 
 /**
  * An import, export or point-in-time recovery failed. Its source is unchanged, and it has left no file behind.

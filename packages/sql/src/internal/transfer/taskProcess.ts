@@ -2,25 +2,20 @@
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
-import type { NameIn } from "../workers/calls.ts"
+import type { Args, Call, NameIn } from "../workers/calls.ts"
 import type { Role } from "../workers/worker.ts"
 import * as WorkerProcess from "../workers/workerProcess.ts"
 import { failed, SqlFileError } from "./sqlFileError.ts"
 import type { TransferTasks } from "./tasks.ts"
 
-type Method<A, Name extends keyof A> = Extract<A[Name], (...args: never) => unknown>
-
-/** Calls a method of `A`, one call at a time. */
-export type Call<A> = <Name extends NameIn<A>>(
-  name: Name,
-  ...args: Parameters<Method<A, Name>>
-) => Effect.Effect<Awaited<ReturnType<Method<A, Name>>>, SqlFileError>
-
-/** Starts the process. Closing the scope kills the process, and waits until it has released its files. */
+/**
+ * Starts the process, which takes one call at a time. Closing the scope kills the process, and waits until it has
+ * released its files.
+ */
 export const start = Effect.fnUntraced(function*<A>(
   role: Role,
   onEntry: (index: number) => void = () => {}
-): Effect.fn.Return<Call<A>, SqlFileError, Scope> {
+): Effect.fn.Return<Call<A, SqlFileError>, SqlFileError, Scope> {
   const exited = Deferred.makeUnsafe<string>()
   let [lastId, response] = [0, Deferred.makeUnsafe<never, SqlFileError>()]
   const events: WorkerProcess.Events = {
@@ -54,7 +49,7 @@ export const start = Effect.fnUntraced(function*<A>(
 /** Runs a task, and returns its warnings. */
 export type RunTask = <Name extends NameIn<TransferTasks>>(
   name: Name,
-  ...args: Parameters<Method<TransferTasks, Name>>
+  ...args: Args<TransferTasks[Name]>
 ) => Effect.Effect<ReadonlyArray<string>, SqlFileError>
 
 /** Starts a process for `TransferTasks`. SQLite's temporary files go next to `file`. */

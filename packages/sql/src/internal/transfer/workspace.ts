@@ -7,8 +7,8 @@ import * as Stream from "effect/Stream"
 import { existsSync, lstatSync, mkdtempSync, rmSync, statSync } from "node:fs"
 import { chmod, open } from "node:fs/promises"
 import { dirname, join, resolve } from "node:path"
+import { messageOf } from "../database/errcode.ts"
 import { sizeOfFile } from "../files/inspectFile.ts"
-import { messageOf } from "./rejection.ts"
 import { failed, SqlFileError } from "./sqlFileError.ts"
 
 /**

@@ -5,11 +5,14 @@ import { callByName } from "./callByName.ts"
 /** The method names of `A`. */
 export type NameIn<A> = { [K in keyof A]: A[K] extends (...args: never) => unknown ? K : never }[keyof A] & string
 
-type Args<F> = F extends (...args: infer A) => unknown ? A : never
+export type Args<F> = F extends (...args: infer A) => unknown ? A : never
 type Result<F> = F extends (...args: never) => infer R ? Awaited<R> : never
 
 /** Calls a method of `A` by name. Exceptions become defects. */
-export type Call<A> = <Name extends NameIn<A>>(name: Name, ...args: Args<A[Name]>) => Effect.Effect<Result<A[Name]>>
+export type Call<A, E = never> = <Name extends NameIn<A>>(
+  name: Name,
+  ...args: Args<A[Name]>
+) => Effect.Effect<Result<A[Name]>, E>
 
 /** A `Call` that runs in the current thread. */
 export const inThread = <A extends object>(target: A): Call<A> => (name, ...args) =>

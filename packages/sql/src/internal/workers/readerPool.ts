@@ -10,7 +10,7 @@ import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import type { Scope } from "effect/Scope"
 import type { View } from "../client/backend.ts"
-import type { Chunk } from "../database/connection/rowChunks.ts"
+import { rejectedChunk } from "../database/connection/rowChunks.ts"
 import { failed, type Verdict } from "../inline/admission.ts"
 import type { Outcome, Rejection, Request } from "../protocol/statement.ts"
 import { catchStopped, timeoutIn } from "./statementTimeout.ts"
@@ -64,7 +64,6 @@ const resultOf = <A>(response: CallResponse<A>, reject: (rejection: Rejection) =
   "thrown" in response ? catchStopped(effectOf(response), reject) : Effect.succeed(response.value)
 
 const rejectOutcome = (rejection: Rejection): Outcome => ({ rejection })
-const rejectChunk = (rejection: Rejection): Chunk => ({ outcome: { rejection }, isLast: true })
 
 const isRunning = ({ worker }: Reader): boolean => worker.failure === undefined
 
@@ -172,7 +171,7 @@ class Pool {
     })
     return {
       read: (request) => run("readView", [request], rejectOutcome),
-      chunk: (request, number) => run("chunk", [request, number], rejectChunk)
+      chunk: (request, number) => run("chunk", [request, number], rejectedChunk)
     }
   })
 

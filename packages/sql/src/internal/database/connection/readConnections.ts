@@ -2,7 +2,7 @@
 import type { DatabaseSync } from "node:sqlite"
 import * as Admission from "../../inline/admission.ts"
 import type { Outcome, Request } from "../../protocol/statement.ts"
-import type { Chunk } from "./rowChunks.ts"
+import { type Chunk, rejectedChunk } from "./rowChunks.ts"
 import { SqliteConnection } from "./sqliteConnection.ts"
 
 /** A query whose rows are returned in chunks. */
@@ -20,10 +20,7 @@ interface View {
   readonly streamed: Map<string, Streamed>
 }
 
-const alreadyRead: Chunk = {
-  outcome: { rejection: { errcode: 1, message: "the rows of this query have already been read" } },
-  isLast: true
-}
+const alreadyRead = rejectedChunk({ errcode: 1, message: "the rows of this query have already been read" })
 
 const ended: Outcome = { rejection: { errcode: 1, message: "the transaction has already ended" } }
 

@@ -1,11 +1,13 @@
 /** Bounds the memory of results: caps a whole result while it is built, and splits a streamed result into chunks. */
 import { Buffer } from "node:buffer"
-import type { Outcome, Row, Value } from "../../protocol/statement.ts"
+import type { Outcome, Rejection, Row, Value } from "../../protocol/statement.ts"
 
 export interface Chunk {
   readonly outcome: Outcome
   readonly isLast: boolean
 }
+
+export const rejectedChunk = (rejection: Rejection): Chunk => ({ outcome: { rejection }, isLast: true })
 
 /** A chunk ends with the row that brings it to this size. */
 const chunkBytes = 256 * 1024
