@@ -12,7 +12,7 @@ export class InvalidCommand extends Data.TaggedError("InvalidCommand")<{ readonl
 
 export type RunError = SqlError.SqlError | InvalidCommand | OutputFailed
 
-export const help = `.tables [PATTERN]     list the tables and views; PATTERN is as in LIKE
+const help = `.tables [PATTERN]     list the tables and views; PATTERN is as in LIKE
 .schema [PATTERN]     print the statements that create them
 .mode table|json|csv  set the output format
 .continue             allow writes again after an error or Ctrl-C in the shell

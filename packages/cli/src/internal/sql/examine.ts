@@ -72,7 +72,7 @@ const unlessLog = "  These steps do not apply to the file of a SqliteStorage, wh
   + "In that case, see \"Recover from corruption\" in the disaster recovery guide."
 
 /** Formats the result. */
-export const print = ({ detail, path, state }: Examined): ReadonlyArray<string> => {
+const print = ({ detail, path, state }: Examined): ReadonlyArray<string> => {
   switch (state) {
     case "intact":
       return [`Database ${path} is intact: ${detail}.`]

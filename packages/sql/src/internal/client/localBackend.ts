@@ -7,7 +7,7 @@ import type { Scope } from "effect/Scope"
 import type { Database } from "../database/database.ts"
 import { messageOf } from "../database/errcode.ts"
 import * as SqliteVersions from "../determinism/sqliteVersions.ts"
-import * as FormatUpgrade from "../legacy/formatUpgrade.ts"
+import type { FormatUpgrade } from "../legacy/formatUpgrade.ts"
 import { encode, encodeV2 } from "../protocol/commandCodec.ts"
 import type { Command, Outcome, Reply, Request } from "../protocol/statement.ts"
 import { OptimisticExecution, orBusy } from "../transactions/optimisticExecution.ts"
@@ -57,7 +57,7 @@ export const make = (
   call: Call<Database>,
   readers: Readers,
   { maxCommandBytes }: Pick<RaftConfig.Options, "maxCommandBytes">,
-  format: FormatUpgrade.FormatUpgrade = FormatUpgrade.fixed(1)
+  format: FormatUpgrade = { version: 1, ensure: Effect.void }
 ): Backend => {
   const optimistic = new OptimisticExecution(call, maxCommandBytes)
   const warn = SqliteVersions.make(raft)

@@ -53,7 +53,7 @@ const isInteractive = (purpose: Purpose): boolean =>
 const ignoresForeignKeys = (purpose: Purpose): boolean =>
   purpose === "withoutForeignKeys" || purpose === "interactiveWithoutForeignKeys" || purpose === "keylessRetry"
 
-export const CurrentPurpose = Context.Reference<Purpose>("@effect-raft/sql/CurrentPurpose", {
+const CurrentPurpose = Context.Reference<Purpose>("@effect-raft/sql/CurrentPurpose", {
   defaultValue: () => "ordinary"
 })
 

@@ -8,7 +8,7 @@ import type { Reply } from "../protocol/statement.ts"
 import { memoryOfRows } from "./connection/rowChunks.ts"
 
 /** Replaces the reply of a successful command. The caller learns that the command committed and its result was lost. */
-export const dropped = { alreadyApplied: true } as const
+const dropped = { alreadyApplied: true } as const
 
 export type KeptReply = Reply | typeof dropped
 

@@ -57,7 +57,7 @@ const commitRange = Effect.fnUntraced(function*({ awaitTurn, raft }: Options, ra
 })
 
 /** Makes every member hash all its rows, in ranges of `size` bytes. Each command has the ID `key`. */
-export const scan = Effect.fnUntraced(function*(options: Options, size: number = rangeBytes, key?: string) {
+export const scan = Effect.fnUntraced(function*(options: Options, size: number, key?: string) {
   // Hex digits double the size of a key.
   const maxKeyBytes = Math.floor(Math.min(options.maxCommandBytes, rangeBytes) / 4)
   const scanned = new Set<string>()

@@ -47,9 +47,6 @@ export interface FormatUpgrade {
   readonly ensure: Effect.Effect<void, NotLeader | Busy | Fatal>
 }
 
-/** A `FormatUpgrade` that stays at one version. */
-export const fixed = (version: 1 | 2): FormatUpgrade => ({ version, ensure: Effect.void })
-
 type Node = Pick<Raft["Service"], "peers" | "propose" | "read" | "status">
 
 /** Whether every connected member supports the upgrade, and whether all members have also connected. */

@@ -36,7 +36,7 @@ export const bytecodeOf = (database: DatabaseSync, sql: string): ReadonlyArray<I
  * `sql` must be a query or DML: SQLite runs some pragmas while it compiles them. `hasClockGuard` is whether
  * `semantics/clockGuard.ts` may call date functions for each written row, which the bytecode does not show.
  */
-export const hasBoundedPlan = (database: DatabaseSync, sql: string, hasClockGuard = false): boolean => {
+export const hasBoundedPlan = (database: DatabaseSync, sql: string, hasClockGuard: boolean): boolean => {
   const bytecode = bytecodeOf(database, sql)
   const scans: Array<{ readonly start: number; readonly end: number }> = []
   for (const [end, { address, opcode, target }] of bytecode.entries()) {
