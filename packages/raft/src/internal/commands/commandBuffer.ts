@@ -5,8 +5,8 @@
  * command therefore needs no allocation of its own, and one copy extracts the whole batch.
  */
 import * as Entries from "../../Entries.ts"
-import * as Text from "../../shared/Text.ts"
-import { maxBytesPerChar, type Rows, withCapacity } from "./entryFormat.ts"
+import * as Bytes from "../../shared/Bytes.ts"
+import type { Rows } from "./entryFormat.ts"
 
 /** The buffer's initial size, and the maximum size that it retains after a large batch, in bytes. */
 const initialBytes = 16 * 1024
@@ -18,8 +18,7 @@ const maxUnencodedLength = 4 * 1024
 const kind = String.fromCharCode(Entries.Kind.command)
 
 export class CommandBuffer {
-  private memory = new Uint8Array(initialBytes)
-  private size = 0
+  private readonly writer = new Bytes.Writer(initialBytes)
   /** String commands that are not encoded yet, each prefixed with its entry kind. */
   private unencoded = ""
   /** The end offset of each entry. For `unencoded` entries, one byte per character is assumed. */
@@ -32,40 +31,38 @@ export class CommandBuffer {
   add(command: Uint8Array | string): void {
     if (typeof command === "string") {
       this.unencoded += kind + command
-      this.ends.push(this.size + this.unencoded.length)
+      this.ends.push(this.writer.at + this.unencoded.length)
       if (this.unencoded.length > maxUnencodedLength) this.encode()
       return
     }
     this.encode()
-    this.memory = withCapacity(this.memory, this.size, 1 + command.length)
-    this.memory[this.size] = Entries.Kind.command
-    this.memory.set(command, this.size + 1)
-    this.size += 1 + command.length
-    this.ends.push(this.size)
+    this.writer.byte(Entries.Kind.command)
+    this.writer.raw(command)
+    this.ends.push(this.writer.at)
   }
 
   /** Returns the batch and starts the next one. */
   endBatch(): Rows {
     this.encode()
-    const rows = { bytes: this.memory.slice(0, this.size), ends: this.ends }
-    if (this.memory.length > maxRetainedBytes) this.memory = new Uint8Array(initialBytes)
-    this.size = 0
+    const { writer } = this
+    const rows = { bytes: writer.bytes.slice(0, writer.at), ends: this.ends }
+    if (writer.bytes.length > maxRetainedBytes) writer.bytes = new Uint8Array(initialBytes)
+    writer.at = 0
     this.ends = []
     return rows
   }
 
   private encode(): void {
-    const { size: start, unencoded: { length } } = this
+    const { writer: { at: start }, unencoded: { length } } = this
     if (length === 0) return
-    this.memory = withCapacity(this.memory, start, length * maxBytesPerChar)
-    this.size += Text.write(this.unencoded, this.memory, start) ?? 0
+    this.writer.utf8(this.unencoded)
     this.unencoded = ""
-    if (this.size > start + length) this.correctEnds(start)
+    if (this.writer.at > start + length) this.correctEnds(start)
   }
 
   /** Corrects the end offsets after `start` for multi-byte characters. */
   private correctEnds(start: number): void {
-    const { ends, memory } = this
+    const { ends, writer: { bytes: memory } } = this
     let characters = start
     let at = start
     for (let i = ends.findIndex((end) => end > start); i < ends.length; i++) {

@@ -54,20 +54,11 @@ const isValid = (present: number): boolean => {
   return has(flags.cancelled) ? has(flags.numbered) && !has(flags.command) : !has(flags.numbered) || has(flags.command)
 }
 
-const sizeOfNumber = (value: number): number => {
-  let size = 1
-  for (let rest = value; rest >= 128; rest = Math.floor(rest / 128)) size++
-  return size
-}
-
 const putTime = (bytes: Uint8Array, at: number, time: number): void => {
   for (let i = timeBytes - 1, rest = time; i >= 0; i--, rest = Math.floor(rest / 256)) {
     bytes[at + i] = rest % 256
   }
 }
-
-const sizeOfStrings = (strings: ReadonlyArray<Uint8Array>): number =>
-  strings.reduce((sum, { length }) => sum + sizeOfNumber(length) + length, sizeOfNumber(strings.length))
 
 /** Concatenated entries, and the end offset of each. */
 export interface Rows {
@@ -75,38 +66,21 @@ export interface Rows {
   readonly ends: ReadonlyArray<number>
 }
 
-/** Returns `memory` if it has capacity for `more` bytes after the first `size`, and otherwise a larger copy. */
-export const withCapacity = (
-  memory: Uint8Array<ArrayBuffer>,
-  size: number,
-  more: number
-): Uint8Array<ArrayBuffer> => {
-  if (size + more <= memory.length) return memory
-  // Optimization: doubling the capacity keeps appends amortized O(1).
-  const larger = new Uint8Array(Math.max(size + more, 2 * memory.length))
-  larger.set(memory.subarray(0, size))
-  return larger
-}
-
-/** The maximum number of UTF-8 bytes per UTF-16 code unit. */
-export const maxBytesPerChar = 3
-
 /** An upper bound on a command's encoded size, in bytes. */
 export const maxSizeOf = (command: Uint8Array | string | undefined): number =>
-  typeof command === "string" ? command.length * maxBytesPerChar : command?.length ?? 0
+  typeof command === "string" ? command.length * Bytes.maxBytesPerChar : command?.length ?? 0
 
 /** Metadata to encode. The command may still be a string. */
 type MetadataInput = Omit<EntryMetadata, "command"> & { readonly command?: Uint8Array | string }
 
 /** Encodes consecutive entries into one buffer, which is faster than an allocation per entry. */
 export class Writer {
-  #memory: Uint8Array<ArrayBuffer>
-  #at = 0
+  readonly #writer: Bytes.Writer
   readonly #ends: Array<number> = []
 
   /** `capacity` is the estimated total size of the entries, in bytes. */
   constructor(capacity = 64) {
-    this.#memory = new Uint8Array(capacity)
+    this.#writer = new Bytes.Writer(capacity)
   }
 
   get count(): number {
@@ -115,11 +89,11 @@ export class Writer {
 
   /** The total size of the entries, in bytes. */
   get size(): number {
-    return this.#at
+    return this.#writer.at
   }
 
   get rows(): Rows {
-    return { bytes: this.#memory.slice(0, this.#at), ends: this.#ends }
+    return { bytes: this.#writer.bytes.slice(0, this.size), ends: this.#ends }
   }
 
   /** Appends an entry, including its kind byte. Throws if the combination of fields is invalid. */
@@ -127,45 +101,28 @@ export class Writer {
     const { agreed, command, key, numbered, time } = metadata
     const present = flagsOf(metadata)
     if (!isValid(present)) throw new Error(`invalid entry flags: ${present}`)
-    const strings = agreed?.map(Text.encode)
-    const more = 2 + (time === undefined ? 0 : timeBytes)
-      + (numbered === undefined ? 0 : sizeOfNumber(numbered.session) + sizeOfNumber(numbered.number))
-      + (key === undefined ? 0 : keyBytes) + (strings === undefined ? 0 : sizeOfStrings(strings)) + maxSizeOf(command)
-    this.#memory = withCapacity(this.#memory, this.#at, more)
-    this.#memory[this.#at++] = kind
-    this.#memory[this.#at++] = present
-    if (time !== undefined) this.#time(time)
+    const writer = this.#writer
+    writer.byte(kind)
+    writer.byte(present)
+    if (time !== undefined) {
+      const start = writer.advance(timeBytes)
+      putTime(writer.bytes, start, time)
+    }
     if (numbered !== undefined) {
-      this.#number(numbered.session)
-      this.#number(numbered.number)
+      writer.natural(numbered.session)
+      writer.natural(numbered.number)
     }
-    if (key !== undefined) this.#put(key)
-    if (strings !== undefined) this.#strings(strings)
-    if (typeof command === "string") this.#at += Text.write(command, this.#memory, this.#at) ?? 0
-    else if (command !== undefined) this.#put(command)
-    this.#ends.push(this.#at)
-  }
-
-  #time(time: number): void {
-    putTime(this.#memory, this.#at, time)
-    this.#at += timeBytes
-  }
-
-  #number(value: number): void {
-    this.#at = Bytes.putVarint(this.#memory, this.#at, value)
-  }
-
-  #put(value: Uint8Array): void {
-    this.#memory.set(value, this.#at)
-    this.#at += value.length
-  }
-
-  #strings(strings: ReadonlyArray<Uint8Array>): void {
-    this.#number(strings.length)
-    for (const string of strings) {
-      this.#number(string.length)
-      this.#put(string)
+    if (key !== undefined) writer.raw(key)
+    if (agreed !== undefined) {
+      writer.natural(agreed.length)
+      for (const string of agreed.map(Text.encode)) {
+        writer.natural(string.length)
+        writer.raw(string)
+      }
     }
+    if (typeof command === "string") writer.utf8(command)
+    else if (command !== undefined) writer.raw(command)
+    this.#ends.push(writer.at)
   }
 }
 

@@ -6,34 +6,22 @@ import type { Value } from "./statement.ts"
 
 const [isNull, isInteger, isDouble, isBigInt, isText, isBytes] = [0, 1, 2, 3, 4, 5] as const
 
-export class Writer {
-  #bytes = new Uint8Array(512)
-  #view = new DataView(this.#bytes.buffer)
-  #at = 0
+/** Scratch space for encoding an eight-byte number. */
+const wide = new DataView(new ArrayBuffer(8))
 
-  byte(value: number): void {
-    this.#reserve(1)
-    this.#bytes[this.#at++] = value
-  }
-
-  /** Writes an integer from 0 to 2^53 as a varint. */
-  natural(value: number): void {
-    this.#reserve(8)
-    this.#at = Bytes.putVarint(this.#bytes, this.#at, value)
-  }
-
+export class Writer extends Bytes.Writer {
   text(value: string): void {
     // The length prefix is known only after encoding. Assume that it takes one byte, as most strings are short.
-    const start = this.#at
-    this.#reserve(8 + 3 * value.length)
-    const written = Text.write(value, this.#bytes, start + 1) ?? 0
+    const start = this.advance(8 + Bytes.maxBytesPerChar * value.length)
+    const written = Text.write(value, this.bytes, start + 1) ?? 0
     if (written < 128) {
-      this.#bytes[start] = written
-      this.#at = start + 1 + written
+      this.bytes[start] = written
+      this.at = start + 1 + written
       return
     }
+    this.at = start
     this.natural(written)
-    this.#at += Text.write(value, this.#bytes, this.#at) ?? 0
+    this.utf8(value)
   }
 
   value(value: Value): void {
@@ -44,23 +32,18 @@ export class Writer {
     }
     if (typeof value === "number") return this.#number(value)
     if (typeof value === "bigint") {
-      this.byte(isBigInt)
-      this.#reserve(8)
-      this.#view.setBigInt64(this.#at, value)
-      this.#at += 8
-      return
+      wide.setBigInt64(0, value)
+      return this.#wide(isBigInt)
     }
     this.byte(isBytes)
     this.natural(value.length)
-    this.#reserve(value.length)
-    this.#bytes.set(value, this.#at)
-    this.#at += value.length
+    this.raw(value)
   }
 
   /** Returns the written bytes and resets the writer. Later writes overwrite the returned bytes. */
   take(): Uint8Array<ArrayBuffer> {
-    const bytes = this.#bytes.subarray(0, this.#at)
-    this.#at = 0
+    const bytes = this.bytes.subarray(0, this.at)
+    this.at = 0
     return bytes
   }
 
@@ -69,18 +52,15 @@ export class Writer {
       this.byte(isInteger)
       return this.natural(value)
     }
-    this.byte(isDouble)
-    this.#reserve(8)
-    this.#view.setFloat64(this.#at, value)
-    this.#at += 8
+    wide.setFloat64(0, value)
+    this.#wide(isDouble)
   }
 
-  #reserve(size: number): void {
-    if (this.#at + size <= this.#bytes.length) return
-    const larger = new Uint8Array(2 * (this.#at + size))
-    larger.set(this.#bytes)
-    this.#bytes = larger
-    this.#view = new DataView(larger.buffer)
+  #wide(kind: number): void {
+    const start = this.advance(9)
+    const { bytes } = this
+    bytes[start] = kind
+    for (let i = 0; i < 8; i++) bytes[start + 1 + i] = wide.getUint8(i)
   }
 }
 
@@ -94,7 +74,7 @@ let spare: Writer | undefined
  * would take longer than encoding a statement.
  */
 export const written = (write: (writer: Writer) => void): Uint8Array<ArrayBuffer> => {
-  const writer = spare ?? new Writer()
+  const writer = spare ?? new Writer(512)
   spare = undefined
   write(writer)
   const bytes = writer.take()

@@ -4,35 +4,24 @@
  * A `Writer` fills a fixed-size buffer. A `Reader` validates every value: after an out-of-bounds read or an unsafe
  * integer, it sets `damaged` and returns zeros. Check `damaged` once at the end.
  */
+import * as Bytes from "effect-raft/shared/Bytes"
+
 const high = 2 ** 32
 
-export class Writer {
-  readonly bytes: Buffer
-  #at: number
-
+export class Writer extends Bytes.Writer {
   /** Starts writing at `start`. Earlier bytes can be filled in later. */
   constructor(size: number, start = 0) {
-    this.bytes = Buffer.allocUnsafe(size)
-    this.#at = start
-  }
-
-  moveTo(index: number): void {
-    this.#at = index
-  }
-
-  uint8(value: number): void {
-    this.bytes[this.#at++] = value
+    super(Buffer.allocUnsafe(size), start)
   }
 
   /** Writes byte by byte, which is faster than `Buffer.writeUInt32LE`. Each log record has about a dozen numbers. */
   uint32(value: number): void {
-    const { bytes } = this
-    const at = this.#at
+    const { at, bytes } = this
     bytes[at] = value
     bytes[at + 1] = value >>> 8
     bytes[at + 2] = value >>> 16
     bytes[at + 3] = value >>> 24
-    this.#at = at + 4
+    this.at = at + 4
   }
 
   /** Writes an integer from 0 to 2^53 - 1. */
@@ -42,13 +31,9 @@ export class Writer {
   }
 
   string(value: string): void {
-    this.uint32(Buffer.byteLength(value))
-    this.#at += this.bytes.write(value, this.#at)
-  }
-
-  raw(value: Uint8Array): void {
-    this.bytes.set(value, this.#at)
-    this.#at += value.length
+    const encoded = Buffer.from(value)
+    this.uint32(encoded.length)
+    this.raw(encoded)
   }
 }
 

@@ -67,7 +67,7 @@ export const seedOf = (header: Uint8Array): number => {
   return bytes.readUInt32LE(preambleSize + 4 + bytes.readUInt32LE(preambleSize))
 }
 
-const checksum = (bytes: Buffer, size: number): number => crc32(bytes.subarray(0, preambleSize + 4 + size))
+const checksum = (bytes: Uint8Array, size: number): number => crc32(bytes.subarray(0, preambleSize + 4 + size))
 
 /** Decodes a header. `bytes` are the first `maxSize` bytes of the file, or all of it. */
 export const decode = (bytes: Buffer): Decoded => {

@@ -88,7 +88,7 @@ export const encode = (
 /** Below this size, computing the checksum in JavaScript is faster than calling zlib. */
 const zlibThreshold = 128
 
-const checksumOf = (bytes: Buffer, start: number, end: number, previous: number): number =>
+const checksumOf = (bytes: Uint8Array, start: number, end: number, previous: number): number =>
   end - start < zlibThreshold
     ? Checksum.crc32(bytes, previous, start, end)
     : crc32(bytes.subarray(start, end), previous)
@@ -111,7 +111,7 @@ const writeTrailer = (writer: Writer, seed: number, { reach, sequence }: Trailer
   writer.integer(reach.last)
   writer.integer(reach.lastTerm)
   writer.uint32(checksumOf(writer.bytes, end - trailerSize, end - 5, seed))
-  writer.uint8(endMarker)
+  writer.byte(endMarker)
 }
 
 export const decodeTrailer = (seed: number, bytes: Buffer): Trailer | undefined => {
@@ -141,12 +141,12 @@ const noBytes = new Uint8Array(0)
 
 /** Writes the header. The body must already be complete. */
 const writeHeader = (writer: Writer, seed: number, { checksum, batchPosition, sequence, size }: Header): void => {
-  writer.moveTo(8)
+  writer.at = 8
   writer.integer(sequence)
   writer.uint32(batchPosition)
   writer.uint32(size)
   writer.uint32(checksum)
-  writer.moveTo(0)
+  writer.at = 0
   writer.uint32(magicNumber)
   writer.uint32(checksumOf(writer.bytes, 8, headerSize, seed))
 }
@@ -197,7 +197,7 @@ const fieldsSize = ({ boundary, snapshot, write }: PreparedWrite): number => {
 const writeFields = (writer: Writer, { boundary, snapshot, write }: PreparedWrite): void => {
   const { entries, hardState, truncateAfter } = write
   const vote = hardState?.votedFor
-  writer.uint8(
+  writer.byte(
     (hardState === undefined ? 0 : parts.hardState) | (vote === undefined ? 0 : parts.vote)
       | (truncateAfter === undefined ? 0 : parts.truncation) | (write.boundary === undefined ? 0 : parts.boundary)
       | (entries === undefined ? 0 : parts.entries) | (write.snapshot === undefined ? 0 : parts.snapshot)
@@ -262,9 +262,9 @@ export const encodeCheckpoint = (seed: number, sequence: number, recovered: Stat
   const fixed = 1 + 8 + 1 + stringSize(hardState.votedFor ?? "") + 12 + 4 + log.runs.length * 16 + 4 + 8 + trailerSize
   const size = memberships.reduce((sum, bytes) => sum + 16 + 4 + bytes.length, fixed)
   const writer = new Writer(headerSize + size, headerSize)
-  writer.uint8(checkpointFlag)
+  writer.byte(checkpointFlag)
   writer.integer(hardState.term)
-  writer.uint8(hardState.votedFor === undefined ? 0 : 1)
+  writer.byte(hardState.votedFor === undefined ? 0 : 1)
   writer.string(hardState.votedFor ?? "")
   writeBoundary(writer, log.boundary, memberships[0] ?? noBytes)
   writeSnapshot(writer, snapshot, memberships[1] ?? noBytes)

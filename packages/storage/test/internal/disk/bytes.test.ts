@@ -7,7 +7,7 @@ describe("encoded numbers", () => {
     const large = [...small, 2 ** 32, 2 ** 32 + 1, 2 ** 40 + 257, Number.MAX_SAFE_INTEGER]
     const writer = new Writer(1 + small.length * 4 + large.length * 8)
     const expected = Buffer.alloc(writer.bytes.length)
-    writer.uint8(200)
+    writer.byte(200)
     let at = expected.writeUInt8(200)
     for (const value of small) {
       writer.uint32(value)
@@ -18,8 +18,8 @@ describe("encoded numbers", () => {
       at = Number(expected.writeBigUInt64LE(BigInt(value), at))
     }
 
-    assert.deepStrictEqual(writer.bytes, expected)
-    const reader = new Reader(writer.bytes)
+    assert.deepStrictEqual<Uint8Array>(writer.bytes, expected)
+    const reader = new Reader(expected)
     assert.deepStrictEqual([reader.uint8(), ...small.map(() => reader.uint32())], [200, ...small])
     assert.deepStrictEqual(large.map(() => reader.integer()), large)
   })
@@ -27,8 +27,8 @@ describe("encoded numbers", () => {
   it("can be written later at a reserved offset", () => {
     const writer = new Writer(9, 4)
     writer.uint32(7)
-    writer.uint8(9)
-    writer.moveTo(0)
+    writer.byte(9)
+    writer.at = 0
     writer.uint32(5)
 
     assert.deepStrictEqual([...writer.bytes], [5, 0, 0, 0, 7, 0, 0, 0, 9])

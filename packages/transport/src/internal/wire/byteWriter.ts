@@ -6,6 +6,7 @@
  *
  * @since 0.1.0
  */
+import * as Bytes from "effect-raft/shared/Bytes"
 import { Buffer } from "node:buffer"
 
 /**
@@ -51,39 +52,39 @@ export const putU32 = (bytes: Uint8Array, offset: number, value: number): void =
  * @category models
  * @since 0.1.0
  */
-export class ByteWriter {
-  readonly buffer: Buffer
-  #offset: number
+export class ByteWriter extends Bytes.Writer {
+  declare readonly buffer: Buffer
 
   /** Allocates `size` bytes, and leaves the first `skip` for the caller to fill. */
   constructor(size: number, skip = 0) {
-    this.buffer = Buffer.allocUnsafe(size)
-    this.#offset = skip
+    const buffer = Buffer.allocUnsafe(size)
+    super(buffer, skip)
+    this.buffer = buffer
   }
 
   u8(value: number): void {
-    this.buffer[this.#take(1, value, 0xff)] = value
+    this.buffer[this.take(1, value, 0xff)] = value
   }
 
   u16(value: number): void {
-    const start = this.#take(2, value, 0xffff)
+    const start = this.take(2, value, 0xffff)
     this.buffer[start] = value >>> 8
     this.buffer[start + 1] = value
   }
 
   u32(value: number): void {
-    putU32(this.buffer, this.#take(4, value, 0xffff_ffff), value)
+    putU32(this.buffer, this.take(4, value, 0xffff_ffff), value)
   }
 
   /** Writes u32 values without range checks. Optimized for thousands of values. */
   u32s(values: ReadonlyArray<number>): void {
-    const start = this.#take(4 * values.length)
+    const start = this.advance(4 * values.length)
     for (let index = 0; index < values.length; index++) putU32(this.buffer, start + 4 * index, values[index] ?? 0)
   }
 
   /** Writes an integer from 0 to 2⁵³ - 1. */
   u53(value: number): void {
-    const start = this.#take(8, value, Number.MAX_SAFE_INTEGER)
+    const start = this.take(8, value, Number.MAX_SAFE_INTEGER)
     putU32(this.buffer, start, Math.floor(value / 0x1_0000_0000))
     putU32(this.buffer, start + 4, value)
   }
@@ -94,36 +95,27 @@ export class ByteWriter {
 
   /** Writes a name of at most `maxNameBytes`. */
   name(value: string): void {
-    const written = this.buffer.write(value, this.#offset + 1)
+    const written = this.buffer.write(value, this.at + 1)
     if (written > maxNameBytes) throw new RangeError(`a name has ${written} bytes; the limit is ${maxNameBytes}`)
     this.u8(written)
-    this.#offset += written
-  }
-
-  raw(value: Uint8Array): void {
-    this.buffer.set(value, this.#offset)
-    this.#offset += value.length
+    this.at += written
   }
 
   /** Writes a string of at most 65,535 bytes. */
   text(value: string): void {
-    const written = this.buffer.write(value, this.#offset + 2)
+    const written = this.buffer.write(value, this.at + 2)
     this.u16(written)
-    this.#offset += written
+    this.at += written
   }
 
   /**
    * Reserves `count` bytes and returns their offset. Throws if the buffer is too small, or if `value` is not an integer
    * from 0 to `max`.
    */
-  #take(count: number, value = 0, max = 0): number {
-    const start = this.#offset
-    const end = start + count
-    if (end > this.buffer.length) throw new RangeError(`${end} bytes do not fit in a buffer of ${this.buffer.length}`)
+  private take(count: number, value: number, max: number): number {
     if (value < 0 || value > max || !Number.isInteger(value)) {
       throw new RangeError(`${value} is not an integer from 0 to ${max}`)
     }
-    this.#offset = end
-    return start
+    return this.advance(count)
   }
 }
