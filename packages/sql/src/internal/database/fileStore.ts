@@ -5,6 +5,7 @@
  * again, starting from the stored applied index.
  */
 import * as LockFile from "@effect-raft/storage/LockFile"
+import { syncDirectory } from "@effect-raft/storage/shared/DirectorySync"
 import {
   closeSync,
   existsSync,
@@ -56,20 +57,6 @@ export const targetOf = (path: string, maxLinks = 40): string => {
   if (!isLink) return join(directory, basename(path))
   if (maxLinks === 0) throw new Error(`${path} is a loop of symbolic links`)
   return targetOf(resolve(directory, readlinkSync(path)), maxLinks - 1)
-}
-
-const syncDirectory = (directory: string): void => {
-  // Windows cannot open directories, and its file system already records renames in a journal.
-  if (process.platform === "win32") return
-  const descriptor = openSync(directory, "r")
-  try {
-    fsyncSync(descriptor)
-  } catch (error) {
-    // Some file systems, such as VM shared folders, cannot fsync a directory.
-    if (!(error instanceof Error && "code" in error && error.code === "EINVAL")) throw error
-  } finally {
-    closeSync(descriptor)
-  }
 }
 
 export class FileStore implements Store {

@@ -13,6 +13,7 @@ import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import * as fs from "node:fs"
 import { basename, dirname } from "node:path"
+import * as DirectorySync from "../../shared/DirectorySync.ts"
 import { DirectIo } from "./directIo.ts"
 import { codeOf, failed, type File, type OnEventLoop } from "./file.ts"
 import { directoryMode, fileMode } from "./permissions.ts"
@@ -164,14 +165,12 @@ const makeDirectories = (path: string): Effect.Effect<string | undefined, Storag
 const node: Disk = {
   makeDirectory: makeDirectories,
   syncDirectory: (path) => {
-    // Skip the fsync on Windows, which cannot fsync a directory but journals renames.
-    if (Windows.isWindows) return Effect.void
+    if (DirectorySync.isSkipped) return Effect.void
     const sync = Effect.flatMap(
       openDescriptor(path, "r"),
       (descriptor) => callVoid("sync", path, (done) => fs.fsync(descriptor, done))
     )
-    // Ignore EINVAL: some file systems, such as VM shared folders, cannot fsync a directory.
-    return Effect.scoped(Effect.catchIf(sync, (error) => codeOf(error) === "EINVAL", () => Effect.void))
+    return Effect.scoped(Effect.catchIf(sync, (error) => DirectorySync.isTolerated(codeOf(error)), () => Effect.void))
   },
   exists: (path) =>
     call(

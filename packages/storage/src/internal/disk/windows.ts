@@ -4,7 +4,7 @@ import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import { codeOf } from "./file.ts"
 
-export const isWindows = process.platform === "win32"
+const isWindows = process.platform === "win32"
 
 /** Windows fails a rename or delete with one of these codes while a virus scanner or indexer is reading the file. */
 const busyCodes = ["EPERM", "EACCES", "EBUSY"]
