@@ -11,6 +11,7 @@ import * as Text from "effect-raft/shared/Text"
 import { Reader, Writer } from "../disk/bytes.ts"
 import { crc32 } from "../disk/crc32.ts"
 import * as FileVersions from "../fileVersions.ts"
+import * as WalRecord from "../wal/walRecord.ts"
 import type { Statement } from "./database.ts"
 import type { Row } from "./statements.ts"
 
@@ -76,15 +77,9 @@ export const addEntries = (entries: Entries.Entries): ReadonlyArray<Statement> =
 }
 
 /** Encodes the slab header: term runs and entry sizes. The payloads follow it. */
-const headerOf = ({ ends, runs }: Entries.Entries): Uint8Array => {
-  const writer = new Writer(4 + runs.length * 16 + 4 + ends.length * 4)
-  writer.uint32(runs.length)
-  for (const { start, term } of runs) {
-    writer.integer(start)
-    writer.integer(term)
-  }
-  writer.uint32(ends.length)
-  ends.forEach((end, index) => writer.uint32(end - (ends[index - 1] ?? 0)))
+const headerOf = (slab: Entries.Entries): Uint8Array => {
+  const writer = new Writer(WalRecord.layoutSize(slab))
+  WalRecord.writeLayout(writer, slab)
   return writer.bytes
 }
 
@@ -107,10 +102,7 @@ export const entriesIn = ({ bytes, checksum: sum, first, next }: Row): Entries.E
   if (typeof first !== "number" || !Text.isBytes(bytes)) return undefined
   if (sum !== checksum(`entries ${first}`, bytes)) return undefined
   const reader = new Reader(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length))
-  const runs = reader.list(() => ({ start: reader.integer(), term: reader.integer() }))
-  let end = 0
-  const ends = reader.list(() => end += reader.uint32())
-  const entries = { first, runs, ends, bytes: reader.rest() }
+  const entries = WalRecord.readEntries(reader, first)
   if (reader.damaged || !Entries.isWellFormed(entries)) return undefined
   const last = Entries.last(entries)
   return Entries.slice(entries, first, typeof next === "number" ? Math.min(last, next - 1) : last)

@@ -190,7 +190,7 @@ const fieldsSize = ({ boundary, snapshot, write }: PreparedWrite): number => {
   if (truncateAfter !== undefined) size += 8
   if (write.boundary !== undefined) size += 16 + 4 + boundary.length
   if (write.snapshot !== undefined) size += snapshotSize(snapshot)
-  if (entries !== undefined) size += 8 + 4 + entries.runs.length * 16 + 4 + entries.ends.length * 4
+  if (entries !== undefined) size += 8 + layoutSize(entries)
   return size
 }
 
@@ -207,7 +207,9 @@ const writeFields = (writer: Writer, { boundary, snapshot, write }: PreparedWrit
   if (truncateAfter !== undefined) writer.integer(truncateAfter)
   if (write.boundary !== undefined) writeBoundary(writer, write.boundary, boundary)
   if (write.snapshot !== undefined) writeSnapshot(writer, write.snapshot, snapshot)
-  if (entries !== undefined) writeEntries(writer, entries)
+  if (entries === undefined) return
+  writer.integer(entries.first)
+  writeLayout(writer, entries)
 }
 
 const writeBoundary = (writer: Writer, { index, term }: Log.Boundary, membership: Uint8Array): void => {
@@ -233,14 +235,19 @@ const writeSnapshot = (writer: Writer, snapshot: Log.Snapshot, membership: Uint8
   writer.uint32(snapshot.checksum)
 }
 
-/** Writes all fields of the entries except the payloads, which come last. */
-const writeEntries = (writer: Writer, { ends, first, runs }: Entries): void => {
-  writer.integer(first)
+const writeRuns = (writer: Writer, runs: ReadonlyArray<Log.Run>): void => {
   writer.uint32(runs.length)
   for (const { start, term } of runs) {
     writer.integer(start)
     writer.integer(term)
   }
+}
+
+export const layoutSize = ({ ends, runs }: Entries): number => 4 + runs.length * 16 + 4 + ends.length * 4
+
+/** Writes the term runs and entry sizes, which precede the payloads. A slab of `SqliteStorage` has the same layout. */
+export const writeLayout = (writer: Writer, { ends, runs }: Entries): void => {
+  writeRuns(writer, runs)
   writer.uint32(ends.length)
   let previous = 0
   for (const end of ends) {
@@ -268,11 +275,7 @@ export const encodeCheckpoint = (seed: number, sequence: number, recovered: Stat
   writer.string(hardState.votedFor ?? "")
   writeBoundary(writer, log.boundary, memberships[0] ?? noBytes)
   writeSnapshot(writer, snapshot, memberships[1] ?? noBytes)
-  writer.uint32(log.runs.length)
-  for (const { start, term } of log.runs) {
-    writer.integer(start)
-    writer.integer(term)
-  }
+  writeRuns(writer, log.runs)
   writer.uint32(log.memberships.length)
   boundaries.slice(2).forEach((boundary, at) => writeBoundary(writer, boundary, memberships[at + 2] ?? noBytes))
   writer.integer(log.last)
@@ -301,7 +304,7 @@ export const decodeBody = (body: Buffer): Body | undefined => {
   const truncateAfter = has(parts.truncation) ? reader.integer() : undefined
   const boundary = has(parts.boundary) ? readBoundary(reader) : undefined
   const snapshot = has(parts.snapshot) ? readSnapshot(reader) : undefined
-  const entries = has(parts.entries) ? readEntries(reader) : undefined
+  const entries = has(parts.entries) ? readEntries(reader, reader.integer()) : undefined
   if (reader.damaged || reader.left > 0) return undefined
   const write = { hardState, truncateAfter, entries, boundary, ...(snapshot && { snapshot }) }
   return { _tag: "Write", write, reach: trailer.reach }
@@ -313,7 +316,7 @@ const readCheckpoint = (reader: Reader): Body | undefined => {
   const vote = reader.string()
   const boundary = readBoundary(reader)
   const snapshot = readSnapshot(reader)
-  const runs = reader.list(() => ({ start: reader.integer(), term: reader.integer() }))
+  const runs = readRuns(reader)
   const memberships = reader.list(() => readBoundary(reader)).map(({ index, membership }) => ({ index, membership }))
   const last = reader.integer()
   if (reader.damaged || reader.left > 0) return undefined
@@ -335,9 +338,11 @@ export const readSnapshot = (reader: Reader): Log.Snapshot => {
   return { ...boundary, size: reader.integer(), checksum: reader.uint32() }
 }
 
-const readEntries = (reader: Reader): Entries => {
-  const first = reader.integer()
-  const runs = reader.list(() => ({ start: reader.integer(), term: reader.integer() }))
+const readRuns = (reader: Reader) => reader.list(() => ({ start: reader.integer(), term: reader.integer() }))
+
+/** Reads the output of `writeLayout`, and the payloads after it. */
+export const readEntries = (reader: Reader, first: number): Entries => {
+  const runs = readRuns(reader)
   let end = 0
   const ends = reader.list(() => end += reader.uint32())
   return { first, runs, bytes: reader.rest(), ends }
