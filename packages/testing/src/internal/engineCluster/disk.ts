@@ -7,7 +7,7 @@
  * A snapshot is modelled as the list of entries that it covers, and each entry counts as one byte. Compacted entries
  * stay in `entries` for the invariants, but nodes do not read them.
  */
-import { type Durability, type Log, LogPosition, Membership, type Output, type State } from "effect-raft/engine"
+import { type Durability, Log, LogPosition, Membership, type Output, type State } from "effect-raft/engine"
 
 /** A log entry. `content` represents the payload: equal contents mean equal payloads. */
 export interface Entry {
@@ -96,13 +96,10 @@ export const submit = (disk: Disk, waiting: Waiting): Disk => ({ ...disk, waitin
 /** Stores a snapshot from the state machine. It replaces any earlier snapshot that has not become current. */
 export const keep = (disk: Disk, taken: Taken): Disk => ({ ...disk, stored: { ...disk.stored, taken } })
 
-const isSameSnapshot = (left: Log.Snapshot, right: Log.Snapshot): boolean =>
-  left.index === right.index && left.term === right.term && left.size === right.size && left.checksum === right.checksum
-
 /** Appends a chunk to the received part of a snapshot. */
 const receive = ({ received }: Stored, { bytes = [], write: { chunk, write } }: Waiting): Received | undefined => {
   if (chunk === undefined) return received
-  const before = received !== undefined && isSameSnapshot(received.snapshot, chunk.snapshot) ? received.bytes : []
+  const before = received !== undefined && Log.isSameSnapshot(received.snapshot, chunk.snapshot) ? received.bytes : []
   if (chunk.offset !== (chunk.offset === 0 ? 0 : before.length) || chunk.length !== bytes.length) {
     throw new Error(
       `write ${write} stores a chunk at offset ${chunk.offset}, but the received bytes end at ${before.length}`
@@ -119,7 +116,7 @@ const adopt = (
 ): StoredSnapshot | undefined => {
   if (snapshot === undefined) return undefined
   const { index, size } = snapshot
-  if (received !== undefined && isSameSnapshot(received.snapshot, snapshot) && received.bytes.length === size) {
+  if (received !== undefined && Log.isSameSnapshot(received.snapshot, snapshot) && received.bytes.length === size) {
     return { ...snapshot, bytes: received.bytes }
   }
   if (size === 0) return { ...snapshot, bytes: [] }

@@ -16,7 +16,7 @@ const node: Command = (context, { options, words }) => {
       membership: Notation.parseMembership(voters),
       hardState: {
         term: Notation.parseNumber(options.get("term") ?? "0"),
-        votedFor: options.get("vote") ?? undefined
+        votedFor: options.get("vote")
       },
       entries: Notation.parseEntries(options.get("log") ?? "-", 1, options.get("members")),
       commit: Math.max(Notation.parseNumber(options.get("commit") ?? "0"), snapshot),
