@@ -66,7 +66,7 @@ export interface World {
 export const openFlights = ({ cluster: { flights }, stale }: World): ReadonlyArray<Flight> =>
   stale.length === 0 ? flights : flights.filter((flight) => !stale.includes(flight))
 
-export const kinds = [
+const kinds = [
   "timeouts",
   "heartbeats",
   "losses",

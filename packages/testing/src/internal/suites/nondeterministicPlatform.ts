@@ -28,7 +28,7 @@ const counter = (seed: number) => {
 }
 
 /** Returns a running clock whose time depends on the seed. */
-export const clock = (seed: number): Clock.Clock => {
+const clock = (seed: number): Clock.Clock => {
   const next = counter(seed)
   const nanos = () => BigInt(next()) * 1_000_000n
   return {

@@ -8,10 +8,10 @@ import * as Schema from "effect/Schema"
 import { Member } from "./Member.ts"
 
 /** The maximum length of a node ID on the wire, in UTF-8 bytes. */
-export const maxIdBytes = 255
+const maxIdBytes = 255
 
 /** The maximum JSON size of a member's metadata. Every node holds a copy in each membership, in memory. */
-export const maxMetadataBytes = 4096
+const maxMetadataBytes = 4096
 
 const maxAddressBytes = 1024
 
@@ -27,7 +27,7 @@ const utf8Length = (text: string): number => {
 const quote = (text: string): string => JSON.stringify(text.length > 40 ? `${text.slice(0, 40)}…` : text)
 
 /** The validation error for a node ID, or `undefined` if it is valid. */
-export const ofId = (id: string): string | undefined => {
+const ofId = (id: string): string | undefined => {
   if (id === "") return "a member has an empty id"
   if (utf8Length(id) > maxIdBytes) return `the id ${quote(id)} is longer than ${maxIdBytes} bytes`
   if (/\p{Cc}/u.test(id) || !id.isWellFormed()) return `the id ${quote(id)} contains unprintable characters`
@@ -44,7 +44,7 @@ const wildcardHost = /^(?:\*|(?:::ffff:)?(?:0x0+|[0:.])+)$/i
  * The validation error for an address, or `undefined` if it is valid. Addresses are transport-specific, so only
  * the `host:port` form is checked in detail.
  */
-export const ofAddress = (address: string): string | undefined => {
+const ofAddress = (address: string): string | undefined => {
   if (utf8Length(address) > maxAddressBytes) {
     return `the address ${quote(address)} is longer than ${maxAddressBytes} bytes`
   }
@@ -65,7 +65,7 @@ export const ofAddress = (address: string): string | undefined => {
 const matchesSchema: (member: unknown) => boolean = Schema.is(Member)
 
 /** The validation error for a member, or `undefined` if it is valid. */
-export const ofMember = (member: Member): string | undefined => {
+const ofMember = (member: Member): string | undefined => {
   if (member.id === "") return "a member has an empty id"
   const { priority = 1 } = member
   if (!Number.isSafeInteger(priority) || priority < 0) {

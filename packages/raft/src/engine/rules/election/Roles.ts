@@ -60,7 +60,7 @@ export const updateMember = (
  * The outputs that fail a departing leader's pending requests: reads fail, and a started membership change has an
  * unknown outcome. Forwarded reads get no response, because their senders retry with the next leader.
  */
-export const failPendingRequests = ({ role }: State): ReadonlyArray<Output> => {
+const failPendingRequests = ({ role }: State): ReadonlyArray<Output> => {
   if (role._tag !== "Leader") return []
   const own = role.reads.filter(({ asker }) => asker === undefined)
   const reads = own.map(({ read }): Output => ({ _tag: "ReadFailed", read }))

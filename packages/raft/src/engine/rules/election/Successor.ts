@@ -138,5 +138,5 @@ export const clearCooldown = (state: State, id: NodeId): State =>
     ? { ...state, reluctant: state.reluctant.filter((each) => each.id !== id) }
     : state
 
-export const isOnCooldown = ({ now, reluctant = [] }: State, id: NodeId): boolean =>
+const isOnCooldown = ({ now, reluctant = [] }: State, id: NodeId): boolean =>
   reluctant.some((each: Reluctance) => each.id === id && now < each.at + each.pause)

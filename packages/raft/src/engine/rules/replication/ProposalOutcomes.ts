@@ -30,7 +30,7 @@ export const isAwaitedElsewhere = ({ commit, waiters }: State): boolean =>
   waiters.some(({ from, isAwaited }) => isAwaited === true && from <= commit)
 
 /** Whether the entry at `commit` is from a later term than `term`. */
-export const isLaterCommitted = (log: Log.Log, commit: Index, term: Term): boolean => {
+const isLaterCommitted = (log: Log.Log, commit: Index, term: Term): boolean => {
   const committed = Log.termAt(log, commit)
   return typeof committed === "number" && committed > term
 }

@@ -64,7 +64,7 @@ const resumed = ({ receiving }: State, snapshot: Log.Snapshot): Receiving =>
     : { snapshot, received: 0, writes: [] }
 
 /** The number of durable bytes of an incoming snapshot. */
-export const storedBytes = ({ writes }: Receiving, persisted: Durability.WriteId): number =>
+const storedBytes = ({ writes }: Receiving, persisted: Durability.WriteId): number =>
   writes.findLast(({ write }) => write <= persisted)?.received ?? 0
 
 /** Reports the received and durable byte counts to the leader. */

@@ -46,7 +46,7 @@ interface Query {
 }
 
 /** This member does not have a command or query. Another member may run a version that does. */
-export class Absent extends Error {}
+class Absent extends Error {}
 
 /** Throws if this member does not have the query, or if the payload does not match its schema. */
 export const queryOf = (services: Options["services"], [service, tag, payload]: Call): Query => {

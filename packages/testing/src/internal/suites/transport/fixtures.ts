@@ -13,17 +13,12 @@ export const vote = (from: LogPosition.NodeId, term = 1): Envelope =>
 export const large = Number.MAX_SAFE_INTEGER
 
 /** An `AppendEntries` with these entries. */
-export const appendEntries = (
-  from: LogPosition.NodeId,
-  term: number,
-  entries: Entries.Entries,
-  previous = 1
-): Envelope =>
+export const appendEntries = (from: LogPosition.NodeId, term: number, entries: Entries.Entries): Envelope =>
   envelope({
     _tag: "AppendEntries",
     from,
     term,
-    previous: { term: previous, index: entries.first - 1 },
+    previous: { term: 1, index: entries.first - 1 },
     last: Entries.last(entries),
     runs: entries.runs,
     memberships: Entries.memberships(entries) ?? [],
