@@ -28,6 +28,11 @@ const options: TypeDocOptions & PluginOptions = {
   categoryOrder: ApiOrder.categoryOrder,
   sort: ["source-order"],
   useCodeBlocks: true,
+  // TypeDoc and VitePress number equal headings differently, so each linked heading states its anchor. The prefix keeps
+  // these anchors apart from the ones that VitePress derives for the other headings.
+  useCustomAnchors: true,
+  customAnchorsFormat: "curlyBrace",
+  anchorPrefix: "api-",
   hideBreadcrumbs: true,
   hidePageHeader: true,
   sanitizeComments: true,

@@ -1,0 +1,31 @@
+/** Tests the check of the built site's links. */
+import { assert, it } from "@effect/vitest"
+import { deadLinks } from "../site/deadLinks.ts"
+
+const deadOf = (...links: ReadonlyArray<string>): ReadonlyArray<string> =>
+  deadLinks(
+    new Map([
+      ["/guide/index.html", `<h2 id="own"></h2>${links.map((href) => `<a class="link" href="${href}"></a>`).join("")}`],
+      ["/api/@scope/Part.html", `<h3 id="größe" tabindex="-1"></h3><code>&lt;a id="code" href="#none"&gt;</code>`],
+      ["/alerts.yml", ""]
+    ])
+  )
+
+it("accepts links to existing files and anchors, and to other sites", () => {
+  const links = [
+    "#own",
+    "/guide/#own",
+    "../api/%40scope/Part.html#gr%C3%B6%C3%9Fe",
+    "/alerts.yml",
+    "https://a.example/#b"
+  ]
+  assert.deepStrictEqual(deadOf(...links), [])
+})
+
+it("reports each missing file or anchor once per page", () => {
+  assert.deepStrictEqual(deadOf("#own-1", "#own-1", "/api/@scope/Part.html#code", "./alerts.yml"), [
+    "/guide/index.html: #own-1",
+    "/guide/index.html: /api/@scope/Part.html#code",
+    "/guide/index.html: ./alerts.yml"
+  ])
+})
