@@ -15,6 +15,9 @@ import type * as EngineJournal from "./engine/Journal.ts"
  * A journal sink: receives one line, without its line terminator, and returns whether the line was stored. The node
  * calls it synchronously in every loop iteration, so it must be fast. If it throws, the line is lost.
  *
+ * Return `false` to drop a line, for example if a buffer is full. The node then makes the next line a checkpoint, so
+ * that a replay can resume after the gap.
+ *
  * @category models
  * @since 0.1.0
  */

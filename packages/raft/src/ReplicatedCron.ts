@@ -105,8 +105,9 @@ export interface Options<E, R> {
    */
   readonly catchUp?: "all" | "latest" | "none" | undefined
   /**
-   * When to retry `execute`. The schedule receives the cause of each failure. When it ends, the job logs an error and
-   * continues with the next occurrence. Default: 5 retries, with exponential backoff from 1 second.
+   * When to retry `execute` after a failure or a defect. The schedule receives the cause of each failure. When it ends,
+   * the job logs an error and continues with the next occurrence. Default: 5 retries, with exponential backoff from 1
+   * to 16 seconds.
    */
   readonly retry?: Schedule.Schedule<unknown, Cause.Cause<NoInfer<E>>> | undefined
   /** How long a dead process keeps its claim. The lease is renewed during a run. Default: 10 seconds. */
@@ -204,6 +205,14 @@ const withGracePeriod = <A, E, R>(effect: Effect.Effect<A, E, R>, millis: number
  *
  * Occurrences run in order, one at a time. If a process dies or is partitioned during a run, another process repeats
  * the occurrence, so make `execute` idempotent. A new or changed schedule counts from when its first process starts.
+ *
+ * Outside UTC, Effect's rules for daylight saving time apply. In Berlin, they have these effects:
+ *
+ * | job | spring | autumn |
+ * | --- | --- | --- |
+ * | `30 2 * * *` | runs at 3:30 | runs once, at the first 2:30 |
+ * | `0,30 2 * * *` | runs once, at 3:00 | runs at 2:00 and 2:30, once each |
+ * | `0 * * * *` | runs every hour | skips the second 2:00 |
  *
  * **Example** (A nightly report)
  *

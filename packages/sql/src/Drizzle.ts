@@ -3,6 +3,8 @@
  * `@effect/sql-sqlite-node`, whose service the driver requires, and `drizzle-orm` 1.0. For stable Drizzle, see the
  * module `DrizzlePromise`.
  *
+ * Install `drizzle-orm@1.0.0-rc.6`, and provide `layer` to the driver's `makeWithDefaults`.
+ *
  * @since 0.1.0
  */
 import { SqliteClient, TypeId } from "@effect/sql-sqlite-node/SqliteClient"

@@ -79,6 +79,9 @@ const withRetries = <DB>(
  * transactions are not retried (see `dialect`): those from `startTransaction()`, and those of any instance that
  * `withPlugin` returns.
  *
+ * Its queries join no surrounding `sql.withTransaction`, and keep the `Sql.Consistency` and `Sql.StatementTimeout` of
+ * this call. To cancel a query, pass a `signal` with `inflightQueryAbortStrategy: "cancel query"`.
+ *
  * @category constructors
  * @since 0.1.0
  */

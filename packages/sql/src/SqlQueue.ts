@@ -43,6 +43,9 @@ export const layerStore = (
  *
  * The first process to build the layer creates the table. Later ones need no permission to change the schema.
  *
+ * A job costs one claim and one acknowledgment, whatever the backlog. The waiting workers of a process share one claim.
+ * Each process with a waiting worker may try to claim a new job.
+ *
  * @category layers
  * @since 0.6.0
  */
