@@ -3,51 +3,54 @@ import type { Sources, Violation } from "./sources.ts"
 
 /** The maximum words of each task page, as `wc -w` counts them: code and table borders included. */
 const taskPages: Readonly<Record<string, number>> = {
-  README: 300,
-  "when-to-use": 600,
-  services: 1200,
-  "running-nodes": 900,
+  README: 275,
+  "when-to-use": 550,
+  services: 1150,
+  "running-nodes": 750,
   "virtual-time": 600,
-  "data-modeling": 1200,
-  reads: 400,
+  "data-modeling": 1050,
+  reads: 350,
   watching: 500,
-  outbox: 600,
-  locks: 700,
-  cron: 500,
-  clients: 900,
+  outbox: 575,
+  locks: 650,
+  cron: 350,
+  clients: 875,
   "http-api": 600,
-  stores: 1400,
-  sql: 1500,
-  "sql-jobs": 1300,
-  orms: 600,
-  testing: 1000,
-  "upgrading-services": 1500,
-  deploy: 700,
+  stores: 1100,
+  sql: 1275,
+  "sql-jobs": 925,
+  orms: 525,
+  testing: 950,
+  "upgrading-services": 1450,
+  deploy: 600,
   operating: 700,
-  security: 650,
-  membership: 900,
-  backups: 900,
-  monitoring: 400,
-  upgrades: 700,
-  "sql-operations": 1500,
-  troubleshooting: 1500,
-  "disaster-recovery": 1500,
-  "custom-state-machine": 650,
-  parts: 1100,
-  "custom-driver": 700,
-  "raft-by-this-code": 1150,
-  "record-and-replay": 250
+  security: 575,
+  membership: 800,
+  backups: 800,
+  monitoring: 375,
+  upgrades: 400,
+  "sql-operations": 1400,
+  troubleshooting: 1425,
+  "disaster-recovery": 1375,
+  "custom-state-machine": 625,
+  parts: 1075,
+  "custom-driver": 675,
+  "raft-by-this-code": 1125,
+  "record-and-replay": 225
 }
 
 const referencePages: Readonly<Record<string, number>> = {
-  configuration: 4200,
-  cli: 750,
-  metrics: 800,
-  errors: 1500,
-  limits: 5600,
-  faq: 1000,
-  glossary: 900
+  configuration: 4000,
+  cli: 700,
+  metrics: 750,
+  errors: 1425,
+  limits: 5050,
+  faq: 950,
+  glossary: 875
 }
+
+/** The maximum words of all pages together. It is below the sum of their budgets. */
+const totalBudget = 40_000
 
 /** The page whose versions are those of the reader's application, which have no numbers. */
 const aboutApplications = "upgrading-services"
@@ -55,10 +58,12 @@ const aboutApplications = "upgrading-services"
 const deepHeading = /^#{4,} /gm
 const unnumberedVersion = /\b(?:older|earlier|previous|newer)\s+(?:effect-raft\s+)?(?:version|release)s?\b/gi
 
+const wordsOf = (text: string): number => text.match(/\S+/g)?.length ?? 0
+
 const checkPage = (file: string, name: string, text: string): ReadonlyArray<Violation> => {
   const budget = taskPages[name] ?? referencePages[name]
   if (budget === undefined) return [{ file, line: 1, message: "the page needs a word budget in scripts/guideRules.ts" }]
-  const words = text.match(/\S+/g)?.length ?? 0
+  const words = wordsOf(text)
   const found = words > budget ? [{ file, line: 1, message: `the page has ${words} words (maximum ${budget})` }] : []
   if (name in referencePages) return found
   const prose = text.replaceAll(/^ *```.*?^ *```$/gms, (code) => code.replaceAll(/[^\n]/g, ""))
@@ -73,8 +78,15 @@ const checkPage = (file: string, name: string, text: string): ReadonlyArray<Viol
   ]
 }
 
-export const guideViolations = (sources: Sources): ReadonlyArray<Violation> =>
-  [...sources].flatMap(([file, text]) => {
+export const guideViolations = (sources: Sources): ReadonlyArray<Violation> => {
+  const pages = [...sources].flatMap(([file, text]) => {
     const [, name] = /^docs\/guide\/(.+)\.md$/.exec(file) ?? []
-    return name === undefined ? [] : checkPage(file, name, text)
+    return name === undefined ? [] : [{ file, name, text }]
   })
+  const words = pages.reduce((sum, { text }) => sum + wordsOf(text), 0)
+  const message = `the guide has ${words} words (maximum ${totalBudget})`
+  return [
+    ...pages.flatMap(({ file, name, text }) => checkPage(file, name, text)),
+    ...(words > totalBudget ? [{ file: "docs/guide/README.md", line: 1, message }] : [])
+  ]
+}

@@ -51,15 +51,22 @@ describe("tidy", () => {
   it("rejects a guide page that exceeds its word budget or has none", () => {
     assert.deepStrictEqual(
       violations({
-        "docs/guide/reads.md": "word\n".repeat(401),
+        "docs/guide/reads.md": "word\n".repeat(351),
         "docs/guide/watching.md": "word ".repeat(500),
         "docs/guide/new.md": ""
       }),
       [
-        "docs/guide/reads.md:1: the page has 401 words (maximum 400)",
+        "docs/guide/reads.md:1: the page has 351 words (maximum 350)",
         "docs/guide/new.md:1: the page needs a word budget in scripts/guideRules.ts"
       ]
     )
+  })
+
+  it("rejects a guide whose pages together exceed the total budget", () => {
+    const half = "word ".repeat(20_000)
+    const total = "docs/guide/README.md:1: the guide has 40001 words (maximum 40000)"
+    assert.lengthOf(violations({ "docs/guide/sql.md": half, "docs/guide/faq.md": half }), 2)
+    assert.include(violations({ "docs/guide/sql.md": half, "docs/guide/faq.md": `${half}word` }), total)
   })
 
   it("rejects fourth-level headings and unnumbered versions in the prose of task pages", () => {
