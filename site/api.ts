@@ -38,7 +38,7 @@ const options: TypeDocOptions & PluginOptions = {
   sanitizeComments: true,
   parametersFormat: "table",
   interfacePropertiesFormat: "table",
-  tableColumnSettings: { hideInherited: true },
+  tableColumnSettings: { hideInherited: true, hideModifiers: true },
   validation: { notExported: false }
 }
 

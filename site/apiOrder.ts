@@ -4,7 +4,7 @@ import { type Application, CommentTag, Converter, type DeclarationReflection, ty
 export const categoryOrder = ["services", "constructors", "layers", "*", "models", "Other", "references", "deprecated"]
 
 /** These exports lead their category. The others keep the order of the source. */
-const leading = ["Service", "command", "query", "layer", "make"]
+const leading = ["Service", "command", "query", "service", "layer", "make"]
 
 const rank = ({ name }: Reflection): number => leading.includes(name) ? leading.indexOf(name) : leading.length
 
