@@ -67,9 +67,11 @@ const nodeOf = Effect.fnUntraced(function*(replicated: typeof Current, schema: S
 
 it.effect.each(versions.flatMap((version) => Seeds.several(1, 20).map((seed) => ({ ...version, seed }))))(
   "new states get the same result as in $release, seed $seed",
-  ({ released, seed }) =>
+  ({ release, released, seed }) =>
     Effect.gen(function*() {
       const random = randomOf(seed)
+      // 0.4.0 logged a payload that lost a field to an untagged union, which later versions keep or reject.
+      const compared = (outcomes: ReadonlyArray<string>) => release === "0f91b06" ? outcomes.slice(0, -1) : outcomes
       const counts = { accepted: 0, rejected: 0 }
       for (let round = 0; round < 80; round++) {
         const schema = schemaOf(random)
@@ -81,7 +83,7 @@ it.effect.each(versions.flatMap((version) => Seeds.several(1, 20).map((seed) => 
         for (let tried = 0; tried < 15; tried++) {
           const value = valueOf(schema.ast, random)
           const [expected, found] = [yield* before(value), yield* current(value)]
-          assert.deepStrictEqual(found, expected, `round ${round}: ${inspect(value)}`)
+          assert.deepStrictEqual(compared(found), compared(expected), `round ${round}: ${inspect(value)}`)
           if (found[0] === "accepted") counts.accepted++
           else counts.rejected++
         }
