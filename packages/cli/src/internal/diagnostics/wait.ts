@@ -45,6 +45,12 @@ const notReadyReason = (
   return `${id} is ${FormatUnits.of(target - status.applied, "entry", "entries")} behind`
 }
 
+/** Why no node has responded. One line, because it is also the progress message. */
+const unreachableReason = ({ unreachable }: PollNodes.PollNodes): string => {
+  const [first] = unreachable.values()
+  return `no node is reachable${first === undefined ? "" : `: ${UnreachableHints.messageOf(first)}`}`
+}
+
 /** Polls until the condition holds. After each unsuccessful poll, calls `onPending` with the reason for waiting. */
 export const until = Effect.fnUntraced(function*(
   cluster: Connect.Cluster,
@@ -65,8 +71,8 @@ export const until = Effect.fnUntraced(function*(
     const blocked = yield* BlockedMembers.find(cluster, poll)
     const reasons = ids.flatMap((id) => notReadyReason(id, poll, target.index, blocked) ?? [])
     if (leader !== undefined && reasons.length === 0) return leader.id
-    const leaderless = responses.size === 0 ? "no node is reachable" : "the cluster has no leader"
-    onPending([...leader === undefined ? [leaderless] : [], ...responses.size === 0 ? [] : reasons].join("; "))
+    const leaderless = leader === undefined ? ["the cluster has no leader"] : []
+    onPending(responses.size === 0 ? unreachableReason(poll) : [...leaderless, ...reasons].join("; "))
     yield* Effect.sleep(pollInterval)
   }
 })

@@ -52,6 +52,17 @@ describe("effect-raft wait", () => {
       assert.match(reasons.join(), /entries behind/)
     })))
 
+  it.effect("says why no node is reachable", () =>
+    RunningCluster.seeded(Effect.gen(function*() {
+      const cluster = yield* RunningCluster.make()
+      yield* cluster.awaitLeader
+      for (const condition of [[], ["n1"], ["--all"]]) {
+        const { code, err } = yield* cluster.effectRaft("wait", ...condition, "--cluster", "other", "--timeout", "12s")
+        assert.strictEqual(code, 1)
+        assert.match(err, /Timed out after 12s: no node is reachable: .*Set the cluster name with --cluster/)
+      }
+    })))
+
   it.effect("reports the unmet condition, and rejects invalid arguments", () =>
     RunningCluster.seeded(Effect.gen(function*() {
       const cluster = yield* RunningCluster.make()
