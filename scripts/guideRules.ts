@@ -44,7 +44,7 @@ const referencePages: Readonly<Record<string, number>> = {
   cli: 700,
   metrics: 750,
   errors: 1425,
-  limits: 5050,
+  limits: 5100,
   faq: 950,
   glossary: 875
 }

@@ -43,7 +43,9 @@ const assertAvailable = Effect.fnUntraced(function*({ all, awaitLeader, network,
  */
 const resolveTie = Effect.fnUntraced(function*(cluster: Cluster) {
   const { all, disks, onAll, trace } = cluster
-  assert.include((yield* cluster.alarms).join(), "no majority agrees")
+  // Once all members hold the same copy, only an alarm that names a majority stays.
+  const mayHaveCleared = all().length > 3 && all().every(({ disk }) => isWrong(disk))
+  if (!mayHaveCleared) assert.include((yield* cluster.alarms).join(), "no majority agrees")
   const latest = Math.max(...all().map(({ disk }) => disk.content.position.index))
   const correct = all().filter(({ disk }) => !isWrong(disk) && disk.content.position.index === latest)
   const independent = correct.filter(({ id }) => !disks.get(id)!.log.alarms?.includes(`"copiedAt":{"`))
@@ -64,7 +66,7 @@ const resolveTie = Effect.fnUntraced(function*(cluster: Cluster) {
   return kept !== undefined
 })
 
-const oneWrongState = Effect.fnUntraced(function*(cluster: Cluster, isSampled: boolean) {
+const oneWrongState = Effect.fnUntraced(function*(cluster: Cluster, mayGoUndetected: boolean) {
   const { all, disks, heal, step, trace } = cluster
   yield* Effect.andThen(run(cluster.write("n1")), TestClock.adjust(500))
   yield* Effect.replicateEffect(step(), yield* Random.nextIntBetween(0, 3))
@@ -75,7 +77,7 @@ const oneWrongState = Effect.fnUntraced(function*(cluster: Cluster, isSampled: b
   victim.disk.content.items[0] = "wrong"
   const isDeclared = (yield* Random.next) < 0.2
   // A sampled hash shows the wrong word only at a later `verify`, and only beside a correct state.
-  let isDetectable = isDeclared || !isSampled
+  let isDetectable = isDeclared || !mayGoUndetected
   const wrongAfter = victim.disk.content.position.index
   for (const { disk } of all()) {
     disk.onVerify = () => void (isDetectable ||= !isWrong(disk) && disk.content.position.index > wrongAfter)
@@ -201,15 +203,23 @@ const oneRecovery = Effect.fnUntraced(function*(cluster: Cluster) {
 
 const seeds = Seeds.several(12, 150)
 
-/** With these seeds, a snapshot replaces the last correct state. */
+/** With these seeds, a snapshot replaces the last correct state, and a `verify` must detect the error first. */
 const laggingSeeds = [1014, 1152]
 
-/** With this seed, both correct members need a snapshot before they apply a `verify`, a documented limit. */
-const undetectableSeed = 691_108
+/**
+ * These seeds reach documented limits. Both correct members need a snapshot before they apply a `verify`; and the alarm
+ * about a tie between two of four voters clears itself.
+ */
+const limitSeeds = [691_108, 48]
 
-it.effect.each([...new Set([...seeds, ...laggingSeeds, undetectableSeed])])(
+it.effect.each([...new Set([...seeds, ...laggingSeeds, ...limitSeeds])])(
   "a wrong state is repaired, and survives in no snapshot (seed %i)",
-  (seed) => simulate(seed, { isSampled: seed % 2 === 0 }, (cluster) => oneWrongState(cluster, seed % 2 === 0))
+  (seed) =>
+    simulate(
+      seed,
+      { isSampled: seed % 2 === 0 },
+      (cluster) => oneWrongState(cluster, seed % 2 === 0 && !laggingSeeds.includes(seed))
+    )
 )
 
 /** A multiple of 7 would select five members. */
