@@ -56,6 +56,8 @@ const slugify = (heading: string): string =>
 export default defineConfig({
   title: "effect-raft",
   description: "Embedded Raft consensus for Effect",
+  // A flag in a narrow table cell would otherwise wrap after its dashes.
+  head: [["style", {}, ".vp-doc td:first-child code { display: inline-block; width: max-content; max-width: 16em }"]],
   srcDir: "../docs",
   rewrites: { "guide/README.md": "guide/index.md" },
   // The examples link to the pages that they serve.

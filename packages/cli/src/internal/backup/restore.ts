@@ -150,7 +150,7 @@ const print = (
 
 const printNext = ({ name }: Restoration.Cluster, storage: Restoration.Kind): string =>
   [
-    `Start each node on its data directory, with its ID and cluster name ${name}. The directory stores the membership.`,
+    `Start each node on its data directory, with its ID and RAFT_CLUSTER=${name}. The directory stores the membership.`,
     ...(storage === "sqlite"
       ? ["Configure each node with `SqliteStorage` and the file `node.db` in its directory."]
       : []),

@@ -29,19 +29,19 @@ export const flags = {
   nodes: Flag.String("nodes").pipe(
     Flag.withMetavar("ID=HOST:PORT,…"),
     Flag.withDescription(
-      "Nodes to connect to, or a single HOST:PORT (default: RAFT_members, then the address in RAFT_TCP_listen)"
+      "Nodes to connect to, or a single HOST:PORT (default: RAFT_MEMBERS, then the address in RAFT_TCP_LISTEN)"
     ),
     Flag.optional
   ),
   cluster: Flag.String("cluster").pipe(
     Flag.withMetavar("NAME"),
-    Flag.withDescription("Cluster name (default: RAFT_cluster, then raft)"),
+    Flag.withDescription("Cluster name (default: RAFT_CLUSTER, then raft)"),
     Flag.optional
   ),
   // Not called --env-file, because Node intercepts that flag in any position.
   settings: Paths.flag("settings").pipe(
     Flag.withMetavar("FILE"),
-    Flag.withDescription("Env file with a node's settings, such as RAFT_members and RAFT_TCP_secret"),
+    Flag.withDescription("Env file with a node's settings, such as RAFT_MEMBERS and RAFT_TCP_SECRET"),
     Flag.optional
   )
 }
