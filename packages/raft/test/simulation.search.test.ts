@@ -46,6 +46,10 @@ describe("three nodes whose leader is killed ten times", () => {
     }
   )
 
+  it("pass the comparison of their disks while a follower has not yet truncated its disk", () => {
+    assertCorrect(340, run(340))
+  })
+
   it("produce a byte-identical trace for the same seed", () => {
     for (const seed of Seeds.several(2, 2)) {
       const second = run(seed)

@@ -105,8 +105,6 @@ export class SimulatedCluster<Self> {
   private readonly witnesses: Set<string>
   /** The number of replacement nodes so far. */
   private replacements = 0
-  /** Nodes with a write in flight. `compare` skips them, because their disks may still hold truncated entries. */
-  private readonly writing = new Set<string>()
   /** The leader of each term. */
   private readonly leaders = new Map<number, string>()
   /** The committed entry at each index: its term, and its kind and bytes. */
@@ -321,7 +319,9 @@ export class SimulatedCluster<Self> {
         if (other !== id) return `${other} and ${id} were both leader in term ${term}`
         this.leaders.set(term, id)
       }
-      const violation = this.compare(id, commit)
+      // Beyond the last durable entry, the disk may still hold entries that the node has truncated.
+      const { last } = yield* raft.summary
+      const violation = this.compare(id, Math.min(commit, last.index))
       if (violation !== undefined) return violation
     }
     return undefined
@@ -329,7 +329,6 @@ export class SimulatedCluster<Self> {
 
   /** Compares the committed entries on a disk with those of the other nodes. For a witness, compares only terms. */
   private compare(id: string, commit: number): string | undefined {
-    if (this.writing.has(id)) return undefined
     const isWitness = this.witnesses.has(id)
     const compared = this.compared.get(id) ?? new WeakMap<Entries.Entries, number>()
     this.compared.set(id, compared)
@@ -367,21 +366,8 @@ export class SimulatedCluster<Self> {
         MemoryNetwork.layerTransport,
         Layer.succeed(MemoryNetwork.MemoryNetwork, this.network)
       )
-      const killed = Effect.sync(() => {
-        this.writing.delete(id)
-        MemoryStorage.letGo(disk)
-      })
-      const storage = Layer.effect(
-        Storage,
-        Effect.map(MemoryStorage.make(disk, { latency }), (storage) => ({
-          ...storage,
-          write: (writes, options) =>
-            Effect.suspend(() => {
-              this.writing.add(id)
-              return Effect.ensuring(storage.write(writes, options), Effect.sync(() => void this.writing.delete(id)))
-            })
-        }))
-      )
+      const killed = Effect.sync(() => MemoryStorage.letGo(disk))
+      const storage = Layer.effect(Storage, MemoryStorage.make(disk, { latency }))
       return { storage, transport, killed }
     })
   }
