@@ -21,10 +21,10 @@ export const reasonOf = ({ blocked, reasons }: Pick<Explain.Explanation, "blocke
 export const query = ({ operator }: Cluster, id: string): Effect.Effect<string | null> =>
   Effect.match(operator.node(id).explain(), { onFailure: () => null, onSuccess: reasonOf })
 
-/** Finds the blocked members. It queries only the nodes that have an alarm or unapplied entries. */
+/** Finds the blocked members. It queries every node, because in an idle cluster their statuses look healthy. */
 export const find = (cluster: Cluster, { responses }: PollNodes): Effect.Effect<Blocked> =>
   Effect.forEach(
-    [...responses.values()].filter(({ alarms = [], applied, commit }) => alarms.length > 0 || applied < commit),
+    responses.values(),
     ({ id }) => Effect.map(query(cluster, id), (reason) => reason === null ? [] : [[id, reason] as const]),
     { concurrency: "unbounded" }
   ).pipe(Effect.map((all) => new Map(all.flat())))

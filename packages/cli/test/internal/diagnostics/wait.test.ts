@@ -52,6 +52,22 @@ describe("effect-raft wait", () => {
       assert.match(reasons.join(), /entries behind/)
     })))
 
+  it.effect("does not accept a blocked member of an idle cluster", () =>
+    RunningCluster.seeded(Effect.gen(function*() {
+      let abilities = ["test/new"]
+      const cluster = yield* RunningCluster.make({ machine: (_, machine) => ({ ...machine, abilities }) })
+      const leader = yield* cluster.awaitLeader
+      yield* TestNodes.result(leader.raft.propose("one"))
+      const { id, raft } = cluster.get(leader.id === "n1" ? "n2" : "n1")
+      yield* TestNodes.elapse(Effect.delay(raft.snapshot, 2000), 3000)
+      abilities = []
+      yield* Effect.andThen(TestNodes.result(cluster.stop(id)), cluster.start(id))
+      const { code, err } = yield* cluster.effectRaft("wait", id, "--timeout", "5s")
+      assert.strictEqual(code, 1)
+      assert.match(err, new RegExp(`${id} is blocked: .*test/new`))
+      assert.match((yield* cluster.effectRaft("status")).out, new RegExp(`${id}.*test/new`))
+    })))
+
   it.effect("says why no node is reachable", () =>
     RunningCluster.seeded(Effect.gen(function*() {
       const cluster = yield* RunningCluster.make()

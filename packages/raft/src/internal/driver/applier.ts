@@ -141,6 +141,7 @@ export class Applier {
       log: this.log,
       applied: () => this.lastApplied,
       isReleased: () => this.mayServe && this.fetch?.isAhead !== true,
+      isBlocked: () => this.isBlocked,
       rejection: () => this.isDiverged ? this.queryError : this.isQuarantined ? quarantinedError : undefined
     })
     const events = {

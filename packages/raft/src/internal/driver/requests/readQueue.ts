@@ -19,6 +19,8 @@ export interface Options {
   readonly applied: () => Index
   /** Whether the state may be served. If not, reads wait. */
   readonly isReleased: () => boolean
+  /** Whether the node has stopped applying entries. Queries may still succeed, but the readiness probe must not. */
+  readonly isBlocked: () => boolean
   /** The error that all reads currently fail with, if any. */
   readonly rejection: () => Busy | undefined
 }
@@ -46,7 +48,7 @@ export class ReadQueue {
 
   /** Serves the reads whose index is applied. Queries change nothing, so one that throws fails only its caller. */
   readonly serve = Effect.fnUntraced({ self: this }, function*() {
-    const { applied, clock, log, machine, rejection } = this.options
+    const { applied, clock, isBlocked, log, machine, rejection } = this.options
     const ready = this.pendingReads.filter(this.isReady)
     this.pendingReads = this.pendingReads.filter((each) => !this.isReady(each))
     let yieldedAt = clock.now()
@@ -59,6 +61,10 @@ export class ReadQueue {
       }
       for (const request of requests) {
         if (request.answer === undefined) continue
+        if (Readiness.isProbe(request.query) && isBlocked()) {
+          reads.complete(request, Exit.fail(Readiness.blocked))
+          continue
+        }
         const result = Readiness.execute(machine, request.query, applied())
         const exit = Eager.hasSucceeded(result) ? result : yield* Effect.exit(result)
         const now = startedAt + log.measure(startedAt, () => [request.query])

@@ -135,6 +135,24 @@ describe("a node", () => {
       }
     }).pipe(Effect.scoped, TestNodes.seeded))
 
+  it.effect("is not ready while it is blocked, even if it has applied the whole log", () =>
+    Effect.gen(function*() {
+      let abilities = ["test/new"]
+      const nodes = yield* TestNodes.make({ machine: (_, machine) => ({ ...machine, abilities }) })
+      yield* TestNodes.result((yield* nodes.awaitLeader).raft.propose("a"))
+      const { id, raft: before } = nodes.get((yield* nodes.awaitLeader).id === "n1" ? "n2" : "n1")
+      yield* TestNodes.elapse(Effect.delay(before.snapshot, 2000), 3000)
+      abilities = []
+      yield* Effect.andThen(nodes.stop(id), nodes.start(id))
+      const { raft } = nodes.get(id)
+      const ready = Effect.timeoutOption(Effect.provideService(Raft.ready, Raft.Raft, raft), "5 seconds")
+      const result = yield* yield* TestNodes.elapse(ready, 5000)
+      const { applied, commit } = yield* raft.status
+      assert.strictEqual(applied, commit)
+      assert.include((yield* raft.explain()).blocked, "test/new")
+      assert.strictEqual(result._tag, "None")
+    }).pipe(Effect.scoped, TestNodes.seeded))
+
   it.effect("is not ready while it waits to be added, and fails with Fatal once it has stopped", () =>
     Effect.gen(function*() {
       const nodes = yield* TestNodes.make({})
