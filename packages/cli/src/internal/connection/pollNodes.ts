@@ -28,6 +28,10 @@ const newest = (statuses: ReadonlyArray<RaftStatus>): RaftStatus | undefined =>
 export const sourceOf = ({ responses, leader }: Pick<PollNodes, "responses" | "leader">): RaftStatus | undefined =>
   leader ?? newest([...responses.values()])
 
+/** The last entry that all state machines of a node have applied. Its own `applied` counts a part's queued commands. */
+export const appliedBy = ({ applied, parts = [] }: RaftStatus): LogPosition.Index =>
+  Math.min(applied, ...parts.map((part) => part.applied))
+
 /** The leader reported by the node with the highest term. */
 export const reportedLeader = ({ responses }: Pick<PollNodes, "responses">): LogPosition.NodeId | undefined =>
   [...responses.values()].sort((one, other) => other.term - one.term)[0]?.leader

@@ -41,8 +41,9 @@ const notReadyReason = (
   if (status.stopped !== undefined) return `${id} stopped after a fatal error: ${status.stopped.message}`
   if (blocked.has(id)) return `${id} is blocked: ${blocked.get(id)}`
   if (status.leader === undefined) return `${id} has no leader`
-  if (member.isWitness === true || status.applied >= target) return undefined
-  return `${id} is ${FormatUnits.of(target - status.applied, "entry", "entries")} behind`
+  const applied = PollNodes.appliedBy(status)
+  if (member.isWitness === true || applied >= target) return undefined
+  return `${id} is ${FormatUnits.of(target - applied, "entry", "entries")} behind`
 }
 
 /** Why no node has responded. One line, because it is also the progress message. */

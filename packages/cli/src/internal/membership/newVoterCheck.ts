@@ -3,6 +3,7 @@ import type { LogPosition } from "effect-raft/engine"
 import * as Effect from "effect/Effect"
 import type { Cluster } from "../connection/connect.ts"
 import * as FindLeader from "../connection/findLeader.ts"
+import * as PollNodes from "../connection/pollNodes.ts"
 import * as BlockedMembers from "../diagnostics/blockedMembers.ts"
 import { Failure } from "../terminal/failure.ts"
 import * as Output from "../terminal/output.ts"
@@ -16,7 +17,7 @@ const awaitApplied = Effect.fnUntraced(function*(cluster: Cluster, id: string, i
   yield* Effect.ignore(FindLeader.find(cluster))
   const node = cluster.operator.node(id)
   while (true) {
-    const { applied } = yield* node.status
+    const applied = PollNodes.appliedBy(yield* node.status)
     const reason = BlockedMembers.reasonOf(yield* node.explain())
     if (reason !== null || applied >= index) return reason
     yield* Effect.sleep("100 millis")

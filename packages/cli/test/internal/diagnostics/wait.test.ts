@@ -2,6 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
+import * as MixedCluster from "../../../../raft/test/internal/parts/MixedCluster.ts"
 import * as TestNodes from "../../../../raft/test/TestNodes.ts"
 import * as Wait from "../../../src/internal/diagnostics/wait.ts"
 import * as RunningCluster from "../../RunningCluster.ts"
@@ -66,6 +67,19 @@ describe("effect-raft wait", () => {
       assert.strictEqual(code, 1)
       assert.match(err, new RegExp(`${id} is blocked: .*test/new`))
       assert.match((yield* cluster.effectRaft("status")).out, new RegExp(`${id}.*test/new`))
+    })))
+
+  it.effect("waits until a member's parts have applied their backlog", () =>
+    RunningCluster.seeded(Effect.gen(function*() {
+      const cluster = yield* MixedCluster.make()
+      const { disk, id } = cluster.followers[0]!
+      yield* cluster.stop(id)
+      yield* MixedCluster.run(cluster.leader.words.propose("one"))
+      disk.delay = 3000
+      yield* cluster.start(id)
+      const connected = { name: "raft", seeds: [], operator: yield* cluster.operator }
+      yield* MixedCluster.run(Wait.until(connected as never, { id }, () => {}))
+      assert.deepStrictEqual(disk.content.items, ["one"])
     })))
 
   it.effect("says why no node is reachable", () =>
