@@ -42,7 +42,7 @@ const taskPages: Readonly<Record<string, number>> = {
 const referencePages: Readonly<Record<string, number>> = {
   configuration: 4000,
   cli: 700,
-  metrics: 750,
+  metrics: 775,
   errors: 1425,
   limits: 5100,
   faq: 950,

@@ -27,6 +27,15 @@ groups:
           summary: "{{ $labels.node }} of cluster {{ $labels.cluster }} has stopped with a fatal error"
           description: Continuing would have been unsafe. See its log or `effect-raft status` for the reason.
 
+      - alert: RaftNodeIsBlocked
+        expr: effect_raft_is_blocked == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.node }} of cluster {{ $labels.cluster }} is blocked"
+          description: It votes, but serves no requests. Pause any deploy, and run `effect-raft explain` for the cause.
+
       - alert: RaftKeepsAlarm
         expr: effect_raft_alarms > 0
         labels:

@@ -72,6 +72,22 @@ tests:
               summary: n2 of cluster kv has stopped with a fatal error
               description: Continuing would have been unsafe. See its log or `effect-raft status` for the reason.
 
+  - name: one node stays blocked, and another recovers quickly
+    interval: 15s
+    input_series:
+      - series: effect_raft_is_blocked{cluster="kv", node="n1"}
+        values: 0x7 1x2 0x10
+      - series: effect_raft_is_blocked{cluster="kv", node="n2"}
+        values: 0 1x19
+    alert_rule_test:
+      - alertname: RaftNodeIsBlocked
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { severity: critical, cluster: kv, node: n2 }
+            exp_annotations:
+              summary: n2 of cluster kv is blocked
+              description: It votes, but serves no requests. Pause any deploy, and run `effect-raft explain` for the cause.
+
   - name: all nodes are down
     interval: 15s
     input_series:

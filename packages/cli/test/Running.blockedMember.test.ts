@@ -4,6 +4,8 @@ import { Effect } from "effect"
 import { CommandUnsupported } from "effect-raft/StateMachine"
 import { TestClock } from "effect/testing"
 import * as TestNodes from "../../raft/test/TestNodes.ts"
+import * as HealthSummary from "../src/internal/dashboard/healthSummary.ts"
+import * as Status from "../src/internal/diagnostics/status.ts"
 import * as RunningCluster from "./RunningCluster.ts"
 
 /** A cluster in which n3 and the new node n4 cannot apply any command. */
@@ -42,6 +44,15 @@ it.effect("a transfer fails if its target becomes blocked while it catches up", 
     const { code, err } = yield* effectRaft("transfer", "n3")
     assert.match(err, /n3 .*cannot serve requests.*no command Double/)
     assert.strictEqual(code, 1)
+  })))
+
+it.effect("the dashboard does not call a cluster with a blocked member healthy", () =>
+  RunningCluster.seeded(Effect.gen(function*() {
+    const { propose, within } = yield* make
+    yield* propose
+    const { grade, message } = HealthSummary.of(yield* yield* TestNodes.result(within(Status.reportOf)))
+    assert.strictEqual(grade, "poor")
+    assert.match(message, /^n3 is blocked: .*no command Double/)
   })))
 
 it.effect("wait reports why a member is blocked", () =>

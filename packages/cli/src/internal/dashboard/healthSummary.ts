@@ -45,6 +45,11 @@ const describeAlarms = ({ alarms }: StatusReport): string | undefined => {
   return `${worst.message}.${others}`
 }
 
+const describeBlocked = ({ members }: StatusReport): string | undefined => {
+  const first = members.find(({ blocked }) => blocked !== undefined)
+  return first && `${first.id} is blocked: ${first.blocked}.`
+}
+
 /** The replication lag, in entries, at which the delay becomes noticeable. */
 const lagThreshold = 10_000
 
@@ -66,7 +71,8 @@ export const of = (report: StatusReport): HealthSummary => {
     return { grade: "bad", message: `${headline}${reason === undefined ? "" : `: ${reason}`}.` }
   }
   if (report.outage !== undefined) return { grade: "bad", message: report.outage }
-  const problem = describeUnreachable(report) ?? describeAlarms(report) ?? describeLag(report)
+  const problem = describeUnreachable(report) ?? describeAlarms(report) ?? describeBlocked(report) ??
+    describeLag(report)
   if (problem !== undefined) return { grade: "poor", message: problem }
   const all = members.length === 1 ? "" : ` and all ${members.length} members are reachable`
   return { grade: "good", message: `Healthy: ${leader} is the leader${all}.` }

@@ -39,6 +39,8 @@ export interface MemberReport {
   readonly recoverableFrom?: NonNullable<RaftStatus["recoverableFrom"]>
   /** Absent unless the node runs a SQL database and reports its statistics. */
   readonly sql?: SqlStatistics.Statistics
+  /** Why the member is blocked. Absent if it is not. */
+  readonly blocked?: string
   /** Warnings and other unusual conditions. */
   readonly notes: ReadonlyArray<string>
 }
@@ -182,7 +184,7 @@ export const withBlocked = (
   const outage = BlockedMembers.outageOf(poll, blocked)
   const members = report.members.map((member) => {
     const reason = blocked.get(member.id)
-    return reason === undefined ? member : { ...member, notes: [...member.notes, reason] }
+    return reason === undefined ? member : { ...member, blocked: reason, notes: [...member.notes, reason] }
   })
   return { ...report, members, ...outage !== undefined && { outage } }
 }

@@ -90,6 +90,7 @@ const statusSeries = (status: () => Status): ReadonlyArray<Series> => [
 const activitySeries = (
   { activity, alarms, commands, current, inbox, reads, status, watch }: Options
 ): ReadonlyArray<Series> => [
+  gauge("is_blocked", "1 if this node is blocked or quarantined, otherwise 0", () => current.state.isBlocked === true),
   gauge(
     "disks_damaged",
     "Disks that have lost entries: this node's own, and those of members that it detected as the leader",

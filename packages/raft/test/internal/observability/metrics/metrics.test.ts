@@ -1,6 +1,7 @@
 /** Tests what a node reports through Effect metrics and in its log. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Logger, Metric, References } from "effect"
+import { CommandUnsupported } from "effect-raft/StateMachine"
 import type { Storage } from "effect-raft/Storage"
 import { TestClock } from "effect/testing"
 import { release } from "../../../../src/internal/observability/status/version.ts"
@@ -33,6 +34,22 @@ const observed = <A, E, R>(test: (lines: ReadonlyArray<string>) => Effect.Effect
   })
 
 describe("the metrics of a node", () => {
+  it.effect("show whether it is blocked", () =>
+    observed(() =>
+      Effect.gen(function*() {
+        const unsupported = new CommandUnsupported({ detail: "no such command" })
+        const nodes = yield* TestNodes.make({
+          priorities: { n1: 9 },
+          machine: (id, machine) =>
+            id === "n3" ? { ...machine, apply: (commands) => Effect.succeed(commands.map(() => unsupported)) } : machine
+        })
+        yield* TestNodes.result((yield* nodes.awaitLeader).raft.propose(bytes("a")))
+        yield* TestClock.adjust(1000)
+        const values = yield* Effect.forEach(["n1", "n2", "n3"], valuesOf)
+        assert.deepStrictEqual(values.map((each) => each.get("is_blocked")), [0, 0, 1])
+      })
+    ))
+
   it.effect("match its status, and report the lag of the other members", () =>
     observed(() =>
       Effect.gen(function*() {
