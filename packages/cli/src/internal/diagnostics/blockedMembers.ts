@@ -21,11 +21,11 @@ export const reasonOf = ({ blocked, reasons }: Pick<Explain.Explanation, "blocke
 export const query = ({ operator }: Cluster, id: string): Effect.Effect<string | null> =>
   Effect.match(operator.node(id).explain(), { onFailure: () => null, onSuccess: reasonOf })
 
-/** Finds the blocked members. It queries every node, because in an idle cluster their statuses look healthy. */
-export const find = (cluster: Cluster, { responses }: PollNodes): Effect.Effect<Blocked> =>
+/** Finds the blocked members among `ids`. It queries each one, because in an idle cluster its status looks healthy. */
+export const find = (cluster: Cluster, ids: ReadonlyArray<string>): Effect.Effect<Blocked> =>
   Effect.forEach(
-    responses.values(),
-    ({ id }) => Effect.map(query(cluster, id), (reason) => reason === null ? [] : [[id, reason] as const]),
+    ids,
+    (id) => Effect.map(query(cluster, id), (reason) => reason === null ? [] : [[id, reason] as const]),
     { concurrency: "unbounded" }
   ).pipe(Effect.map((all) => new Map(all.flat())))
 

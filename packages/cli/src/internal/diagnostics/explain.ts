@@ -89,7 +89,7 @@ export const command = Command.make(
         )
     )
     const mentioned = new Set(explanations.flatMap(([, { reasons }]) => reasons))
-    const blocked = yield* BlockedMembers.find(cluster, poll)
+    const blocked = yield* BlockedMembers.find(cluster, [...poll.responses.keys()])
     const outage = BlockedMembers.outageOf(poll, blocked)
     const others = [
       ...Option.isSome(id) ? [] : problemsOf(poll, blocked, mentioned),

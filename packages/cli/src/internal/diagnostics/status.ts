@@ -61,7 +61,7 @@ export const reportOf = Effect.fnUntraced(function*(cluster: Connect.Cluster) {
     Effect.option
   )
   const [view, blocked, misconfigurations] = yield* Effect.all(
-    [leaderView, BlockedMembers.find(cluster, poll), misconfigurationsOf(cluster, poll)],
+    [leaderView, BlockedMembers.find(cluster, [...poll.responses.keys()]), misconfigurationsOf(cluster, poll)],
     { concurrency: 3 }
   )
   const report = StatusReport.withBlocked(StatusReport.make(poll, Option.getOrUndefined(view), {}), poll, blocked)

@@ -69,7 +69,7 @@ export const until = Effect.fnUntraced(function*(
     if (leader !== undefined && leader.term > target.term) target = { term: leader.term, index: leader.last }
     if (leader !== undefined && condition === "leader") return leader.id
     const ids = condition === "all" ? members.map(({ id }) => id) : typeof condition === "object" ? [condition.id] : []
-    const blocked = yield* BlockedMembers.find(cluster, poll)
+    const blocked = yield* BlockedMembers.find(cluster, ids.filter((id) => responses.has(id)))
     const reasons = ids.flatMap((id) => notReadyReason(id, poll, target.index, blocked) ?? [])
     if (leader !== undefined && reasons.length === 0) return leader.id
     const leaderless = leader === undefined ? ["the cluster has no leader"] : []
