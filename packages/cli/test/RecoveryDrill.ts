@@ -102,7 +102,8 @@ const makeCluster = Effect.fnUntraced(function*({ service, voters }: Case) {
     }
     return true
   })
-  const doctor = (target: string) => Effect.map(run("doctor", "--sources", target), ({ err, out }) => out + err)
+  /** The output can end in a command, and a slow run prints its progress on stderr. */
+  const doctor = (target: string) => Effect.map(run("doctor", "--sources", target), ({ err, out }) => `${out}\n${err}`)
   const isIntact = (id: string) => Effect.map(doctor(path("app", id)), (out) => /^OK|have valid checksums/m.test(out))
   /** Starts a node, without its database if that is corrupt. */
   const restart = Effect.fnUntraced(function*(id: string) {
