@@ -46,11 +46,11 @@ const start = Effect.fnUntraced(function*(program: string, settings: Settings) {
 })
 
 const run = (...args: ReadonlyArray<string>) =>
-  Effect.callback<{ code: unknown; text: string }>((resume) => {
+  Effect.callback<{ code: unknown; out: string; text: string }>((resume) => {
     execFile(
       process.execPath,
       args,
-      (error, out, err) => resume(Effect.succeed({ code: error?.code ?? 0, text: out + err }))
+      (error, out, err) => resume(Effect.succeed({ code: error?.code ?? 0, out, text: out + err }))
     )
   })
 
@@ -124,7 +124,7 @@ it.live("a cluster rolls back to 0.5.0 until it is finalized, and loses no write
     assert.include((yield* cli("finalize")).text, "is now at feature level 2")
     yield* writes
     yield* verify
-    const { alarms, featureLevel } = JSON.parse((yield* cli("status", "--json")).text)
+    const { alarms, featureLevel } = JSON.parse((yield* cli("status", "--json")).out)
     assert.deepStrictEqual([alarms, featureLevel.current], [[], 2])
     assert.deepStrictEqual([...nodes, ...clients].flatMap(({ seen }) => seen.failed), [])
     const file = yield* backUp("after.backup")
