@@ -11,7 +11,7 @@
  */
 import { spawn, spawnSync } from "node:child_process"
 import { mkdirSync, readFileSync, rmSync } from "node:fs"
-import { failUnexpectedSkip, isFailure, type Result, resultsOf, summaryOf, withFailure } from "./tally.ts"
+import { failUnexpectedSkip, isFailure, lineOf, type Result, resultsOf, summaryOf, withFailure } from "./tally.ts"
 import { tiers } from "./tiers.ts"
 
 const gates: ReadonlyArray<readonly [name: string, command: string, ...args: ReadonlyArray<string>]> = [
@@ -74,6 +74,6 @@ const run = async (args: ReadonlyArray<string>): Promise<ReadonlyArray<Result>> 
 const reported = await run(process.argv.slice(2))
 const results = process.env["FAIL_ON_SKIP"] === "1" ? reported.map(failUnexpectedSkip) : reported
 
-for (const { name } of results.filter(isFailure)) console.log(`✗ ${name}`)
+for (const failure of results.filter(isFailure)) console.log(lineOf(failure))
 process.exitCode = results.some(isFailure) ? 1 : 0
 console.log(summaryOf(results))
