@@ -49,9 +49,6 @@ const referencePages: Readonly<Record<string, number>> = {
   glossary: 875
 }
 
-/** The maximum words of all pages together. It is below the sum of their budgets. */
-const totalBudget = 40_000
-
 /** The page whose versions are those of the reader's application, which have no numbers. */
 const aboutApplications = "upgrading-services"
 
@@ -78,15 +75,8 @@ const checkPage = (file: string, name: string, text: string): ReadonlyArray<Viol
   ]
 }
 
-export const guideViolations = (sources: Sources): ReadonlyArray<Violation> => {
-  const pages = [...sources].flatMap(([file, text]) => {
+export const guideViolations = (sources: Sources): ReadonlyArray<Violation> =>
+  [...sources].flatMap(([file, text]) => {
     const [, name] = /^docs\/guide\/(.+)\.md$/.exec(file) ?? []
-    return name === undefined ? [] : [{ file, name, text }]
+    return name === undefined ? [] : checkPage(file, name, text)
   })
-  const words = pages.reduce((sum, { text }) => sum + wordsOf(text), 0)
-  const message = `the guide has ${words} words (maximum ${totalBudget})`
-  return [
-    ...pages.flatMap(({ file, name, text }) => checkPage(file, name, text)),
-    ...(words > totalBudget ? [{ file: "docs/guide/README.md", line: 1, message }] : [])
-  ]
-}

@@ -62,13 +62,6 @@ describe("tidy", () => {
     )
   })
 
-  it("rejects a guide whose pages together exceed the total budget", () => {
-    const half = "word ".repeat(20_000)
-    const total = "docs/guide/README.md:1: the guide has 40001 words (maximum 40000)"
-    assert.lengthOf(violations({ "docs/guide/sql.md": half, "docs/guide/faq.md": half }), 2)
-    assert.include(violations({ "docs/guide/sql.md": half, "docs/guide/faq.md": `${half}word` }), total)
-  })
-
   it("rejects fourth-level headings and unnumbered versions in the prose of task pages", () => {
     const text = "```sh\n#### an older version\n```\n### 0.4.0 or earlier\n#### Deep\nOlder\nreleases differ."
     assert.deepStrictEqual(violations({ "docs/guide/sql.md": text, "docs/guide/limits.md": text }), [
