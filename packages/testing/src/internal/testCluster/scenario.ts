@@ -10,7 +10,9 @@ import type * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
 import * as Simulation from "../../Simulation.ts"
 import * as Divergence from "./divergence.ts"
+import { NodeStarts } from "./nodeStarts.ts"
 import { SimulatedCluster, type Traits } from "./simulatedCluster.ts"
+import * as TrackedNetwork from "./trackedNetwork.ts"
 
 /**
  * A node of a `scenario`. Each effect looks up the node when it runs.
@@ -19,7 +21,7 @@ import { SimulatedCluster, type Traits } from "./simulatedCluster.ts"
  * @since 0.1.0
  */
 export interface ScenarioNode<Services> {
-  /** Runs an effect with the node's services. Dies if the node exits meanwhile. */
+  /** Runs an effect with the node's services, after a pending `start`. Dies if the node exits meanwhile. */
   readonly run: <A, E, R>(program: Effect.Effect<A, E, R>) => Effect.Effect<A, E, Exclude<R, Services | Raft.Raft>>
   /** Shuts the node down gracefully, and returns its ID. */
   readonly stop: Effect.Effect<string>
@@ -41,7 +43,14 @@ export interface ScenarioCluster<Services> {
   /** The node that is leader when the effect runs. `leader.run` and the other operations wait for a leader. */
   readonly leader: ScenarioNode<Services>
   readonly node: (id: string) => ScenarioNode<Services>
-  /** Restarts a node from its disk. */
+  /**
+   * Restarts a node from its disk, and waits until its layer is built. Dies if the layer fails.
+   *
+   * A layer such as `RaftNode.layerSimulated` waits for a quorum. If the node cannot reach one, `start` returns after
+   * ten seconds and the node keeps starting, so you can start the nodes one after another. The `start` that completes
+   * the quorum waits for the earlier nodes too. If such a node fails to start, that call, the node's next `run` or
+   * `start`, or the end of the scenario reports the failure.
+   */
   readonly start: (id: string) => Effect.Effect<void>
   readonly resume: (id: string) => Effect.Effect<void>
   /** Undoes every `isolate`, `network.partition` and `network.cut`. Loss and delay from `network.change` remain. */
@@ -79,27 +88,43 @@ const maxSteps = 50_000_000
 /** How long a scenario waits for a leader, in milliseconds. */
 const leaderTimeout = 60_000
 
+/** The parts of a running scenario. */
+interface Setup<Services> {
+  readonly cluster: SimulatedCluster<Services>
+  readonly starts: NodeStarts<Services>
+  readonly network: MemoryNetwork.MemoryNetwork["Service"]
+}
+
 /** Creates a node handle. `find` resolves the node's ID. */
 const nodeOf = <Services>(
-  cluster: SimulatedCluster<Services>,
+  { cluster, network, starts }: Setup<Services>,
   isolated: Set<string>,
   find: Effect.Effect<string>
 ): ScenarioNode<Services> => {
   const onNode = (act: (id: string) => Effect.Effect<void>) => Effect.tap(find, act)
+  const end = (signal: "stop" | "kill") =>
+    onNode((id) => {
+      starts.abandon(id)
+      return cluster[signal](id)
+    })
+  const runOn = <A, E, R>(id: string, program: Effect.Effect<A, E, R>) => {
+    const services = cluster.nodes.get(id)?.services
+    if (services === undefined) return Effect.die(new Error(`${id} is not running`))
+    return untilExit(
+      Effect.provideContext(program, services),
+      cluster.ended(id),
+      `${id} exited while an effect was running on it`
+    )
+  }
   return {
     run: (program) =>
-      Effect.flatMap(find, (id) => {
-        const services = cluster.nodes.get(id)?.services
-        if (services === undefined) return Effect.die(new Error(`${id} is not running`))
-        return untilExit(
-          Effect.provideContext(program, services),
-          cluster.ended(id),
-          `${id} exited while an effect was running on it`
-        )
-      }),
-    stop: onNode(cluster.stop),
-    kill: onNode(cluster.kill),
-    isolate: onNode((id) => Effect.andThen(Effect.sync(() => void isolated.add(id)), cluster.network.isolate(id))),
+      Effect.flatMap(find, (id) =>
+        starts.isPending(id)
+          ? Effect.flatMap(starts.built(id, "must finish"), () => runOn(id, program))
+          : runOn(id, program)),
+    stop: end("stop"),
+    kill: end("kill"),
+    isolate: onNode((id) => Effect.andThen(Effect.sync(() => void isolated.add(id)), network.isolate(id))),
     pause: onNode((id) => cluster.pause(id))
   }
 }
@@ -119,31 +144,11 @@ const untilExit = <A, E, R>(program: Effect.Effect<A, E, R>, ended: Effect.Effec
     )
   })
 
-/** The timeout for building a node's layer, in milliseconds. */
-const startTimeout = 3_600_000
-
-/** Waits until the layer of a node is built. */
-const built = Effect.fnUntraced(function*<Services>(cluster: SimulatedCluster<Services>, id: string) {
-  const isBuilt = Effect.gen(function*() {
-    for (let waited = 0; waited < startTimeout; waited += 1 + (waited >> 3)) {
-      if (cluster.nodes.has(id)) return
-      yield* Effect.sleep(1 + (waited >> 3))
-    }
-    return yield* Effect.die(
-      new Error(`${id} did not start within an hour: its layer is blocked`)
-    )
-  })
-  const failed = Effect.flatMap(
-    cluster.ended(id),
-    (exit) => Effect.die(new Error(`${id} did not start: ${String(exit)}`))
-  )
-  yield* Effect.raceFirst(isBuilt, failed)
-})
-
 const clusterOf = <Services>(
-  cluster: SimulatedCluster<Services>,
+  setup: Setup<Services>,
   simulation: Simulation.Simulation["Service"]
 ): ScenarioCluster<Services> => {
+  const { cluster, network, starts } = setup
   const isolated = new Set<string>()
   /** Excludes isolated and paused nodes, which may still report themselves as leader. */
   const isAvailable = (id: string) => !isolated.has(id) && cluster.host(id)?.isPaused !== true
@@ -153,16 +158,18 @@ const clusterOf = <Services>(
       if (found !== undefined) return found.id
       yield* Effect.sleep(10)
     }
-    return yield* Effect.die(new Error("the cluster had no leader for a minute"))
+    // The leader may be a node that is still starting, or the quorum may lack a node that has failed to start.
+    yield* starts.settle("must finish")
+    const found = yield* cluster.leaderAmong(isAvailable)
+    return found?.id ?? (yield* Effect.die(new Error("the cluster had no leader for a minute")))
   })
   return {
-    leader: nodeOf(cluster, isolated, leader),
-    node: (id) => nodeOf(cluster, isolated, Effect.succeed(id)),
-    start: (id) =>
-      Effect.provideService(Effect.andThen(cluster.start(id), built(cluster, id)), Simulation.Simulation, simulation),
+    leader: nodeOf(setup, isolated, leader),
+    node: (id) => nodeOf(setup, isolated, Effect.succeed(id)),
+    start: (id) => Effect.provideService(starts.start(id), Simulation.Simulation, simulation),
     resume: (id) => cluster.resume(id),
-    heal: Effect.andThen(Effect.sync(() => isolated.clear()), cluster.network.heal),
-    network: cluster.network
+    heal: Effect.andThen(Effect.sync(() => isolated.clear()), network.heal),
+    network
   }
 }
 
@@ -202,14 +209,19 @@ export const scenario = <Services, LayerError, A, E>(
     const ids = Array.from({ length: nodes }, (_, index) => `n${index + 1}`)
     const all = { ids, traits: members, config: { ...slowTimers, ...config }, ground: undefined }
     const cluster = new SimulatedCluster<Services>({ releases: [{ layer }], ...all }, seed)
+    const { areLinked, network } = TrackedNetwork.track(cluster.network)
+    const starts = new NodeStarts(cluster, areLinked)
     const started = Effect.gen(function*() {
       // Start all nodes before waiting for any, because a layer may need a leader.
       yield* Effect.forEach(ids, cluster.start)
-      yield* Effect.forEach(ids, (id) => built(cluster, id))
-      const result = yield* program(clusterOf(cluster, yield* Simulation.Simulation))
+      yield* Effect.forEach(ids, (id) => starts.built(id, "must finish"))
+      const result = yield* program(clusterOf({ cluster, network, starts }, yield* Simulation.Simulation))
+      yield* starts.settle("must finish")
       // Give the followers time to receive the last commands and to run a divergence check.
       yield* Effect.sleep(Divergence.checkDelay)
       if (yield* awaitParts(cluster)) yield* Effect.sleep(Divergence.checkDelay)
+      // A node without a quorum may have failed during those delays.
+      yield* starts.settle("must finish")
       yield* expectSameStates(cluster)
       return result
     })
