@@ -19,6 +19,7 @@ import type * as Raft from "effect-raft/Raft"
 import * as RaftConfig from "effect-raft/RaftConfig"
 import type { Fatal, MembershipError } from "effect-raft/RaftError"
 import type { NodeLayer } from "effect-raft/Replicated"
+import type { ReplicatedCron } from "effect-raft/ReplicatedCron"
 import type { Storage, StorageError } from "effect-raft/Storage"
 import { Transport, type TransportError } from "effect-raft/Transport"
 import type * as Config from "effect/Config"
@@ -32,8 +33,8 @@ import * as Startup from "./internal/startup.ts"
 import * as VolumeIdentity from "./internal/volumeIdentity.ts"
 
 /**
- * The services that a node hosts, such as `[Counter.layer, Sql.service(), ...Stores.services]`. `Locks.layer` is
- * appended unless it is listed.
+ * The services that a node hosts, such as `[Counter.layer, Sql.service(), ...Stores.services]`. `Locks.layer` and
+ * `ReplicatedCron.layer` are appended unless they are listed.
  *
  * @category models
  * @since 0.6.0
@@ -41,12 +42,12 @@ import * as VolumeIdentity from "./internal/volumeIdentity.ts"
 export type Services<Selves extends ReadonlyArray<unknown>> = { readonly [K in keyof Selves]: NodeLayer<Selves[K]> }
 
 /**
- * What a node provides: the clients of its services, the locks and `Raft`.
+ * What a node provides: the clients of its services, the locks, cron and `Raft`.
  *
  * @category models
  * @since 0.6.0
  */
-export type Provided<Self> = Self | Locks.Locks | Raft.Raft
+export type Provided<Self> = Self | Locks.Locks | ReplicatedCron | Raft.Raft
 
 /**
  * Why a node did not start. `Lost` means that it lost the migration lock while `migrate` was running.
@@ -118,7 +119,7 @@ export const layer = <const Selves extends ReadonlyArray<unknown>, E = never, R 
         Layer.succeed(RaftConfig.RaftConfig, config)
       ])
     )
-    return Startup.whenReady<Selves[number], StartError, never, E, R>(
+    return Startup.whenReady<Selves[number] | ReplicatedCron, StartError, never, E, R>(
       started,
       options.migrate,
       SoleMember.moveTo(address)
@@ -138,7 +139,7 @@ export const layerMemory = <const Selves extends ReadonlyArray<unknown>, E = nev
 ): Layer.Layer<Provided<Selves[number]>, E | StartError, Exclude<Exclude<R, Scope>, Provided<Selves[number]>>> => {
   const network = Layer.fresh(Layer.provide(MemoryNetwork.layerTransport, MemoryNetwork.layer()))
   const node = Startup.nodeOf<Selves>(services, SoleMember.at("n1"), ":memory:")
-  return Startup.whenReady<Selves[number], StartError, never, E, R>(
+  return Startup.whenReady<Selves[number] | ReplicatedCron, StartError, never, E, R>(
     Layer.provide(node, [MemoryStorage.layer, network]),
     migrate
   )
@@ -164,7 +165,7 @@ export const layerSimulated =
     E | StartError,
     Storage | Transport | Exclude<Exclude<R, Scope>, Provided<Selves[number]>>
   > =>
-    Startup.whenReady<Selves[number], StartError, Storage | Transport, E, R>(
+    Startup.whenReady<Selves[number] | ReplicatedCron, StartError, Storage | Transport, E, R>(
       Startup.nodeOf<Selves>(services, options, ":memory:"),
       migrate
     )

@@ -1,8 +1,8 @@
 /**
  * Cron jobs for a cluster: one process claims each occurrence, and another runs it again if that process dies.
  *
- * List `ReplicatedCron.layer` among your nodes' services, and start each job on every process with `make`. A job writes
- * nothing to the log between occurrences.
+ * Start each job on every process with `make`. A job writes nothing to the log between occurrences. `RaftNode` always
+ * hosts the service; with `Replicated.node`, list `ReplicatedCron.layer`.
  *
  * @since 0.6.0
  */

@@ -77,6 +77,8 @@ export interface ApplyTarget {
   readonly timeInFunctions: (() => number | undefined) | undefined
   /** Captures the state for the divergence check. Called between two batches of commands; see `StateMachine`. */
   readonly keep: (() => KeptState | undefined) | undefined
+  /** Whether the entries after `index`, up to `last`, are applied and have only logged the time of an idle cluster. */
+  readonly isIdleSince?: ((index: Index, last: Index) => boolean) | undefined
   /** Marks the state as diverged, so that it is never written to a snapshot. */
   readonly markDiverged: () => void
   /** Undefined if the node has no typed services. */

@@ -10,6 +10,7 @@ import * as Exit from "effect/Exit"
 import * as Scope from "effect/Scope"
 import type { Index, LogPosition, NodeId } from "../../engine/data/LogPosition.ts"
 import type { Membership } from "../../engine/data/membership/Membership.ts"
+import type { Settings } from "../../engine/data/Settings.ts"
 import * as Engine from "../../engine/Engine.ts"
 import * as Explain from "../../engine/Explain.ts"
 import * as EngineJournal from "../../engine/Journal.ts"
@@ -42,6 +43,7 @@ import { type ReadOptions } from "../driver/requests/reads.ts"
 import type { ChunkRequest, SnapshotExport } from "../driver/snapshots/snapshotExport.ts"
 import { isUntrustedFor } from "../driver/snapshots/withheldSnapshots.ts"
 import * as Timer from "../driver/timer.ts"
+import { typedMachine } from "../driver/typedMachine.ts"
 import { Counters } from "../observability/metrics/counters.ts"
 import * as Diagnostics from "../observability/status/diagnostics.ts"
 import * as StatusPublisher from "../observability/status/statusPublisher.ts"
@@ -69,11 +71,16 @@ export interface Options {
   readonly forwards: boolean
 }
 
-/** Puts the snapshot thresholds out of reach if the state machine takes no snapshots. */
-const configFor = (machine: StateMachine["Service"], config: Config): Config =>
-  hasSnapshots(machine)
-    ? config
-    : { ...config, snapshotEntries: Number.MAX_SAFE_INTEGER, snapshotBytes: Number.MAX_SAFE_INTEGER }
+/**
+ * Puts the snapshot thresholds out of reach if the state machine takes no snapshots. A typed service's handlers may
+ * have been edited since a snapshot, so no new member may replay the entries that the snapshot covers.
+ */
+const configFor = (machine: StateMachine["Service"], config: Config): Config & Settings => {
+  if (!hasSnapshots(machine)) {
+    return { ...config, snapshotEntries: Number.MAX_SAFE_INTEGER, snapshotBytes: Number.MAX_SAFE_INTEGER }
+  }
+  return typedMachine.find(machine) === undefined ? config : { ...config, dropsFirstEntry: true }
+}
 
 /** Opens the storage, and starts the engine from the recovered state. */
 const recover = Effect.fnUntraced(function*(options: Options, settings: Config, clock: EngineClock) {

@@ -328,7 +328,10 @@ export interface LayerOptions<State> {
   readonly due?: ((state: State) => number) | undefined
   /** Returns the state as of `now`. No command or query after the `due` time observes the previous state. */
   readonly onDue?: ((state: State, now: number) => State) | undefined
-  /** Migrations from every older state schema, oldest first. Append one in each version that changes the schema. */
+  /**
+   * Migrations from every older state schema, oldest first. Append one in each version that changes the schema, unless
+   * it only adds top-level fields. A stored state takes those from the initial state.
+   */
   readonly migrations?: ReadonlyArray<EarlierState<State>> | undefined
   /** @deprecated Use `migrations`. */
   readonly earlier?: ReadonlyArray<EarlierState<State>> | undefined

@@ -74,7 +74,10 @@ const make = Effect.fnUntraced(function*(
   const node = { sessionTable, forwarding, feed, queryTime, clock: engineClock, context }
   const counting = { machine: { ...machine, ...more }, ...node }
   const applier: Applier = new Applier({
-    current: { state: { commit: 0, log: Log.empty(), term: 0 } },
+    current: {
+      state: { commit: 0, log: Log.empty(), term: 0, snapshot: { ...Log.empty().boundary, size: 0, checksum: 0 } }
+    },
+    takeSnapshot: Effect.void,
     machine: new SessionStateMachine(counting),
     snapshots: {
       take: (index) => Effect.sync(() => (done.push(`taken ${index}`), 0)),

@@ -19,6 +19,7 @@ import type { ChangeNotifier } from "../changes/changeNotifier.ts"
 import * as TypedCommands from "../changes/typedCommands.ts"
 import type { CommandRouter } from "../forwarding/commandRouter.ts"
 import { ServiceList } from "../services/serviceList.ts"
+import { isIdleGap } from "../time/leaderEntries.ts"
 import { NextDue } from "../time/nextDue.ts"
 import type { QueryTime } from "../time/queryTime.ts"
 import * as Deduplicate from "./deduplicate.ts"
@@ -71,6 +72,8 @@ export class SessionStateMachine implements ApplyTarget {
   private readonly readEagerly: StateMachine["Service"]["read"]
   /** The last index whose replies have been delivered. */
   applied: Index = 0
+  /** The latest run of entries in which an idle cluster has only logged its time: those after `after`, up to `last`. */
+  private idleTicks = { after: 0, last: 0 }
   /** The batch that `notify` must publish next. */
   private newest: AppliedBatch | undefined
   /** Earlier batches that `notify` must publish first. The replay check holds them for up to two seconds. */
@@ -135,6 +138,7 @@ export class SessionStateMachine implements ApplyTarget {
     const startedAt = due === undefined ? readAt : clock.now()
     const batch: AppliedBatch = { first, last, runs, bytes, due, commands, sent, replies: [], startedAt }
     if (commands.length === 0) {
+      if (due === undefined && first === last && isIdleGap(sessionTable.now - now)) this.recordIdleTick(last)
       this.newest = batch
       return Effect.succeed(batch)
     }
@@ -143,6 +147,14 @@ export class SessionStateMachine implements ApplyTarget {
       return this.newest
     })
   }
+
+  private recordIdleTick(index: Index): void {
+    const { after, last } = this.idleTicks
+    this.idleTicks = { after: last === index - 1 ? after : index - 1, last: index }
+  }
+
+  readonly isIdleSince = (index: Index, last: Index): boolean =>
+    this.idleTicks.after <= index && this.idleTicks.last === last
 
   /** Applies commands, and stops at the first one of a state machine that this node does not run. */
   private applyOwn(commands: PackedCommands): ReturnType<ApplyPacked> {

@@ -17,6 +17,7 @@ import * as Quorum from "../../../engine/data/Quorum.ts"
 import { Backoff } from "../../../shared/Backoff.ts"
 import type { KeptState } from "../../../StateMachine.ts"
 import type { Notes } from "../../../Transport.ts"
+import type { ApplyTarget } from "../applyTarget.ts"
 import type { EngineClock } from "../engineClock.ts"
 import type { ComparedMachines } from "../partSet.ts"
 import type { ReplayCheck } from "../replay/replayCheck.ts"
@@ -46,6 +47,7 @@ export interface Options extends MarkOptions {
   readonly lastAtStart: Index
   /** Captures the state for hashing; see `StateMachine`. */
   readonly keep: (() => KeptState | undefined) | undefined
+  readonly isIdleSince?: ApplyTarget["isIdleSince"]
   /** Replaces `keep` on a node with several state machines. */
   readonly machines?: ComparedMachines | undefined
   /** Called when this node's state hash is requested. `reached` must be called soon afterwards. */
@@ -374,11 +376,13 @@ export class DivergenceCheck {
 
   /** On the leader, requests all members' hashes if a check is due. Returns the milliseconds until the next check. */
   private requestAsLeader(): number {
-    const { clock, leaderLastIndex, membership } = this.options
+    const { clock, isIdleSince, leaderLastIndex, membership } = this.options
     const after = this.machines === undefined ? undefined : leaderLastIndex()
     if (after === undefined) return never
     const { schedule } = this
-    if (after <= schedule.lastRequest.after && !schedule.isUrgent && this.isComplete(after)) return never
+    const checked = Math.min(after, schedule.lastRequest.after)
+    const isUnchanged = after === checked || isIdleSince?.(checked, after) === true
+    if (isUnchanged && !schedule.isUrgent && this.isComplete(checked)) return never
     const now = clock.now()
     const at = schedule.dueAt(after, (index) => this.hashes.hasQuorum(index, membership()))
     if (now < at) return at - now

@@ -226,3 +226,9 @@ const divergenceOf = (
     : describeTie(members, after) + uncounted
   return { after, members, majority, message }
 }
+
+/** Whether `id` is the only member that holds a state. */
+export const isSoleMember = (membership: Membership, id: NodeId): boolean => {
+  const members = membersOf(membership)
+  return members.length === 1 && members[0] === id
+}

@@ -42,7 +42,19 @@ export class EditedHandlers {
 
   /** Whether an edited handler may have changed this service's state. Calls of `onDue` are not traced. */
   affects(id: string): boolean {
-    return this.trace.edited.has(`${id}.onDue`) || this.unverified.some((name) => name.startsWith(`${id}.`))
+    return this.trace.edited.has(`${id}.onDue`) || this.hasRunIn(id)
+  }
+
+  /** Whether one of the unverified handlers belongs to this service. */
+  hasRunIn(id: string): boolean {
+    return this.unverified.some((name) => name.startsWith(`${id}.`))
+  }
+
+  /** Treats the handlers of these services as edited, because their replay differs although their source does not. */
+  suspect(services: ReadonlyArray<string>): void {
+    for (const name of Object.keys(this.checksums)) {
+      if (services.some((id) => name.startsWith(`${id}.`))) this.trace.edited.add(name)
+    }
   }
 
   /** Trusts the handlers that ran up to `index`, where the hashes of these services have matched. */

@@ -13,7 +13,7 @@ export const isChecked = (id: string): boolean => !id.startsWith("effect-raft/")
 export class ReplayTrace {
   /** The source text of each command handler, by display name. */
   readonly sources: ReadonlyMap<string, string>
-  /** Increases whenever handlers run. It is 0 after a restore. */
+  /** Increases whenever the application's handlers run. It is 0 after a restore. */
   activity = 0
   /** The handlers whose source has changed since they last matched a hash. */
   readonly edited = new Set<string>()
@@ -43,6 +43,12 @@ export class ReplayTrace {
   onRestored(): void {
     this.activity = 0
     this.unverified.clear()
+  }
+
+  /** Forgets the replay that a checkpoint has replaced. An edited handler is unverified again if it runs afterwards. */
+  onOverruled(): void {
+    this.unverified.clear()
+    this.skipped = undefined
   }
 
   /** Wraps a capture whose bytes are those of `services`, so that one pass also hashes each service. */

@@ -1,0 +1,16 @@
+/** Finds out whether the application's handlers may read `now`, their fourth parameter. */
+import { isChecked } from "../driver/replay/replayTrace.ts"
+import type { HostedService } from "./multiService.ts"
+
+/**
+ * Source text in which `Function.length` may omit parameters: a rest parameter, a default value,
+ * `arguments`, or a bound function. A false match costs only one log entry per idle minute.
+ */
+const hidesParameters = /\.\.\.\s*[\w$]+\s*\)|,\s*[\w$]+\s*=[^=>]|\barguments\b|\[native code\]/
+
+const mayReadTime = (handler: unknown): boolean =>
+  typeof handler === "function" && (handler.length >= 4 || hidesParameters.test(String(handler)))
+
+/** The library's own services declare `due` for everything that expires. */
+export const readsTime = (services: ReadonlyArray<HostedService>): boolean =>
+  services.some(({ described, handlers }) => isChecked(described.id) && Object.values(handlers).some(mayReadTime))

@@ -1,0 +1,6 @@
+/**
+ * The services that `@effect-raft/node` hosts although the application does not list them.
+ *
+ * @since 0.7.0
+ */
+export { withDefault } from "../internal/hosting/serviceNode.ts"

@@ -1,0 +1,72 @@
+/** A sole node grows after an edit of its handler. The new members must get the state that it has served. */
+import { RunningClock } from "@effect-raft/testing"
+import { assert, it } from "@effect/vitest"
+import { Context, Effect, Layer, Logger, Schema } from "effect"
+import { MemoryNetwork, MemoryStorage, Raft, Replicated, Storage, Transport } from "effect-raft"
+
+class Billing extends Replicated.Service<Billing>()("app/Billing", {
+  state: Schema.Int,
+  commands: { Charge: Replicated.command({}) },
+  queries: { Total: Replicated.query({ success: Schema.Int }) }
+}) {}
+
+const plain = Billing.toLayer(0, { Charge: (total) => [total + 100, undefined], Total: (total) => total })
+const taxed = Billing.toLayer(0, { Charge: (total) => [total + 120, undefined], Total: (total) => total })
+
+const charge = Billing.use((billing) => billing.Charge())
+const total = Billing.use((billing) => billing.Total())
+const snapshot = Raft.Raft.use((raft) => raft.snapshot)
+
+type Patch = (storage: Storage.Storage["Service"]) => Partial<Storage.Storage["Service"]>
+
+const makeCluster = () => {
+  const [network, disk] = [MemoryNetwork.make(), MemoryStorage.makeDisk()]
+  const layerOf = (version: typeof plain, id: string, patch: Patch = () => ({})) => {
+    const storage = MemoryStorage.make(id === "n1" ? disk : MemoryStorage.makeDisk())
+    return version({ id, bootstrap: id === "n1" ? { members: [{ id, address: id }] } : undefined }).pipe(
+      Layer.provide([
+        Layer.effect(Storage.Storage, Effect.map(storage, (made) => ({ ...made, ...patch(made) }))),
+        Layer.succeed(Transport.Transport, network)
+      ]),
+      Layer.fresh
+    )
+  }
+  /** Deploys `taxed` on n1, adds two members, and returns the totals of all three. */
+  const grow = Effect.fnUntraced(function*(patch?: Patch) {
+    const nodes = yield* Effect.forEach(
+      ["n1", "n2", "n3"],
+      (id) => Layer.build(layerOf(taxed, id, id === "n1" ? patch : undefined))
+    )
+    yield* Effect.provide(Raft.ready, nodes[0]!)
+    for (const id of ["n2", "n3"]) yield* Context.get(nodes[0]!, Raft.Raft).addVoter({ id, address: id })
+    yield* Effect.sleep("5 seconds")
+    return yield* Effect.forEach(nodes, (node) => Effect.provide(total, node))
+  }, Effect.scoped)
+  return { disk, grow, layerOf }
+}
+
+const inVirtualTime = Effect.provide([RunningClock.layer, Logger.layer([])])
+
+it.effect("new members do not replay the entries that a snapshot covers", () =>
+  Effect.gen(function*() {
+    const { disk, grow, layerOf } = makeCluster()
+    yield* Effect.provide(Effect.andThen(charge, snapshot), layerOf(plain, "n1"))
+    assert.strictEqual(disk.recovered.log.boundary.index, 1)
+    assert.deepStrictEqual(yield* grow(), [100, 100, 100])
+  }).pipe(inVirtualTime))
+
+it.effect("new members wait for the snapshot that replaces an overruled log", () =>
+  Effect.gen(function*() {
+    const { grow, layerOf } = makeCluster()
+    yield* Effect.provide(Effect.all([charge, snapshot, charge]), layerOf(plain, "n1"))
+    const slow: Patch = ({ takeSnapshot }) => ({ takeSnapshot: (...args) => Effect.delay(takeSnapshot(...args), 4000) })
+    assert.deepStrictEqual(yield* grow(slow), [200, 200, 200])
+  }).pipe(inVirtualTime))
+
+it.effect("adding a member fails with the cause while the snapshot fails", () =>
+  Effect.gen(function*() {
+    const { grow, layerOf } = makeCluster()
+    yield* Effect.provide(charge, layerOf(plain, "n1"))
+    const error = yield* Effect.flip(grow(() => ({ takeSnapshot: () => Effect.die(new Error("the disk is full")) })))
+    assert.match(error.message, /starts from a snapshot, but n1 could not take one: .*the disk is full/)
+  }).pipe(inVirtualTime))
