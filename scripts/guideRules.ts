@@ -8,12 +8,12 @@ const taskPages: Readonly<Record<string, number>> = {
   services: 1150,
   "running-nodes": 750,
   "virtual-time": 600,
-  "data-modeling": 1050,
+  "data-modeling": 1200,
   reads: 350,
   watching: 500,
   outbox: 575,
   locks: 650,
-  cron: 350,
+  cron: 450,
   clients: 875,
   "http-api": 600,
   stores: 1100,
@@ -21,14 +21,14 @@ const taskPages: Readonly<Record<string, number>> = {
   "sql-jobs": 925,
   orms: 525,
   testing: 950,
-  "upgrading-services": 1450,
-  deploy: 600,
+  "upgrading-services": 2000,
+  deploy: 700,
   operating: 700,
   security: 575,
   membership: 800,
   backups: 800,
   monitoring: 375,
-  upgrades: 400,
+  upgrades: 475,
   "sql-operations": 1400,
   troubleshooting: 1425,
   "disaster-recovery": 1375,
@@ -40,12 +40,12 @@ const taskPages: Readonly<Record<string, number>> = {
 }
 
 const referencePages: Readonly<Record<string, number>> = {
-  configuration: 4000,
+  configuration: 4400,
   cli: 700,
   metrics: 775,
   errors: 1425,
-  limits: 5100,
-  faq: 950,
+  limits: 5600,
+  faq: 975,
   glossary: 875
 }
 

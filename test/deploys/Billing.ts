@@ -1,4 +1,5 @@
 /** The releases of a billing application. Its state lists every charge, so a rewritten one shows. */
+import { RaftNode } from "@effect-raft/node"
 import * as Sql from "@effect-raft/sql"
 import { type Context, Effect, Layer, Schema } from "effect"
 import { type Raft, Replicated } from "effect-raft"
@@ -14,8 +15,10 @@ export interface Release {
   /** Whether `Rebate` exists. Callers then use it for every other charge. */
   readonly hasRebate?: boolean
   readonly hasCount?: boolean
-  /** Whether the state is a struct instead of a string, and whether the old state has a migration. */
+  /** Whether the state is a struct instead of a string, and whether it has a migration from the string. */
   readonly struct?: "migrated" | "unmigrated"
+  /** Whether the struct has a further field that counts the charges. The previous handler leaves it alone. */
+  readonly numbers?: boolean
   readonly initial?: string
   readonly isTimed?: boolean
   readonly id?: string
@@ -29,39 +32,43 @@ export interface Client {
 
 const Charges = Schema.String
 
-/** Commands and `Read` return the charges, as `key=amount` words. */
+/** Commands and `Read` return the charges, as `key=amount` words, or as `key=number:amount` once they are counted. */
 export const serviceOf = (id: string, release: Release = {}) => {
-  const { hasCount, hasRebate, initial = "", isTimed, previous, price = 100, struct, tip, version } = release
-  type State = string | { readonly charges: string }
+  const { hasCount, hasRebate, initial = "", isTimed, numbers, previous, price = 100, struct, tip, version } = release
+  type State = string | { readonly charges: string; readonly count?: number }
   const read = (state: State) => typeof state === "string" ? state : state.charges
-  const wrap = (charges: string): State => struct ? { charges } : charges
-  const add = (state: State, key: string, amount: number) => {
-    const charges = `${read(state)}${key}=${amount} `
-    return [wrap(charges), charges]
+  const wrap = (charges: string): State => struct ? { charges, ...numbers && { count: 0 } } : charges
+  const add = (state: State, key: string, amount: number, counts: boolean) => {
+    const count = counts && typeof state !== "string" ? (state.count ?? 0) + 1 : undefined
+    const charges = `${read(state)}${key}=${count === undefined ? "" : `${count}:`}${amount} `
+    return [typeof state === "string" ? charges : { ...state, charges, ...count && { count } }, charges]
   }
   // The price is part of the source, as in a handler that someone has edited.
-  const handlerOf = (amount: number) =>
-    Object.assign((state: State, { key, tip = 0 }: { key: string; tip?: number }) => add(state, key, amount + tip), {
-      toString: () => `add ${amount}`
-    })
+  const handlerOf = (amount: number, counts = false) =>
+    Object.assign(
+      (state: State, { key, tip = 0 }: { key: string; tip?: number }) => add(state, key, amount + tip, counts),
+      { toString: () => `add ${amount} ${counts}` }
+    )
   const payload = {
     key: Schema.String,
     ...tip && { tip: tip === "optional" ? Schema.optionalKey(Schema.Int) : Schema.Int }
   }
   const key = Replicated.Service()(id, {
-    state: struct ? Schema.Struct({ charges: Charges }) : Charges,
+    state: struct ? Schema.Struct({ charges: Charges, ...numbers && { count: Schema.Int } }) : Charges,
     commands: {
       Charge: Replicated.command({ payload: payload as never, success: Charges, ...version && { version } }),
       ...hasRebate && { Rebate: Replicated.command({ payload: { key: Schema.String }, success: Charges }) }
     },
     queries: {
       Read: Replicated.query({ success: Charges }),
+      Now: Replicated.query({ success: Schema.Finite }),
       ...hasCount && { Count: Replicated.query({ success: Schema.Int }) }
     }
   })
   const handlers = {
-    Charge: handlerOf(price),
+    Charge: handlerOf(price, numbers),
     Read: read,
+    Now: (_state: State, _payload: unknown, _applied: number, now: number) => now,
     ...hasRebate && { Rebate: handlerOf(-10) },
     ...hasCount && { Count: (state: State) => read(state).length }
   }
@@ -88,6 +95,6 @@ export const nodeOf = (release: Release, hasSql: boolean, options: Raft.Options)
       ? Replicated.retired("app/Other")
       : serviceOf(idOf(name, release), name === "Billing" ? release : {}).layer
   )
-  const all = [...layers, ...hasSql ? [Sql.service({ file: ":memory:" })] : []]
-  return Layer.fresh(Replicated.node(all as never, options) as ReturnType<typeof Sql.layer>)
+  const all = [...layers, ...hasSql ? [Sql.service()] : []]
+  return Layer.fresh(RaftNode.layerSimulated(all as never as [ReturnType<typeof Sql.service>])(options))
 }

@@ -1,4 +1,7 @@
-/** Each row of the guide's table of edits, first undisturbed, and then with seeded kills and snapshots. */
+/**
+ * Each row of the guide's table of edits, first undisturbed, and then with seeded kills, snapshots, growth and idle
+ * time.
+ */
 import { assert, it } from "@effect/vitest"
 import { readFileSync } from "node:fs"
 import * as Seeds from "../../packages/raft/test/Seeds.ts"
@@ -18,13 +21,25 @@ for (const nodes of [1, 3] as const) {
   it.effect.each(Object.keys(edits))(`on ${nodes} nodes: %s`, (name) => rollOut(edits[name]!, { nodes, seed: 1 }))
 }
 
-const names = Object.keys(edits)
-const drawn = Seeds.several(24, 400).map((seed) => {
-  const name = names[seed % names.length]!
-  return { seed, name, nodes: seed % 3 === 0 ? 1 as const : 3 as const, hasSql: seed % 5 < 2 }
+const { "add a top-level state field": newField } = edits
+const alone: typeof edits = {
+  ...edits,
+  "add a field and declare nothing": { ...newField!, after: { struct: "unmigrated", numbers: true } }
+}
+
+it.effect.each(Object.entries(alone))(
+  "on one node that then grows: %s",
+  ([, edit]) => rollOut(edit, { nodes: 1, seed: 1, grows: true })
+)
+
+const drawn = Seeds.several(48, 600).map((seed) => {
+  const nodes = seed % 2 === 0 ? 1 as const : 3 as const
+  const names = Object.keys(nodes === 1 ? alone : edits)
+  const name = names[(seed >> 1) % names.length]!
+  return { seed, name, nodes, hasSql: seed % 5 < 2, grows: nodes === 1 && seed % 3 > 0, isIdle: seed % 7 < 2 }
 })
 
 it.effect.each(drawn)(
   "with faults: %j",
-  ({ name, ...options }) => rollOut(edits[name]!, { ...options, hasFaults: true })
+  ({ name, ...options }) => rollOut(alone[name]!, { ...options, hasFaults: true })
 )

@@ -9,11 +9,16 @@ export interface Edit {
   /** The message with which the first node stops: when it is deployed, or when it is rolled back. */
   readonly stops?: RegExp
   readonly stopsRollback?: RegExp
-  /** Whether a sole node takes the edit after a clean shutdown, although a cluster member stops. */
+  /** Whether a sole node takes the edit, although a cluster member stops. */
   readonly deploysAlone?: boolean
 }
 
 export const edits: Readonly<Record<string, Edit>> = {
+  "add a top-level state field": {
+    before: { struct: "unmigrated" },
+    after: { struct: "unmigrated", numbers: true, version: 2, previous: 100 },
+    stopsRollback: /app\/Billing/
+  },
   "add, change or remove a query": { after: { hasCount: true } },
   "add a command": { after: { hasRebate: true }, isBusy: true },
   "remove a command": { before: { hasRebate: true }, after: {}, isBusy: true },
@@ -29,7 +34,7 @@ export const edits: Readonly<Record<string, Edit>> = {
     after: { tip: "required", version: 2 },
     isBusy: true
   },
-  "change the state schema": { after: { struct: "migrated" }, stopsRollback: /app\/Billing/ },
+  "change the state schema in another way": { after: { struct: "migrated" }, stopsRollback: /app\/Billing/ },
   "change the initial state": { after: { initial: "gift=5 " }, stops: /app\/Billing/, deploysAlone: true },
   "add `due` and `onDue`": { after: { isTimed: true }, stopsRollback: /app\/Billing/ },
   "reorder the services": { after: { list: ["Other", "Billing"] } },

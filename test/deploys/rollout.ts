@@ -1,4 +1,5 @@
 /** Rolls an edit forward and back on a simulated cluster, under load behind a readiness-checking balancer. */
+import { RaftNode } from "@effect-raft/node"
 import { History, Linearizability, TestCluster } from "@effect-raft/testing"
 import { assert } from "@effect/vitest"
 import { Cause, Effect, Exit, Fiber, Layer, Logger, Random } from "effect"
@@ -13,7 +14,14 @@ export interface Options {
   readonly hasSql?: boolean
   /** Whether nodes are killed and take snapshots at random. */
   readonly hasFaults?: boolean
+  /** Whether a sole node grows to three after the edit. It takes a snapshot before the edit, as a backup does. */
+  readonly grows?: boolean
+  /** Whether the cluster is idle for some minutes before the deploy, and during it. */
+  readonly isIdle?: boolean
 }
+
+/** How a node ends. Except under load, the balancer drains it first. */
+type End = "stop" | "kill" | "kill under load"
 
 /** A charge, or a read if it has no key. */
 interface Action {
@@ -54,6 +62,11 @@ class Deployment {
   readonly history = Effect.runSync(History.make<Action, string>())
   readonly options: Options
   cluster!: TestCluster.ScenarioCluster<SqlClient.SqlClient>
+  isIdle = false
+  /** Whether a sole node was killed, and an edit has met its unsaved commands. The limits page lists that case. */
+  hasMetLimit = false
+  /** The latest cluster time that a query has returned. */
+  #time = 0
   #count = 0
 
   constructor(first: Release, options: Options) {
@@ -61,17 +74,23 @@ class Deployment {
     this.releases = Object.fromEntries(["n1", "n2", "n3"].slice(0, options.nodes).map((id) => [id, first]))
   }
 
-  readonly layer = (options: Raft.Options) =>
-    Layer.provide(
-      nodeOf(this.releases[options.id]!, this.options.hasSql === true, {
-        ...options,
-        // Only this attribute lets a killed sole node tell a new initial state from a nondeterministic handler.
-        attributes: { ...options.attributes, version: this.releases[options.id]!.initial ?? "1" }
-      }),
+  /** A node that has not joined yet runs a placeholder, because a scenario starts all its nodes. */
+  readonly layer = (options: Raft.Options) => {
+    const release = this.releases[options.id]
+    const members = options.bootstrap!.members.slice(0, this.options.nodes)
+    const node = release && nodeOf(release, this.options.hasSql === true, {
+      ...options,
+      bootstrap: members.some(({ id }) => id === options.id) ? { ...options.bootstrap, members } : undefined,
+      // Only this attribute lets a killed sole node tell a new initial state from a nondeterministic handler.
+      attributes: { ...options.attributes, version: release.initial ?? "1" }
+    })
+    return Layer.provide(
+      node ?? RaftNode.layerMemory([]) as never,
       Logger.layer([Logger.make(({ logLevel, message }) => {
         if (logLevel !== "Info") this.logs.push(`${options.id}: ${message}`)
       })])
     )
+  }
 
   /** Returns the charges, or undefined on a failure. */
   readonly call = Effect.fnUntraced({ self: this }, function*(id: string, name: string, command: string) {
@@ -88,7 +107,7 @@ class Deployment {
   readonly request = Effect.gen({ self: this }, function*() {
     yield* Effect.sleep(yield* Random.nextIntBetween(50, 600))
     const [id] = yield* Random.shuffle(this.serving)
-    if (id === undefined) return
+    if (id === undefined || this.isIdle) return
     const release = this.releases[id]!
     const [name = ""] = yield* Random.shuffle(["Billing", ...listOf(release).filter((each) => /^[BOE]/.test(each))])
     const [command = ""] = yield* Random.shuffle([
@@ -111,15 +130,33 @@ class Deployment {
     }
   })
 
+  /** The cluster time on this node is at most `tolerance` milliseconds behind any time that was returned before. */
+  readonly assertTime = Effect.fnUntraced({ self: this }, function*(id: string, tolerance: number) {
+    const { client } = serviceOf(idOf("Billing", this.releases[id]!))
+    const time = Number(yield* this.cluster.node(id).run(Effect.flatMap(client, ({ Now }) => Now!())))
+    assert.isAtLeast(time, this.#time - tolerance)
+    this.#time = time
+  })
+
+  /** Adds two members with the release of n1. */
+  readonly grow = Effect.gen({ self: this }, function*() {
+    for (const id of ["n2", "n3"]) {
+      this.releases[id] = this.releases["n1"]!
+      const add = this.cluster.node("n1").run(Raft.Raft.use((raft) => raft.addVoter({ id, address: id })))
+      yield* Effect.all([this.cluster.start(id), Effect.delay(add, 100)], { concurrency: 2 })
+      this.serving.add(id)
+    }
+  })
+
   snapshot(id: string) {
     return Effect.ignoreCause(this.cluster.node(id).run(Raft.Raft.use((raft) => raft.snapshot)))
   }
 
   /** Restarts a node with a release. Returns what it has logged if it does not become ready. */
-  readonly restart = Effect.fnUntraced({ self: this }, function*(id: string, release: Release, isKilled = false) {
+  readonly restart = Effect.fnUntraced({ self: this }, function*(id: string, release: Release, end: End = "stop") {
     const node = this.cluster.node(id)
     this.serving.delete(id)
-    yield* isKilled ? node.kill : Effect.delay(node.stop, 200)
+    yield* end === "kill under load" ? node.kill : Effect.delay(node[end], 200)
     this.releases[id] = release
     const from = this.logs.length
     const ready = Effect.andThen(Effect.delay(this.cluster.start(id), 500), node.run(Raft.ready))
@@ -130,50 +167,64 @@ class Deployment {
 
   /** Deploys a release node by node. With `stops`, the first node must stop with that message, and is reverted. */
   readonly deploy = Effect.fnUntraced({ self: this }, function*(release: Release, stops: RegExp | undefined) {
-    const { hasFaults = false, nodes } = this.options
+    const [{ hasFaults = false }, isAlone] = [this.options, Object.keys(this.releases).length === 1]
     for (const id of yield* Random.shuffle(Object.keys(this.releases))) {
-      const [former, isKilled] = [this.releases[id]!, hasFaults && (yield* Random.nextBoolean)]
+      const former = this.releases[id]!
+      const [end = "stop"] = hasFaults ? yield* Random.shuffle<End>(["stop", "kill", "kill under load"]) : []
       if (hasFaults && stops === undefined && (yield* Random.nextBoolean)) yield* this.snapshot(id)
-      let message = yield* this.restart(id, release, isKilled)
+      if (this.isIdle) yield* Effect.delay(this.assertTime(id, 0), yield* Random.nextIntBetween(70_000, 170_000))
+      let message = yield* this.restart(id, release, end)
       if (stops !== undefined) {
         assert.match(message ?? `${id} became ready`, stops)
         yield* this.assertWritable
         return assert.isUndefined(yield* this.restart(id, former))
       }
-      // A killed sole node has no checkpoint, so it may need the remedy that it names.
-      if (message !== undefined && nodes === 1 && isKilled) {
+      // A sole node may lack a checkpoint of its last commands, and then needs the remedy that it names.
+      if (message !== undefined && isAlone && end === "kill under load") {
         assert.match(message, /app\/Billing.*stop it cleanly/s)
         message = (yield* this.restart(id, former)) ?? (yield* this.restart(id, release))
       }
       assert.strictEqual(message, undefined, message)
+      this.hasMetLimit ||= isAlone && end === "kill under load" &&
+        this.logs.some((line) => /no earlier hash/.test(line))
+      // A leader that is killed may be elected again, and then continues from the last time in its log.
+      if (this.isIdle) yield* Effect.delay(this.assertTime(id, end === "stop" ? 0 : 60_000), 100)
       yield* Effect.delay(this.assertWritable, yield* Random.nextIntBetween(0, 1500))
     }
     const charges = yield* this.call("n1", "Billing", "Charge")
-    assert.match(charges ?? this.failures.join(), new RegExp(`=${(release.price ?? 100) + (release.tip ? 1 : 0)} $`))
+    assert.match(charges ?? this.failures.join(), new RegExp(`[=:]${(release.price ?? 100) + (release.tip ? 1 : 0)} $`))
     if (listOf(release).includes("Extra")) assert.isDefined(yield* this.call("n1", "Extra", "Charge"))
   })
 }
 
 export const rollOut = ({ after, before = {}, deploysAlone, isBusy, stops, stopsRollback }: Edit, options: Options) => {
   const deployment = new Deployment(before, options)
-  const ids = Object.keys(deployment.releases)
+  const ids = () => Object.keys(deployment.releases)
   const scenario = Effect.fnUntraced(function*(cluster: Deployment["cluster"]) {
     deployment.cluster = cluster
-    for (const id of ids) yield* Effect.map(cluster.node(id).run(Raft.ready), () => deployment.serving.add(id))
+    for (const id of options.grows ? ["n2", "n3"] : []) yield* cluster.node(id).kill
+    for (const id of ids()) yield* Effect.map(cluster.node(id).run(Raft.ready), () => deployment.serving.add(id))
     yield* Effect.andThen(deployment.call("n1", "Billing", "Charge"), deployment.assertWritable)
     const load = yield* Effect.forkChild(
       Effect.replicateEffect(Effect.forever(deployment.request), 2, { concurrency: 2 })
     )
     const stopsHere = deploysAlone && options.nodes === 1 ? undefined : stops
-    yield* Effect.delay(deployment.deploy(after, stopsHere), 3000)
+    yield* Effect.sleep(3000)
+    if (options.grows && stopsHere === undefined) yield* Effect.andThen(deployment.snapshot("n1"), Effect.sleep(1000))
+    deployment.isIdle = options.isIdle === true
+    yield* deployment.deploy(after, stopsHere)
+    deployment.isIdle = false
+    if (options.grows) yield* deployment.grow
     yield* Effect.sleep(2000)
-    for (const id of stopsRollback === undefined ? [] : ids) yield* deployment.snapshot(id)
-    if (stopsHere === undefined) yield* deployment.deploy(before, stopsRollback)
+    for (const id of stopsRollback === undefined ? [] : ids()) yield* deployment.snapshot(id)
+    // An edit that only a sole node takes cannot be rolled back by a cluster.
+    if (stopsHere === undefined && !(options.grows && deploysAlone)) yield* deployment.deploy(before, stopsRollback)
     yield* Effect.andThen(Fiber.interrupt(load), deployment.assertWritable)
-    for (const id of ids) assert.isDefined(yield* deployment.call(id, "Billing", "Read"))
-    assertLinearizable(yield* deployment.history.operations)
+    for (const id of ids()) assert.isDefined(yield* deployment.call(id, "Billing", "Read"))
+    if (!deployment.hasMetLimit) assertLinearizable(yield* deployment.history.operations)
     if (!isBusy && !stops && !stopsRollback && !options.hasFaults) assert.deepStrictEqual(deployment.failures, [])
   })
   const config = { electionTimeout: 1000, heartbeatInterval: 250 }
-  return TestCluster.scenario(deployment.layer, scenario, { nodes: options.nodes, seed: options.seed, config })
+  const nodes = options.grows ? 3 : options.nodes
+  return TestCluster.scenario(deployment.layer, scenario, { nodes, seed: options.seed, config })
 }
