@@ -140,5 +140,13 @@ export const identity: ReadonlyArray<Row> = [
     find: "?.key !== SessionKey.toHex(key)",
     replace: " === undefined",
     removes: "checks a client's key against the session that it uses"
+  },
+  {
+    name: "pod-starts-on-a-cloned-volume",
+    file: "node/volumeIdentity.ts",
+    find: "name === owner || name === identity.id",
+    replace: "true",
+    removes: "refuses a volume that another pod created",
+    test: "packages/node/test/internal/volumeIdentity.system.test.ts"
   }
 ]

@@ -1,13 +1,15 @@
 /**
  * A node ID that is created with the data directory, for hosts whose name outlives their disk, such as Kubernetes pods.
  *
- * The ID is the host's name plus a random suffix, so a new disk never takes an old member's ID. Only the first peer
- * creates the cluster, and only once every other peer has reported that it belongs to none.
+ * The ID is the host's name plus a random suffix, so a new disk never takes an old member's ID, and a host with another
+ * name can refuse the disk. Only the first peer creates the cluster, and only once every other peer has reported that
+ * it belongs to none.
  */
 import * as NewFile from "@effect-raft/storage/NewFile"
 import type { Named } from "effect-raft/MemberList"
 import * as Operator from "effect-raft/Operator"
 import type * as Raft from "effect-raft/Raft"
+import { Foreign, StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { randomBytes } from "node:crypto"
@@ -21,6 +23,9 @@ const Identity = Schema.fromJsonString(Schema.Struct({
   id: Schema.String,
   bootstrap: Schema.optionalKey(Schema.Struct({ members: Schema.Array(Member) }))
 }))
+
+/** The name of the host that generated this ID. */
+const hostOf = (id: string): string => id.replace(/-[0-9a-f]{8}$/, "")
 
 const statusAt = (address: string, cluster: string | undefined) =>
   Operator.connect({ members: [{ address }], cluster, responseTimeout: 2000 }).pipe(
@@ -66,5 +71,11 @@ export const of = Effect.fnUntraced(function*(
     yield* attempt("write", draft, () => writeFileSync(draft, text, { mode: 0o600 }))
     yield* NewFile.publish(draft, file)
   }
-  return yield* attempt("read", file, () => Schema.decodeSync(Identity)(readFileSync(file, "utf8")))
+  const identity = yield* attempt("read", file, () => Schema.decodeSync(Identity)(readFileSync(file, "utf8")))
+  const owner = hostOf(identity.id)
+  if (name === owner || name === identity.id) return identity
+  // On a clone, this host would vote as a second copy of the member.
+  return yield* new StorageError({
+    reason: new Foreign({ path: log, found: `node ${identity.id}`, expected: name, owner })
+  })
 })

@@ -6,8 +6,9 @@
  */
 import * as Entries from "effect-raft/Entries"
 import * as Recovery from "effect-raft/Recovery"
-import { Foreign, type Identity, StorageError, UnsupportedFormat } from "effect-raft/Storage"
+import { type Identity, StorageError, UnsupportedFormat } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
+import * as OwnerMismatch from "../ownerMismatch.ts"
 import { corruptRow, describeRow, offsetOf } from "./corruptRows.ts"
 import { type Database, Databases } from "./database.ts"
 import * as MetadataRows from "./metadataRows.ts"
@@ -23,8 +24,7 @@ export const open = Effect.fnUntraced(function*(path: string, identity: Identity
   const { owner } = metadata
   if (owner.cluster !== identity.cluster || owner.node !== identity.node) {
     const offset = yield* offsetOf(database, "facts", rows.find((row) => row["name"] === "owner"))
-    const reason = new Foreign({ path, offset, expected: describeOwner(identity), found: describeOwner(owner) })
-    return yield* new StorageError({ reason })
+    return yield* OwnerMismatch.errorOf(path, offset, identity, owner)
   }
   const { isIntact, state } = yield* stateIn(database, metadata, scanBytes)
   const newest = yield* newestSnapshotIn(database, state)
@@ -39,8 +39,6 @@ export const open = Effect.fnUntraced(function*(path: string, identity: Identity
     alarms: MetadataRows.alarmsIn(rows)
   }
 })
-
-const describeOwner = ({ cluster, node }: Identity) => `node ${node} of cluster ${cluster}`
 
 const versionOf = (database: Database) =>
   Effect.map(database.run("open", [Tables.findVersion]), ([rows = []]) => Number(rows[0]?.["user_version"]))

@@ -10,13 +10,14 @@
  * batch was durable when the batch was written. This assumes that rewriting part of a sector leaves the rest intact.
  */
 import type { State } from "effect-raft/engine"
-import { Foreign, type Identity, StorageError, UnsupportedFormat } from "effect-raft/Storage"
+import { type Identity, StorageError, UnsupportedFormat } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Scope from "effect/Scope"
 import { dirname, join } from "node:path"
 import { Disk } from "../disk/disk.ts"
 import { failed, type File, readAll, writeAll } from "../disk/file.ts"
+import * as OwnerMismatch from "../ownerMismatch.ts"
 import * as LogScan from "./logScan.ts"
 import * as SegmentHeader from "./segmentHeader.ts"
 import * as WalRecord from "./walRecord.ts"
@@ -110,19 +111,10 @@ const readHeader = Effect.fnUntraced(function*(file: File, expected: Identity | 
   if (expected === undefined) return decoded.header
   const found = decoded.header.identity
   if (found.cluster !== expected.cluster || found.node !== expected.node) {
-    const offset = SegmentHeader.identityOffset
-    const reason = new Foreign({
-      path: file.path,
-      offset,
-      expected: describeOwner(expected),
-      found: describeOwner(found)
-    })
-    return yield* new StorageError({ reason })
+    return yield* OwnerMismatch.errorOf(file.path, SegmentHeader.identityOffset, expected, found)
   }
   return decoded.header
 })
-
-const describeOwner = ({ cluster, node }: Identity) => `node ${node} of cluster ${cluster}`
 
 /** Makes the recovered part of the last segment durable, and truncates any torn write. */
 export const makeDurable = Effect.fnUntraced(function*({ file }: Segment, scanned: LogScan.Scanned, scanBytes: number) {
