@@ -41,5 +41,21 @@ export const sqlStorage: ReadonlyArray<Row> = [
     replace: "",
     removes: "holds back new views until the WAL is truncated",
     test: "packages/sql/test/internal/workers/walLimit.system.test.ts"
+  },
+  {
+    name: "failed-copy-deletes-every-part",
+    file: "storage/archive.ts",
+    find: " && deletedBytes <= this.#draftBytes",
+    replace: "",
+    removes: "deletes only as much of the archive as a failed copy needs",
+    test: "packages/storage/test/internal/archive/pruner.system.test.ts"
+  },
+  {
+    name: "open-files-empty-the-archive",
+    file: "storage/pruner.ts",
+    find: "(isExhausted ? 0 : pending)",
+    replace: "0",
+    removes: "counts the space of deleted files that are still open",
+    test: "packages/storage/test/internal/archive/pruner.system.test.ts"
   }
 ]

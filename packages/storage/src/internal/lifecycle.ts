@@ -20,6 +20,7 @@ import * as Effect from "effect/Effect"
 import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { Archive, type Source } from "./archive/archive.ts"
+import type { Pruner } from "./archive/pruner.ts"
 import { Disk } from "./disk/disk.ts"
 import * as DiskMonitor from "./disk/diskMonitor.ts"
 import { failed } from "./disk/file.ts"
@@ -84,16 +85,17 @@ const guarded = (files: NamedFiles, guard: Guard): NamedFiles => ({
 const makeSpace = Effect.fnUntraced(function*(path: string, size: () => number, session: () => Session | undefined) {
   const [disk, clock, freeBytesAt] = [yield* Disk, yield* Clock, yield* DiskMonitor.FreeBytes]
   let retention: Retention | undefined
-  let archive: Archive | undefined
+  let archive: Pruner | undefined
   let stateSize: (() => number) | undefined
   const dataSize = () => size() + (stateSize?.() ?? 0)
-  const spareBytes = Effect.map(freeBytesAt(path), (free) => DiskMonitor.spareOf(free, dataSize()))
+  const space = Effect.map(freeBytesAt(path), (free) => DiskMonitor.spaceOf(free, dataSize()))
   const withArchive = (source: Session): Effect.Effect<Session> => {
     if (retention === undefined) return Effect.succeed(source)
     const { archiveDirectory: directory, loaded: { incarnation } } = source
-    archive = new Archive({ disk, directory, incarnation, source, retention, clock, spareBytes })
-    const { start, takeSnapshot, write } = archive
-    return Effect.as(Effect.provideService(start, Disk, disk), { ...source, takeSnapshot, write })
+    return Effect.map(Archive.open({ disk, directory, incarnation, source, retention, clock, space }), (opened) => {
+      archive = opened.pruner
+      return { ...source, takeSnapshot: opened.takeSnapshot, write: opened.write }
+    })
   }
   const calls: Pick<Calls, "archive" | "size" | "watch"> = {
     archive: {

@@ -1,4 +1,5 @@
 /** Measures a database's disk usage, and checks its free space. */
+import * as FreeSpace from "@effect-raft/storage/shared/FreeSpace"
 import { readdirSync, statfsSync } from "node:fs"
 import { basename, dirname, join } from "node:path"
 import { sizeOfFile } from "./inspectFile.ts"
@@ -21,10 +22,7 @@ export const diskUsage = (file: string): number => {
 const inMebibytes = (bytes: number): string => `${Math.floor(bytes / 1024 / 1024)} MiB`
 
 /** The free space on the database's volume. */
-export const freeBytes = (file: string): number => {
-  const { bavail, bsize } = statfsSync(dirname(file))
-  return bavail * bsize
-}
+export const freeBytes = (file: string): number => FreeSpace.bytesOf(statfsSync(dirname(file)))
 
 /** Returns a warning if the database's volume cannot take the second copy that a restore or `VACUUM` writes. */
 export const lackOfSpace = (file: string): string | undefined => {

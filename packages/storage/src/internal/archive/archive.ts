@@ -7,19 +7,20 @@
  */
 import { Log, type State } from "effect-raft/engine"
 import type { Retention } from "effect-raft/StateMachine"
-import { snapshotBytes, type Storage, type StorageError } from "effect-raft/Storage"
+import { snapshotBytes, type Storage, StorageError } from "effect-raft/Storage"
 import type { Clock } from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Semaphore from "effect/Semaphore"
 import * as Stream from "effect/Stream"
 import { join } from "node:path"
-import { diskFull } from "../disk/directIo.ts"
 import { Disk, makeDirectory } from "../disk/disk.ts"
-import { failed, type File, isFull, writeAll } from "../disk/file.ts"
-import * as SmallFile from "../disk/smallFile.ts"
+import type { Space } from "../disk/diskMonitor.ts"
+import { codeOf, failed, type File, isFull, writeAll } from "../disk/file.ts"
 import { SnapshotWriter } from "../snapshots/snapshotFile.ts"
+import * as ArchiveClock from "./archiveClock.ts"
 import { type Archived, list, type Location, pathOf } from "./archiveNames.ts"
 import * as EntriesFile from "./entriesFile.ts"
+import { Pruner } from "./pruner.ts"
 import * as RetentionPolicy from "./retentionPolicy.ts"
 
 type Calls = Required<Storage["Service"]>
@@ -35,100 +36,128 @@ interface Options extends Location {
   readonly source: Source
   readonly retention: Retention
   readonly clock: Clock
-  /** The free bytes that the node does not need. Negative if the archive must shrink. */
-  readonly spareBytes: Effect.Effect<number>
+  readonly space: Effect.Effect<Space>
 }
 
 /** The entries that are decoded at a time, on the event loop. */
 const batchBytes = 256 * 1024
 /** The bytes copied between fsyncs, and between checks of the free space. */
 const syncBytes = 16 * 1024 * 1024
-/** How often the archive's clock is stored, in milliseconds. */
-const clockInterval = 60_000
+/** The bytes that the disk must accept after a failed log write, or the archive shrinks. */
+const probeBytes = 1024 * 1024
 
-const [clockName, draftName] = ["clock", "copy.draft"]
+const reservedSpace = "the remaining free space is reserved for the node's data: enlarge the disk"
+
+const [draftName, probeName] = ["copy.draft", "probe.draft"]
 
 export class Archive {
-  bytes = 0
-  reach = RetentionPolicy.reachOf([])
+  readonly pruner: Pruner
   readonly #options: Options
+  readonly #clock: ArchiveClock.ArchiveClock
   readonly #copying = Semaphore.makeUnsafe(1)
-  readonly #pruning = Semaphore.makeUnsafe(1)
-  #clockOffset = 0
-  #storedClock = 0
   /** The index up to which the last failed copy should have reached. It is not repeated while log writes wait. */
   #failedAt: number | undefined
+  /** The size that the file being copied has reached, including a write that failed. */
+  #draftBytes = 0
+  #lastSnapshotLackedSpace = false
 
-  constructor(options: Options) {
+  private constructor(options: Options, clock: ArchiveClock.ArchiveClock) {
+    const { source } = options
     this.#options = options
+    this.#clock = clock
+    this.pruner = new Pruner({
+      ...options,
+      clock,
+      current: () => source.recovered().snapshot?.index ?? 0,
+      isShared: ({ index, kind }) =>
+        kind === "base" && source.snapshotPath !== undefined && source.snapshots().some((kept) => kept.index === index)
+    })
   }
 
-  readonly start = Effect.gen({ self: this }, function*() {
-    const { directory, disk } = this.#options
-    yield* Effect.ignore(disk.remove(join(directory, draftName)))
-    const text = yield* Effect.orElseSucceed(SmallFile.read(join(directory, clockName)), () => undefined)
-    const stored = /^\d{1,15}$/.test(String(text)) ? Number(text) : 0
-    const files = yield* Effect.orElseSucceed(list(this.#options), () => [])
-    this.#storedClock = Math.max(stored, ...files.map(({ addedAt }) => addedAt))
-    this.#clockOffset = this.#storedClock - this.#now()
-    yield* this.prune()
+  static readonly open = Effect.fnUntraced(function*(options: Options) {
+    for (const name of [draftName, probeName]) yield* Effect.ignore(options.disk.remove(join(options.directory, name)))
+    const archive = new Archive(options, yield* ArchiveClock.resume(options, options.clock))
+    yield* archive.pruner.prune()
+    return archive
   })
 
-  /** Deletes the files that exceed a limit, and leaves room for `needed` more bytes. */
-  prune(needed = 0): Effect.Effect<void> {
-    const { directory, disk, retention, source, spareBytes } = this.#options
-    return Effect.gen({ self: this }, function*() {
-      const files = yield* list(this.#options)
-      const room = RetentionPolicy.bytesOf(files) + (yield* spareBytes) - needed
-      const now = this.#now()
-      const current = source.recovered().snapshot?.index ?? 0
-      const kept = RetentionPolicy.select(files, { ...retention, now, current, room })
-      this.bytes = RetentionPolicy.bytesOf(kept)
-      this.reach = RetentionPolicy.reachOf(kept)
-      const keeps = new Set(kept)
-      for (const file of files) if (!keeps.has(file)) yield* Effect.ignore(disk.remove(pathOf(this.#options, file)))
-      if (files.length > 0 && RetentionPolicy.bytesOf(files) > room) {
-        yield* Effect.logWarning("the archive for point-in-time recovery was reduced, because disk space is low")
-      }
-      if (kept.length === 0 || now - this.#storedClock < clockInterval) return
-      this.#storedClock = now
-      yield* SmallFile.replace(directory, clockName, Buffer.from(String(now)))
-    }).pipe(Effect.provideService(Disk, disk), Effect.ignore, this.#pruning.withPermit)
-  }
-
   readonly takeSnapshot: Calls["takeSnapshot"] = (index, bytes) =>
-    this.prune().pipe(
+    this.pruner.prune().pipe(
       Effect.andThen(() => this.#options.source.takeSnapshot(index, bytes)),
-      Effect.tap(() => this.#extend(index))
+      Effect.tapError((error) => this.#afterSnapshot(error instanceof StorageError && isFull(error))),
+      Effect.tap(() => Effect.andThen(this.#afterSnapshot(false), this.#extend(index)))
     )
 
   readonly write: Calls["write"] = (writes, options) => {
     const { source } = this.#options
     const at = writes.findLastIndex(({ chunk, snapshot }) => snapshot !== undefined || chunk?.offset === 0)
-    if (at < 0) return source.write(writes, options)
+    if (at < 0) return this.#writeLog(writes, options)
     return Effect.gen({ self: this }, function*() {
       if (at > 0) yield* this.write(writes.slice(0, at), options)
       const { chunk, snapshot } = writes[at] ?? {}
       // A received snapshot is stored, and then restored to a file.
-      if (chunk?.offset === 0) yield* this.prune(2 * chunk.snapshot.size)
+      if (chunk?.offset === 0) yield* this.pruner.prune(2 * chunk.snapshot.size)
       // A witness has empty snapshots.
       if (snapshot !== undefined && snapshot.size > 0) {
         yield* this.#extend(Log.holds(source.recovered().log, snapshot) ? snapshot.index : snapshot.index - 1)
       }
-      yield* source.write(writes.slice(at), options)
+      yield* this.#writeLog(writes.slice(at), options)
     })
   }
 
-  /** The archive's clock counts the node's running time, so that neither a clock step nor downtime expires a file. */
-  #now(): number {
-    return this.#clockOffset + Number(this.#options.clock.monotonicTimeNanosUnsafe() / 1_000_000n)
+  readonly #writeLog: Calls["write"] = (writes, options) => {
+    const writing = this.#options.source.write(writes, options)
+    return writing === Effect.void ? writing : Effect.tapError(writing, () => this.#afterFailedWrite())
   }
 
-  /** Archives the current snapshot, and the durable entries up to `index`. */
+  /** The node repeats a failed snapshot. The archive gives way from the second failure on. */
+  #afterSnapshot(lacksSpace: boolean): Effect.Effect<void> {
+    const isLasting = lacksSpace && this.#lastSnapshotLackedSpace
+    this.#lastSnapshotLackedSpace = lacksSpace
+    return isLasting ? Effect.asVoid(this.pruner.deleteOldest("node")) : Effect.void
+  }
+
+  /**
+   * A failed log write stops the node, so make room for its restart. A write of the archive's own shows whether space
+   * is lacking: the shortage may be over, and SQLite reports a quota as an I/O error.
+   */
+  #afterFailedWrite(): Effect.Effect<void> {
+    const { directory, disk } = this.#options
+    const path = join(directory, probeName)
+    return Effect.flatMap(disk.open(path, "empty"), (file) => writeAll(file, [Buffer.alloc(probeBytes)], 0)).pipe(
+      Effect.scoped,
+      Effect.ensuring(Effect.ignore(disk.remove(path))),
+      Effect.catch((error) => isFull(error) ? Effect.asVoid(this.pruner.deleteOldest("node")) : Effect.void)
+    )
+  }
+
+  /**
+   * Archives the current snapshot, and the durable entries up to `index`. After a system error, it tries once more. If
+   * space is still lacking, the oldest parts give way, until they amount to the bytes that the copy has tried to write.
+   */
   #extend(index: number): Effect.Effect<void> {
-    const { disk, retention, source } = this.#options
-    const copy = Effect.gen({ self: this }, function*() {
-      if (retention.window === 0 || index === this.#failedAt) return
+    return this.#copying.withPermit(Effect.gen({ self: this }, function*() {
+      if (this.#options.retention.window === 0 || index === this.#failedAt) return
+      const attempt = Effect.match(this.#addMissing(index), { onFailure: (error) => error, onSuccess: () => undefined })
+      let error = yield* attempt
+      if (error !== undefined && codeOf(error) !== undefined) error = yield* attempt
+      let deletedBytes = 0
+      while (error !== undefined && isFull(error) && deletedBytes <= this.#draftBytes) {
+        const deleted = yield* this.pruner.deleteOldest("copy")
+        if (deleted.length === 0) break
+        deletedBytes += RetentionPolicy.bytesOf(deleted)
+        error = yield* attempt
+      }
+      if (error === undefined) return
+      this.#failedAt = index
+      yield* Effect.logWarning(`point-in-time recovery may not reach back before entry ${index}: ${error.message}`)
+      yield* this.pruner.prune()
+    }))
+  }
+
+  #addMissing(index: number): Effect.Effect<void, StorageError> {
+    const { disk, source } = this.#options
+    return Effect.gen({ self: this }, function*() {
       const { log, snapshot } = source.recovered()
       const files: Array<Archived> = []
       for (const file of yield* list(this.#options)) {
@@ -145,16 +174,10 @@ export class Archive {
       if (boundary !== undefined && boundary.index < end) {
         yield* this.#addEntries(Log.beginAt(Log.truncateAfter(log, end), boundary))
       }
-      yield* this.prune()
+      yield* this.pruner.prune()
       // Do not copy again what the disk had no room for.
-      if (this.reach.last < end) this.#failedAt = index
+      if (this.pruner.reach.last < end) this.#failedAt = index
     })
-    return this.#copying.withPermit(Effect.catch(copy, (error) => {
-      this.#failedAt = index
-      const warning = `point-in-time recovery may not reach back before entry ${index}: ${error.message}`
-      // The free space does not reflect a quota.
-      return Effect.andThen(Effect.logWarning(warning), this.prune(isFull(error) ? Number.MAX_SAFE_INTEGER : 0))
-    }))
   }
 
   #addBase(snapshot: Log.Snapshot): Effect.Effect<void, StorageError> {
@@ -193,11 +216,12 @@ export class Archive {
     const { directory, disk } = this.#options
     const draft = join(directory, draftName)
     return Effect.gen({ self: this }, function*() {
+      this.#draftBytes = 0
       yield* Effect.provideService(makeDirectory(directory), Disk, disk)
       // A leftover draft may be a link to the current snapshot, so it must never be overwritten.
       if (yield* disk.exists(draft)) yield* disk.remove(draft)
       const file = yield* create(draft)
-      yield* disk.rename(draft, pathOf(this.#options, { ...file, addedAt: this.#now() }))
+      yield* disk.rename(draft, pathOf(this.#options, { ...file, addedAt: this.#clock.now() }))
       yield* disk.syncDirectory(directory)
     }).pipe(Effect.onError(() => Effect.ignore(disk.remove(draft))))
   }
@@ -214,10 +238,11 @@ export class Archive {
         if (offset >= nextCheck) {
           nextCheck = offset + syncBytes
           if (offset > 0) yield* file.syncData
-          yield* this.prune()
-          const lacksRoom = this.bytes === 0 && (yield* this.#options.spareBytes) < 0
-          if (lacksRoom) return yield* failed("write", file.path, diskFull())
+          yield* this.pruner.prune()
+          const lacksRoom = this.pruner.bytes === 0 && (yield* this.#options.space).spare < 0
+          if (lacksRoom) return yield* failed("write", file.path, new Error(reservedSpace))
         }
+        this.#draftBytes = offset + chunk.length
         yield* write(chunk, offset)
         return offset + chunk.length
       }))

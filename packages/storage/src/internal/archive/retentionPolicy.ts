@@ -31,6 +31,10 @@ const isStart = (file: Archived): boolean => isBase(file) || file.index === 0
 const isContinued = (file: Archived, files: Files): boolean =>
   files.some(({ index, last }) => index < file.index && last >= file.index)
 
+/** The files that a replay from `start` needs, and all later ones. */
+const since = (start: Archived, files: Files): Files =>
+  files.filter((file) => file === start || file.last > start.index)
+
 /** The base whose neighbours are closest in time. Deleting it lengthens a replay, but does not shorten the reach. */
 const redundantBase = (files: Files, barrier = 0): Archived | undefined => {
   const bases = files.filter(isBase)
@@ -49,7 +53,7 @@ export const select = (all: Files, limits: Limits, from = 0): Files => {
   const { current, maxBytes, now, room, window } = limits
   const [oldest, next] = all.filter((file) => isStart(file) && file.index >= from)
   if (oldest === undefined || window === 0) return []
-  const files = all.filter((file) => file === oldest || file.last > oldest.index)
+  const files = since(oldest, all)
   const bases = files.filter(isBase)
   const usual = Math.max(defaultBudget.bytes, ...bases.map(({ bytes }) => defaultBudget.copies * bytes))
   const budget = Math.min(room, maxBytes ?? usual)
@@ -65,6 +69,16 @@ export const select = (all: Files, limits: Limits, from = 0): Files => {
   if (redundant !== undefined) return select(files.filter((file) => file !== redundant), limits, from)
   return bytesOf(files) > room || (mayAdvance && (isOverBudget || files.length > maxFiles)) ? advance() : files
 }
+
+/** The files without their oldest part, which ends at the next start that needs fewer files. */
+export const withoutOldest = (files: Files): Files => {
+  const next = files.find((file) => isStart(file) && since(file, files).length < files.length)
+  return next === undefined ? [] : since(next, files)
+}
+
+/** Whether a replay can start before `index`. */
+export const reachesBefore = (files: Files, index: number): boolean =>
+  files.some((file) => isStart(file) && file.index < index)
 
 /** The oldest state from which the files lead to the last archived entry without a gap. */
 export const reachOf = (files: Files): { readonly start: RetainedSnapshot | undefined; readonly last: number } => {

@@ -11,6 +11,7 @@ import { type StorageError } from "effect-raft/Storage"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as fs from "node:fs"
+import * as FreeSpace from "../../shared/FreeSpace.ts"
 import { failed } from "./file.ts"
 
 /** The interval between checks, in milliseconds. */
@@ -51,13 +52,22 @@ export const FreeBytes = Context.Reference<(path: string) => Effect.Effect<numbe
   defaultValue: () => (path) =>
     Effect.callback((resume) =>
       fs.statfs(path, (error, stats) => {
-        resume(Effect.succeed(error === null ? stats.bavail * stats.bsize : Number.POSITIVE_INFINITY))
+        resume(Effect.succeed(error === null ? FreeSpace.bytesOf(stats) : Number.POSITIVE_INFINITY))
       })
     )
 })
 
-/** The free bytes that dispensable files may use. They stay one `reserve` away from the warning. */
-export const spareOf = (free: number, size: number): number => free - size - 2 * reserve
+export interface Space {
+  /** The free bytes that dispensable files may use. They stay one `reserve` away from the warning. */
+  readonly spare: number
+  /** Whether the next WAL segment may not fit. */
+  readonly isExhausted: boolean
+}
+
+export const spaceOf = (free: number, size: number): Space => ({
+  spare: free - size - 2 * reserve,
+  isExhausted: free < reserve
+})
 
 const inMebibytes = (bytes: number): string => `${Math.floor(bytes / 1024 / 1024)} MiB`
 

@@ -4,6 +4,7 @@ import * as fs from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import * as DiskMonitor from "../../../src/internal/disk/diskMonitor.ts"
+import { patched } from "../../PatchedSystem.ts"
 
 describe("the disk monitor", () => {
   it.effect("survives an error in its first check, and still detects a later replacement", () =>
@@ -29,5 +30,14 @@ describe("the disk monitor", () => {
       const error = yield* Effect.flip(Effect.provideService(monitor, Clock.Clock, withoutDelays))
       assert.strictEqual(checks, 7)
       assert.include(error.message, "replaced by another file")
+    }))
+
+  it.effect.each([
+    { system: "virtiofs", stats: { bavail: 10, bsize: 1024 * 1024, frsize: 4096 } },
+    { system: "a runtime without frsize", stats: { bavail: 10, bsize: 4096 } }
+  ])("counts free blocks in their own unit on $system", ({ stats }) =>
+    Effect.gen(function*() {
+      yield* patched(() => ({ statfs: (_: string, done: (error: null, stats: object) => void) => done(null, stats) }))
+      assert.strictEqual(yield* (yield* DiskMonitor.FreeBytes)("data"), 40_960)
     }))
 })
