@@ -175,6 +175,16 @@ describe("the deployment files", () => {
       assert.notInclude(yield* exec(empty, "members"), old)
     }).pipe(Effect.scoped))
 
+  it("the Kubernetes pods outlive a DNS cache, fit on two workers, and have room for the archive", () => {
+    const numberAt = (pattern: RegExp) => Number(pattern.exec(pods)?.[1])
+    const pause = numberAt(/preStop: .*\[sleep, "(\d+)"\]/)
+    assert.isAtLeast(pause, 30)
+    assert.isAtLeast(numberAt(/terminationGracePeriodSeconds: (\d+)/), pause + 10)
+    assert.include(pods, "nodeTaintsPolicy: Honor")
+    // The archive's default budget is at least 2 GiB.
+    assert.isAbove(numberAt(/storage: (\d+)Gi/), 3)
+  })
+
   it("systemd accepts the unit", ({ skip }) => {
     const reason = missing("systemd-analyze", "--version")
     if (reason !== undefined) return skip(reason)

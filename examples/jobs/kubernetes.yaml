@@ -1,5 +1,5 @@
-# Three nodes on Kubernetes. Push the Dockerfile's image to a registry that the cluster can pull from, and set `image`
-# below. Then:
+# Three nodes on Kubernetes 1.26 or later. Push the Dockerfile's image to a registry that the cluster can pull from,
+# and set `image` below. Then:
 #
 #     kubectl create secret generic jobs --from-literal=RAFT_TCP_secret="$(openssl rand -base64 32)"
 #     kubectl apply -f kubernetes.yaml
@@ -8,8 +8,15 @@
 # If no node becomes ready, fix and apply the file, then run `kubectl delete pod -l app=jobs`. A rolling update would
 # stall, because it waits for each pod to be ready, and readiness needs a quorum.
 #
-# A node's ID is its pod's name plus a suffix that is created with the volume. A pod that loses its volume logs its new
-# ID, and waits until you replace the old member from another pod:
+# Start an update only while every pod is ready. A rollout restarts the pods from the last to the first, and waits only
+# for those that it has already updated, unless the MaxUnavailableStatefulSet feature gate is on. If jobs-0 is down, it
+# still restarts jobs-2 and then jobs-1, and the cluster has no quorum during each restart:
+#
+#     kubectl wait --for=condition=Ready pod -l app=jobs && kubectl apply -f kubernetes.yaml
+#
+# A node's ID is its pod's name plus a suffix that is created with the volume. A pod refuses another pod's volume, or a
+# clone of it, so keep the StatefulSet's name. A pod that loses its volume logs its new ID, and waits until you replace
+# the old member from another pod:
 #
 #     kubectl logs jobs-2
 #     kubectl exec jobs-0 -- npx effect-raft replace jobs-2-OLD jobs-2-NEW jobs-2.jobs:7101
@@ -18,9 +25,9 @@
 #
 #     kubectl exec jobs-0 -- npx effect-raft add jobs-3-NEW jobs-3.jobs:7101      # and then jobs-4
 #
-# Before scaling back to three, `remove` both.
+# Before scaling back to three, `remove` both. Afterwards delete their volume claims, which Kubernetes keeps.
 
-# A headless Service, so that nodes resolve each other by pod name, even before they are ready.
+# A headless Service, so that nodes resolve each other by pod name, even while they are not ready or are terminating.
 apiVersion: v1
 kind: Service
 metadata: { name: jobs }
@@ -38,19 +45,25 @@ metadata: { name: jobs }
 spec:
   serviceName: jobs
   replicas: 3
-  # Pods start in parallel, because readiness needs a quorum. Rolling upgrades still go one at a time.
+  # Pods start in parallel, because readiness needs a quorum.
   podManagementPolicy: Parallel
-  # A restarted pod has a new address, and DNS may cache the old one for this long.
-  minReadySeconds: 30
   selector: { matchLabels: { app: jobs } }
   template:
     metadata: { labels: { app: jobs } }
     spec:
       # The image's user. `fsGroup` makes the volume writable for it.
       securityContext: { runAsNonRoot: true, runAsUser: 1000, fsGroup: 1000, seccompProfile: { type: RuntimeDefault } }
-      # Spreads the nodes across machines, if there are enough.
+      # Covers the `preStop` hook and the node's shutdown.
+      terminationGracePeriodSeconds: 60
+      # Spreads the pods over the machines that they can run on. `Honor` excludes tainted machines, such as the control
+      # plane, which would leave the third pod pending beside two workers. With fewer than three machines, also during a
+      # drain, two pods share a machine, and the cluster has no quorum while that machine is down.
       topologySpreadConstraints:
-        - { maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: DoNotSchedule, labelSelector: { matchLabels: { app: jobs } } }
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: DoNotSchedule
+          nodeTaintsPolicy: Honor
+          labelSelector: { matchLabels: { app: jobs } }
       containers:
         - name: node
           image: jobs:1
@@ -60,14 +73,17 @@ spec:
             - { name: RAFT_id, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: RAFT_peers, value: "jobs-0=jobs-0.jobs:7101,jobs-1=jobs-1.jobs:7101,jobs-2=jobs-2.jobs:7101" }
           readinessProbe: { httpGet: { path: /ready, port: 8080 }, timeoutSeconds: 5 }
-          # Keeps serving until the pod has been removed from the Service endpoints.
-          lifecycle: { preStop: { exec: { command: [sleep, "3"] } } }
+          # Keeps the node running until the pod has left the HTTP Service, and until DNS caches have the new address of
+          # the pod that restarted before it. `minReadySeconds` would not do that: a drain ignores it, and so does a
+          # rollout of parallel pods in older versions.
+          lifecycle: { preStop: { exec: { command: [sleep, "30"] } } }
           volumeMounts: [{ name: data, mountPath: /data }]
   volumeClaimTemplates:
     - metadata: { name: data }
-      spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 1Gi } } }
+      # With SQL, allow 3 GiB plus 12 times the database. On a smaller volume, point-in-time recovery reaches less far.
+      spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 10Gi } } }
 ---
-# Draining a machine evicts at most one node at a time.
+# Draining a machine evicts at most one pod at a time. A rollout ignores this budget.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata: { name: jobs }
