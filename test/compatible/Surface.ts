@@ -18,9 +18,13 @@ interface Assertion {
   readonly missing: string
 }
 
+/** The types in constraints that no module exports. */
+const globalTypes = new Set(["ReadonlyArray", "Record"])
+
 const assertionsOf = (module: string, { isType, isValue, name, parameters }: Exported): ReadonlyArray<Assertion> => {
   const namespace = name.slice(0, name.lastIndexOf(".") + 1)
-  const qualify = (type: string) => parameters.some(({ name }) => name === type) ? type : `Old.${namespace}${type}`
+  const qualify = (type: string) =>
+    globalTypes.has(type) || parameters.some(({ name }) => name === type) ? type : `Old.${namespace}${type}`
   const declared = parameters.map(({ constraint, name }) => {
     if (constraint === undefined) return name
     return `${name} extends ${constraint.replace(/\b[A-Z]\w+/g, qualify)}`

@@ -8,6 +8,7 @@ import { execFile } from "node:child_process"
 import { cpSync, globSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { basename, join } from "node:path"
 import { promisify } from "node:util"
+import { linkStableDrizzle } from "../../scripts/packages.ts"
 import { bundlePrograms } from "../bundle.ts"
 import { isServer, runServer } from "../guide/servers.ts"
 import { environment, isSuite, withFreePorts, withoutRaces } from "../guide/snippets.ts"
@@ -57,6 +58,11 @@ for (const release of releases) {
   for (const folder of ["examples", "guide"]) {
     cpSync(join(unpack(release), folder), join(work, release, folder), { recursive: true })
   }
+}
+
+// `DrizzlePromise` and the guides since 0.6.0 use stable Drizzle. The guide of 0.5.0 uses the project's prerelease.
+for (const folder of ["node_modules/@effect-raft/sql", ...releases.slice(releases.indexOf("8246e2f"))]) {
+  linkStableDrizzle(join(work, folder))
 }
 
 /** The snippets that are not in the current guide, deduplicated. */

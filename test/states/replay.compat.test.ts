@@ -1,21 +1,24 @@
 /**
- * Applies generated logs to this version and to 0.5.0 in lockstep. The state rule is closed, so both must reach the
- * same verdicts, hashes and states. If this test fails, revert the change to the rule: a replay would drop or add
- * writes.
+ * Applies generated logs in lockstep to this version and to a release: 0.5.0 or the latest. The state rule is closed,
+ * so both must reach the same verdicts, hashes and states. If this test fails, revert the change to the rule: a replay
+ * would drop or add writes.
  */
 import { assert, it } from "@effect/vitest"
 import { Effect, Equal, Logger } from "effect"
 import { join } from "node:path"
 import { pathToFileURL } from "node:url"
 import * as Seeds from "../../packages/raft/test/Seeds.ts"
-import { copyPrograms } from "../released/Release.ts"
+import { copyPrograms, latest, versions } from "../released/Release.ts"
 import { pick, type Random, randomOf } from "./Generated.ts"
 import * as Current from "./Member.ts"
 
 const files = ["Classes.ts", "Generated.ts", "Member.ts"].map((name) => join(import.meta.dirname, name))
-const Released: typeof Current = await import(
-  /* @vite-ignore */ pathToFileURL(join(copyPrograms("159a3f6", files), "Member.ts")).href
-)
+const load = (release: string): Promise<typeof Current> =>
+  import(/* @vite-ignore */ pathToFileURL(join(copyPrograms(release, files), "Member.ts")).href)
+
+/** Release 0.5.0, the only one here whose states may differ from this version's. */
+const Older = await load("159a3f6")
+const Latest = await load(latest)
 
 type Members = readonly [released: Current.Member, current: Current.Member]
 
@@ -63,11 +66,11 @@ const keepsChanging = Effect.fnUntraced(function*({ restart, snapshot, view }: C
 /** Whether 0.5.0 has no single state to compare with, because it depends on the number of round trips. */
 const isUnstable = Effect.fnUntraced(function*(released: Current.Member, options: Current.Options) {
   const isOmitted = options.isSecond && (yield* released.snapshot)?.includes("test/Any") === false
-  return yield* keepsChanging(isOmitted ? yield* Released.start({ ...options, isSecond: false }) : released)
+  return yield* keepsChanging(isOmitted ? yield* Older.start({ ...options, isSecond: false }) : released)
 })
 
 /** Applies one log, and returns its events. */
-const replay = Effect.fnUntraced(function*(seed: number, round: number) {
+const replay = Effect.fnUntraced(function*(Released: typeof Current, seed: number, round: number) {
   const random = randomOf(seed * 100_003 + round)
   const origin = pick<Current.Options["origin"]>(random, ["command", "command", "initial state", "migration"])
   const options = { seed: random(2 ** 30), round, origin, isSecond: random(2) === 0 }
@@ -107,6 +110,7 @@ const replay = Effect.fnUntraced(function*(seed: number, round: number) {
     }
     const [expected, found] = [yield* released.view, yield* current.view]
     if (Equal.equals(found, expected)) continue
+    if (Released !== Older) assert.deepStrictEqual(found, expected, where())
     // Only a value that the full rule has not accepted may differ.
     const startsRule = index === 0 || isNormalized(agreed) !== wasNormalized
     const isRollout = isNormalized(agreed) && requestedBy(released).some((name) => !agreed.includes(name))
@@ -122,7 +126,17 @@ it.effect.each(Seeds.several(1, 5))(
   (seed) =>
     Effect.gen(function*() {
       const events: Array<string> = []
-      for (let round = 0; round < 360; round++) events.push(...yield* replay(seed, round))
+      for (let round = 0; round < 360; round++) events.push(...yield* replay(Older, seed, round))
       assert.includeMembers(events, ["kept", "failed", "swapped", "ahead"])
+    }).pipe(Effect.provide(Logger.layer([])))
+)
+
+it.effect.each(Seeds.several(1, 5))(
+  `generated logs give the same verdicts, hashes and states as in ${versions[latest]}, without exception, seed %i`,
+  (seed) =>
+    Effect.gen(function*() {
+      const events: Array<string> = []
+      for (let round = 0; round < Seeds.amount(120, 360); round++) events.push(...yield* replay(Latest, seed, round))
+      assert.includeMembers(events, ["kept", "failed", "swapped"])
     }).pipe(Effect.provide(Logger.layer([])))
 )

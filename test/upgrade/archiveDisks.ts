@@ -2,18 +2,23 @@
 import { execFileSync } from "node:child_process"
 import { existsSync, mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
-import { join } from "node:path"
+import { basename, join } from "node:path"
 import { copyPrograms, pack, unpack } from "../released/Release.ts"
 
+/** Each writer with the files that it imports or runs, and a package that older versions may lack. */
+const writers = [
+  { needs: "storage", writer: "DiskWriter.ts", files: ["Notes.ts"] },
+  { needs: "stores", writer: "WorkWriter.ts", files: ["StoredWork.ts"] },
+  { needs: "node", writer: "raftNode/NodeWriter.ts", files: ["raftNode/StoredApp.ts", "raftNode/StoredMain.ts"] }
+]
+
 const [release = ""] = process.argv.slice(2)
-const sources = ["Notes.ts", "DiskWriter.ts", "StoredWork.ts", "WorkWriter.ts"]
-const programs = copyPrograms(release, sources.map((name) => join(import.meta.dirname, name)))
 const target = mkdtempSync(join(tmpdir(), "disks-"))
 
-// The first versions had no stores.
-const hasStores = existsSync(join(unpack(release), "node_modules/@effect-raft/stores"))
-for (const writer of ["DiskWriter.ts", ...hasStores ? ["WorkWriter.ts"] : []]) {
-  execFileSync(process.execPath, [join(programs, writer), target], { stdio: "inherit" })
+for (const { files, needs, writer } of writers) {
+  if (!existsSync(join(unpack(release), "node_modules/@effect-raft", needs))) continue
+  const programs = copyPrograms(release, [writer, ...files].map((name) => join(import.meta.dirname, name)))
+  execFileSync(process.execPath, [join(programs, basename(writer)), target], { stdio: "inherit" })
 }
 pack(`${release}-disks`, target)
 rmSync(target, { recursive: true })

@@ -2,6 +2,7 @@
 import { Backup, Inspection, Restoration } from "@effect-raft/storage"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { Raft } from "effect-raft"
 import { cpSync, mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
@@ -66,7 +67,8 @@ for (const release of withClients) {
       Effect.gen(function*() {
         const path = yield* directory
         cpSync(join(unpack(`${release}-disks`), kind), path, { recursive: true })
-        const repeat = Effect.forEach([1, 2, 3], (number) => putNumbered(number, "second"))
+        // A node that checks its replay rejects commands until it is ready, and `putNumbered` does not retry.
+        const repeat = Effect.andThen(Raft.ready, Effect.forEach([1, 2, 3], (number) => putNumbered(number, "second")))
         const all = Effect.andThen(repeat, Effect.flatMap(Notes, (service) => service.All()))
         const found = yield* Effect.provide(all, node(kind, path, "notes"))
         const [one, two, three] = [1, 2, 3].map((number) => found[`numbered ${number}`])

@@ -1,0 +1,27 @@
+/** Runs one task of `StoredApp.ts` in the working directory, and prints its result: `StoredMain.ts TASK [PRICE]`. */
+import { Effect, Logger, type Scope } from "effect"
+import * as App from "./StoredApp.ts"
+
+const [task = "", price = "100"] = process.argv.slice(2)
+const onSoleNode = Effect.provide(App.soleNode("data", Number(price)))
+
+// The data is written in the past, so that its delays and occurrences are due on any machine that resumes it.
+if (task.startsWith("write")) {
+  const now = Date.now
+  const offset = now() - Date.UTC(2025, 0, 1)
+  Date.now = () => now() - offset
+}
+
+const tasks = {
+  write: onSoleNode(Effect.scoped(App.write)),
+  writeAndDie: onSoleNode(Effect.andThen(App.write, Effect.sync(() => process.kill(process.pid, "SIGKILL")))),
+  resume: onSoleNode(Effect.scoped(App.resume)),
+  charge: onSoleNode(App.charge),
+  visitPods: App.visitPods
+}
+
+export type Task = keyof typeof tasks
+
+const byName: Readonly<Record<string, Effect.Effect<unknown, unknown, Scope.Scope>>> = tasks
+const program = Effect.scoped(byName[task] ?? Effect.die(`${task} is not a task`))
+console.log(JSON.stringify(await Effect.runPromise(Effect.provideService(program, Logger.LogToStderr, true))))

@@ -1,0 +1,107 @@
+/** Tests that this version opens the data that released versions wrote through `RaftNode`, and that they reopen it. */
+import * as PointInTime from "@effect-raft/sql/PointInTime"
+import * as RetainedLog from "@effect-raft/storage/RetainedLog"
+import { assert, describe, it } from "@effect/vitest"
+import { Effect, Stream } from "effect"
+import { execFile } from "node:child_process"
+import { cpSync, readdirSync, readFileSync } from "node:fs"
+import { join } from "node:path"
+import { DatabaseSync } from "node:sqlite"
+import { promisify } from "node:util"
+import { temporaryDirectory } from "../../../packages/sql/test/temporaryDirectory.ts"
+import { copyPrograms, releases, unpack } from "../../released/Release.ts"
+import { pods, type Resumed, type Visited } from "./StoredApp.ts"
+import type { Task } from "./StoredMain.ts"
+
+const current = join(import.meta.dirname, "StoredMain.ts")
+
+const run = <A>(program: string, cwd: string, task: Task, price = 100) =>
+  Effect.promise(async (signal): Promise<A> => {
+    const options = { cwd, signal, timeout: 120_000 }
+    return JSON.parse((await promisify(execFile)(process.execPath, [program, task, String(price)], options)).stdout)
+  })
+
+/** Recovers the database as it was before the archived `DELETE`, and returns its users. */
+const usersBeforeMistake = Effect.fnUntraced(function*(folder: string) {
+  const log = yield* RetainedLog.open(join(folder, "data/raft"))
+  assert.deepStrictEqual([log.unreadable, log.earlier, log.corruption], [[], [], undefined])
+  const writes = yield* Stream.runCollect(PointInTime.writes(log))
+  const { index } = writes.find(({ statements }) => statements.some(({ sql }) => sql === "DELETE FROM users"))!
+  const file = join(yield* temporaryDirectory, "recovered.db")
+  const { base, warnings } = yield* PointInTime.recover(log, { file, before: { index } })
+  assert.deepStrictEqual(warnings, [])
+  // The replay has read an archived snapshot and archived entries.
+  const archived = readdirSync(join(folder, "data/raft/archive")).filter((name) => name.startsWith(`${base}-`))
+  assert.sameMembers(archived.map((name) => name.split(".")[1]), ["base", "entries"])
+  using db = new DatabaseSync(file)
+  return db.prepare("SELECT name FROM users").all().map(({ name }) => name)
+}, Effect.scoped)
+
+/** Asserts that the cron job has continued after its last run, and has neither skipped nor repeated an occurrence. */
+const assertContinues = ({ isFinished, last, pastRuns, runs }: Resumed["cron"]) => {
+  assert.isAtLeast(pastRuns.length, 2)
+  assert.deepStrictEqual([last, isFinished], [pastRuns.at(-1), true])
+  assert.isAbove(runs.length, pastRuns.length)
+  assert.deepStrictEqual(runs, runs.map((_, at) => pastRuns[0]! + 1000 * at))
+}
+
+describe.each(releases.slice(releases.indexOf("8246e2f")))("data that %s wrote through RaftNode", (release) => {
+  const old = join(copyPrograms(release, [current, join(import.meta.dirname, "StoredApp.ts")]), "StoredMain.ts")
+  const copyOf = (name: "stopped" | "killed" | "pods") =>
+    Effect.tap(
+      temporaryDirectory,
+      (folder) => Effect.sync(() => cpSync(join(unpack(`${release}-disks`), name), folder, { recursive: true }))
+    )
+
+  it.live.each(["stopped", "killed"] as const)(
+    "a node that was %s keeps its state, jobs, cron job and archive, and can roll back",
+    (name) =>
+      Effect.gen(function*() {
+        const folder = yield* copyOf(name)
+        assert.deepStrictEqual(yield* usersBeforeMistake(folder), ["Ada", "Grace"])
+
+        const { cron, ...found } = yield* run<Resumed>(current, folder, "resume")
+        assert.deepStrictEqual(found, {
+          total: 400,
+          users: ["Edsger", "Barbara"],
+          jobs: [
+            ["completed", "completed", 1, null],
+            ["failed", "failed", 1, 1],
+            ...["delayed", "waiting 1", "waiting 2", "due"].map((id) => [id, "pending", 0, null])
+          ],
+          sqlQueue: ["waiting 1", "waiting 2", "due", "new"],
+          // Its delays count cluster time, which stands still while the node is down.
+          storesQueue: ["waiting 1", "waiting 2", "new"]
+        })
+        assertContinues(cron)
+        // This version has added to the archive.
+        assert.deepStrictEqual(yield* usersBeforeMistake(folder), ["Ada", "Grace"])
+
+        const back = yield* run<Resumed>(old, folder, "resume")
+        assert.deepStrictEqual(
+          [back.total, back.users, back.sqlQueue, back.storesQueue, back.cron.pastRuns],
+          [500, found.users, ["new"], ["new"], cron.runs]
+        )
+        assertContinues(back.cron)
+      }).pipe(Effect.scoped)
+  )
+
+  it.live("a sole node's checkpoint keeps the total when an upgrade or a rollback edits the handler", () =>
+    Effect.gen(function*() {
+      const folder = yield* copyOf("stopped")
+      // The log has one of the three charges of 100, so a replay would reach 320 before the new charge.
+      assert.strictEqual(yield* run(current, folder, "charge", 120), 420)
+      assert.strictEqual(yield* run(old, folder, "charge", 5), 425)
+      assert.strictEqual(yield* run(current, folder, "charge", 1), 426)
+    }).pipe(Effect.scoped))
+
+  it.live("volumes that were created with RAFT_PEERS keep their IDs and their cluster, and can roll back", () =>
+    Effect.gen(function*() {
+      const folder = yield* copyOf("pods")
+      const created: Visited = JSON.parse(readFileSync(join(folder, "visited.json"), "utf8"))
+      assert.deepStrictEqual(created.map(({ id }) => id.replace(/-[0-9a-f]{8}$/, "")), [...pods])
+      const after = (more: number) => created.map((node) => ({ ...node, total: node.total + more }))
+      assert.deepStrictEqual(yield* run(current, folder, "visitPods"), after(300))
+      assert.deepStrictEqual(yield* run(old, folder, "visitPods"), after(600))
+    }).pipe(Effect.scoped))
+})
