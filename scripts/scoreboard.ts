@@ -230,7 +230,7 @@ const aboutRoutine = (runs: Figures["routine"]): ReadonlyArray<string> =>
     "Three processes with default settings serve Kysely, a typed service, locks and jobs, with 2 ms round trips. A "
     + "balancer probes readiness with a 1 s timeout, drains a member before it stops, and retries nothing. At most 32 requests are in "
     + "flight. After each event, every member is checked for lost and doubled writes. Jobs are checked at the end, and their handlers are idempotent.",
-    "The cluster starts on 0.5.0, so `before` and part of `upgrade` measure that release. `node` upgrades Node 24 to 26. "
+    "`before` and part of `upgrade` measure the last release before the named commit. `node` upgrades Node 24 to 26. "
     + "Memory is the highest PSS of one member's processes, sampled twice per second, with "
     + "`--max-old-space-size=256 --max-semi-space-size=4` in place of a container's limit.",
     ...Object.entries(runs).flatMap(([megabytes, run]) => [

@@ -6,7 +6,7 @@ import { join } from "node:path"
 import { manifestOf } from "../../scripts/packages.ts"
 import { installCurrent } from "../compatible/CurrentPackages.ts"
 import { programOf, sources } from "../programs.ts"
-import { results, unpack } from "../released/Release.ts"
+import { latest, results, unpack } from "../released/Release.ts"
 
 export interface Library {
   readonly app: string
@@ -26,10 +26,16 @@ const installed = Effect.fnUntraced(function*(install: (project: string) => void
   return { app, cli: join(cli, "dist/main.js") }
 })
 
-/** Release 0.5.0. */
-export const released = installed((project) =>
-  cpSync(join(unpack("159a3f6"), "node_modules"), join(project, "node_modules"), { recursive: true })
-)
+const ofRelease = (release: string) =>
+  installed((project) =>
+    cpSync(join(unpack(release), "node_modules"), join(project, "node_modules"), { recursive: true })
+  )
+
+/** The latest release. */
+export const released = ofRelease(latest)
+
+/** Release 0.5.0, whose data is at feature level 1. */
+export const beforeLevel2 = ofRelease("159a3f6")
 
 /** This checkout, built and installed as users have it. */
 export const built = installed(installCurrent)

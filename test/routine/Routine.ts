@@ -15,16 +15,17 @@ export interface Options extends Cluster.Options, Load.Options {
 }
 
 /**
- * Returns a ready cluster and its events. Without `upgrade`, the cluster starts on this checkout. Without `finalize`
- * too, it starts at the newest feature level.
+ * Returns a ready cluster and its events. With `upgrade`, the cluster starts on the latest release instead of this
+ * checkout. With `finalize`, 0.5.0 creates its data, so it starts below the newest feature level.
  */
 export const prepare = Effect.fnUntraced(function*(options: Options) {
   const { events, library, logs, seed } = options
   rmSync(logs, { recursive: true, force: true })
   mkdirSync(logs, { recursive: true })
   const node = events.includes("node") ? Binaries.node(Binaries.nodeVersions.newest) : process.execPath
-  const importer = events.includes("upgrade") || events.includes("finalize") ? yield* Library.released : library
-  const cluster = yield* Cluster.make(options, importer, events.includes("upgrade") ? importer : library)
+  const initial = events.includes("upgrade") ? yield* Library.released : library
+  const importer = events.includes("finalize") ? yield* Library.beforeLevel2 : initial
+  const cluster = yield* Cluster.make(options, importer, initial)
   yield* Effect.timeout(Effect.raceFirst(cluster.ready, cluster.crashed), options.limitMillis)
   const operations = Events.on(cluster, library, node)
   const order = yield* Random.withSeed(Events.shuffle(events), seed)

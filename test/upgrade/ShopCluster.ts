@@ -1,0 +1,110 @@
+/** Three members and two remote clients that run `ShopLoad.ts` as processes, on a release or on this version. */
+import { assert } from "@effect/vitest"
+import { Effect, Schedule } from "effect"
+import { execFile, spawn } from "node:child_process"
+import { once } from "node:events"
+import { mkdirSync } from "node:fs"
+import { join } from "node:path"
+import { createInterface } from "node:readline"
+import { temporaryDirectory } from "../../packages/sql/test/temporaryDirectory.ts"
+import { bundlePrograms } from "../bundle.ts"
+import { freePorts } from "../freePorts.ts"
+import { programOf } from "../programs.ts"
+import { copyPrograms, results } from "../released/Release.ts"
+import type { Settings } from "./ShopLoad.ts"
+
+export const start = Effect.fnUntraced(function*(program: string, settings: Settings) {
+  mkdirSync(settings.directory, { recursive: true })
+  const child = spawn(process.execPath, [program, JSON.stringify(settings)])
+  const closed = once(child, "close")
+  const stop = (signal: NodeJS.Signals) => Effect.promise(() => (child.kill(signal), closed))
+  yield* Effect.addFinalizer(() => stop("SIGKILL"))
+  const seen = { log: "", acknowledged: new Array<string>(), failed: new Array<string>() }
+  child.stderr.on("data", (chunk) => seen.log += chunk)
+  const lines = createInterface({ input: child.stdout })
+  lines.on("line", (line) => lines.emit(JSON.parse(line)[0], JSON.parse(line)[1]))
+  for (const event of ["acknowledged", "failed"] as const) lines.on(event, (key) => seen[event].push(key))
+  const until = (isMet: () => boolean) =>
+    Effect.sync(() => assert.isNull(child.exitCode, seen.log)).pipe(
+      Effect.repeat({ until: isMet, schedule: Schedule.spaced(50) }),
+      Effect.timeoutOrElse({ duration: 90_000, orElse: () => Effect.die(`${settings.id} is stalled:\n${seen.log}`) })
+    )
+  /** Waits for one more write of each kind. A program has at most five kinds. */
+  const writes = Effect.suspend(() => {
+    const wanted = seen.acknowledged.length + 5
+    return until(() => seen.acknowledged.length >= wanted)
+  })
+  const keys = Effect.promise(async (): Promise<Array<string>> => {
+    child.stdin.write("\n")
+    return (await once(lines, "keys"))[0]
+  })
+  return { settings, seen, stop, until, writes, keys, exitCode: Effect.promise(async () => (await closed)[0]) }
+})
+
+const run = (...args: ReadonlyArray<string>) =>
+  Effect.callback<{ code: unknown; out: string; text: string }>((resume) => {
+    execFile(
+      process.execPath,
+      args,
+      (error, out, err) => resume(Effect.succeed({ code: error?.code ?? 0, out, text: out + err }))
+    )
+  })
+
+interface Programs {
+  readonly old: string
+  readonly current: string
+}
+
+/** Bundles a program with the packages of a release, and with those of this version. */
+export const programsOf = async (release: string, name: "Shop" | "ShopOnRaftNode"): Promise<Programs> => {
+  const files = [`${name}.ts`, "ShopLoad.ts"].map((file) => join(import.meta.dirname, file))
+  const bundle = async (version: string, sources: string) => {
+    const folder = join(results, "upgrade", name, version)
+    await bundlePrograms({ main: join(sources, `${name}.ts`) }, folder)
+    return join(folder, "main.mjs")
+  }
+  return {
+    old: await bundle(release, copyPrograms(release, files)),
+    current: await bundle("current", import.meta.dirname)
+  }
+}
+
+/** Starts the members on the old version, and a client on each version. */
+export const make = Effect.fnUntraced(function*(
+  { current, old }: Programs,
+  options: Pick<Settings, "usesPeers" | "hasCron"> = {}
+) {
+  const root = yield* temporaryDirectory
+  const members = (yield* freePorts(3)).map((port, at) => ({ id: `n${at + 1}`, address: `127.0.0.1:${port}` }))
+  const started: Array<Effect.Success<ReturnType<typeof start>>> = []
+  const launch = (program: string, id: string) =>
+    Effect.tap(
+      start(program, { ...options, id, members, directory: join(root, id), storage: id === "n3" ? "sqlite" : "files" }),
+      (each) => Effect.sync(() => started.push(each))
+    )
+  const nodes = yield* Effect.forEach(members, ({ id }) => launch(old, id))
+  const clients = [yield* launch(old, "old-client"), yield* launch(current, "new-client")]
+  const writes = Effect.suspend(() => Effect.all([...nodes, ...clients].map((each) => each.writes), { concurrency: 5 }))
+  /** Restarts members one at a time. The second member is killed, and the others shut down gracefully. */
+  const deploy = Effect.fnUntraced(function*(program: string, positions = [0, 1, 2]) {
+    for (const at of positions) {
+      yield* nodes[at]!.stop(at === 1 ? "SIGKILL" : "SIGTERM")
+      nodes[at] = yield* launch(program, members[at]!.id)
+      yield* writes
+    }
+  })
+  /** Checks that each member has every acknowledged write exactly once. */
+  const verify = Effect.forEach([0, 1, 2], (at) =>
+    Effect.gen(function*() {
+      const acknowledged = started.flatMap(({ seen }) => seen.acknowledged)
+      const keys = yield* nodes[at]!.keys
+      const stored = new Set(keys)
+      assert.deepStrictEqual(acknowledged.filter((key) => !stored.has(key)), [])
+      assert.strictEqual(keys.length, stored.size)
+    }))
+  /** The failed writes of the running processes. */
+  const failures = () => [...nodes, ...clients].flatMap(({ seen }) => seen.failed)
+  const cli = (...args: ReadonlyArray<string>) => run(programOf("effect-raft"), ...args, "--nodes", members[0]!.address)
+  yield* writes
+  return { root, nodes, launch, writes, deploy, verify, failures, cli }
+})

@@ -1,0 +1,61 @@
+/** Runs `ShopLoad.ts` with jobs on `RaftNode`, or as its remote client. It runs on 0.6.0 and later. */
+import { RaftNode } from "@effect-raft/node"
+import * as Sql from "@effect-raft/sql"
+import * as SqlQueue from "@effect-raft/sql/SqlQueue"
+import { ConfigProvider, Cron, DateTime, Effect, Layer, Schedule, Schema } from "effect"
+import { RaftConfig, ReplicatedCron } from "effect-raft"
+import { PersistedQueue } from "effect/persistence"
+import { SqlClient } from "effect/sql"
+import { address, clientOf, config, Orders, retried, runMain, settings, writeForever } from "./ShopLoad.ts"
+
+const { directory, hasCron, id, members, usesPeers } = settings
+
+/** A job or a cron run is repeated if its process is killed. */
+const insertOnce = (key: string) =>
+  SqlClient.SqlClient.use((sql) =>
+    sql`INSERT INTO orders (key) SELECT ${key} WHERE NOT EXISTS (SELECT 1 FROM orders WHERE key = ${key})`
+  )
+
+const work = Effect.gen(function*() {
+  const [sql, jobs] = [yield* SqlClient.SqlClient, yield* PersistedQueue.make({ name: "jobs", schema: Schema.String })]
+  yield* Effect.forkScoped(Effect.forever(retried(jobs.take(insertOnce))))
+  // A job is acknowledged once a worker of either version has run it.
+  const awaitRun = (key: string) =>
+    Effect.repeat(sql`SELECT 1 FROM orders WHERE key = ${key}`, {
+      until: ({ length }) => length > 0,
+      schedule: Schedule.spaced(100)
+    })
+  return yield* writeForever((key: string) => Effect.andThen(jobs.offer(key), awaitRun(key)))
+}).pipe(Effect.scoped, Effect.provide(SqlQueue.layer({ lockExpiration: "4 seconds" })))
+
+const report = ReplicatedCron.make({
+  name: "report",
+  cron: Cron.parseUnsafe("* * * * * *"),
+  catchUp: "all",
+  lease: "4 seconds",
+  execute: (scheduled) => insertOnce(`cron/${DateTime.toEpochMillis(scheduled)}`)
+})
+
+const env = {
+  RAFT_ID: id,
+  [usesPeers === true ? "RAFT_PEERS" : "RAFT_MEMBERS"]: members.map((each) => `${each.id}=${each.address}`).join()
+}
+const environment = Layer.merge(ConfigProvider.layer(ConfigProvider.fromEnv({ env })), RaftConfig.layer(config))
+
+const services = [Orders.layer, Sql.service({ allows: ["read", "change"] })] as const
+const migrate = SqlClient.SqlClient.use((sql) =>
+  sql`CREATE TABLE IF NOT EXISTS orders (id INTEGER PRIMARY KEY, key TEXT)`
+)
+
+const member = hasCron === true
+  ? Layer.provideMerge(report, RaftNode.layer([...services, ReplicatedCron.layer], { directory, migrate }))
+  : RaftNode.layer(services, { directory, migrate })
+
+/** A remote client may not create the queue's table, so it waits until a member has. */
+const awaitTable = retried(Effect.scoped(Layer.build(SqlQueue.layerStore())))
+
+runMain(
+  address === undefined
+    ? Effect.provide(Effect.andThen(awaitTable, work), clientOf(members.map(({ address }) => ({ address }))))
+    : Effect.provide(work, Layer.provide(member, environment))
+)

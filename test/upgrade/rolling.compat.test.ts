@@ -1,0 +1,61 @@
+/** Rolling upgrades and rollbacks of three `RaftNode` processes from the latest release, with clients of both. */
+import { assert, it } from "@effect/vitest"
+import { Effect, Schedule } from "effect"
+import { latest, versions } from "../released/Release.ts"
+import * as ShopCluster from "./ShopCluster.ts"
+
+/** The parts of `effect-raft status --json` that this test reads. */
+interface Status {
+  readonly alarms: ReadonlyArray<unknown>
+  readonly members: ReadonlyArray<{ readonly id: string; readonly release: string }>
+}
+
+const { current, old } = await ShopCluster.programsOf(latest, "ShopOnRaftNode")
+
+type Cluster = Effect.Success<ReturnType<typeof ShopCluster.make>>
+
+const statusOf = ({ cli }: Cluster) => Effect.map(cli("status", "--json"), ({ out }): Status => JSON.parse(out))
+
+it.live(
+  `a cluster is upgraded from ${versions[latest]}, rolled back and upgraded again under load, and loses no write`,
+  () =>
+    Effect.gen(function*() {
+      const cluster = yield* ShopCluster.make({ current, old }, { usesPeers: true })
+      const { cli, deploy, failures, verify } = cluster
+      const ids = (yield* statusOf(cluster)).members.map(({ id }) => id)
+
+      for (const program of [current, old, current]) {
+        // Each member restarts from a snapshot of the other version.
+        for (const { code, text } of yield* Effect.forEach(ids, (id) => cli("snapshot", id), { concurrency: 3 })) {
+          assert.strictEqual(code, 0, text)
+        }
+        yield* deploy(program)
+        yield* verify
+        const { alarms, members } = yield* statusOf(cluster)
+        assert.deepStrictEqual(alarms, [])
+        assert.deepStrictEqual(
+          members.map(({ id, release }) => [id, release.startsWith(versions[latest])]),
+          ids.map((id) => [id, program === old])
+        )
+      }
+      const compared = yield* cli("compare")
+      assert.strictEqual(compared.code, 0, compared.text)
+      assert.deepStrictEqual(failures(), [])
+    }).pipe(Effect.scoped),
+  900_000
+)
+
+it.live(`a cron job skips no occurrence while members of ${versions[latest]} and this version share it`, () =>
+  Effect.gen(function*() {
+    const cluster = yield* ShopCluster.make({ current, old }, { hasCron: true })
+    yield* cluster.deploy(current, [0, 1])
+    const now = Date.now()
+    const runs = yield* cluster.nodes[0]!.keys.pipe(
+      Effect.map((keys) => keys.filter((key) => key.startsWith("cron/")).map((key) => Number(key.slice(5)))),
+      Effect.repeat({ until: (runs) => runs.some((time) => time > now), schedule: Schedule.spaced(200) }),
+      Effect.timeout("90 seconds")
+    )
+    assert.deepStrictEqual(runs, runs.map((_, at) => runs[0]! + 1000 * at))
+    yield* cluster.verify
+    assert.deepStrictEqual([(yield* statusOf(cluster)).alarms, cluster.failures()], [[], []])
+  }).pipe(Effect.scoped))
