@@ -367,6 +367,12 @@ export interface Description {
   readonly payloads: Readonly<Record<string, Codec>>
   /** The definition of each command, keyed like `payloads`. `isPrevious` marks an entry of `PreviousHandlers`. */
   readonly commands?: Readonly<Record<string, Omit<Command, "_tag"> & { readonly isPrevious?: true }>>
+  /**
+   * The definition of each query, keyed like `payloads`.
+   *
+   * @since 0.7.0
+   */
+  readonly queries?: Readonly<Record<string, Omit<Query, "_tag">>>
   /** Whether a reply of the state machine is a command's declared error. */
   readonly isError?: (reply: unknown) => reply is { readonly error: unknown }
   /** Encodes a command in its log format. */
