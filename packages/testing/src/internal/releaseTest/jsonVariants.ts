@@ -1,6 +1,8 @@
 /** Variants of a JSON value, for generating and shrinking payloads. */
+import { schemasIn } from "effect-raft/shared/JsonCodec"
+import type * as SchemaAST from "effect/SchemaAST"
 
-const isObject = (json: unknown): json is Readonly<Record<string, unknown>> =>
+export const isObject = (json: unknown): json is Readonly<Record<string, unknown>> =>
   typeof json === "object" && json !== null && !Array.isArray(json)
 
 /** Replaces each string, number and boolean. */
@@ -9,6 +11,10 @@ export const replaceLeaves = (json: unknown, replace: (leaf: unknown) => unknown
   if (!isObject(json)) return json === null ? json : replace(json)
   return Object.fromEntries(Object.entries(json).map(([name, member]) => [name, replaceLeaves(member, replace)]))
 }
+
+/** The names of the fields that a schema declares, at any depth. */
+export const fieldsIn = (root: SchemaAST.AST): ReadonlyArray<PropertyKey> =>
+  [...schemasIn(root)].flatMap((ast) => ast._tag === "Objects" ? ast.propertySignatures.map(({ name }) => name) : [])
 
 /** Removes the fields with these names, at any depth. */
 export const omitFields = (json: unknown, names: ReadonlyArray<PropertyKey>): unknown => {

@@ -12,7 +12,7 @@ import * as Effect from "effect/Effect"
 import type * as SchemaAST from "effect/SchemaAST"
 import { type Boundaries, boundariesOf, boundaryValues } from "./boundaryValues.ts"
 import { remedyFor } from "./commandVersions.ts"
-import { omitFields } from "./jsonVariants.ts"
+import { fieldsIn, omitFields } from "./jsonVariants.ts"
 import { type Payloads, type Step, Writer } from "./randomCommands.ts"
 import type { Versions } from "./upgrade.ts"
 
@@ -34,9 +34,6 @@ interface Options {
   readonly payloads?: Payloads
   readonly seed?: number
 }
-
-const fieldsIn = (root: SchemaAST.AST): ReadonlyArray<PropertyKey> =>
-  [...schemasIn(root)].flatMap((ast) => ast._tag === "Objects" ? ast.propertySignatures.map(({ name }) => name) : [])
 
 /** Removes from each sample the fields that only the schema `source` declares. Drops samples that become invalid. */
 const withoutNewFields = (samples: ReadonlyArray<Step>, source: SchemaAST.AST, reader: SchemaAST.AST) => {

@@ -9,7 +9,7 @@ import * as Json from "effect-raft/shared/Json"
 import * as Text from "effect-raft/shared/Text"
 import * as Arbitrary from "effect/Arbitrary"
 import * as Effect from "effect/Effect"
-import * as Random from "effect/Random"
+import type * as Random from "effect/Random"
 import * as Schema from "effect/Schema"
 import { isPrevious, tagOf } from "./commandVersions.ts"
 import { replaceLeaves } from "./jsonVariants.ts"
@@ -29,12 +29,17 @@ export interface Step {
   readonly isShared: boolean
   /** Whether the restarted node fetches the state instead of applying the command. Default: if it lacks the command. */
   readonly isFetched?: boolean
+  /**
+   * The log index. It stays the same when other steps are removed, because later payloads may hold an ID that derives
+   * from it. Default: it follows from the step's position.
+   */
+  readonly index?: number | undefined
 }
 
 /** Encodes commands in the same way as a member that runs the given version. */
 export class Writer {
   readonly names: ReadonlyArray<string>
-  private readonly version: Replicated.Description
+  readonly version: Replicated.Description
   private readonly isKnown: (bytes: Uint8Array) => boolean
   private readonly decoders: ReadonlyMap<string, (json: unknown) => unknown>
 
@@ -59,9 +64,9 @@ export class Writer {
   }
 
   /** Returns the step with another JSON payload, or undefined if the schema rejects that payload. */
-  rewrite({ name, delay }: Step, json: unknown): Step | undefined {
+  rewrite({ delay, index, name }: Step, json: unknown): Step | undefined {
     try {
-      return this.write(name, this.decoders.get(name)?.(json), delay)
+      return { ...this.write(name, this.decoders.get(name)?.(json), delay), index }
     } catch {
       return undefined
     }
@@ -115,10 +120,10 @@ const messageOf = (defect: unknown): string => defect instanceof Error ? defect.
 /** The initial pool of values that commands reuse. */
 const common: ReadonlyArray<unknown> = [1, 2, 3, "a", "b", "1", "2"]
 
-const delays = [0, 0, 0, 0, 1, 1000, 60_000, 3_600_000, 86_400_000, "due", "due"] as const
+export const delays = [0, 0, 0, 0, 1, 1000, 60_000, 3_600_000, 86_400_000, "due", "due"] as const
 
 /** Picks a random element of a non-empty list. */
-const pick = <A>(all: ReadonlyArray<A>, random: Random.Random): A | undefined =>
+export const pick = <A>(all: ReadonlyArray<A>, random: Random.Random): A | undefined =>
   all[Math.floor(random.nextDoubleUnsafe() * all.length)]
 
 /** Replaces half of a step's strings and numbers with earlier values, as far as its schema allows. */
@@ -137,13 +142,18 @@ const mix = (step: Step, seen: Array<unknown>, random: Random.Random): Step => {
 /** The number of commands during the mixed-version phase, and after it. */
 const [shared, later] = [30, 12]
 
-/**
- * Generates a sequence of the commands in `names`: the mixed-version phase first, then commands for the fully upgraded
- * cluster.
- */
-export const make = Effect.fnUntraced(
+/** Commands to choose from. Each list holds payloads of one command, as one version writes them. */
+export type Choices = ReadonlyArray<ReadonlyArray<Step>>
+
+/** The choices for the mixed-version phase, and for the fully upgraded cluster. */
+export interface Samples {
+  readonly shared: Choices
+  readonly later: Choices
+}
+
+/** Generates payloads for the commands in `names`. */
+export const sample = Effect.fnUntraced(
   function*(before: Writer, after: Writer, names: ReadonlyArray<string>, payloads: Payloads, seed: number) {
-    const random = yield* Random.Random
     const generate = (writer: Writer) =>
       Effect.map(
         Effect.forEach(
@@ -154,18 +164,22 @@ export const make = Effect.fnUntraced(
       )
     const [ofBefore, ofAfter] = [yield* generate(before), yield* generate(after)]
     const both = [...ofBefore, ...ofAfter.map((steps) => steps.filter(({ isShared }) => isShared))]
-      .filter((steps) => steps.length > 0)
-    const seen = [...common]
-    const next = (lists: ReadonlyArray<ReadonlyArray<Step>>): ReadonlyArray<Step> => {
-      const generated = pick(pick(lists, random) ?? [], random)
-      if (generated === undefined) return []
-      const step = mix({ ...generated, delay: pick(delays, random) ?? 0 }, seen, random)
-      replaceLeaves(step.json, (leaf) => seen.push(leaf))
-      return [step]
-    }
-    return [
-      ...Array.from({ length: shared }, () => next(both)).flat().filter(({ isShared }) => isShared),
-      ...Array.from({ length: later }, () => next(ofAfter)).flat().map((step) => ({ ...step, isShared: false }))
-    ]
+    return { shared: both.filter((steps) => steps.length > 0), later: ofAfter } satisfies Samples
   }
 )
+
+/** Generates a sequence: the mixed-version phase first, then commands for the fully upgraded cluster. */
+export const make = (samples: Samples, random: Random.Random): ReadonlyArray<Step> => {
+  const seen = [...common]
+  const next = (lists: Choices): ReadonlyArray<Step> => {
+    const generated = pick(pick(lists, random) ?? [], random)
+    if (generated === undefined) return []
+    const step = mix({ ...generated, delay: pick(delays, random) ?? 0 }, seen, random)
+    replaceLeaves(step.json, (leaf) => seen.push(leaf))
+    return [step]
+  }
+  return [
+    ...Array.from({ length: shared }, () => next(samples.shared)).flat().filter(({ isShared }) => isShared),
+    ...Array.from({ length: later }, () => next(samples.later)).flat().map((step) => ({ ...step, isShared: false }))
+  ]
+}

@@ -4,6 +4,10 @@ import { CommandFailed } from "effect-raft/StateMachine"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 
+/** Whether a reply is neither a declared error nor a defect. */
+export const isSuccess = (version: Description, reply: unknown): boolean =>
+  !(reply instanceof CommandFailed) && version.isError?.(reply) !== true
+
 /** Formats a reply of `source` without the fields that `client` lacks. Returns undefined if the reply is invalid. */
 const format = (name: string, reply: unknown, source: Description, client: Description): string | undefined => {
   if (reply instanceof CommandFailed) return "a defect"

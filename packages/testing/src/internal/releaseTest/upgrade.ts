@@ -7,16 +7,10 @@
  * second node's state, as in a cluster.
  */
 import type { Description } from "effect-raft/Replicated"
-import { SnapshotCapabilities } from "effect-raft/shared/SnapshotCapabilities"
-import * as Text from "effect-raft/shared/Text"
-import { CommandUnsupported, SnapshotUnsupported, type StateMachine } from "effect-raft/StateMachine"
 import * as Effect from "effect/Effect"
-import * as Stream from "effect/Stream"
-import * as NondeterministicPlatform from "../suites/nondeterministicPlatform.ts"
+import { Node, type Stuck, timeAfter } from "./machineNode.ts"
 import type { Step } from "./randomCommands.ts"
 import * as Replies from "./replies.ts"
-
-type Machine = StateMachine["Service"]
 
 export interface Versions {
   readonly before: Description
@@ -37,87 +31,19 @@ export type Failure =
     readonly steps: number
     readonly states: readonly [always: string, other: string]
   }
-  | {
-    /** A node on the new version cannot continue, for example because a command has an unknown field. */
-    readonly _tag: "Stuck"
-    readonly command?: string | undefined
-    readonly steps: number
-    readonly why: string
-  }
+  | Stuck
 
-/** A node without a log: a state machine with its own clock and random numbers. */
-class Node {
-  private readonly machine: Machine
-  /** The seed of the node's random numbers and wall clock. */
-  private readonly seed: number
-
-  constructor(machine: Machine, seed: number) {
-    this.machine = machine
-    this.seed = seed
-  }
-
-  /** Returns the time of the state's next scheduled change. */
-  due(agreed: ReadonlyArray<string>): number {
-    return this.machine.due?.(agreed) ?? Number.POSITIVE_INFINITY
-  }
-
-  /**
-   * Advances the cluster time to `now`, then applies the step's command, if any, as command number `steps`. Returns the
-   * reply.
-   */
-  apply(
-    step: Step | undefined,
-    steps: number,
-    { agreed, hasPassed, now }: ClusterContext
-  ): Effect.Effect<unknown, Failure> {
-    const { seed, machine } = this
-    const commands = step === undefined ? [] : [{ payload: step.bytes, position: { term: 1, index: 1 + steps }, now }]
-    const applied = Effect.suspend(() => {
-      if (hasPassed && this.due(agreed) <= now) machine.wake?.(now, agreed)
-      return machine.apply(commands)
-    })
-    return Effect.flatMap(
-      NondeterministicPlatform.platform(
-        seed + 10 * steps,
-        Effect.andThen(machine.agree?.(agreed) ?? Effect.void, applied)
-      ),
-      ([reply]) =>
-        reply instanceof CommandUnsupported
-          ? Effect.fail({ _tag: "Stuck", steps, why: reply.detail, command: step?.name } as const)
-          : Effect.succeed(reply)
-    )
-  }
-
-  /** The state as encoded in a snapshot. */
-  readonly state: Effect.Effect<string> = Effect.suspend(() => this.machine.snapshot).pipe(
-    Effect.flatMap((chunks) => Stream.runCollect(chunks)),
-    Effect.map((chunks) => chunks.map((chunk) => Text.decode(chunk)).join(""))
-  )
-
-  /** Restores another node's snapshot. `agreed` lists the capabilities that were enabled on that node. */
-  restore(state: string, steps: number, agreed: ReadonlyArray<string>): Effect.Effect<void, Failure> {
-    const restored = this.machine.restore(Stream.succeed(Text.encode(state))).pipe(
-      Effect.provideService(SnapshotCapabilities, () => agreed)
-    )
-    return Effect.catchDefect(
-      NondeterministicPlatform.platform(this.seed + 10 * steps, restored),
-      (defect) =>
-        defect instanceof SnapshotUnsupported
-          ? Effect.fail({ _tag: "Stuck", steps, why: defect.detail } as const)
-          : Effect.die(defect)
-    )
-  }
-}
-
-/** The cluster time at a command, and the capabilities that all members have; see `StateMachine`. */
-interface ClusterContext {
-  readonly now: number
-  readonly hasPassed: boolean
-  readonly agreed: ReadonlyArray<string>
+/** What a command of a sequence did. */
+export interface Outcome {
+  readonly name: string
+  /** Whether both versions ran their own handler for the command. */
+  readonly isCompared: boolean
+  readonly isSuccess: boolean
+  readonly hasChanged: boolean
 }
 
 /** Returns the cluster's capabilities before and after the upgrade. Fails if the new version drops a capability. */
-const capabilitiesOf = Effect.fnUntraced(function*({ after, before }: Versions, target: string) {
+export const capabilitiesOf = Effect.fnUntraced(function*({ after, before }: Versions, target: string) {
   const all = [(yield* before.machine).abilities ?? [], (yield* after.machine).abilities ?? []] as const
   const [known, next] = all.map((capabilities) => capabilities.filter((each) => !each.startsWith("-")))
   const lacked = known?.filter((each) => !all[1].includes(each) && !all[1].includes(`-${each}`)) ?? []
@@ -134,8 +60,8 @@ export const droppedCapabilities = (versions: Versions): Effect.Effect<string | 
   })
 
 /**
- * Runs the comparison and fails at the first difference. Returns whether the commands changed the state.
- * `target` labels `versions.after` in failure messages.
+ * Runs the comparison and fails at the first difference. Returns whether the commands changed the state, and the
+ * outcome of each. `target` labels `versions.after` in failure messages.
  */
 export const compare = Effect.fnUntraced(
   function*(versions: Versions, steps: ReadonlyArray<Step>, target: "new" | "older" = "new") {
@@ -156,13 +82,14 @@ export const compare = Effect.fnUntraced(
     // `onDue` also changes the state, so a command's effect is measured against a node that receives no commands.
     const idle = new Node(yield* after.machine, 1)
     let hasChanged = false
-    let now = 0
+    const outcomes: Array<Outcome> = []
+    let [now, previous] = [0, initial]
     let upgraded = yield* upgrade(older, initial, 0)
     for (const [offset, step] of steps.entries()) {
       const position = offset + 1
       const agreed = (step.isShared ? capabilities.known : capabilities.next) ?? []
       const due = Math.min(reference.due(agreed), (step.isShared ? older : upgraded).due(agreed))
-      const later = step.delay === "due" ? (Number.isFinite(due) ? Math.max(due, now) : now) : now + step.delay
+      const later = timeAfter(step.delay, now, due)
       const context = { now: later, hasPassed: later > now, agreed }
       now = later
       const isDue = context.hasPassed && due <= now
@@ -184,12 +111,18 @@ export const compare = Effect.fnUntraced(
         }
         yield* expectSame("Alike", state, yield* upgraded.state, position)
         upgraded = yield* upgrade(step.isShared ? older : upgraded, state, position, command)
-        if (target === "older" || command?.isShared !== true || isFetched) continue
+        const isCompared = command?.isShared === true && !isFetched
+        if (command !== undefined) {
+          const isSuccess = isFetched ? Replies.isSuccess(before, oldReply) : Replies.isSuccess(after, newReply)
+          outcomes.push({ name: command.name, isCompared, isSuccess, hasChanged: isSuccess && state !== previous })
+        }
+        previous = state
+        if (target === "older" || !isCompared) continue
         const states = Replies.difference(step.name, [before, oldReply], [after, newReply])
         if (states) return yield* Effect.fail<Failure>({ _tag: "Replied", steps: position, states, command: step.name })
       }
     }
-    return hasChanged
+    return { hasChanged, outcomes }
   }
 )
 
