@@ -43,3 +43,18 @@ export interface Model<State, Action, Result> {
     history: ReadonlyArray<Operation<Action, Result>>
   ) => (action: Action, moment: number) => string
 }
+
+/**
+ * A model for `TestCluster`, whose `apply` may read the cluster time. Every `Model` is a `TimedModel`.
+ *
+ * @category models
+ * @since 0.7.0
+ */
+export interface TimedModel<State, Action, Result> extends Omit<Model<State, Action, Result>, "apply"> {
+  /**
+   * Returns the next state and the result of the action. `now` is the cluster time that the action's handler received,
+   * so the service must be a typed one. The test passes `now` only if the function declares it, without a default
+   * value. It then ignores `kindOf`.
+   */
+  readonly apply: (state: State, action: Action, now: number) => readonly [state: State, result: Result]
+}

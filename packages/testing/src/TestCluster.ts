@@ -27,6 +27,7 @@
  */
 import type * as RaftConfig from "effect-raft/RaftConfig"
 import type { NodeLayer, RequestError } from "effect-raft/Replicated"
+import { HandlerObserver } from "effect-raft/shared/HandlerObserver"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -38,11 +39,13 @@ import * as Divergence from "./internal/testCluster/divergence.ts"
 import type { Release } from "./internal/testCluster/nodeVersions.ts"
 import * as RecoveryCheck from "./internal/testCluster/recoveryCheck.ts"
 import * as RemoteClients from "./internal/testCluster/remoteClients.ts"
+import { type Request, RequestTimes } from "./internal/testCluster/requestTimes.ts"
 import * as RestoreCheck from "./internal/testCluster/restoreCheck.ts"
 import { type Ground, SimulatedCluster, type Traits } from "./internal/testCluster/simulatedCluster.ts"
 import * as SimulatedHttp from "./internal/testCluster/simulatedHttp.ts"
+import * as TimedCheck from "./internal/testCluster/timedCheck.ts"
 import * as Linearizability from "./Linearizability.ts"
-import type { Model } from "./Model.ts"
+import type { Model, TimedModel } from "./Model.ts"
 import * as Nemesis from "./Nemesis.ts"
 import type { Operation } from "./Operation.ts"
 import * as Simulation from "./Simulation.ts"
@@ -61,7 +64,15 @@ export {
  * @category models
  * @since 0.1.0
  */
-export interface Subject<Self, Service, State, Action, Result, Node = NodeLayer<Self>> {
+export interface Subject<
+  Self,
+  Service,
+  State,
+  Action,
+  Result,
+  Node = NodeLayer<Self>,
+  Specification = Model<State, Action, Result>
+> {
   readonly service: Context.Key<Self, Service>
   /** The node layer as in production: `Counter.layer`, or `(options) => Replicated.node(services, options)`. */
   readonly layer: Node
@@ -72,13 +83,24 @@ export interface Subject<Self, Service, State, Action, Result, Node = NodeLayer<
    * between versions, and after the faults every node is upgraded to `layer`.
    */
   readonly releases?: ReadonlyArray<Release<Self>>
-  /** The sequential specification of the service. */
-  readonly model: Model<State, Action, Result>
+  /** The sequential specification of the service. To model expiry, pass a `TimedModel`. */
+  readonly model: Specification
   /** Generates a client's next request. Use Effect's `Random` for random choices. */
   readonly action: Effect.Effect<Action>
   /** Sends the request. Its result is compared with the result of the model. */
   readonly perform: (service: Service, action: Action) => Effect.Effect<Result, RequestError>
 }
+
+/** A subject with any node layer, and a model that may read the time. */
+type AnySubject<Self, Service, State, Action, Result> = Subject<
+  Self,
+  Service,
+  State,
+  Action,
+  Result,
+  Release<NoInfer<Self>>["layer"],
+  TimedModel<State, Action, Result>
+>
 
 /**
  * Options for a run. `seed` determines the schedule, the workload and the faults.
@@ -149,6 +171,8 @@ interface Outcome<Action, Result> {
   readonly stuck: string | undefined
   readonly divergence: string | undefined
   readonly operations: ReadonlyArray<Operation<Action, Result>>
+  /** The possible cluster times of each operation, if the model reads the time. */
+  readonly times: ReadonlyArray<ReadonlyArray<number>>
   readonly restorations: ReadonlyArray<RestoreCheck.Restoration>
   readonly faults: Readonly<Record<string, number>>
 }
@@ -160,14 +184,19 @@ const smallLimits = { requestTimeout: 2000, snapshotEntries: 40, entriesKept: 10
 
 const noNode = Symbol("isGone")
 
+const ignoresTime = <State, Action, Result>(
+  model: TimedModel<State, Action, Result>
+): model is Model<State, Action, Result> => model.apply.length < 3
+
 /**
  * Creates a function that sends a request to a random node, records the outcome, and sleeps. That function returns
  * whether the request succeeded.
  */
 const clientOf = <Self, Service, State, Action, Result>(
-  subject: Subject<Self, Service, State, Action, Result, Release<NoInfer<Self>>["layer"]>,
+  subject: AnySubject<Self, Service, State, Action, Result>,
   cluster: SimulatedCluster<Self>,
-  history: History.Recorder<Action, Result>
+  history: History.Recorder<Request<Action>, Result>,
+  times: RequestTimes
 ) => {
   const classify = History.classify<Result, unknown, Result>({
     result: (value) => value,
@@ -175,16 +204,19 @@ const clientOf = <Self, Service, State, Action, Result>(
       error === noNode
       || (typeof error === "object" && error !== null && "_tag" in error && definiteErrors.has(String(error._tag)))
   })
-  const send = Effect.fnUntraced(function*(action: Action, outside?: Service) {
-    if (outside !== undefined) return yield* subject.perform(outside, action)
+  const perform = (service: Service, request: Request<Action>) =>
+    subject.perform(ignoresTime(subject.model) ? service : times.recording(service, request), request.action)
+  const send = Effect.fnUntraced(function*(request: Request<Action>, outside?: Service) {
+    if (outside !== undefined) return yield* perform(outside, request)
     const all = [...cluster.nodes.values()]
     const node = all[yield* Random.nextIntBetween(0, Math.max(0, all.length - 1))]
     if (node === undefined) return yield* Effect.fail(noNode)
-    return yield* Effect.timeout(subject.perform(Context.get(node.services, subject.service), action), 3000)
+    return yield* Effect.timeout(perform(Context.get(node.services, subject.service), request), 3000)
   })
   const sendOne = Effect.fnUntraced(function*(name: string, outside?: Service) {
-    const action = yield* subject.action
-    const exit = yield* Effect.exit(history.record(name, action, send(action, outside), classify))
+    const request = times.begin(yield* subject.action)
+    const exit = yield* Effect.exit(history.record(name, request, send(request, outside), classify))
+    times.end(request)
     yield* Effect.sleep(yield* Random.nextIntBetween(1, outside === undefined ? 60 : 200))
     return Exit.isSuccess(exit)
   })
@@ -200,10 +232,11 @@ const initialIds = ({ members = {}, nodes = 3 }: Options<RaftConfig.Input>): Rea
 }
 
 const drive = <Self, Service, State, Action, Result>(
-  subject: Subject<Self, Service, State, Action, Result, Release<NoInfer<Self>>["layer"]>,
+  subject: AnySubject<Self, Service, State, Action, Result>,
   options: Options<RaftConfig.Input>,
   ids: ReadonlyArray<string>,
-  { meanwhile = [], operators = 0, pages = 0 }: Omit<PageOptions, keyof Options> = {}
+  { meanwhile = [], operators = 0, pages = 0 }: Omit<PageOptions, keyof Options> = {},
+  times = new RequestTimes()
 ) =>
   Effect.gen(function*() {
     const { clients = 3, config = {}, faults = 10, ground, kinds = Nemesis.all, outside = 0 } = options
@@ -215,9 +248,9 @@ const drive = <Self, Service, State, Action, Result>(
       config: { ...smallLimits, ...config },
       ground
     }, options.seed)
-    const history = yield* History.make<Action, Result>()
+    const history = yield* History.make<Request<Action>, Result>()
     cluster.historyPosition = () => Effect.runSync(history.events).length - 0.5
-    const sendOne = clientOf(subject, cluster, history)
+    const sendOne = clientOf(subject, cluster, history, times)
     const counts: Record<string, number> = {}
     const found: { fault?: string } = {}
 
@@ -261,19 +294,25 @@ const drive = <Self, Service, State, Action, Result>(
     const unsafe = found.fault ?? (yield* cluster.inspect())
     yield* Fiber.interrupt(watching)
     const { divergence, restorations } = cluster
-    const operations = yield* history.operations
-    return { unsafe, stuck, divergence, operations, restorations, faults: counts } satisfies Outcome<Action, Result>
-  }).pipe(Effect.scoped, Effect.provideService(References.MinimumLogLevel, "Debug"))
+    const recorded = times.resolve(yield* history.operations)
+    return { unsafe, stuck, divergence, ...recorded, restorations, faults: counts } satisfies Outcome<Action, Result>
+  }).pipe(
+    Effect.scoped,
+    Effect.provideService(References.MinimumLogLevel, "Debug"),
+    Effect.provideService(HandlerObserver, ignoresTime(subject.model) ? undefined : times.observe)
+  )
 
 type Verdict = Pick<Report<unknown, unknown>, "verdict" | "why">
 
 const verdictOf = <State, Action, Result>(
-  { divergence, operations, restorations, stuck, unsafe }: Outcome<Action, Result>,
-  model: Model<State, Action, Result>,
+  { divergence, operations, restorations, stuck, times, unsafe }: Outcome<Action, Result>,
+  model: TimedModel<State, Action, Result>,
   trace: ReadonlyArray<string>
 ): Verdict => {
   if (unsafe !== undefined) return { verdict: "unsafe", why: unsafe }
-  const found = restorations.length === 0
+  const found = !ignoresTime(model)
+    ? TimedCheck.check(operations, times, model, restorations)
+    : restorations.length === 0
     ? Linearizability.check(operations, model)
     : RestoreCheck.check(operations, model, restorations)
   if (found._tag === "NotLinearizable") return { verdict: "not linearizable", why: found.picture }
@@ -293,7 +332,7 @@ type Driven<Action, Result> = Simulation.Run<Outcome<Action, Result>, unknown>
 
 const reportOf = <State, Action, Result>(
   { duration, ending, fingerprint, steps, trace }: Driven<Action, Result>,
-  model: Model<State, Action, Result>,
+  model: TimedModel<State, Action, Result>,
   { seed }: Options<RaftConfig.Input>
 ): Report<Action, Result> => {
   const common = { seed, duration, steps, trace, fingerprint }
@@ -314,7 +353,7 @@ const limitsOf = ({ seed }: Options<RaftConfig.Input>) => ({ seed, maxSteps: 20_
  * @since 0.1.0
  */
 export const run = <Self, Service, State, Action, Result>(
-  subject: Subject<Self, Service, State, Action, Result, Release<NoInfer<Self>>["layer"]>,
+  subject: AnySubject<Self, Service, State, Action, Result>,
   options: Options<RaftConfig.Input>
 ): Report<Action, Result> =>
   reportOf(Simulation.run(drive(subject, options, initialIds(options)), limitsOf(options)), subject.model, options)
@@ -341,7 +380,7 @@ export interface PageOptions<Config extends RaftConfig.Input = Partial<RaftConfi
  * @since 0.1.0
  */
 export const runPromise = async <Self, Service, State, Action, Result>(
-  subject: Subject<Self, Service, State, Action, Result, Release<NoInfer<Self>>["layer"]>,
+  subject: AnySubject<Self, Service, State, Action, Result>,
   { meanwhile = Nemesis.allOutside, operators = 1, pages = 2, ...options }: PageOptions<RaftConfig.Input>
 ): Promise<Report<Action, Result>> => {
   const ran = await SimulatedHttp.withFetch(() =>
@@ -361,7 +400,7 @@ export const runPromise = async <Self, Service, State, Action, Result>(
  * @since 0.1.0
  */
 export const search = <Self, Service, State, Action, Result>(
-  subject: Subject<Self, Service, State, Action, Result, Release<NoInfer<Self>>["layer"]>,
+  subject: AnySubject<Self, Service, State, Action, Result>,
   options: Options<RaftConfig.Input> & { readonly count: number }
 ): Report<Action, Result> => {
   let report = run(subject, options)
@@ -379,7 +418,7 @@ export const search = <Self, Service, State, Action, Result>(
  * @since 0.1.0
  */
 export const shrink = <Self, Service, State, Action, Result>(
-  subject: Subject<Self, Service, State, Action, Result, Release<NoInfer<Self>>["layer"]>,
+  subject: AnySubject<Self, Service, State, Action, Result>,
   options: Options
 ): { readonly options: Options; readonly report: Report<Action, Result> } => {
   let smallest = { options, report: run(subject, options) }

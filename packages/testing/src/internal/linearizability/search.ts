@@ -110,7 +110,7 @@ export const search = <State, Action, Result>(
 }
 
 /** Strings and numbers are their own key. Other states are keyed by their JSON. */
-const plainIdentity = (state: unknown): string | number =>
+export const plainIdentity = (state: unknown): string | number =>
   typeof state === "string" || typeof state === "number" ? state : JSON.stringify(state) ?? "nothing"
 
 const initialPosition = <State, Action, Result>({ initial: state }: Model<State, Action, Result>) =>

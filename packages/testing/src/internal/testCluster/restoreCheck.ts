@@ -74,12 +74,13 @@ const stepsOf = <Action>({ backup, restore }: Restoration): ReadonlyArray<Operat
 /**
  * Checks each key independently, like `Linearizability.check`. A command that is in flight between the backup and the
  * restore may be applied twice: once in each cluster. To allow this, the check adds a copy of the command with an
- * unknown outcome.
+ * unknown outcome. `copyOf` returns the action of that copy.
  */
 export const check = <State, Action, Result>(
   operations: ReadonlyArray<Operation<Action, Result>>,
   model: Model<State, Action, Result>,
-  restorations: ReadonlyArray<Restoration>
+  restorations: ReadonlyArray<Restoration>,
+  copyOf: (action: Action) => Action = (action) => action
 ): Linearizability.Verdict<unknown, unknown, unknown> => {
   const spansRestore = ({ invoked, outcome, returned = Number.POSITIVE_INFINITY }: Operation<Action, Result>) => {
     if (outcome._tag === "Fail") return false
@@ -98,7 +99,7 @@ export const check = <State, Action, Result>(
       outcome: outcome._tag === "Ok" ? { _tag: "Ok", result: { value: outcome.result } } : outcome
     })
     const copies = ofKey.filter(spansRestore).map((operation) => ({
-      ...asRequest(operation),
+      ...asRequest({ ...operation, action: copyOf(operation.action) }),
       returned: undefined,
       outcome: { _tag: "Unknown" } as const
     }))
