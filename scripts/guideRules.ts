@@ -28,7 +28,7 @@ const taskPages: Readonly<Record<string, number>> = {
   membership: 800,
   backups: 800,
   monitoring: 375,
-  upgrades: 475,
+  upgrades: 550,
   "sql-operations": 1400,
   troubleshooting: 1425,
   "disaster-recovery": 1375,

@@ -44,7 +44,9 @@ const sectionOf = ([name = ""]: Row): string => {
 }
 
 export const settingTables = (): Tables => {
-  const config = [...read("raft/src/engine/data/Settings", "Settings"), ...read("raft/src/RaftConfig")]
+  // The node sets `dropsFirstEntry` itself.
+  const engine = read("raft/src/engine/data/Settings", "Settings").filter(([name]) => name !== "`dropsFirstEntry`")
+  const config = [...engine, ...read("raft/src/RaftConfig")]
   const node = [...read("node/src/internal/settings"), ...read("node/src/RaftNode", "StartOptions")]
   const clients = "raft/src/internal/hosting/clientLayers"
   const sqlInternals = ["client/sqlClient", "transactions/reservations", "observability/monitor", "replica/retention"]

@@ -54,7 +54,11 @@ export const serviceOf = (id: string, release: Release = {}) => {
     ...tip && { tip: tip === "optional" ? Schema.optionalKey(Schema.Int) : Schema.Int }
   }
   const key = Replicated.Service()(id, {
-    state: struct ? Schema.Struct({ charges: Charges, ...numbers && { count: Schema.Int } }) : Charges,
+    state: numbers
+      ? Schema.Struct({ charges: Charges, count: Schema.Int })
+      : struct
+      ? Schema.Struct({ charges: Charges })
+      : Charges,
     commands: {
       Charge: Replicated.command({ payload: payload as never, success: Charges, ...version && { version } }),
       ...hasRebate && { Rebate: Replicated.command({ payload: { key: Schema.String }, success: Charges }) }

@@ -11,6 +11,7 @@ import { type Change, isMember } from "../../engine/data/membership/Membership.t
 import { isLeader, type State } from "../../engine/data/State.ts"
 import { type Fatal, MembershipError } from "../../RaftError.ts"
 import type { Applier } from "../driver/applier.ts"
+import { isSoleMember } from "../driver/health/stateHashes.ts"
 import type { AdminRequests } from "../driver/requests/adminRequests.ts"
 
 /** Whether the change adds a member that applies entries. */
@@ -19,19 +20,33 @@ const addsState = ({ log }: State, change: Change): boolean => {
   return listed.some(({ id, isWitness }) => isWitness !== true && !isMember(Log.membership(log), id))
 }
 
+/** A node that has just started has nothing new to write yet. These limit the wait for its replay. */
+const [retryDelay, maxAttempts] = [50, 100] as const
+
 /**
  * Takes a snapshot if the change would let a new member replay entries that an edited handler may apply differently.
  */
-export const ensure = (
-  state: State,
+export const ensure = Effect.fnUntraced(function*(
+  current: { readonly state: State },
   change: Change,
   { replay, requiredSnapshot }: Pick<Applier, "replay" | "requiredSnapshot">,
   operations: Pick<AdminRequests, "snapshot">
-): Effect.Effect<void, Fatal | MembershipError> => {
-  const isReplayUnsafe = replay !== undefined && (state.log.boundary.index === 0 || requiredSnapshot.isPending)
-  if (!isReplayUnsafe || !isLeader(state) || !addsState(state, change)) return Effect.void
-  return Effect.catchTag(Effect.asVoid(operations.snapshot()), "Unknown", ({ reason = "it timed out" }) => {
-    const detail = `a new member starts from a snapshot, but ${state.id} could not take one: ${reason}. Try again`
+): Effect.fn.Return<void, Fatal | MembershipError> {
+  if (replay === undefined || !addsState(current.state, change)) return
+  const isNeeded = () => {
+    const { state, state: { id, log } } = current
+    // Any other node rejects the change.
+    const mayLead = isLeader(state) || isSoleMember(Log.membership(log), id)
+    return mayLead && (log.boundary.index === 0 || !replay.isChecked || requiredSnapshot.isPending)
+  }
+  const reject = (reason = "it timed out") => {
+    const detail =
+      `a new member starts from a snapshot, but ${current.state.id} could not take one: ${reason}. Try again`
     return Effect.fail(new MembershipError({ reason: "Pending", detail }))
-  })
-}
+  }
+  for (let attempts = 0; isNeeded(); attempts++) {
+    if (attempts === maxAttempts) return yield* reject()
+    if (attempts > 0) yield* Effect.sleep(retryDelay)
+    yield* Effect.catchTag(operations.snapshot(), "Unknown", ({ reason }) => reject(reason))
+  }
+})

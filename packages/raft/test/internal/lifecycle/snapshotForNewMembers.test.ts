@@ -16,6 +16,7 @@ const taxed = Billing.toLayer(0, { Charge: (total) => [total + 120, undefined], 
 const charge = Billing.use((billing) => billing.Charge())
 const total = Billing.use((billing) => billing.Total())
 const snapshot = Raft.Raft.use((raft) => raft.snapshot)
+const beyondSnapshot = charge.pipe(Effect.andThen(snapshot), Effect.andThen(charge))
 
 type Patch = (storage: Storage.Storage["Service"]) => Partial<Storage.Storage["Service"]>
 
@@ -32,12 +33,12 @@ const makeCluster = () => {
     )
   }
   /** Deploys `taxed` on n1, adds two members, and returns the totals of all three. */
-  const grow = Effect.fnUntraced(function*(patch?: Patch) {
+  const grow = Effect.fnUntraced(function*(patch?: Patch, isEager = false) {
     const nodes = yield* Effect.forEach(
       ["n1", "n2", "n3"],
       (id) => Layer.build(layerOf(taxed, id, id === "n1" ? patch : undefined))
     )
-    yield* Effect.provide(Raft.ready, nodes[0]!)
+    if (!isEager) yield* Effect.provide(Raft.ready, nodes[0]!)
     for (const id of ["n2", "n3"]) yield* Context.get(nodes[0]!, Raft.Raft).addVoter({ id, address: id })
     yield* Effect.sleep("5 seconds")
     return yield* Effect.forEach(nodes, (node) => Effect.provide(total, node))
@@ -58,9 +59,17 @@ it.effect("new members do not replay the entries that a snapshot covers", () =>
 it.effect("new members wait for the snapshot that replaces an overruled log", () =>
   Effect.gen(function*() {
     const { grow, layerOf } = makeCluster()
-    yield* Effect.provide(Effect.all([charge, snapshot, charge]), layerOf(plain, "n1"))
+    yield* Effect.provide(beyondSnapshot, layerOf(plain, "n1"))
     const slow: Patch = ({ takeSnapshot }) => ({ takeSnapshot: (...args) => Effect.delay(takeSnapshot(...args), 4000) })
     assert.deepStrictEqual(yield* grow(slow), [200, 200, 200])
+  }).pipe(inVirtualTime))
+
+it.effect("a member that is added during the replay waits until the checkpoint has overruled it", () =>
+  Effect.gen(function*() {
+    const { grow, layerOf } = makeCluster()
+    yield* Effect.provide(beyondSnapshot, layerOf(plain, "n1"))
+    const slow: Patch = ({ write }) => ({ write: (...args) => Effect.delay(Effect.suspend(() => write(...args)), 20) })
+    assert.deepStrictEqual(yield* grow(slow, true), [200, 200, 200])
   }).pipe(inVirtualTime))
 
 it.effect("adding a member fails with the cause while the snapshot fails", () =>
@@ -68,5 +77,5 @@ it.effect("adding a member fails with the cause while the snapshot fails", () =>
     const { grow, layerOf } = makeCluster()
     yield* Effect.provide(charge, layerOf(plain, "n1"))
     const error = yield* Effect.flip(grow(() => ({ takeSnapshot: () => Effect.die(new Error("the disk is full")) })))
-    assert.match(error.message, /starts from a snapshot, but n1 could not take one: .*the disk is full/)
+    assert.match(String(error), /starts from a snapshot, but n1 could not take one: .*the disk is full/)
   }).pipe(inVirtualTime))

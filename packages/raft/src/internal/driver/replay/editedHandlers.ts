@@ -64,6 +64,13 @@ export class EditedHandlers {
     this.trust(verified.map(([name]) => name))
   }
 
+  /** Like `verify`, but the handlers stay edited, so they are unverified again if they run afterwards. */
+  forgetRuns(services: ReadonlyArray<string>): void {
+    for (const name of this.unverified) {
+      if (services.some((id) => name.startsWith(`${id}.`))) this.trace.unverified.delete(name)
+    }
+  }
+
   trust(names: ReadonlyArray<string> = [...this.trace.edited]): void {
     for (const name of names) {
       this.trace.edited.delete(name)
