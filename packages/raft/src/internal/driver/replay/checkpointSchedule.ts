@@ -12,13 +12,25 @@ const saveDelay = 50
 /** The backoff after a failed save, in milliseconds. */
 const backoffLimits = { first: 1000, longest: 60_000 }
 
+export interface SaveResult {
+  readonly hasFailed: boolean
+  /** The size of the state, if it was encoded. */
+  readonly bytes?: number
+}
+
+/**
+ * The CPU time that a save of this size can need, in milliseconds. The rest of its duration is a wait for the disk or
+ * for other work. If that counted too, one slow fsync would leave even a tiny state unsaved for a minute.
+ */
+const maxCostOf = (bytes = Number.POSITIVE_INFINITY): number => 5 + bytes / 50_000
+
 export class CheckpointSchedule {
   private readonly clock: Pick<EngineClock, "now">
   private readonly isUnsaved = Latch.makeUnsafe()
-  /** Saves the state after any save that is in progress. Returns false if the storage has failed. */
-  readonly saveNow: Effect.Effect<boolean>
+  /** Saves the state after any save that is in progress. */
+  readonly saveNow: Effect.Effect<SaveResult>
 
-  constructor(clock: Pick<EngineClock, "now">, save: Effect.Effect<boolean>) {
+  constructor(clock: Pick<EngineClock, "now">, save: Effect.Effect<SaveResult>) {
     this.clock = clock
     this.saveNow = Semaphore.makeUnsafe(1).withPermit(save)
   }
@@ -39,9 +51,9 @@ export class CheckpointSchedule {
       yield* Effect.sleep(Math.max(saveDelay, budget.exhaustedUntil - clock.now()))
       this.isUnsaved.closeUnsafe()
       const start = clock.now()
-      const hasSucceeded = yield* this.saveNow
-      budget.charge(clock.now() - start, clock.now())
-      if (hasSucceeded) backoff.succeeded()
+      const { bytes, hasFailed } = yield* this.saveNow
+      budget.charge(Math.min(clock.now() - start, maxCostOf(bytes)), clock.now())
+      if (!hasFailed) backoff.succeeded()
       else yield* Effect.map(Effect.sleep(backoff.failed(clock.now())), () => this.request())
     }
   })

@@ -5,11 +5,17 @@ import { Locks, MemoryNetwork, MemoryStorage, Raft, Replicated, Storage } from "
 import { TestClock } from "effect/testing"
 
 class Counter extends Replicated.Service<Counter>()("app/Counter", {
-  state: Schema.Int,
-  commands: { Add: Replicated.command({}) },
+  state: Schema.Struct({ count: Schema.Int, padding: Schema.String }),
+  commands: { Add: Replicated.command({}), Pad: Replicated.command({}) },
   queries: {}
 }) {
-  static readonly layer = Counter.toLayer(0, { Add: (count) => [count + 1, undefined] })
+  static readonly layer = Counter.toLayer(
+    { count: 0, padding: "" },
+    {
+      Add: (state) => [{ ...state, count: state.count + 1 }, undefined],
+      Pad: (state) => [{ ...state, padding: "x".repeat(5_000_000) }, undefined]
+    }
+  )
 }
 
 const add = Counter.use((counter) => counter.Add())
@@ -54,18 +60,25 @@ it.effect("saves nothing for the commands of a lock", () =>
     assert.strictEqual(saves, 0)
   }))
 
-it.effect("spends 1% of the time on slow saves, after a burst of half a second", () => {
-  let saves = 0
-  const slowSave = Effect.suspend(() => ++saves > 100 ? Effect.void : Effect.sleep(100))
+/** Counts the saves during 100 seconds of commands, if each write takes 100 ms. */
+const slowSavesAfter = (prepare: Effect.Effect<void, unknown, Counter>) => {
+  let [saves, isOver] = [0, false]
+  const slowSave = Effect.suspend(() => isOver ? Effect.void : (saves++, Effect.sleep(100)))
   const program = Effect.gen(function*() {
-    yield* Effect.replicateEffect(Effect.andThen(add, TestClock.adjust(50)), 2000)
-    assert.closeTo(saves, 5 + 10, 2)
+    yield* Effect.andThen(prepare, Effect.replicateEffect(Effect.andThen(add, TestClock.adjust(100)), 1000))
     // The save at shutdown must not wait for the test clock.
-    saves = 100
+    isOver = true
     yield* advance(100)
+    return saves
   })
   return withNode(slowSave, program)
-})
+}
+
+it.effect("spends 1% of the time on a large state, after a burst of half a second", () =>
+  Effect.map(slowSavesAfter(Counter.use((counter) => counter.Pad())), (saves) => assert.closeTo(saves, 5 + 10, 2)))
+
+it.effect("keeps saving a small state twice per second on a slow disk", () =>
+  Effect.map(slowSavesAfter(Effect.void), (saves) => assert.closeTo(saves, 100 + 200, 10)))
 
 it.effect("repeats a failed save with a backoff, although no further command arrives", () => {
   let attempts = 0
