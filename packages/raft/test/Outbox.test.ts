@@ -1,9 +1,11 @@
 /** Tests that the external side effects requested by commands run exactly once. */
-import { assert, it } from "@effect/vitest"
-import { Context, Effect, Fiber, Schedule, Schema, Stream } from "effect"
+import { TestCluster } from "@effect-raft/testing"
+import { assert, expectTypeOf, it } from "@effect/vitest"
+import { Cause, Context, Effect, Fiber, Layer, Schedule, Schema, Stream } from "effect"
 import * as Locks from "effect-raft/Locks"
 import * as Outbox from "effect-raft/Outbox"
-import { Unknown } from "effect-raft/RaftError"
+import type * as Raft from "effect-raft/Raft"
+import { type Fatal, Unknown } from "effect-raft/RaftError"
 import * as Replicated from "effect-raft/Replicated"
 import { TestClock } from "effect/testing"
 import * as TypedCluster from "./TypedCluster.ts"
@@ -88,3 +90,41 @@ it.effect("an outbox fails with `Fatal` when its node stops, and stores no dead 
     const { _tag } = yield* settle(Effect.flip(Effect.provideContext(outbox, services)))
     assert.deepStrictEqual([_tag, letters], ["Fatal", 0])
   }))
+
+it("infers separate services for `next`, `work` and `done`", () => {
+  class Mailer extends Context.Service<Mailer, { readonly send: Effect.Effect<void> }>()("app/Mailer") {}
+  const [next, send] = [Replicated.watch(Orders, "NextMail"), Mailer.use((mailer) => mailer.send)]
+  const done = (order: number) => Orders.use((orders) => orders.MailSent({ order }))
+  type Services = Orders | Mailer | Locks.Locks
+  expectTypeOf(Outbox.run("mails", { next, work: () => send, done })).toEqualTypeOf<
+    Effect.Effect<never, Fatal, Services>
+  >()
+  expectTypeOf(Outbox.make({ name: "mails", next, execute: () => send, done })).toEqualTypeOf<
+    Layer.Layer<never, never, Services>
+  >()
+})
+
+it.effect("an item that keeps killing its process becomes a dead letter, and later items proceed", () => {
+  const [dying, sent, letters] = [[] as Array<string>, [] as Array<number>, [] as Array<string>]
+  const node = (options: Raft.Options) =>
+    Outbox.make({
+      name: "mails",
+      next: Replicated.watch(Orders, "NextMail"),
+      execute: (order) =>
+        order === 2
+          ? Effect.andThen(Effect.sync(() => dying.push(options.id)), Effect.never)
+          : Effect.sync(() => sent.push(order)),
+      done: (order) => Orders.use((orders) => orders.MailSent({ order })),
+      deadLetter: (order, cause) => Effect.sync(() => letters.push(`${order}: ${Cause.squash(cause)}`))
+    }).pipe(Layer.provideMerge(Replicated.node([Orders.layer, Locks.layer], options)))
+  return TestCluster.scenario(node, (cluster) =>
+    Effect.gen(function*() {
+      yield* cluster.leader.run(Effect.replicateEffect(Orders.use((orders) => orders.Place()), 3))
+      for (let kills = 0; sent.length < 2; yield* Effect.sleep(500)) {
+        if (kills < dying.length) yield* cluster.start(yield* cluster.node(dying[kills++]!).kill)
+        assert.isBelow(kills, 12)
+      }
+      assert.deepStrictEqual(sent, [1, 3])
+      assert.match(letters.join(), /^2: its process died/)
+    }))
+})

@@ -1,7 +1,9 @@
 /** Tests the schedule, retries and failover of cron jobs. */
+import { RaftNode } from "@effect-raft/node"
 import { assert, it } from "@effect/vitest"
-import { Cause, Cron, Effect, Exit, Schedule } from "effect"
-import { Raft } from "effect-raft"
+import { Cause, Cron, Effect, Exit, Layer, Logger, Schedule } from "effect"
+import { Raft, ReplicatedCron } from "effect-raft"
+import * as CronOverview from "effect-raft/shared/CronOverview"
 import { ids, minute, scenario, until } from "./CronCluster.ts"
 
 it.effect("each occurrence runs once, and nothing is written between occurrences", () =>
@@ -111,3 +113,63 @@ it.effect("a schedule that never occurs fails the layer", () =>
     })),
     (exit) => assert.include(Exit.isFailure(exit) ? Cause.pretty(exit.cause) : "", "never occurs")
   ))
+
+it.effect.each([["latest", [1, 2881]], ["none", [1]], ["all", [1, 1, 1441, 2881]]] as const)(
+  "a run that was left unfinished for two days counts as missed, so catchUp %s runs %j",
+  ([catchUp, expected]) => {
+    let [skew, work] = [0, Effect.never as Effect.Effect<void>]
+    return scenario(
+      () => ({ catchUp, cron: Cron.parseUnsafe("1 0 * * *"), skew, work }),
+      function*(cluster, { started }) {
+        yield* until(1.5)
+        for (const id of ids) yield* cluster.node(id).kill
+        skew = (2 * 24 * 60 + 10) * minute
+        work = Effect.void
+        for (const id of ids) yield* cluster.start(id)
+        yield* until(3)
+        assert.deepStrictEqual(started, [...expected])
+        const [job] = yield* cluster.leader.run(Effect.orDie(CronOverview.jobs))
+        assert.deepStrictEqual(job?.failures.map(({ id }) => id), catchUp === "all" ? [] : ["1970-01-01T00:01:00.000Z"])
+      }
+    )
+  }
+)
+
+it.effect("a retried occurrence runs once with its own time, and skips no later one", () => {
+  let work: Effect.Effect<void, string> = Effect.fail("no")
+  return scenario(() => ({ work: Effect.suspend(() => work), retry: Schedule.recurs(0) }), function*(cluster, runs) {
+    const retry = (id: string) => cluster.leader.run(Effect.orDie(CronOverview.retry("job", id)))
+    yield* until(2.5)
+    assert.deepStrictEqual([yield* retry("1970-01-01T00:01:00.000Z"), yield* retry("yesterday")], [true, false])
+    yield* until(2.7)
+    work = Effect.void
+    yield* retry("1970-01-01T00:01:00.000Z")
+    yield* until(3.5)
+    assert.deepStrictEqual([runs.started, runs.finished], [[1, 2, 1, 1, 3], [1, 3]])
+    assert.deepStrictEqual(yield* cluster.leader.run(Effect.orDie(CronOverview.jobs)), [{
+      name: "job",
+      isRunning: false,
+      waiting: 0,
+      lastSuccess: 3 * minute,
+      failures: [{ id: "1970-01-01T00:02:00.000Z", failedAt: 2 * minute, why: "Error: no" }]
+    }])
+  })
+})
+
+it.effect.each([["1 * * * *", "fails the layer"], ["0 * * * *", "logs an error"]])(
+  "a second job with the same name and the schedule %s %s",
+  ([second, result]) =>
+    Effect.gen(function*() {
+      const errors: Array<string> = []
+      const jobOf = (cron: string) =>
+        ReplicatedCron.make({ name: "job", cron: Cron.parseUnsafe(cron), execute: Effect.void })
+      const exit = yield* Layer.merge(jobOf("0 * * * *"), jobOf(second!)).pipe(
+        Layer.provide(RaftNode.layerMemory([])),
+        Layer.provide(Logger.layer([Logger.make(({ message }) => errors.push(String(message)))])),
+        Layer.build,
+        Effect.exit
+      )
+      assert.match(result === "logs an error" ? errors.join() : String(exit), /two cron jobs are named job/)
+      assert.strictEqual(Exit.isSuccess(exit), result === "logs an error")
+    })
+)

@@ -6,14 +6,16 @@
  * const program = Effect.gen(function*() {
  *   const mails = yield* PersistedQueue.make({ name: "mails", schema: Schema.String })
  *   yield* sql.withTransaction(Effect.andThen(sql`INSERT INTO users VALUES ('Ada')`, mails.offer("Ada")))
- *   yield* mails.take(sendWelcome)
  * }).pipe(Effect.provide(SqlQueue.layer()))
  * ```
  *
- * The table is that of `PersistedQueue.layerStoreSql`, and both stores can use it at the same time.
+ * `QueueWorker.make` runs the jobs. The table is that of `PersistedQueue.layerStoreSql`, and both stores can use it at
+ * the same time.
  *
  * @since 0.6.0
  */
+import * as Work from "effect-raft/shared/Work"
+import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as PersistedQueue from "effect/persistence/PersistedQueue"
 import type { SqlClient, SqlError } from "effect/sql"
@@ -25,10 +27,14 @@ import * as QueueStore from "./internal/queue/queueStore.ts"
  * @category models
  * @since 0.6.0
  */
-export interface Options extends QueueStore.Options {}
+export interface Options extends QueueStore.Options {
+  /** How long a shutdown waits for the handler of a `take` loop. `QueueWorker` has its own. Default: 5 seconds. */
+  readonly shutdownTimeout?: Work.WorkOptions["shutdownTimeout"]
+}
 
 /**
- * Provides only the `PersistedQueueStore`, in place of `PersistedQueue.layerStoreSql`. See `layer`.
+ * Provides only the `PersistedQueueStore`, in place of `PersistedQueue.layerStoreSql`. Prefer `layer`, whose `take`
+ * also gives a handler time at shutdown, and interrupts it when its lock is lost.
  *
  * @category layers
  * @since 0.6.0
@@ -54,5 +60,12 @@ export const layer = (options: Options = {}): Layer.Layer<
   SqlError.SqlError,
   SqlClient.SqlClient
 > =>
-  // A memoized factory could belong to another store of the application.
-  Layer.provideMerge(Layer.fresh(PersistedQueue.layer), layerStore(options))
+  Layer.provideMerge(
+    Layer.effect(
+      PersistedQueue.PersistedQueueFactory,
+      Effect.map(PersistedQueue.makeFactory, (factory) => ({
+        make: (definition) => Effect.map(factory.make(definition), Work.supervise(options))
+      }))
+    ),
+    layerStore(options)
+  )

@@ -2,7 +2,7 @@ import * as Sql from "@effect-raft/sql"
 import * as SqlQueue from "@effect-raft/sql/SqlQueue"
 import { RunningClock, TestCluster } from "@effect-raft/testing"
 import * as PersistedQueueStoreTest from "@effect-raft/testing/PersistedQueueStoreTest"
-import { assert, it } from "@effect/vitest"
+import { assert, describe, it } from "@effect/vitest"
 import { Array, Clock, Duration, Effect, Fiber, Layer, Schema } from "effect"
 import { Raft, Replicated } from "effect-raft"
 import { Transport } from "effect-raft/Transport"
@@ -140,8 +140,8 @@ it.effect("a worker that is interrupted at any moment leaves its job available",
   TestCluster.scenario(node, (cluster) =>
     cluster.node("n2").run(Effect.gen(function*() {
       yield* cluster.network.change({ delay: [1, 1] })
-      yield* offer(1)
       for (const millis of Array.range(0, 20)) {
+        yield* Effect.andThen(query("DELETE FROM effect_queue"), offer(1))
         yield* Effect.timeoutOption((yield* jobs).take(() => Effect.never), millis)
         assert.deepStrictEqual(yield* Effect.delay(states, 100), [["pending", 0]])
       }
@@ -186,14 +186,98 @@ it.effect("no statement scans or sorts the table, and cleanup deletes more than 
     assert.deepStrictEqual(yield* query("SELECT count(*) FROM effect_queue"), [[1000]])
   }).pipe(Effect.provide(member)))
 
-it.effect("a job that is no JSON or has the wrong type fails immediately, with the reason", () =>
+it.effect("a job that is no JSON fails immediately, and one of the wrong type is retried, each with the reason", () =>
   Effect.gen(function*() {
     yield* fill(3)
     yield* query("UPDATE effect_queue SET element = iif(sequence = 1, '{', 'true') WHERE sequence < 3")
     assert.strictEqual(yield* take, 3)
-    const failures = yield* query("SELECT last_failure FROM effect_queue WHERE state = 'failed' ORDER BY sequence")
-    assert.match(failures.join(), /SyntaxError.*Expected number/s)
+    const rows = yield* query("SELECT state, last_failure FROM effect_queue WHERE sequence < 3 ORDER BY sequence")
+    assert.match(rows.join(), /^failed,SyntaxError.*pending,.*Expected number/s)
   }).pipe(Effect.provide(Layer.provideMerge(SqlQueue.layer(), member))))
+
+const withEffectsFactory = Layer.provideMerge(PersistedQueue.layer, SqlQueue.layerStore())
+
+describe.each([["its own factory", SqlQueue.layer()], ["Effect's factory", withEffectsFactory]])(
+  "with %s",
+  (_, layer) => {
+    const failsAfter = (
+      expected: number,
+      work: (queue: Effect.Success<typeof jobs>, run: Effect.Effect<void>) => Effect.Effect<unknown, unknown>
+    ) =>
+      Effect.gen(function*() {
+        let runs = 0
+        yield* offer(1)
+        const loop = Effect.forever(Effect.ignoreCause(work(yield* jobs, Effect.sync(() => void runs++))))
+        yield* Effect.timeoutOption(loop, "1 minute")
+        assert.deepStrictEqual([runs, yield* states], [expected, [["failed", 2]]])
+      }).pipe(Effect.provide(Layer.provideMerge(layer, member)))
+
+    it.effect("a handler that interrupts itself uses up its attempts", () =>
+      failsAfter(2, (queue, run) => queue.take(() => Effect.andThen(run, Effect.interrupt))))
+
+    it.effect("a timeout around `take` counts from the second time on", () =>
+      failsAfter(3, (queue, run) => Effect.timeout(queue.take(() => Effect.andThen(run, Effect.never)), "3 seconds")))
+  }
+)
+
+it.effect("rejects a delay that SQLite cannot store", () =>
+  Effect.gen(function*() {
+    assert.match((yield* Effect.flip(offer(1, Number.MAX_SAFE_INTEGER))).message, /before the year 10000/)
+    yield* offer(1, Duration.days(365_000))
+    assert.deepStrictEqual(yield* states, [["pending", 0]])
+  }).pipe(Effect.provide(Layer.provideMerge(SqlQueue.layer(), member))))
+
+it.effect("a job costs as many statements beside 50 idle queues as alone", () =>
+  Effect.gen(function*() {
+    const statementsBeside = (idle: number) => {
+      let count = 0
+      const counting = (statement: Statement.Statement<unknown>) => Effect.as(Effect.sync(() => count++), statement)
+      return Effect.gen(function*() {
+        for (let index = 0; index < idle; index++) {
+          const queue = yield* PersistedQueue.make({ name: `idle ${index}`, schema: Schema.Number })
+          yield* Effect.forkChild(queue.take(Effect.succeed))
+        }
+        yield* Effect.forkChild(Effect.forever(take))
+        yield* Effect.sleep(1000)
+        count = 0
+        yield* Effect.replicateEffect(Effect.andThen(offer(1), Effect.sleep(1000)), 10)
+        return count / 10
+      }).pipe(
+        Effect.provide(SqlQueue.layer()),
+        Effect.provideService(Statement.CurrentTransformer, counting),
+        Effect.provide(Layer.fresh(member))
+      )
+    }
+    assert.isAtMost(yield* statementsBeside(50), (yield* statementsBeside(0)) + 2)
+  }))
+
+it.effect("a success counts although its lock has passed to another worker, which is interrupted", () =>
+  TestCluster.scenario(node, (cluster) =>
+    Effect.gen(function*() {
+      const ends: Array<string> = []
+      const work = (id: string, duration: Duration.Input) =>
+        cluster.node(id).run(
+          Effect.flatMap(
+            jobs,
+            (queue) =>
+              queue.take(() =>
+                Effect.onExit(Effect.sleep(duration), ({ _tag }) => Effect.sync(() => ends.push(`${id} ${_tag}`)))
+              )
+          )
+        )
+      yield* cluster.leader.run(offer(1))
+      yield* Effect.forkChild(work("n1", "10 seconds"))
+      yield* Effect.delay(
+        cluster.leader.run(query("UPDATE effect_queue SET acquired_at = '1960-01-01 00:00:00'")),
+        1000
+      )
+      yield* Effect.forkChild(work("n2", "1 hour"))
+      yield* Effect.sleep("1 minute")
+      assert.deepStrictEqual(
+        [ends, yield* cluster.leader.run(states)],
+        [["n1 Success", "n2 Failure"], [["completed", 2]]]
+      )
+    })))
 
 it.effect.each([{ pollInterval: 0 }, { lockExpiration: -1 }, { lockRefreshInterval: 120_000 }])(
   "rejects %o",

@@ -15,17 +15,28 @@ export interface Job {
   readonly lock: string
 }
 
+/** When a queue's next job can be claimed, unless the table changes. */
+export interface Due {
+  /** A job that no worker holds. */
+  readonly waiting: number
+  /** A job whose lock has expired by then. It is a suspect: see `Isolation`. */
+  readonly expired: number
+}
+
 interface Next {
   readonly visible: string | null
   readonly acquired: string | null
 }
+
+/** A name, or an expression for it. */
+type QueueName = string | Statement.Fragment
 
 type Write = Effect.Effect<unknown, SqlError.SqlError>
 
 const cleanupBatch = 500
 
 /** The times whose text sorts correctly. */
-const [minTime, maxTime] = [Date.parse("0000-01-01"), Date.parse("9999-12-31")]
+export const [minTime, maxTime] = [Date.parse("0000-01-01"), Date.parse("9999-12-31")]
 
 const textOf = (time: number): string =>
   new Date(Math.max(minTime, Math.min(maxTime, time))).toISOString().replace("T", " ").slice(0, -1)
@@ -38,31 +49,39 @@ const withNow = <A, E>(use: (now: number) => Effect.Effect<A, E>) => Effect.flat
 export class JobTable {
   readonly #sql: SqlClient.SqlClient
   readonly #table: Statement.Identifier
-  readonly #lockLifetime: number
+  readonly lockLifetime: number
 
   constructor(sql: SqlClient.SqlClient, name: string, lockExpiration: number) {
     this.#sql = sql
     this.#table = sql(name)
     // Effect's store rounds the time of a lock down to a second.
-    this.#lockLifetime = lockExpiration + 1000
+    this.lockLifetime = lockExpiration + 1000
   }
 
-  /** When a job can next be claimed, unless the table changes. */
-  dueAt(queue: string): Effect.Effect<number, SqlError.SqlError> {
-    return Effect.map(this.#next(queue), ([next]) => this.#dueAtOf(next))
+  /** One query for any number of queues. A queue without pending jobs has no row, and costs one index lookup. */
+  dueOf(queues: ReadonlyArray<string>): Effect.Effect<(queue: string) => Due, SqlError.SqlError> {
+    const name = this.#sql.literal("names.value")
+    const query = this.#sql<Next & { readonly queue: string }>`SELECT ${name} AS queue, ${this.#next(name)}
+      FROM json_each(${JSON.stringify(queues)}) AS names WHERE EXISTS (SELECT 1 ${this.#pending(name)})`
+    return Effect.map(query, (rows) => {
+      const found = new Map(rows.map((row) => [row.queue, row]))
+      return (queue) => this.#dueOf(found.get(queue))
+    })
   }
 
-  /** Locks up to `limit` jobs, and returns them with the `dueAt` of the remaining ones. */
-  claim(queue: string, lock: string, limit: number, now: number) {
+  /** Locks up to `limit` jobs of one kind, and returns them with the `Due` of the remaining ones. */
+  claim(queue: string, kind: keyof Due, lock: string, limit: number, now: number) {
+    const condition = kind === "waiting"
+      ? this.#sql`visible_at <= ${textOf(now)} AND acquired_at IS NULL`
+      : this.#sql`${this.#beforeFirstWaiting(queue)} AND acquired_at <= ${textOf(now - this.lockLifetime)}`
     const claim = this.#sql<Omit<Job, "lock">>`UPDATE ${this.#table}
       SET acquired_at = ${textOf(now)}, acquired_by = ${lock}, attempts = attempts + 1
-      WHERE sequence IN (SELECT sequence ${this.#pending(queue)} AND visible_at <= ${textOf(now)}
-        AND (acquired_at IS NULL OR acquired_at <= ${textOf(now - this.#lockLifetime)})
+      WHERE sequence IN (SELECT sequence ${this.#pending(queue)} AND ${condition}
         ORDER BY visible_at, sequence LIMIT ${limit})
       RETURNING sequence, id, element, attempts`
-    return Effect.map(this.#sql.batch([claim, this.#next(queue)]), ([rows, [next]]) => ({
+    return Effect.map(this.#sql.batch([claim, this.#sql<Next>`SELECT ${this.#next(queue)}`]), ([rows, [next]]) => ({
       jobs: rows.map((row): Job => ({ ...row, attempts: Number(row.attempts), lock })),
-      dueAt: this.#dueAtOf(next)
+      due: this.#dueOf(next)
     }))
   }
 
@@ -74,13 +93,18 @@ export class JobTable {
     )
   }
 
-  refresh({ lock, sequence }: Job): Write {
-    return withNow((now) => this.#sql`UPDATE ${this.#table} SET acquired_at = ${textOf(now)}
-        WHERE sequence = ${sequence} AND acquired_by = ${lock}`)
+  /** Returns whether the worker still holds the job. */
+  refresh({ lock, sequence }: Job): Effect.Effect<boolean, SqlError.SqlError> {
+    const update = withNow((now) => this.#sql`UPDATE ${this.#table} SET acquired_at = ${textOf(now)}
+        WHERE sequence = ${sequence} AND acquired_by = ${lock} RETURNING 1`)
+    return Effect.map(update, (rows) => rows.length > 0)
   }
 
-  complete(job: Job): Write {
-    return this.#unlock(job, () => this.#sql`state = 'completed'`)
+  /** A success counts even if the lock has expired. A worker that has taken over then loses its lock. */
+  complete({ sequence }: Job): Write {
+    return withNow((now) => this.#sql`UPDATE ${this.#table}
+        SET state = 'completed', updated_at = ${textOf(now)}, acquired_by = NULL, acquired_at = NULL
+        WHERE sequence = ${sequence}`)
   }
 
   /** Returns a job to the queue without counting the attempt. */
@@ -97,9 +121,8 @@ export class JobTable {
   }
 
   /** Fails a job that had no attempt left when it was claimed. */
-  abandon(job: Job): Write {
-    return this.#unlock(job, () => this.#sql`state = 'failed', attempts = attempts - 1,
-        last_failure = coalesce(last_failure, 'the worker of the last attempt lost its lock')`)
+  abandon(job: Job, failure: string): Write {
+    return this.#unlock(job, () => this.#sql`state = 'failed', attempts = attempts - 1, last_failure = ${failure}`)
   }
 
   /** Deletes the jobs that have been in `state` for `age` milliseconds. Writes nothing if there are none. */
@@ -122,19 +145,26 @@ export class JobTable {
         WHERE sequence = ${sequence} AND acquired_by = ${lock}`)
   }
 
-  #pending(queue: string): Statement.Fragment {
+  #pending(queue: QueueName): Statement.Fragment {
     return this.#sql`FROM ${this.#table} WHERE queue_name = ${queue} AND state = 'pending'`
   }
 
-  /** Reads only the first unlocked job and the running jobs before it. No job after it can be due sooner. */
-  #next(queue: string) {
-    const pending = this.#pending(queue)
-    const first = this.#sql`(SELECT visible_at ${pending} AND acquired_at IS NULL ORDER BY visible_at LIMIT 1)`
-    return this.#sql<Next>`SELECT ${first} AS visible, min(acquired_at) AS acquired
-      ${pending} AND visible_at < coalesce(${first}, ${textOf(maxTime)})`
+  #firstWaiting(queue: QueueName): Statement.Fragment {
+    return this.#sql`(SELECT visible_at ${this.#pending(queue)} AND acquired_at IS NULL ORDER BY visible_at LIMIT 1)`
   }
 
-  #dueAtOf(next: Next | undefined): number {
-    return Math.min(timeOf(next?.visible), timeOf(next?.acquired) + this.#lockLifetime)
+  /** Skips the backlog. No job after the first waiting one can be due sooner. */
+  #beforeFirstWaiting(queue: QueueName): Statement.Fragment {
+    return this.#sql`visible_at < coalesce(${this.#firstWaiting(queue)}, ${textOf(maxTime)})`
+  }
+
+  /** The columns of `Next`. */
+  #next(queue: QueueName): Statement.Fragment {
+    return this.#sql`${this.#firstWaiting(queue)} AS visible,
+      (SELECT min(acquired_at) ${this.#pending(queue)} AND ${this.#beforeFirstWaiting(queue)}) AS acquired`
+  }
+
+  #dueOf(next: Next | undefined): Due {
+    return { waiting: timeOf(next?.visible), expired: timeOf(next?.acquired) + this.lockLifetime }
   }
 }

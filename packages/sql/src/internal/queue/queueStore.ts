@@ -2,22 +2,22 @@
  * The `PersistedQueueStore` of `SqlQueue`. It offers through Effect's SQL store, whose `take` would poll with writes.
  */
 import * as Millis from "effect-raft/shared/Millis"
-import * as Cause from "effect/Cause"
+import * as Work from "effect-raft/shared/Work"
+import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
-import type * as Exit from "effect/Exit"
 import * as PersistedQueue from "effect/persistence/PersistedQueue"
-import * as Predicate from "effect/Predicate"
 import * as RcMap from "effect/RcMap"
-import * as Result from "effect/Result"
+import * as RcRef from "effect/RcRef"
 import * as Schedule from "effect/Schedule"
 import { SqlClient, type SqlError } from "effect/sql"
 import * as Stream from "effect/Stream"
 import { Consistency } from "../client/connection.ts"
 import { isNotified } from "../client/reactiveQuery.ts"
 import { Dispatcher, retryDelay } from "./dispatcher.ts"
-import { type Job, JobTable } from "./jobTable.ts"
+import { DueWatcher } from "./dueWatcher.ts"
+import { type Job, JobTable, maxTime } from "./jobTable.ts"
 import * as QueueSchema from "./queueSchema.ts"
 
 export interface Options {
@@ -35,7 +35,6 @@ export interface Options {
 }
 
 type Store = PersistedQueue.PersistedQueueStore["Service"]
-type TakeOptions = Parameters<Store["take"]>[0]
 
 /** How long an outage may delay the layer and an interrupted worker, in milliseconds, apart from the last request. */
 const patience = { start: 30_000, release: 1000 }
@@ -75,19 +74,28 @@ const persist = (job: Job, write: Effect.Effect<unknown, SqlError.SqlError>, dur
     )
   )
 
-const describe = (cause: Cause.Cause<unknown>): string => {
-  const error = PersistedQueue.isDeadLetterCause(cause) && Cause.squash(cause)
-  const reason = Predicate.hasProperty(error, "cause") && Cause.isCause(error.cause) ? error.cause : cause
-  return Cause.pretty(reason).slice(0, maxFailureLength)
+const writeOf = (table: JobTable, job: Job, settlement: Work.Settlement) => {
+  switch (settlement._tag) {
+    case "Completed":
+      return table.complete(job)
+    case "Released":
+      return table.release(job)
+    case "Failed":
+      return table.fail(job, settlement.failure.slice(0, maxFailureLength))
+    case "Retried": {
+      const seconds = Math.max(0, Math.ceil(Duration.toSeconds(settlement.delay)))
+      return table.retry(job, settlement.failure.slice(0, maxFailureLength), 1000 * seconds)
+    }
+  }
 }
 
-const recordFailure = (table: JobTable, job: Job, options: TakeOptions, cause: Cause.Cause<unknown>) =>
-  job.attempts >= options.maxAttempts || PersistedQueue.isDeadLetterCause(cause)
-    ? table.fail(job, describe(cause))
-    : Effect.flatMap(
-      options.retryDelay(job.attempts),
-      (delay) => table.retry(job, describe(cause), 1000 * Math.max(0, Math.ceil(Duration.toSeconds(delay))))
-    )
+/** SQLite has no date after the year 9999. Effect's store would insert nothing, and report a success. */
+const checkDelay = ({ delay, name }: Parameters<Store["offer"]>[0]) =>
+  Effect.flatMap(Clock.currentTimeMillis, (now) => {
+    if (delay === undefined || now + Duration.toMillis(delay) < maxTime) return Effect.void
+    const message = `the delay of a job in ${name} must end before the year 10000, but is ${Duration.format(delay)}`
+    return Effect.fail(new PersistedQueue.PersistedQueueError({ message }))
+  })
 
 const cleanupOf = (table: JobTable): Store["cleanup"] => ({ failedTimeToLive = Duration.infinity, timeToLive }) =>
   table.cleanup("completed", Duration.toMillis(timeToLive)).pipe(
@@ -105,54 +113,62 @@ export const make = Effect.fnUntraced(function*(options: Options) {
 
   // Background work must not inherit a worker's transaction or stale reads.
   const context = Context.add(Context.omit(sql.transactionService)(yield* Effect.context()), Consistency, {})
-  const fork = (work: Effect.Effect<unknown>) => Effect.forkScoped(Effect.setContext(work, context))
+  const detached = <A>(work: Effect.Effect<A>) => Effect.setContext(work, context)
 
-  const active = new Map<string, Dispatcher>()
+  const [watcher, isolation] = [new DueWatcher(table, pollInterval), yield* Work.currentIsolation]
+  const watching = yield* RcRef.make({
+    acquire: Effect.forkScoped(
+      detached(Effect.raceFirst(watcher.run(), Stream.runDrain(sql.reactive([tableName], watcher.onChange))))
+    )
+  })
   /** Spares a client without notifications the wait for its own changes. */
   const wake = (queue: string) =>
-    sql.afterCommit(Effect.suspend(() => Effect.asVoid(active.get(queue)?.wake ?? Effect.void)))
-  const release = (job: Job) => persist(job, table.release(job), patience.release)
+    sql.afterCommit(Effect.sync(() => {
+      watcher.dispatchers.get(queue)?.invalidate()
+      watcher.request()
+    }))
+  const release = (job: Job) => Effect.tap(persist(job, table.release(job), patience.release), watcher.onChange)
   const dispatchers = yield* RcMap.make({
     idleTimeToLive: "30 seconds",
     lookup: Effect.fnUntraced(function*(queue: string) {
-      const dispatcher = new Dispatcher({ pollInterval, queue, release, table })
-      yield* fork(Stream.runDrain(sql.reactive([tableName], dispatcher.wake)))
-      yield* fork(dispatcher.run())
-      active.set(queue, dispatcher)
-      yield* Effect.addFinalizer(() => Effect.sync(() => active.delete(queue)))
+      const dispatcher = new Dispatcher({ isolation, pollInterval, queue, release, requestDue: watcher.request, table })
+      yield* RcRef.get(watching)
+      yield* Effect.forkScoped(detached(dispatcher.run()))
+      watcher.dispatchers.set(queue, dispatcher)
+      yield* Effect.addFinalizer(() => Effect.sync(() => watcher.dispatchers.delete(queue)))
       return dispatcher
     })
   })
 
-  const settle = (job: Job, options: TakeOptions, exit: Exit.Exit<unknown, unknown>) => {
-    if (exit._tag === "Success") return persist(job, table.complete(job), expiration)
-    const write = Cause.hasInterruptsOnly(exit.cause)
-      ? release(job)
-      : persist(job, recordFailure(table, job, options, exit.cause), expiration)
-    return Effect.andThen(write, wake(options.name))
-  }
+  const claimOf = (queue: string, job: Job): Work.Claim => ({
+    id: job.id,
+    attempts: job.attempts,
+    text: job.element,
+    lease: () => table.lockLifetime,
+    renewInterval: refreshInterval,
+    renew: detached(Effect.orDie(Effect.retry(table.refresh(job), Schedule.spaced(retryDelay)))),
+    settle: (settlement) => {
+      const write = persist(job, writeOf(table, job, settlement), settlement._tag === "Released" ? 0 : expiration)
+      return settlement._tag === "Completed" ? write : Effect.andThen(write, wake(queue))
+    }
+  })
 
-  const take: Store["take"] = (options) =>
-    Effect.uninterruptibleMask((restore) =>
-      Effect.gen(function*() {
-        const dispatcher = yield* RcMap.get(dispatchers, options.name)
-        while (true) {
-          const job = yield* dispatcher.take(restore)
-          const element = Result.try((): unknown => JSON.parse(job.element))
-          if (job.attempts > options.maxAttempts) yield* persist(job, table.abandon(job), expiration)
-          else if (Result.isFailure(element)) yield* persist(job, table.fail(job, String(element.failure)), expiration)
-          else {
-            yield* fork(Effect.forever(Effect.delay(persist(job, table.refresh(job), expiration), refreshInterval)))
-            yield* Effect.addFinalizer((exit) => settle(job, options, exit))
-            return { id: job.id, attempts: job.attempts, element: element.success }
-          }
-        }
-      })
-    )
+  const claim = Effect.fnUntraced(function*({ maxAttempts, name }: Work.TakeOptions, restore: Work.Restore) {
+    const dispatcher = yield* RcMap.get(dispatchers, name)
+    while (true) {
+      const { endTurn, job } = yield* dispatcher.take(restore)
+      if (endTurn !== undefined) yield* Effect.addFinalizer(() => Effect.sync(endTurn))
+      if (!(job.attempts > maxAttempts)) return claimOf(name, job)
+      endTurn?.()
+      const why = endTurn === undefined ? `it has already had ${job.attempts - 1} attempts` : Work.leaseExpired
+      yield* Work.reportFailure({ kind: "queue", name }, job.id, why)
+      yield* persist(job, table.abandon(job, why), expiration)
+    }
+  })
 
   return PersistedQueue.PersistedQueueStore.of({
-    offer: (job) => Effect.andThen(offer(job), wake(job.name)),
-    take,
+    offer: (job) => checkDelay(job).pipe(Effect.andThen(offer(job)), Effect.andThen(wake(job.name))),
+    take: Work.makeTake({ claim, isUndecodable: PersistedQueue.isDeadLetterCause }),
     cleanup: cleanupOf(table)
   })
 })

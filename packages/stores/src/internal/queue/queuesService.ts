@@ -5,7 +5,7 @@ import * as Turns from "effect-raft/shared/Turns"
 import * as SortedMap from "effect-raft/SortedMap"
 import * as QueueHandlers from "./queueHandlers.ts"
 import { commands, queries } from "./queuesApi.ts"
-import { type Element, find, initial, QueuesState } from "./queuesState.ts"
+import { byTicket, type Element, find, initial, QueuesState } from "./queuesState.ts"
 
 // Operator queries. Each returns one page that is cheap to compute and small enough for any client.
 
@@ -29,12 +29,30 @@ const count = ({ elements }: QueuesState, { after }: Query<"Count">): Response<"
   return { counts: [...counts.values()], next: null }
 }
 
-/** The default failure reason, since a crashed worker reports none. */
-const leaseExpired = "its worker's lease expired"
+/** Whether the lease of the element's last attempt has expired. Its `failure` is then that of an earlier attempt. */
+const isAbandoned = ({ expired, failure, ticket }: Element): boolean =>
+  failure === undefined || expired?.at(-1) === ticket
 
-const describe = ({ attempts, failure = leaseExpired, id, queue, text, time }: Element, now: number) => (
-  { queue, id, attempts, age: now - time, failure, text: text.slice(0, pageLimits.text) }
-)
+const describe = (element: Element, now: number) => {
+  const { attempts, id, queue, text, time } = element
+  const failure = isAbandoned(element) ? "its worker's lease expired" : element.failure ?? ""
+  return { queue, id, attempts, age: now - time, failure, text: text.slice(0, pageLimits.text) }
+}
+
+const abandoned = (state: QueuesState, { after }: Query<"Abandoned">, now: number): Response<"Abandoned"> => {
+  const elements: Array<{ readonly queue: string; readonly id: string }> = []
+  if (after === null) return { elements, next: [now, "", ""] }
+  let [next, left] = [after, scanLimit]
+  for (
+    const [[, time, queue, id]] of SortedMap.range(state.ended, { from: ["failed", ...after], to: ["failed\u0000"] })
+  ) {
+    if (left-- === 0) break
+    const element = find(state, queue, id)
+    if (element !== undefined && isAbandoned(element)) elements.push({ queue, id })
+    next = [time, queue, `${id}\u0000`]
+  }
+  return { elements, next }
+}
 
 const failures = (state: QueuesState, query: Query<"Failures">, now: number): Response<"Failures"> => {
   const { after, queue: wanted } = query
@@ -70,8 +88,10 @@ export class Queues
       Forget: (state, request, _, now) => QueueHandlers.forget(state, request, now),
       Retry: (state, request, _, now) => QueueHandlers.retry(state, request, now),
       IsReady: (state, { queue }) => QueueHandlers.isReady(state, queue),
+      IsHeld: (state, { ticket }) => byTicket(state, ticket) !== undefined,
       MustAsk: ({ turns = Turns.empty }, { queue, ticket }) => Turns.mustAsk(turns, queue, ticket),
       Count: count,
+      Abandoned: (state, query, _, now) => abandoned(state, query, now),
       Failures: (state, query, _, now) => failures(state, query, now)
     },
     { due: QueueHandlers.due, onDue: QueueHandlers.onDue }

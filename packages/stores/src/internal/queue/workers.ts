@@ -1,12 +1,11 @@
-/** Queue workers: take an element, renew its lease during processing, and report the result. */
+/** Queue workers: claim an element, renew its lease and record its result, as `Work.makeTake` directs. */
 import * as Replicated from "effect-raft/Replicated"
-import * as Json from "effect-raft/shared/Json"
 import * as Turns from "effect-raft/shared/Turns"
-import * as Cause from "effect/Cause"
+import * as Work from "effect-raft/shared/Work"
 import * as Effect from "effect/Effect"
-import type * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as PersistedQueue from "effect/persistence/PersistedQueue"
+import * as Schedule from "effect/Schedule"
 import * as Semaphore from "effect/Semaphore"
 import * as Stream from "effect/Stream"
 import { millisOf } from "../durations.ts"
@@ -17,29 +16,30 @@ import { call } from "./queueRequests.ts"
 import type { Payload } from "./queuesApi.ts"
 import { Queues } from "./queuesService.ts"
 
-type Take = PersistedQueue.PersistedQueueStore["Service"]["take"]
-type Options = Parameters<Take>[0]
+type Options = Work.TakeOptions
 
 /** The maximum length of a stored failure reason, in characters. */
 const maxFailureLength = 1000
 
-/** Maps the handler's exit to the element's result. */
+/** Converts the end of an attempt to the payload of `Settle`. */
 const resultOf = Effect.fnUntraced(function*(
-  exit: Exit.Exit<unknown, unknown>,
+  settlement: Work.Settlement,
   attempts: number,
   { maxAttempts, retryDelay }: Options
 ): Effect.fn.Return<Omit<Payload<"Settle">, "ticket">> {
-  if (exit._tag === "Success") return { result: "done", delay: 0 }
-  const failure = Cause.pretty(exit.cause).slice(0, maxFailureLength)
-  if (PersistedQueue.isDeadLetterCause(exit.cause)) return { result: "failed", delay: 0, failure }
-  if (Cause.hasInterruptsOnly(exit.cause)) return { result: "returned", delay: 0 }
-  if (attempts < maxAttempts || Number.isNaN(maxAttempts)) {
-    return { result: "retry", delay: millisOf(yield* retryDelay(attempts)), failure }
-  }
+  if (!("failure" in settlement)) return { result: settlement._tag === "Completed" ? "done" : "returned", delay: 0 }
+  const failure = settlement.failure.slice(0, maxFailureLength)
+  if (settlement._tag === "Retried") return { result: "retry", delay: millisOf(settlement.delay), failure }
   // Send a positive `delay` with the failure, so that the element is retried if an earlier attempt is refunded.
-  const delay = attempts > 1 ? Math.max(1, millisOf(yield* retryDelay(attempts - 1))) : 0
-  return { result: "failed", delay, failure }
+  const mayRefund = attempts > 1 && attempts >= maxAttempts
+  return { result: "failed", delay: mayRefund ? Math.max(1, millisOf(yield* retryDelay(attempts - 1))) : 0, failure }
 })
+
+/**
+ * In milliseconds: how long a suspect waits before it starts, and how long a worker pauses after it has returned one.
+ * Suspects expire together, so the process may hold several for a moment. It must return the others before it can die.
+ */
+const suspectDelay = { start: 1000, afterReturn: 5000 }
 
 /** How long an interrupted worker waits for a response, in milliseconds. Its process may be shutting down. */
 const shutdownTimeout = 1000
@@ -74,36 +74,49 @@ export class Workers {
     this.enableRefunds = FeatureGate.make(queues, "EnableRefunds")
   }
 
-  /** Waits for an element, which this worker holds until the scope closes. */
-  readonly take: Take = Effect.fnUntraced({ self: this }, function*(options) {
-    const { maxAttempts, name } = options
+  /** Waits for an element. A suspect goes back to its queue while this process runs another; see `Isolation`. */
+  private readonly claim = Effect.fnUntraced({ self: this }, function*(options: Options, restore: Work.Restore) {
     // If no attempts are allowed, wait forever, as Effect's stores do.
-    if (maxAttempts <= 0) return yield* Effect.never
-    return yield* Effect.uninterruptibleMask(Effect.fnUntraced({ self: this }, function*(restore) {
-      const leaseTicket = yield* Turns.leaseTicket((ticket) =>
-        orFallback(this.queues.Leave({ queue: name, ticket }), Effect.void)
+    if (options.maxAttempts <= 0) return yield* restore(Effect.never)
+    const isolation = yield* Work.currentIsolation
+    while (true) {
+      const { claim, isSuspect } = yield* this.claimNext(options, restore)
+      if (!isSuspect) return claim
+      const [endTurn, release] = [isolation.tryStart(), claim.settle({ _tag: "Released" })]
+      if (endTurn !== undefined) {
+        yield* Effect.addFinalizer(() => Effect.sync(endTurn))
+        const delay = Effect.sleep(Math.min(suspectDelay.start, this.lease / 8))
+        return yield* Effect.as(Effect.onInterrupt(restore(delay), () => release), claim)
+      }
+      yield* Effect.andThen(release, restore(Effect.timeoutOption(isolation.awaitFree, suspectDelay.afterReturn)))
+    }
+  })
+
+  /** Waits for an element, which this worker holds until the scope closes. */
+  readonly take = Work.makeTake({ claim: this.claim, isUndecodable: PersistedQueue.isDeadLetterCause })
+
+  private readonly claimNext = Effect.fnUntraced({ self: this }, function*(options: Options, restore: Work.Restore) {
+    const { name } = options
+    const leaseTicket = yield* Turns.leaseTicket((ticket) =>
+      orFallback(this.queues.Leave({ queue: name, ticket }), Effect.void)
+    )
+    let hasRequested = false
+    const next = Effect.suspend(() => {
+      hasRequested = true
+      return this.next(options, leaseTicket)
+    })
+    const { attempts, expired = [], id, lease, text } = yield* Effect.onInterrupt(
+      restore(this.semaphoreOf(name).withPermits(1)(next)),
+      () => hasRequested ? this.leave(name, leaseTicket.current()) : Effect.void
+    )
+    const ticket = leaseTicket.current()
+    const settle = (settlement: Work.Settlement) =>
+      Effect.flatMap(resultOf(settlement, attempts, options), (result) => this.settle({ ticket, ...result })).pipe(
+        // If the result cannot be recorded, only warn. The lease expires, and the cluster redelivers the element.
+        Effect.catchCause((cause) => Effect.logWarning(`${name} will deliver ${id} again`, cause))
       )
-      let hasRequested = false
-      const next = Effect.suspend(() => {
-        hasRequested = true
-        return this.next(options, leaseTicket)
-      })
-      const { attempts, id, lease, text } = yield* Effect.onInterrupt(
-        restore(this.semaphoreOf(name).withPermits(1)(next)),
-        () => hasRequested ? this.leave(name, leaseTicket.current()) : Effect.void
-      )
-      const ticket = leaseTicket.current()
-      // Renewal continues until the cluster has recorded the result.
-      yield* Effect.forkScoped(Effect.interruptible(this.renew(ticket, lease)))
-      yield* Effect.addFinalizer((exit) =>
-        Effect.flatMap(resultOf(exit, attempts, options), (outcome) => this.settle({ ticket, ...outcome })).pipe(
-          // If the result cannot be recorded, only warn. The lease expires, and the cluster redelivers the element.
-          Effect.catchCause((cause) => Effect.logWarning(`${name} will deliver ${id} again`, cause))
-        )
-      )
-      const element: unknown = Json.parse(text)
-      return { id, attempts, element }
-    }))
+    const claim: Work.Claim = { id, attempts, text, ...this.leaseOf(ticket, lease), settle }
+    return { claim, isSuspect: expired.length > 0 }
   })
 
   /** Requests an element until one is available. An outage only delays the worker. */
@@ -184,14 +197,16 @@ export class Workers {
     return Math.max(this.lease, Math.min(Math.ceil(3 * roundTrip), previous + maxExtension))
   }
 
-  private renew(ticket: string, granted: number) {
+  private leaseOf(ticket: string, granted: number): Pick<Work.Claim, "lease" | "renew" | "renewInterval"> {
     let lease = granted
     const request = LeaseRequests.timed(Effect.suspend(() => this.queues.Renew({ ticket, lease })))
-    return withRetries(request, this.lease).pipe(
+    const renew = withRetries(request, Number.POSITIVE_INFINITY).pipe(
       Effect.map(({ age }) => lease = this.nextLease(lease, age)),
-      Effect.ignore,
-      Effect.delay(this.lease / 3),
-      Effect.forever
+      Effect.retry(Schedule.spaced(this.lease / 3)),
+      // Without an answer, as from a member before 0.7.0, the element counts as held.
+      Effect.andThen(this.queues.IsHeld({ ticket })),
+      Effect.orElseSucceed(() => true)
     )
+    return { lease: () => lease, renew, renewInterval: this.lease / 3 }
   }
 }

@@ -1,7 +1,7 @@
 /** Tests the selection of occurrences in time zones. */
 import { assert, it, vi } from "@effect/vitest"
 import { Cron } from "effect"
-import { select } from "../../../src/internal/coordination/cronOccurrences.ts"
+import { select } from "../../../src/internal/cron/cronOccurrences.ts"
 
 const utc = (time: string) => Date.parse(`2026-${time}Z`)
 const nightly = Cron.parseUnsafe("30 2 * * *", "Europe/Berlin")

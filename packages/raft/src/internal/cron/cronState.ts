@@ -2,7 +2,8 @@
 import * as HashMap from "effect/HashMap"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
-import * as LockState from "./lockState.ts"
+import * as LockState from "../coordination/lockState.ts"
+import { isReserved } from "./cronRecord.ts"
 
 /** Times are Unix times in milliseconds. */
 const Job = Schema.Struct({
@@ -33,6 +34,9 @@ const update = (state: State, name: string, fields: Partial<Job>): State => (
 export const status = (state: State, name: string): Status => (
   { ...find(state, name), isRunning: LockState.find(state.locks, name) !== undefined }
 )
+
+export const names = ({ jobs }: State): ReadonlyArray<string> =>
+  [...HashMap.keys(jobs)].filter((name) => !isReserved(name)).sort()
 
 /** Records a new or changed schedule. Returns the time from which its occurrences count. */
 export const register = (state: State, name: string, schedule: string, since: number): readonly [State, number] => {

@@ -26,3 +26,18 @@ export const select = (cron: Cron.Cron, catchUp: "all" | "latest" | "none", last
   while (after(cron, latest) <= now) latest = after(cron, latest)
   return catchUp === "none" && now - latest > maxLateness ? after(cron, latest) : latest
 }
+
+/** The ID of an occurrence in messages, and for `effect-raft retry`. */
+export const idOf = (at: number): string => DateTime.formatIso(DateTime.makeUnsafe(at))
+
+/** How long after its start a run is repeated whatever `catchUp` says. */
+const maxRepeatDelay = 24 * 60 * 60_000
+
+/** Whether an unfinished run was abandoned so long ago that its occurrence counts as missed, and `catchUp` skips it. */
+export const isOutdated = (
+  cron: Cron.Cron,
+  catchUp: "all" | "latest" | "none",
+  { at, startedAt }: { readonly at: number; readonly startedAt: number },
+  now: number
+): boolean =>
+  now - startedAt > maxRepeatDelay && (catchUp === "none" || (catchUp === "latest" && after(cron, at) <= now))

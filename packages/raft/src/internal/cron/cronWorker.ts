@@ -1,0 +1,128 @@
+/** The loop of one cron job in one process: it waits for an occurrence or a retry, and competes for its claim. */
+import type * as Cause from "effect/Cause"
+import * as Clock from "effect/Clock"
+import type * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import type * as Schedule from "effect/Schedule"
+import { millisOf } from "../coordination/lockLease.ts"
+import * as Handler from "../work/handler.ts"
+import * as Isolation from "../work/isolation.ts"
+import { type Gate, graceful } from "../work/shutdown.ts"
+import { persistently, read, until } from "./cronClient.ts"
+import { idOf, keyOf, select } from "./cronOccurrences.ts"
+import * as CronRecord from "./cronRecord.ts"
+import { claimAndRun, defaultRetry, type Due, type Job } from "./cronRun.ts"
+import { ReplicatedCron } from "./cronService.ts"
+
+/** See `ReplicatedCron.Job`. */
+interface Options<E, R> extends Handler.WorkOptions, Pick<Job<E, R>, "cron" | "name"> {
+  readonly execute: Effect.Effect<unknown, E, R> | Job<E, R>["execute"]
+  readonly catchUp?: Job<E, R>["catchUp"] | undefined
+  readonly retry?: Schedule.Schedule<unknown, Cause.Cause<E>> | undefined
+  readonly lease?: Duration.Input | undefined
+}
+
+/** How often a waiting job reads the clock, which may be adjusted, and the skew that it reports. In milliseconds. */
+const clockTolerance = 60_000
+
+const sleepUntil = Effect.fnUntraced(function*(time: number) {
+  for (let now = yield* Clock.currentTimeMillis; now < time; now = yield* Clock.currentTimeMillis) {
+    yield* Effect.sleep(Math.min(clockTolerance, time - now))
+  }
+})
+
+interface Next extends Due {
+  /** Whether the claim was held before. A suspect's holder has died or lost its lease; see `Isolation`. */
+  readonly kind: "new" | "released" | "suspect"
+}
+
+/** Waits until an occurrence is due and unclaimed, and returns it. Occurrences up to `since` do not count. */
+const awaitDue = Effect.fnUntraced(function*<E, R>({ catchUp, cron, name }: Job<E, R>, since: number) {
+  const jobs = yield* ReplicatedCron
+  while (true) {
+    const { isFinished, isRunning, last } = yield* jobs.Status({ name })
+    if (isRunning) {
+      yield* until(name, (status) => !status.isRunning)
+      continue
+    }
+    const [record, requests] = [yield* read(CronRecord.record, name), yield* read(CronRecord.requests, name)]
+    const requested = record.failures.find((failure) => CronRecord.isRequested(failure, requests))
+    if (!isFinished) {
+      const run = record.run?.claim === last ? record.run : undefined
+      // Occurrences fall on whole seconds, so any other claim is a retry.
+      const at = run?.at ?? (last % 1000 === 0 ? last : requested?.at ?? last)
+      return { claim: last, at, kind: run !== undefined && run.unreleased > 0 ? "suspect" : "released" } satisfies Next
+    }
+    if (requested !== undefined) return { claim: last + 1, at: requested.at, kind: "new" } satisfies Next
+    const [from, now] = [Math.max(last, since), yield* Clock.currentTimeMillis]
+    if (from > now + clockTolerance) {
+      yield* Handler.warn(
+        `the cron job ${name} has reached ${idOf(from)}, but it is ${idOf(now)}. Check the machines' clocks`
+      )
+    }
+    const at = select(cron, catchUp, from, now)
+    if (at <= now) return { claim: at, at, kind: "new" } satisfies Next
+    const seen = CronRecord.requests.encode(requests)
+    yield* Effect.raceAllFirst([
+      sleepUntil(at),
+      // A process with another clock or schedule may claim an occurrence meanwhile, and then die.
+      until(name, (status) => status.last !== last),
+      ...record.failures.length === 0 ? [] : [
+        until(CronRecord.requests.nameOf(name), ({ schedule }) => schedule !== "" && schedule !== seen)
+      ]
+    ])
+  }
+})
+
+const runNext = Effect.fnUntraced(function*<E, R>(job: Job<E, R>, since: number, gate: Gate) {
+  const { kind, ...due } = yield* awaitDue(job, since)
+  const run = claimAndRun(job, due, kind !== "new", gate)
+  yield* kind === "suspect" ? (yield* Isolation.current).during(run) : run
+})
+
+/** The schedule of each job that runs with a client of the service, by name. */
+const running = new WeakMap<object, Map<string, string>>()
+
+/** Two jobs with one name would share their occurrences. With one schedule, they may be the same job provided twice. */
+const reserveName = Effect.fnUntraced(function*(name: string, schedule: string) {
+  const jobs = yield* ReplicatedCron
+  const names = running.get(jobs) ?? new Map<string, string>()
+  running.set(jobs, names)
+  const message = `two cron jobs are named ${name}, so each occurrence would run only one of them. Rename one`
+  if (names.has(name)) {
+    return yield* names.get(name) === schedule ? Handler.logError(message) : Effect.die(new TypeError(message))
+  }
+  names.set(name, schedule)
+  yield* Effect.addFinalizer(() => Effect.sync(() => names.delete(name)))
+})
+
+/** Starts the job in the current scope. Its schedule counts from `now` if it is new. */
+export const start = Effect.fnUntraced(function*<E, R>(options: Options<E, R>, now: number) {
+  const { catchUp = "latest", cron, execute, lease = "10 seconds", name, retry = defaultRetry } = options
+  const job: Job<E, R> = {
+    ...Handler.limitsOf(options),
+    name,
+    cron,
+    catchUp,
+    retry,
+    execute: Effect.isEffect(execute) ? () => execute : execute,
+    lease: millisOf(lease)
+  }
+  const [jobs, schedule] = [yield* ReplicatedCron, keyOf(cron)]
+  yield* reserveName(name, schedule)
+  const register = Effect.flatMap(
+    jobs.Status({ name }),
+    (status) =>
+      status.schedule === schedule ? Effect.succeed(status.since) : jobs.Register({ name, schedule, since: now })
+  )
+  const loop = (gate: Gate) =>
+    Effect.flatMap(
+      persistently(name, register),
+      // During a rolling deploy, a process that started later may register first.
+      (since) => Effect.forever(persistently(name, runNext(job, Math.min(since, now), gate)))
+    )
+  yield* graceful(job.shutdownTimeout, loop).pipe(
+    Effect.tapDefect((defect) => Handler.logError(`the cron job ${name} stopped`, defect)),
+    Effect.forkScoped
+  )
+})

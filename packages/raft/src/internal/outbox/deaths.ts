@@ -1,0 +1,47 @@
+/**
+ * Counts the processes that have died while they held an outbox's item.
+ *
+ * A holder marks its first item by acquiring a lock of its own, and releases that marker unless it dies or loses its
+ * lease. The markers that remain are the count. This needs no new state, so it works at every feature level. Later
+ * items are not marked, because that would triple the writes: one that kills its process is the next holder's first
+ * item.
+ */
+import * as Effect from "effect/Effect"
+import * as Hash from "effect/Hash"
+import { Locks } from "../../Locks.ts"
+import { releaseBestEffort } from "../coordination/bestEffortRelease.ts"
+import type { Gate } from "../work/shutdown.ts"
+import { defaultAttempts } from "./retries.ts"
+
+/** The markers of an item that a command has removed expire after this many milliseconds. */
+const markerLifetime = 7 * 24 * 60 * 60_000
+
+/** Marks the item until the scope closes, and returns the count of earlier deaths, up to `defaultAttempts`. */
+export const count = Effect.fnUntraced(function*(outbox: string, item: unknown, gate: Gate) {
+  const [locks, hash] = [yield* Locks, Hash.hash(item)]
+  const nameOf = (death: number) => `effect-raft/outbox ${outbox} ${hash} ${death}`
+  const release = (death: number) => {
+    const name = nameOf(death)
+    return releaseBestEffort(
+      Effect.flatMap(
+        locks.Token({ name }),
+        (token) => token === undefined ? Effect.void : locks.Release({ name, token })
+      )
+    )
+  }
+  let deaths = 0
+  yield* Effect.addFinalizer(({ _tag }) => {
+    if (_tag === "Success") {
+      return Effect.forEach(Array.from({ length: deaths + 1 }, (_, death) => death), release, { discard: true })
+    }
+    return gate.isStopping() && deaths < defaultAttempts ? release(deaths) : Effect.void
+  })
+  // A failed request must not stop the outbox, so it only leaves this attempt uncounted.
+  const isMarked = () =>
+    Effect.match(locks.Acquire({ name: nameOf(deaths), millis: markerLifetime, at: 0 }), {
+      onSuccess: () => false,
+      onFailure: ({ _tag }) => _tag === "Held"
+    })
+  while (deaths < defaultAttempts && (yield* isMarked())) deaths++
+  return deaths
+})

@@ -1,0 +1,107 @@
+/** One run of the application's handler, for every kind of background work: its options, timeout, span and metrics. */
+import * as Cause from "effect/Cause"
+import type * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import type * as Exit from "effect/Exit"
+import * as Millis from "../../shared/Millis.ts"
+import * as Monotonic from "../../shared/Monotonic.ts"
+import { isRecorded } from "../observability/tracing/callSpans.ts"
+import { withGuardedLoggers } from "../primitives/safeLoggers.ts"
+import { isInterrupted } from "./shutdown.ts"
+import { type Outcome, recordRun, type Work } from "./workMetrics.ts"
+
+/**
+ * The options that queue workers, cron jobs and outboxes share.
+ *
+ * @category models
+ * @since 0.7.0
+ */
+export interface WorkOptions {
+  /** How long one attempt may run. It is then interrupted, and counts as failed. Default: no limit. */
+  readonly timeout?: Duration.Input | undefined
+  /**
+   * How long a shutdown waits for running work. The work is then interrupted and released, and no attempt counts.
+   * Default: 5 seconds.
+   */
+  readonly shutdownTimeout?: Duration.Input | undefined
+}
+
+/**
+ * What a handler receives beside its work.
+ *
+ * @category models
+ * @since 0.7.0
+ */
+export interface RunContext {
+  /** For a handler that returns a promise. It is aborted when the run times out, loses its lease or is shut down. */
+  readonly signal: Effect.Success<typeof Effect.abortSignal>
+}
+
+/** What a handler returns. A rejected promise is a defect, which counts as a failed attempt like any failure. */
+export type HandlerResult<E, R> = Effect.Effect<unknown, E, R> | PromiseLike<unknown>
+
+/** The options in milliseconds. */
+export interface Limits {
+  readonly timeout: number
+  readonly shutdownTimeout: number
+}
+
+/** Throws if an option is invalid. */
+export const limitsOf = ({ shutdownTimeout = "5 seconds", timeout = Infinity }: WorkOptions): Limits => {
+  const limits = { timeout: Millis.ofUnsafe(timeout), shutdownTimeout: Millis.ofUnsafe(shutdownTimeout) }
+  if (limits.timeout > 0) return limits
+  throw new RangeError(`timeout is ${limits.timeout} ms, and must be greater than 0`)
+}
+
+export const call = <E, R>(handler: (context: RunContext) => HandlerResult<E, R>): Effect.Effect<unknown, E, R> =>
+  Effect.callback<unknown, E, R>((resume, signal) => {
+    const result = handler({ signal })
+    if (Effect.isEffect(result)) return resume(result)
+    // An untyped handler may also return a plain value.
+    Promise.resolve(result).then(() => resume(Effect.void), (error: unknown) => resume(Effect.die(error)))
+  })
+
+/** A timeout is a defect, so that it does not widen the error type that a retry schedule receives. */
+export const within = <A, E, R>(run: Effect.Effect<A, E, R>, timeout: number): Effect.Effect<A, E, R> =>
+  timeout === Infinity ? run : Effect.timeoutOrElse(run, {
+    duration: timeout,
+    orElse: () => Effect.die(new Cause.TimeoutError(`the run took longer than its timeout of ${timeout} ms`))
+  })
+
+/** Must run in a finalizer of the fiber that has run the handler. */
+export const outcomeOf = (exit: Exit.Exit<unknown, unknown>): Effect.Effect<Outcome> =>
+  exit._tag === "Success"
+    ? Effect.succeed("success")
+    : Effect.map(isInterrupted, (isOutside) => isOutside ? "interrupted" : "failure")
+
+/** Each run is the root of a trace, because the span that started its worker has long ended. */
+export const traced = <A, E, R>({ kind, name }: Work, id: string | undefined, run: Effect.Effect<A, E, R>) => {
+  const attributes = { "raft.work.kind": kind, "raft.work.name": name, ...id !== undefined && { "raft.work.id": id } }
+  const span = { kind: "consumer", root: true, attributes } as const
+  return Effect.withFiber((fiber) =>
+    isRecorded(fiber.cache.tracer) ? Effect.withSpan(run, `${kind} ${name}`, span) : run
+  )
+}
+
+/** Gives a run its span and its metrics. */
+export const observed = <A, E, R>(work: Work, id: string | undefined, run: Effect.Effect<A, E, R>) =>
+  Effect.flatMap(Monotonic.now, (start) =>
+    Effect.onExit(traced(work, id, run), (exit) =>
+      Effect.flatMap(
+        Effect.all([outcomeOf(exit), Monotonic.now]),
+        ([outcome, end]) => recordRun(work, outcome, end - start)
+      )))
+
+/** The cause of an attempt that has reported no result. */
+export const leaseExpired = "its process died, or did not renew its lease in time"
+
+export const warn = (...message: ReadonlyArray<unknown>) => withGuardedLoggers(Effect.logWarning(...message))
+
+export const logError = (...message: ReadonlyArray<unknown>) => withGuardedLoggers(Effect.logError(...message))
+
+/** The error for work whose attempts have run out. `id` is the one that `effect-raft retry` takes. */
+export const reportFailure = ({ kind, name }: Work, id: string, why: string): Effect.Effect<void> =>
+  logError(
+    `the ${kind} ${name} gave up on ${id}. It is kept, and \`effect-raft retry\` with this name and ID runs it again. ` +
+      `The cause: ${why}`
+  )

@@ -1,0 +1,67 @@
+/**
+ * Keeps suspects apart. A suspect is work whose previous attempt ended with an expired lease, so it may have killed its
+ * process.
+ *
+ * Suppose that a job exhausts the heap while seven others run beside it. All eight leases expire together. If one
+ * process took them all again, the seven would use up their attempts too. A process therefore runs one suspect at a
+ * time, of any kind. Other work continues beside it, and becomes a suspect itself if the process dies.
+ */
+import * as Clock from "effect/Clock"
+import * as Effect from "effect/Effect"
+import * as Latch from "effect/Latch"
+import * as Monotonic from "../../shared/Monotonic.ts"
+
+/** After this many milliseconds the next suspect may start, so that one long run cannot block the others. */
+const maxTurnMillis = 300_000
+
+export class Isolation {
+  private readonly clock: Clock.Clock
+  private turn: { readonly until: number; readonly ended: Latch.Latch } | undefined
+
+  constructor(clock: Clock.Clock) {
+    this.clock = clock
+  }
+
+  get isFree(): boolean {
+    return this.turn === undefined || this.turn.until <= Monotonic.nowOf(this.clock)
+  }
+
+  /** Waits until the current turn has ended. Another suspect may start the next one first. */
+  readonly awaitFree: Effect.Effect<void> = Effect.suspend(() =>
+    this.turn === undefined
+      ? Effect.void
+      : Effect.asVoid(
+        Effect.timeoutOption(this.turn.ended.await, Math.ceil(this.turn.until - Monotonic.nowOf(this.clock)))
+      )
+  )
+
+  /**
+   * Starts a suspect's turn, and returns the function that ends it. Returns undefined during another suspect's turn.
+   */
+  tryStart(): (() => void) | undefined {
+    if (!this.isFree) return undefined
+    const turn = this.turn = { until: Monotonic.nowOf(this.clock) + maxTurnMillis, ended: Latch.makeUnsafe() }
+    return () => {
+      if (this.turn === turn) this.turn = undefined
+      turn.ended.openUnsafe()
+    }
+  }
+
+  /** Waits for a turn, and runs a suspect in it. */
+  during<A, E, R>(suspect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
+    return Effect.acquireUseRelease(
+      Effect.sync(() => this.tryStart()),
+      (end) => end === undefined ? Effect.andThen(this.awaitFree, () => this.during(suspect)) : suspect,
+      (end) => Effect.sync(() => end?.())
+    )
+  }
+}
+
+/** The clock identifies the process: a real one has a single clock, and each simulated one has its own. */
+const byProcess = new WeakMap<Clock.Clock, Isolation>()
+
+export const current: Effect.Effect<Isolation> = Effect.map(Clock.Clock, (clock) => {
+  const isolation = byProcess.get(clock) ?? new Isolation(clock)
+  byProcess.set(clock, isolation)
+  return isolation
+})

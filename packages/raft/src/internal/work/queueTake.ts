@@ -1,0 +1,182 @@
+/**
+ * The `take` of a `PersistedQueueStore`, for `SqlQueue` and the stores. A store only claims, renews and settles a job;
+ * this module decides what each ending means.
+ *
+ * Effect's `PersistedQueue` runs the handler in the caller's fiber, where a store cannot interrupt it or give it time.
+ * `supervise` does that from outside, and shares a `Supervision` with the store. Without it, the rest still applies.
+ */
+import * as Cause from "effect/Cause"
+import * as Context from "effect/Context"
+import type * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
+import * as Latch from "effect/Latch"
+import * as Predicate from "effect/Predicate"
+import * as Result from "effect/Result"
+import * as Scope from "effect/Scope"
+import * as Json from "../../shared/Json.ts"
+import * as Monotonic from "../../shared/Monotonic.ts"
+import { outcomeOf, reportFailure, warn } from "./handler.ts"
+import { type Outcome, recordRun, type Work } from "./workMetrics.ts"
+
+/** The options that Effect's `PersistedQueue` passes to its store. */
+export interface TakeOptions {
+  readonly name: string
+  readonly maxAttempts: number
+  readonly retryDelay: (attempts: number) => Effect.Effect<Duration.Duration>
+}
+
+/** How an attempt has ended. `Released` does not count it. */
+export type Settlement =
+  | { readonly _tag: "Completed" | "Released" }
+  | { readonly _tag: "Retried"; readonly failure: string; readonly delay: Duration.Duration }
+  | { readonly _tag: "Failed"; readonly failure: string }
+
+/** A job that a worker holds. The claim has counted its attempt. */
+export interface Claim {
+  readonly id: string
+  readonly attempts: number
+  /** The payload's JSON. */
+  readonly text: string
+  /** How long a renewal lasts, and the delay between renewals, in milliseconds. */
+  readonly lease: () => number
+  readonly renewInterval: number
+  /** Retries until the cluster responds. Returns whether the worker still holds the job. */
+  readonly renew: Effect.Effect<boolean>
+  readonly settle: (settlement: Settlement) => Effect.Effect<void>
+}
+
+export interface Options<E> {
+  /** Waits for a job. It runs uninterruptibly, except in `restore`. Its scope closes after the job is settled. */
+  readonly claim: (options: TakeOptions, restore: Restore) => Effect.Effect<Claim, E, Scope.Scope>
+  /** `PersistedQueue.isDeadLetterCause`: whether this version could not decode the payload. */
+  readonly isUndecodable: (cause: Cause.Cause<unknown>) => boolean
+}
+
+export type Restore = <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R>
+
+/** What a store and `supervise` know about the job of one `take`. */
+export interface Supervision {
+  /** Set by the store. `isLast` means that the store reports a failure itself. */
+  job?: { readonly work: Work; readonly isLast: boolean; readonly lost: Latch.Latch }
+  /** Set when the handler returns. An interruption that arrives just then must not undo the success. */
+  hasSucceeded: boolean
+}
+
+export const Supervision = Context.Reference<Supervision | undefined>("effect-raft/QueueSupervision", {
+  defaultValue: () => undefined
+})
+
+/** After a pause of the process the lease may still be valid, so a renewal always gets this many milliseconds. */
+const minRenewalMillis = 5000
+
+/** Renews the lease. Runs `onLost` once another worker has the job, or may have it because no renewal has succeeded. */
+const keepLease = Effect.fnUntraced(function*(claim: Claim, onLost: Effect.Effect<void>) {
+  while (true) {
+    const renewedAt = yield* Monotonic.now
+    const renewal = yield* Effect.delay(Effect.forkChild(claim.renew), claim.renewInterval)
+    const timeLeft = Math.max(minRenewalMillis, renewedAt + claim.lease() - (yield* Monotonic.now))
+    yield* Effect.timeoutOrElse(Fiber.await(renewal), { duration: timeLeft, orElse: () => onLost })
+    if (!(yield* Fiber.join(renewal))) return yield* onLost
+  }
+})
+
+/** How many interrupted jobs a store remembers. */
+const maxRemembered = 10_000
+
+const interruptedAgain = "its worker was interrupted again without a shutdown, for example by a timeout around `take`"
+
+class Taker<E> {
+  private readonly options: Options<E>
+  /**
+   * The jobs that were interrupted from outside. The first interruption may be a shutdown, and is free. A store shuts
+   * down only once, so a second one counts. Otherwise a timeout around `take` would repeat a job forever.
+   */
+  private readonly interrupted = new Set<string>()
+
+  constructor(options: Options<E>) {
+    this.options = options
+  }
+
+  readonly take = (options: TakeOptions) =>
+    Effect.uninterruptibleMask(Effect.fnUntraced({ self: this }, function*(restore) {
+      while (true) {
+        const scope = yield* Scope.fork(yield* Effect.scope)
+        const claim = yield* Scope.provide(this.options.claim(options, restore), scope)
+        const element = Result.try((): unknown => Json.parse(claim.text))
+        if (Result.isSuccess(element)) {
+          yield* Scope.provide(this.hold(claim, options), scope)
+          return { id: claim.id, attempts: claim.attempts, element: element.success }
+        }
+        // No version can read a payload that is not JSON.
+        yield* settle(claim, options, { _tag: "Failed", failure: String(element.failure) })
+        yield* Scope.close(scope, Exit.void)
+      }
+    }))
+
+  /** Renews the lease until the job is settled, which happens when the scope closes. */
+  private readonly hold = Effect.fnUntraced({ self: this }, function*(claim: Claim, options: TakeOptions) {
+    const [work, lost] = [{ kind: "queue", name: options.name } as const, Latch.makeUnsafe()]
+    const [supervision, start] = [yield* Supervision, yield* Monotonic.now]
+    if (supervision !== undefined) supervision.job = { work, lost, isLast: claim.attempts >= options.maxAttempts }
+    let isRunning = true
+    const onLost = Effect.suspend(() =>
+      !isRunning || lost.isOpen() ? Effect.void : Effect.andThen(
+        warn(`the queue ${work.name} lost its lease on ${claim.id}, which may run again`),
+        Effect.asVoid(lost.open)
+      )
+    )
+    yield* Effect.forkScoped(Effect.interruptible(keepLease(claim, onLost)))
+    yield* Effect.addFinalizer(Effect.fnUntraced({ self: this }, function*(exit) {
+      isRunning = false
+      const outcome = supervision?.hasSucceeded === true ? "success" : yield* outcomeOf(exit)
+      // The expired lease counts the attempt.
+      const isAbandoned = outcome !== "success" && supervision !== undefined && lost.isOpen()
+      yield* recordRun(work, isAbandoned ? "interrupted" : outcome, (yield* Monotonic.now) - start)
+      if (!isAbandoned) yield* settle(claim, options, yield* this.settlementOf(claim, options, outcome, exit))
+    }))
+  })
+
+  private settlementOf(
+    claim: Claim,
+    options: TakeOptions,
+    outcome: Outcome,
+    exit: Exit.Exit<unknown, unknown>
+  ): Effect.Effect<Settlement> {
+    const key = JSON.stringify([options.name, claim.id])
+    if (outcome === "success" || exit._tag === "Success") {
+      this.interrupted.delete(key)
+      return Effect.succeed({ _tag: "Completed" })
+    }
+    if (outcome === "interrupted") {
+      if (this.interrupted.has(key)) return failedAttempt(claim, options, interruptedAgain)
+      const [oldest = ""] = this.interrupted.add(key)
+      if (this.interrupted.size > maxRemembered) this.interrupted.delete(oldest)
+      return Effect.succeed({ _tag: "Released" })
+    }
+    if (!this.options.isUndecodable(exit.cause)) return failedAttempt(claim, options, Cause.pretty(exit.cause))
+    // Effect takes the next job without an error. A newer version may decode this one, so it gets its other attempts.
+    const error = Cause.squash(exit.cause)
+    const cause = Predicate.hasProperty(error, "cause") && Cause.isCause(error.cause) ? error.cause : exit.cause
+    const failure = `this version cannot decode it: ${Cause.pretty(cause)}`
+    return Effect.tap(
+      failedAttempt(claim, options, failure),
+      ({ _tag }) =>
+        _tag === "Failed" ? Effect.void : warn(`the queue ${options.name} will retry ${claim.id}: ${failure}`)
+    )
+  }
+}
+
+const failedAttempt = ({ attempts }: Claim, options: TakeOptions, failure: string): Effect.Effect<Settlement> =>
+  attempts >= options.maxAttempts
+    ? Effect.succeed({ _tag: "Failed", failure })
+    : Effect.map(options.retryDelay(attempts), (delay) => ({ _tag: "Retried", failure, delay }))
+
+const settle = (claim: Claim, { name }: TakeOptions, settlement: Settlement): Effect.Effect<void> =>
+  settlement._tag === "Failed"
+    ? Effect.andThen(reportFailure({ kind: "queue", name }, claim.id, settlement.failure), claim.settle(settlement))
+    : claim.settle(settlement)
+
+/** Creates a store's `take`. */
+export const make = <E>(options: Options<E>) => new Taker(options).take

@@ -1,0 +1,87 @@
+/**
+ * The graceful shutdown of background work: no new work starts, and running work gets `shutdownTimeout` to finish.
+ *
+ * A shutdown arrives as an interruption, but so does a timeout. The enclosing scope tells them apart: a layer or
+ * `Effect.scoped` closes it before it interrupts its fibers. An interruption inside an open scope takes effect
+ * immediately.
+ */
+import * as Clock from "effect/Clock"
+import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
+import * as Latch from "effect/Latch"
+import * as Option from "effect/Option"
+import * as Predicate from "effect/Predicate"
+import * as Scope from "effect/Scope"
+import * as Monotonic from "../../shared/Monotonic.ts"
+
+/** Marks the part of a worker's loop that a shutdown waits for. */
+export interface Gate {
+  /** Starts that part. During a shutdown, it waits for the interruption instead. */
+  readonly enter: Effect.Effect<void>
+  readonly leave: Effect.Effect<void>
+  /** Whether the worker as a whole was interrupted, as opposed to one run that has lost its lease. */
+  readonly isStopping: () => boolean
+}
+
+/**
+ * When each closing scope has interrupted its first worker. A scope interrupts its fibers in turn, so they share this
+ * time: eight workers then need one `shutdownTimeout` instead of eight, and none starts new work meanwhile.
+ */
+const closingSince = new WeakMap<Scope.Scope, number>()
+
+/** A worker that has outlived its scope by this many milliseconds was detached from it, and continues. */
+const maxClosingMillis = 60_000
+
+/** Completes if a `TestClock` stands still for a second of real time, because a grace period would then never end. */
+const whenClockStops = Effect.fnUntraced(function*(clock: Clock.Clock) {
+  if (!Predicate.hasProperty(clock, "withLive")) return yield* Effect.never
+  const realSecond = Effect.provideService(Effect.sleep(1000), Clock.Clock, Clock.Clock.defaultValue())
+  for (let before = -1; Monotonic.nowOf(clock) !== before; yield* realSecond) before = Monotonic.nowOf(clock)
+})
+
+/** Runs a worker's loop, and delays a shutdown by up to `millis` milliseconds while the loop is inside its gate. */
+export const graceful = <A, E, R>(
+  millis: number,
+  loop: (gate: Gate) => Effect.Effect<A, E, R>
+): Effect.Effect<A, E, R> =>
+  Effect.gen(function*() {
+    const [clock, scope] = [yield* Clock.Clock, Option.getOrUndefined(yield* Effect.serviceOption(Scope.Scope))]
+    const isOutside = Latch.makeUnsafe(true)
+    let isStopping = false
+    const enter: Effect.Effect<void> = Effect.suspend(() => {
+      if (!isOutside.isOpen()) return Effect.void
+      if (isStopping) return Effect.never
+      const wait = ((scope && closingSince.get(scope)) ?? -Infinity) + maxClosingMillis - Monotonic.nowOf(clock)
+      return wait > 0 ? Effect.delay(enter, wait) : Effect.asVoid(isOutside.close)
+    })
+    const drain = Effect.suspend(() => {
+      isStopping = true
+      if (scope !== undefined && scope.state._tag !== "Closed") return Effect.void
+      const now = Monotonic.nowOf(clock)
+      const since = (scope && closingSince.get(scope)) ?? now
+      if (scope !== undefined) closingSince.set(scope, since)
+      if (isOutside.isOpen()) return Effect.void
+      return Effect.raceAllFirst([isOutside.await, Effect.sleep(since + millis - now), whenClockStops(clock)])
+    })
+    const gate: Gate = { enter, leave: Effect.asVoid(isOutside.open), isStopping: () => isStopping }
+    return yield* Effect.uninterruptibleMask((restore) =>
+      Effect.flatMap(
+        Effect.forkChild(Effect.ensuring(restore(loop(gate)), gate.leave), {
+          startImmediately: true,
+          uninterruptible: "inherit"
+        }),
+        (fiber) =>
+          Effect.onInterrupt(
+            restore(Fiber.join(fiber)),
+            // The loop may also have ended by interrupting itself.
+            () => fiber.pollUnsafe() === undefined ? Effect.andThen(drain, Fiber.interrupt(fiber)) : Effect.void
+          )
+      )
+    )
+  })
+
+/** In a finalizer: whether the fiber was interrupted from outside. A handler that interrupts itself has only failed. */
+export const isInterrupted: Effect.Effect<boolean> = Effect.map(
+  Effect.exit(Effect.interruptible(Effect.void)),
+  ({ _tag }) => _tag === "Failure"
+)

@@ -1,0 +1,15 @@
+/**
+ * The rule for background work, for the queues of `@effect-raft/sql` and `@effect-raft/stores`.
+ *
+ * @since 0.7.0
+ */
+export { leaseExpired, reportFailure, type WorkOptions } from "../internal/work/handler.ts"
+export { current as currentIsolation, type Isolation } from "../internal/work/isolation.ts"
+export { supervise } from "../internal/work/queueSupervisor.ts"
+export {
+  type Claim,
+  make as makeTake,
+  type Restore,
+  type Settlement,
+  type TakeOptions
+} from "../internal/work/queueTake.ts"
