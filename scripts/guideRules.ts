@@ -11,9 +11,10 @@ const taskPages: Readonly<Record<string, number>> = {
   "data-modeling": 1200,
   reads: 350,
   watching: 500,
-  outbox: 575,
+  "background-work": 900,
+  outbox: 650,
   locks: 650,
-  cron: 450,
+  cron: 500,
   clients: 875,
   "http-api": 600,
   stores: 1100,
@@ -44,7 +45,7 @@ const referencePages: Readonly<Record<string, number>> = {
   cli: 700,
   metrics: 775,
   errors: 1425,
-  limits: 5600,
+  limits: 6200,
   faq: 975,
   glossary: 875
 }

@@ -18,6 +18,7 @@ import { sqlObservability } from "./sqlObservability.ts"
 import { sqlStorage } from "./sqlStorage.ts"
 import { states } from "./states.ts"
 import { stores } from "./stores.ts"
+import { work } from "./work.ts"
 
 export const mutants: ReadonlyArray<Mutant> = locate(join(import.meta.dirname, "../.."), [
   ...elections,
@@ -30,6 +31,7 @@ export const mutants: ReadonlyArray<Mutant> = locate(join(import.meta.dirname, "
   ...durability,
   ...releases,
   ...states,
+  ...work,
   ...parts,
   ...stores,
   ...sqlStorage,

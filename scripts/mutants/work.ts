@@ -1,0 +1,39 @@
+/** Queues, cron jobs and outboxes share one rule for failures. */
+import type { Row } from "./Mutant.ts"
+
+const test = "test/work/rule.search.test.ts"
+
+export const work: ReadonlyArray<Row> = [
+  {
+    name: "suspects-run-together",
+    file: "raft/isolation.ts",
+    find: "this.turn === undefined || this.turn.until <= Monotonic.nowOf(this.clock)",
+    replace: "true",
+    removes: "repeats one suspect at a time in a process",
+    test
+  },
+  {
+    name: "shutdown-waits-for-no-work",
+    file: "raft/shutdown.ts",
+    find: "Effect.sleep(since + millis - now)",
+    replace: "Effect.void",
+    removes: "gives running work `shutdownTimeout` to finish",
+    test
+  },
+  {
+    name: "cron-death-is-not-counted",
+    file: "raft/cronRun.ts",
+    find: "run.unreleased + 1",
+    replace: "run.unreleased",
+    removes: "gives up an occurrence that keeps killing its process",
+    test
+  },
+  {
+    name: "renewal-of-a-lost-lock-succeeds",
+    file: "sql/jobTable.ts",
+    find: "rows.length > 0",
+    replace: "true",
+    removes: "interrupts a job whose lock has passed to another worker",
+    test: "packages/sql/test/SqlQueue.test.ts"
+  }
+]
