@@ -33,6 +33,21 @@ it.live("a member with a file and an HTTP client receive each other's jobs", () 
     }
   }))
 
+it.live("an HTTP client polls one queue although its own offers keep another busy", () =>
+  Effect.gen(function*() {
+    const sql = yield* startMember()
+    const local = yield* queueOn(sql)
+    const client = yield* clientOf({ urls: [yield* serve(sql, { allows: ["read", "change"] })] })
+    const services = yield* Layer.build(
+      Layer.provide(SqlQueue.layer({ tableName: "myJobs" }), Layer.succeed(SqlClient.SqlClient, client))
+    )
+    const queueOf = (name: string) => Effect.provide(PersistedQueue.make({ name, schema: Schema.String }), services)
+    const worker = yield* Effect.forkChild((yield* queueOf("jobs")).take(Effect.succeed))
+    yield* Effect.forkChild(Effect.forever(Effect.delay((yield* queueOf("busy")).offer("b"), 100)))
+    yield* Effect.delay(local.offer("a"), 500)
+    expect(yield* Effect.timeout(Fiber.join(worker), "30 seconds")).toBe("a")
+  }))
+
 it.live.each(backends)(
   "a job commits or rolls back with a Drizzle or Kysely transaction on %s",
   ([, backend]) =>

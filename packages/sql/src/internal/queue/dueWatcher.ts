@@ -30,19 +30,20 @@ export class DueWatcher {
   run(): Effect.Effect<never> {
     let hasWarned = false
     const step = Effect.map(this.#step(), () => hasWarned = false)
-    return Effect.forever(Effect.catchCause(step, (cause) => {
-      const warn = hasWarned ? Effect.void : Effect.logWarning("SqlQueue cannot take jobs, and keeps trying", cause)
-      hasWarned = true
-      return Effect.andThen(warn, Effect.delay(this.onChange, retryDelay))
-    }))
+    const polling = Effect.forever(Effect.delay(this.onChange, this.#pollInterval))
+    return Effect.raceFirst(
+      polling,
+      Effect.forever(Effect.catchCause(step, (cause) => {
+        const warn = hasWarned ? Effect.void : Effect.logWarning("SqlQueue cannot take jobs, and keeps trying", cause)
+        hasWarned = true
+        return Effect.andThen(warn, Effect.delay(this.onChange, retryDelay))
+      }))
+    )
   }
 
   #step() {
     return Effect.gen({ self: this }, function*() {
-      yield* Effect.timeoutOrElse(this.#isRequested.await, {
-        duration: this.#pollInterval,
-        orElse: () => this.onChange
-      })
+      yield* this.#isRequested.await
       this.#isRequested.closeUnsafe()
       const waiting = [...this.dispatchers].filter(([, { needsDue }]) => needsDue)
         .map(([queue, dispatcher]) => ({ queue, report: dispatcher.expectDue() }))
