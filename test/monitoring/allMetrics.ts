@@ -2,10 +2,11 @@
 import * as MetricsRoute from "@effect-raft/transport/MetricsRoute"
 import { Effect, Metric } from "effect"
 import { TestClock } from "effect/testing"
+import { exportGauges } from "../../packages/raft/src/internal/work/workGauges.ts"
+import { recordRun } from "../../packages/raft/src/internal/work/workMetrics.ts"
 import * as MixedCluster from "../../packages/raft/test/internal/parts/MixedCluster.ts"
 import * as TestNodes from "../../packages/raft/test/TestNodes.ts"
 import { startMember } from "../../packages/sql/test/singleMember.ts"
-import { gaugeOf } from "../../packages/stores/src/internal/metrics.ts"
 
 /** The metrics output of a cluster that is set up to export every metric. */
 export const printed = Effect.gen(function*() {
@@ -20,7 +21,15 @@ export const printed = Effect.gen(function*() {
   yield* MixedCluster.make({ ids: ["mixed"] })
   const sql = yield* startMember({ id: "sql", bootstrap: { members: [{ id: "sql", address: "sql" }] } })
   yield* MixedCluster.run(sql`CREATE TABLE t (a)`)
-  yield* Metric.update(gaugeOf({ node: "n1", kind: "queue", name: "mail", state: "waiting" }), 1)
+  const counts = { waiting: 1, running: 0, failed: 0 }
+  yield* exportGauges(Effect.succeed([
+    { kind: "queue", name: "mail \"a\"\n", table: "effect_queue", ...counts, oldestWaiting: 1500 },
+    { kind: "queue", name: "mail", ...counts, done: 1, oldestWaiting: 0 },
+    { kind: "cron job", name: "report", ...counts, lastSuccess: 1000 },
+    { kind: "workflow", name: "Order", ...counts, done: 1 },
+    { kind: "entity", name: "Account", ...counts, done: 1 }
+  ]))
+  for (const kind of ["queue", "cron job", "outbox"] as const) yield* recordRun({ kind, name: "mail" }, "success", 20)
   yield* TestClock.adjust(1000)
   return yield* MetricsRoute.text
 }).pipe(TestNodes.seeded, Effect.provideService(Metric.MetricRegistry, new Map()))

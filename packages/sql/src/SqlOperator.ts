@@ -1,6 +1,6 @@
 /**
- * SQL over an operator's connection: a console session, the running statements of a member, and the
- * comparison of all rows. `effect-raft sql` and `effect-raft compare` are built on it.
+ * SQL over an operator's connection: a console session, the running statements of a member, the comparison of all
+ * rows, and the jobs of `SqlQueue`. `effect-raft sql`, `compare`, `work` and `retry` are built on it.
  *
  * The members' `allows` option does not apply. A node with `allowsRemoteChanges: false` rejects every request.
  *
@@ -23,6 +23,7 @@ import * as Operations from "./internal/operator/operations.ts"
 import { call, failOver, isLasting, remoteOf } from "./internal/operator/operatorClient.ts"
 import type { Cancellation } from "./internal/operator/runningStatements.ts"
 import { kindOf } from "./internal/parsing/statementKind.ts"
+import * as QueueOverview from "./internal/queue/queueOverview.ts"
 import { failoverOf } from "./internal/remote/clientConnection.ts"
 import * as RemoteBackend from "./internal/remote/remoteBackend.ts"
 import { StatementTimeout as Timeout } from "./internal/workers/statementTimeout.ts"
@@ -173,3 +174,20 @@ export const hashAt = (
     while: (error) => !isLasting(error) && !(error._tag === "Busy" && error.kind === "Blocked"),
     schedule: Schedule.spaced(200)
   })
+
+/**
+ * Lists every table of `SqlQueue`, with the job counts of its queues and its latest 100 failures.
+ *
+ * @category jobs
+ * @since 0.7.0
+ */
+export const jobTables: typeof QueueOverview.jobTables = QueueOverview.jobTables
+
+/**
+ * Makes a failed job of `SqlQueue` due again, with its attempts reset. Returns the tables that had such a job. The
+ * session needs `mayWrite`.
+ *
+ * @category jobs
+ * @since 0.7.0
+ */
+export const retryJob: typeof QueueOverview.retryJob = QueueOverview.retryJob

@@ -23,7 +23,7 @@ export interface Series {
   readonly type: Metric.Metric.Type
   readonly description: string
   readonly attributes?: Metric.Metric.AttributeSet
-  readonly get: () => Metric.GaugeState<bigint> | Metric.CounterState<number> | Metric.HistogramState
+  readonly get: () => Metric.GaugeState<number | bigint> | Metric.CounterState<number> | Metric.HistogramState
   /**
    * If set, the series is not registered until this histogram has a value, because an empty histogram has no minimum or
    * maximum.
@@ -91,7 +91,7 @@ export const seconds = (
  * @since 0.1.0
  */
 export const publish: (
-  labels: { readonly cluster: string; readonly node: string },
+  labels: { readonly cluster?: string; readonly node?: string },
   all: ReadonlyArray<Series>
 ) => Effect.Effect<(series: Series) => () => void, never, Scope> = Effect.fnUntraced(function*(labels, all) {
   const context = yield* Effect.context<never>()

@@ -13,3 +13,4 @@ export {
   type Settlement,
   type TakeOptions
 } from "../internal/work/queueTake.ts"
+export { collectInterval, exportGauges, type WorkSample } from "../internal/work/workGauges.ts"

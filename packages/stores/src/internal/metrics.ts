@@ -1,43 +1,35 @@
 /** Exports the number of requests, workflows, cron job runs and queue elements as metrics on each cluster member. */
 import { Raft } from "effect-raft/Raft"
+import * as Monotonic from "effect-raft/shared/Monotonic"
+import * as Work from "effect-raft/shared/Work"
 import * as Effect from "effect/Effect"
-import * as Metric from "effect/Metric"
 import * as Option from "effect/Option"
-import * as Schedule from "effect/Schedule"
 import { work } from "../Overview.ts"
+import { Queues } from "./queue/queuesService.ts"
 
-const states = ["waiting", "running", "failed", "done"] as const
-
-type Labels = Record<"node" | "kind" | "name" | "state", string>
-
-export const gaugeOf = (attributes: Labels) =>
-  Metric.gauge("effect_raft_work", {
-    description:
-      "Number of requests, workflows, cron job runs and queue elements that are waiting, running, failed or done",
-    attributes
-  })
+/** The first ready element of a queue, and the monotonic time at which a collection first found it there. */
+interface Head {
+  readonly place: number
+  readonly since: number
+}
 
 /** Updates the gauges periodically until the scope closes. Does nothing on a remote client. */
 export const make = Effect.gen(function*() {
-  const raft = Option.getOrUndefined(yield* Effect.serviceOption(Raft))
-  if (raft === undefined) return
-  const { id: node } = yield* raft.status
-  /** The series of the previous update. A series whose work has been deleted is reset to 0. */
-  let known = new Map<string, Labels>()
-  const update = Effect.gen(function*() {
-    const counted = new Set<string>()
-    for (const { kind, name, ...counts } of yield* work) {
-      for (const state of states) {
-        const attributes = { node, kind, name, state }
-        const key = JSON.stringify(attributes)
-        if (counts[state] === 0 && !known.has(key)) continue
-        counted.add(key)
-        known.set(key, attributes)
-        yield* Metric.update(gaugeOf(attributes), counts[state])
-      }
-    }
-    for (const [key, attributes] of known) if (!counted.has(key)) yield* Metric.update(gaugeOf(attributes), 0)
-    known = new Map([...known].filter(([key]) => counted.has(key)))
+  if (Option.isNone(yield* Effect.serviceOption(Raft))) return
+  const queues = yield* Queues
+  const heads = new Map<string, Head>()
+  /** A requeued element has no stored time, but has waited at least since it was first seen. */
+  const oldestWaiting = Effect.fnUntraced(function*(queue: string) {
+    const [first, before] = [yield* queues.FirstReady({ queue }, { consistency: "stale" }), heads.get(queue)]
+    heads.delete(queue)
+    if (first === null) return 0
+    const now = yield* Monotonic.now
+    const head = before?.place === first.place ? before : { place: first.place, since: now }
+    heads.set(queue, head)
+    return Math.max(first.age, now - head.since)
   })
-  yield* Effect.ignore(update).pipe(Effect.repeat(Schedule.spaced("30 seconds")), Effect.forkScoped)
+  const sampleOf = Effect.fnUntraced(function*(counts: Work.WorkSample) {
+    return counts.kind === "queue" ? { ...counts, oldestWaiting: yield* oldestWaiting(counts.name) } : counts
+  })
+  yield* Work.exportGauges(Effect.flatMap(work, Effect.forEach((counts) => sampleOf(counts))))
 })

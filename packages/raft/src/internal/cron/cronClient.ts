@@ -2,6 +2,7 @@
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import * as Stream from "effect/Stream"
+import type { ReadOptions } from "../../Raft.ts"
 import * as Replicated from "../../Replicated.ts"
 import { warn } from "../work/handler.ts"
 import { ReplicatedCron } from "./cronService.ts"
@@ -14,8 +15,10 @@ interface Stored<A> {
   readonly encode: (value: A) => string
 }
 
-export const read = <A>({ decode, nameOf }: Stored<A>, job: string) =>
-  ReplicatedCron.use((jobs) => Effect.map(jobs.Status({ name: nameOf(job) }), ({ schedule }) => decode(schedule)))
+export const read = <A>({ decode, nameOf }: Stored<A>, job: string, options?: ReadOptions) =>
+  ReplicatedCron.use((jobs) =>
+    Effect.map(jobs.Status({ name: nameOf(job) }, options), ({ schedule }) => decode(schedule))
+  )
 
 export const write = <A>({ encode, nameOf }: Stored<A>, job: string, value: A) =>
   ReplicatedCron.use((jobs) => jobs.Register({ name: nameOf(job), schedule: encode(value), since: 0 }))

@@ -16,9 +16,13 @@ export interface CronJob {
   readonly failures: ReadonlyArray<{ readonly id: string; readonly failedAt: number; readonly why: string }>
 }
 
+/** A member serves the overview from its own state, so that it needs no quorum. */
+const stale = { consistency: "stale" } as const
+
 export const describe = Effect.fnUntraced(function*(name: string) {
-  const { isFinished, isRunning } = yield* (yield* ReplicatedCron).Status({ name })
-  const [record, requests] = [yield* read(CronRecord.record, name), yield* read(CronRecord.requests, name)]
+  const { isFinished, isRunning } = yield* (yield* ReplicatedCron).Status({ name }, stale)
+  const record = yield* read(CronRecord.record, name, stale)
+  const requests = yield* read(CronRecord.requests, name, stale)
   const current = isFinished ? undefined : record.run?.at
   const others = record.failures.filter(({ at }) => at !== current)
   const failed = others.filter((failure) => !CronRecord.isRequested(failure, requests))
@@ -33,7 +37,7 @@ export const describe = Effect.fnUntraced(function*(name: string) {
 })
 
 export const jobs = ReplicatedCron.use((service) =>
-  Effect.flatMap(service.Names(), Effect.forEach((name) => describe(name)))
+  Effect.flatMap(service.Names(undefined, stale), Effect.forEach((name) => describe(name)))
 )
 
 /** Asks the job's processes to run a failed occurrence again. Returns false if the job has no failure with this ID. */

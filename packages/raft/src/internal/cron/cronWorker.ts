@@ -9,6 +9,7 @@ import * as Handler from "../work/handler.ts"
 import * as Isolation from "../work/isolation.ts"
 import { type Gate, graceful } from "../work/shutdown.ts"
 import { persistently, read, until } from "./cronClient.ts"
+import * as CronMetrics from "./cronMetrics.ts"
 import { idOf, keyOf, select } from "./cronOccurrences.ts"
 import * as CronRecord from "./cronRecord.ts"
 import { claimAndRun, defaultRetry, type Due, type Job } from "./cronRun.ts"
@@ -110,6 +111,7 @@ export const start = Effect.fnUntraced(function*<E, R>(options: Options<E, R>, n
   }
   const [jobs, schedule] = [yield* ReplicatedCron, keyOf(cron)]
   yield* reserveName(name, schedule)
+  yield* CronMetrics.make(name)
   const register = Effect.flatMap(
     jobs.Status({ name }),
     (status) =>

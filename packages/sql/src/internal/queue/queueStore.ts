@@ -18,6 +18,7 @@ import { isNotified } from "../client/reactiveQuery.ts"
 import { Dispatcher, retryDelay } from "./dispatcher.ts"
 import { DueWatcher } from "./dueWatcher.ts"
 import { type Job, JobTable, maxTime } from "./jobTable.ts"
+import * as QueueMetrics from "./queueMetrics.ts"
 import * as QueueSchema from "./queueSchema.ts"
 
 export interface Options {
@@ -110,6 +111,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
   yield* retryOutages(QueueSchema.ensure(tableName), patience.start)
   const { offer } = yield* PersistedQueue.makeStorageSql({ tableName })
   const table = new JobTable(sql, tableName, expiration)
+  yield* QueueMetrics.make(sql, tableName)
 
   // Background work must not inherit a worker's transaction or stale reads.
   const context = Context.add(Context.omit(sql.transactionService)(yield* Effect.context()), Consistency, {})

@@ -3,6 +3,7 @@ import * as Replicated from "effect-raft/Replicated"
 import * as InternalCommands from "effect-raft/shared/InternalCommands"
 import * as Turns from "effect-raft/shared/Turns"
 import * as SortedMap from "effect-raft/SortedMap"
+import { firstReady } from "./firstReady.ts"
 import * as QueueHandlers from "./queueHandlers.ts"
 import { commands, queries } from "./queuesApi.ts"
 import { byTicket, type Element, find, initial, QueuesState } from "./queuesState.ts"
@@ -90,6 +91,7 @@ export class Queues
       IsReady: (state, { queue }) => QueueHandlers.isReady(state, queue),
       IsHeld: (state, { ticket }) => byTicket(state, ticket) !== undefined,
       MustAsk: ({ turns = Turns.empty }, { queue, ticket }) => Turns.mustAsk(turns, queue, ticket),
+      FirstReady: (state, { queue }, _, now) => firstReady(state, queue, now),
       Count: count,
       Abandoned: (state, query, _, now) => abandoned(state, query, now),
       Failures: (state, query, _, now) => failures(state, query, now)
