@@ -1,4 +1,5 @@
 /** The runners' workload: a workflow per order, a queue of parcels, and a cron job. */
+import * as Stores from "@effect-raft/stores"
 import { Console, Cron, Effect, Layer, Schedule, Schema } from "effect"
 import { ClusterCron } from "effect/cluster"
 import { PersistedQueue } from "effect/persistence"
@@ -45,4 +46,4 @@ const report = ClusterCron.make({
   execute: Console.log("writes the report of the last 10 seconds")
 })
 
-export const layer = Layer.mergeAll(orders, sending, report).pipe(Layer.provide(PersistedQueue.layer))
+export const layer = Layer.mergeAll(orders, sending, report).pipe(Layer.provide(Stores.layerQueues()))
