@@ -1,6 +1,7 @@
 /** Endpoints that reach members through a transport's side-channel messages, for clients and operators. */
 import * as Effect from "effect/Effect"
 import type { NodeId } from "../../../engine/data/LogPosition.ts"
+import { FixedMembers } from "../../../shared/FixedMembers.ts"
 import type { Connection, Contact, Notes } from "../../../Transport.ts"
 import * as Deadlines from "../../primitives/deadlines.ts"
 import { NodeConnections } from "../operator/nodeConnections.ts"
@@ -24,14 +25,17 @@ export class TransportEndpoints implements Endpoints {
   private readonly maxBytes: number
   /** The requests in flight, by request number. */
   private readonly inFlight = new Map<number, InFlight>()
+  private readonly isFixed: boolean
   private last = 0
 
   constructor(
     connection: Connection,
     notes: Notes,
     configured: ReadonlyArray<Contact>,
-    deadlines: Deadlines.Deadlines
+    deadlines: Deadlines.Deadlines,
+    isFixed = false
   ) {
+    this.isFixed = isFixed
     this.connections = new NodeConnections(connection, notes, configured)
     this.notes = notes
     this.deadlines = deadlines
@@ -52,7 +56,9 @@ export class TransportEndpoints implements Endpoints {
 
   readonly members = () => this.connections.current
 
-  readonly updateMembers: NonNullable<Endpoints["updateMembers"]> = (members) => this.connections.updateMembers(members)
+  readonly updateMembers: NonNullable<Endpoints["updateMembers"]> = (members) => {
+    if (!this.isFixed) this.connections.updateMembers(members)
+  }
 
   /** Fails the requests whose connection is lost, without waiting for their next check. */
   failDisconnected(): void {
@@ -153,5 +159,5 @@ export const make = Effect.fnUntraced(function*(
   notes: Notes,
   configured: ReadonlyArray<Contact>
 ) {
-  return new TransportEndpoints(connection, notes, configured, yield* Deadlines.make)
+  return new TransportEndpoints(connection, notes, configured, yield* Deadlines.make, yield* FixedMembers)
 })

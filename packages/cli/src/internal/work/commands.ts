@@ -1,0 +1,112 @@
+/** `effect-raft work` and `effect-raft retry`: inspect and retry the work of `SqlQueue`, cron and the stores. */
+import * as Argument from "effect/cli/Argument"
+import * as Command from "effect/cli/Command"
+import * as Flag from "effect/cli/Flag"
+import * as Effect from "effect/Effect"
+import * as Result from "effect/Result"
+import type { Scope } from "effect/Scope"
+import * as Connect from "../connection/connect.ts"
+import * as HelpText from "../flags/helpText.ts"
+import { escaped } from "../terminal/escape.ts"
+import { Failure, nothingChanged } from "../terminal/failure.ts"
+import * as Output from "../terminal/output.ts"
+import * as CronWork from "./cronWork.ts"
+import { messageOf, Skipped, type Source, targetOf } from "./source.ts"
+import * as SqlWork from "./sqlWork.ts"
+import * as StoresWork from "./storesWork.ts"
+import * as WorkReport from "./workReport.ts"
+
+const allSources = [StoresWork.make(), SqlWork.source, CronWork.source]
+
+const isRejection = (error: unknown): boolean => error instanceof Failure && error.code === 2
+
+/** Sends a request to all sources concurrently. A source that is skipped or fails is reported, and hides no other. */
+const fromEach = Effect.fnUntraced(function*<A>(
+  sources: ReadonlyArray<Source>,
+  request: (source: Source) => Effect.Effect<A, { readonly message: string }, Scope>
+) {
+  const results = yield* Effect.forEach(
+    sources,
+    (source) => Effect.map(Effect.result(request(source)), (result) => ({ source, result })),
+    { concurrency: "unbounded" }
+  )
+  const warnings = results.flatMap(({ result, source: { title } }) =>
+    Result.isSuccess(result) ? [] : [`Cannot reach ${title}: ${messageOf(result.failure)}`]
+  )
+  yield* Effect.forEach(warnings, Output.complain)
+  const errors = results.flatMap(({ result }) =>
+    Result.isFailure(result) && !(result.failure instanceof Skipped) ? [result.failure] : []
+  )
+  return {
+    values: results.flatMap(({ result }) => Result.isSuccess(result) ? [result.success] : []),
+    warnings,
+    failure: errors.length === 0 ? undefined : new Failure({ code: errors.every(isRejection) ? 2 : 1 })
+  }
+})
+
+const about = "Covers SqlQueue, ReplicatedCron and @effect-raft/stores (entities, workflows, cron jobs and queues)."
+
+export const command = Command.make(
+  "work",
+  { json: Output.flag, ...Connect.flags },
+  Connect.handler(Effect.fnUntraced(function*(cluster, { json }) {
+    const target = yield* targetOf(cluster)
+    const { failure, values, warnings } = yield* fromEach(allSources, ({ list }) => list(target))
+    const listing = {
+      work: values.flatMap(({ work }) => work).sort((one, other) => one.name < other.name ? -1 : 1),
+      failures: values.flatMap(({ failures }) => failures).sort((one, other) => other.at - one.at)
+    }
+    if (failure === undefined || listing.work.length > 0) {
+      yield* Output.print(json, WorkReport.print(listing), { ...listing, ...warnings.length > 0 && { warnings } })
+    }
+    if (failure !== undefined) return yield* failure
+  }))
+).pipe(
+  Command.withShortDescription("Show waiting, running and failed background work"),
+  Command.withDescription(`${about} Also prints the reasons of the latest failures. ${HelpText.queryExitCodes}`),
+  Command.withExamples([{ command: "effect-raft work", description: "Check for stuck or failed work" }])
+)
+
+const notFound = (name: string, id: string, activities: ReadonlyArray<string>): string =>
+  activities.length === 0
+    ? `${name} has no failure with ID ${id}`
+    : `--activity applies only to workflows, and ${name} has no failure with ID ${id} that started all of these ` +
+      `activities: ${activities.join(", ")}`
+
+export const retry = Command.make(
+  "retry",
+  {
+    name: Argument.String("name").pipe(
+      Argument.withDescription("Name of the failed work, as listed by `effect-raft work`")
+    ),
+    id: Argument.String("id").pipe(Argument.withDescription("ID of the failure, as listed by `effect-raft work`")),
+    activities: Flag.String("activity").pipe(
+      Flag.withMetavar("NAME"),
+      Flag.withDescription("Failed activity to rerun; repeatable. Default: inferred from the workflow's error"),
+      Flag.atLeast(0)
+    ),
+    json: Output.flag,
+    ...Connect.flags
+  },
+  Connect.handler(Effect.fnUntraced(function*(cluster, { activities, id, json, name }) {
+    const target = yield* targetOf(cluster)
+    const sources = activities.length === 0 ? allSources : [StoresWork.make(activities)]
+    const { failure, values } = yield* fromEach(sources, (source) => source.retry(target, name, id))
+    const retried = values.flat()
+    if (retried.length === 0) {
+      return yield* failure ?? nothingChanged(escaped(notFound(name, id, activities)))
+    }
+    const count = retried.length > 1 ? `: ${retried.length} failures have this name and ID` : ""
+    yield* Output.print(json, escaped(`Retrying ${name} ${id}${count}.`), { retried })
+  }))
+).pipe(
+  Command.withShortDescription("Retry failed background work"),
+  Command.withDescription(
+    `${about} A job starts again with all its attempts. A workflow keeps the results of its successful activities, and `
+      + `resumes within a few seconds. ${HelpText.exitCodes}`
+  ),
+  Command.withExamples([
+    { command: "effect-raft retry Order 4f9c4375fb51", description: "Retry after fixing the cause" },
+    { command: "effect-raft retry report 2026-03-01T04:00:00.000Z", description: "Run a cron job's occurrence again" }
+  ])
+)

@@ -1,0 +1,29 @@
+/** Clients of the typed services that hold work. */
+import { Busy } from "effect-raft/RaftError"
+import type * as Replicated from "effect-raft/Replicated"
+import { FixedMembers } from "effect-raft/shared/FixedMembers"
+import type { Contact, Transport, TransportError } from "effect-raft/Transport"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import type { Target } from "./source.ts"
+
+type Client<S> = (options: Replicated.ClientOptions<number, Contact>) => Layer.Layer<S, TransportError, Transport>
+
+/** Runs an effect with a client of the members that have responded. */
+export const using = <S, A, E>(
+  { name, nodes, operator, transport }: Target,
+  client: Client<S>,
+  effect: Effect.Effect<A, E, S>
+) =>
+  Effect.flatMap(operator.members, (all) => {
+    const members = nodes.flatMap((node) => all.filter(({ id }) => id === node))
+    const layer = Layer.provide(client({ members, cluster: name }), Layer.succeedContext(transport))
+    return Effect.provideService(Effect.provide(effect, layer), FixedMembers, true)
+  })
+
+/** Returns undefined if no member serves the query. */
+export const ifServed = <A, E>(query: Effect.Effect<A, E>): Effect.Effect<A | undefined, E> =>
+  Effect.catch(
+    query,
+    (error) => error instanceof Busy && error.kind === "Unsupported" ? Effect.undefined : Effect.fail(error)
+  )

@@ -1,0 +1,75 @@
+/** What `work` and `retry` need from each place that keeps background work: the stores, `SqlQueue` and cron. */
+import type * as Overview from "@effect-raft/stores/Overview"
+import type { RaftStatus } from "effect-raft/Raft"
+import * as Data from "effect/Data"
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import type { Scope } from "effect/Scope"
+import type { Cluster } from "../connection/connect.ts"
+import * as DataMembers from "../console/dataMembers.ts"
+import { Failure } from "../terminal/failure.ts"
+
+interface InTable {
+  /** The table of a `SqlQueue`. */
+  readonly table?: string
+}
+
+export interface Work extends Omit<Overview.Work, "done">, InTable {
+  /** Absent for a job of `ReplicatedCron`, which does not count its successes. */
+  readonly done?: number
+  /** For a `SqlQueue`: how long its oldest waiting job has been due. */
+  readonly oldestWaitingMillis?: number
+  /** For a job of `ReplicatedCron`: a Unix time in milliseconds, or null if no success is recorded. */
+  readonly lastSuccess?: number | null
+}
+
+export interface FailedWork extends Overview.Failure, InTable {}
+
+export interface Listing {
+  readonly work: ReadonlyArray<Work>
+  readonly failures: ReadonlyArray<FailedWork>
+}
+
+export const empty: Listing = { work: [], failures: [] }
+
+export type Retried = Pick<FailedWork, "id" | "kind" | "name" | "table">
+
+/** A cluster, and its members that hold data and have responded. */
+export interface Target extends Cluster {
+  readonly nodes: readonly [string, ...Array<string>]
+  readonly statuses: ReadonlyArray<RaftStatus>
+}
+
+/** The cluster runs a source, but this installation or the members' settings do not give access to it. */
+export class Skipped extends Data.TaggedError("Skipped")<{ readonly message: string }> {}
+
+type Request<A> = Effect.Effect<A, Skipped | { readonly message: string }, Scope>
+
+/** A source that the cluster does not run has no work. */
+export interface Source {
+  /** Names the work in a message. */
+  readonly title: string
+  readonly list: (target: Target) => Request<Listing>
+  readonly retry: (target: Target, name: string, id: string) => Request<ReadonlyArray<Retried>>
+}
+
+/** How long the other members may take to respond after the first one, in milliseconds. */
+const patience = 1000
+
+export const targetOf = Effect.fnUntraced(
+  function*(cluster: Cluster) {
+    const [first, ...others] = yield* DataMembers.find(cluster)
+    const statusOf = (id: string) => cluster.operator.node(id).status
+    const status = yield* statusOf(first)
+    const responses = yield* Effect.forEach(others, (id) => Effect.option(Effect.timeout(statusOf(id), patience)), {
+      concurrency: "unbounded"
+    })
+    const rest = responses.flatMap(Option.toArray)
+    const target: Target = { ...cluster, nodes: [first, ...rest.map(({ id }) => id)], statuses: [status, ...rest] }
+    return target
+  },
+  Effect.mapError((error) => new Failure({ code: 1, sentence: messageOf(error) }))
+)
+
+export const messageOf = (error: { readonly message: string }): string =>
+  error instanceof Failure ? (error.sentence ?? "").replace(/^Nothing was changed: /, "") : error.message

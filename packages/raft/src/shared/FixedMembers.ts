@@ -1,0 +1,15 @@
+/**
+ * Restricts a remote client to the members that it is given, for `@effect-raft/cli`.
+ *
+ * @since 0.7.0
+ */
+import * as Context from "effect/Context"
+
+/**
+ * If true while a client is built, the client discovers no other members. A query fails with `Unsupported` only after
+ * all of a client's members have rejected it, so a member that is down would make the query time out instead.
+ *
+ * @category references
+ * @since 0.7.0
+ */
+export const FixedMembers = Context.Reference<boolean>("effect-raft/FixedMembers", { defaultValue: () => false })
