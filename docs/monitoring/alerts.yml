@@ -192,3 +192,38 @@ groups:
           summary: >-
             The SQL WAL on {{ $labels.node }} of cluster {{ $labels.cluster }} has {{ $value | humanize1024 }}B
           description: A long read or another process prevents checkpoints. End it before the disk is full.
+
+      # The metrics of background work have no `cluster` label, so these alerts group by the scrape job.
+      - alert: RaftBacklogGrows
+        # A job that waits for its delay or for its next attempt is not late.
+        expr: max by (job, name) (effect_raft_work_oldest_waiting_seconds) > 600
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The oldest job of the queue {{ $labels.name }} has waited for {{ $value | humanizeDuration }}"
+          description: Its workers have stopped or cannot keep up. Run `effect-raft work`, and start or add workers.
+
+      - alert: RaftWorkKeepsFailing
+        # This includes a stuck outbox, which never gives up on an item.
+        expr: |
+          sum by (job, kind, name) (increase(effect_raft_work_runs_total{outcome="failure"}[10m])) > 0
+            unless sum by (job, kind, name) (increase(effect_raft_work_runs_total{outcome="success"}[10m])) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Every run of the {{ $labels.kind }} {{ $labels.name }} has failed for 15 minutes"
+          description: The log of its process has the cause. An outbox delivers nothing until its first item succeeds.
+
+      - alert: RaftWorkHasFailed
+        # Failures are kept, so this compares their number with that of an hour ago.
+        expr: |
+          max by (job, kind, name) (effect_raft_work{state="failed"}) > 0
+            unless max by (job, kind, name) (effect_raft_work{state="failed"})
+              <= max by (job, kind, name) (effect_raft_work{state="failed"} offset 1h)
+        labels:
+          severity: warning
+        annotations:
+          summary: "The {{ $labels.kind }} {{ $labels.name }} has given up on work, and keeps {{ $value }} failure(s)"
+          description: Run `effect-raft work` for the causes. Fix them, then run `effect-raft retry NAME ID`.

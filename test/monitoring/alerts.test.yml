@@ -298,3 +298,70 @@ tests:
             exp_annotations:
               summary: The SQL WAL on n1 of cluster app has 1GiB
               description: A long read or another process prevents checkpoints. End it before the disk is full.
+
+  - name: a late queue fires, and a large queue that is on time does not
+    interval: 1m
+    input_series:
+      - series: effect_raft_work_oldest_waiting_seconds{job="app", node="n1", kind="queue", name="mail"}
+        values: 0+60x20
+      - series: effect_raft_work_oldest_waiting_seconds{job="app", node="n2", kind="queue", name="mail"}
+        values: 0+59x20
+      - series: effect_raft_work_oldest_waiting_seconds{job="app", node="n1", kind="queue", name="reminders"}
+        values: 0x20
+      - series: effect_raft_work{job="app", node="n1", kind="queue", name="reminders", state="waiting"}
+        values: 0+1000x20
+    alert_rule_test:
+      - alertname: RaftBacklogGrows
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: app, name: mail }
+            exp_annotations:
+              summary: The oldest job of the queue mail has waited for 20m 0s
+              description: Its workers have stopped or cannot keep up. Run `effect-raft work`, and start or add workers.
+
+  - name: a stuck outbox fires, but neither a single failure nor failures among successes do
+    interval: 1m
+    input_series:
+      - series: effect_raft_work_runs_total{job="app", kind="outbox", name="events", outcome="failure"}
+        values: 0+1x20
+      - series: effect_raft_work_runs_total{job="app", kind="outbox", name="events", outcome="success"}
+        values: 7x20
+      - series: effect_raft_work_runs_total{job="app", kind="cron job", name="report", outcome="failure"}
+        values: 0 1x19
+      - series: effect_raft_work_runs_total{job="app", kind="queue", name="mail", outcome="failure"}
+        values: 0+1x20
+      - series: effect_raft_work_runs_total{job="app", kind="queue", name="mail", outcome="success"}
+        values: 0+9x20
+    alert_rule_test:
+      - alertname: RaftWorkKeepsFailing
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: app, kind: outbox, name: events }
+            exp_annotations:
+              summary: Every run of the outbox events has failed for 15 minutes
+              description: The log of its process has the cause. An outbox delivers nothing until its first item succeeds.
+
+  - name: a new failure fires for an hour, also if it is the first of its series
+    interval: 1m
+    input_series:
+      - series: effect_raft_work{job="app", node="n1", kind="cron job", name="report", state="failed"}
+        values: 2x70 3x80
+      - series: effect_raft_work{job="app", node="n1", kind="queue", name="mail", state="failed"}
+        values: _x70 1x80
+      - series: effect_raft_work{job="app", node="n1", kind="queue", name="old", state="failed"}
+        values: 5x150
+    alert_rule_test:
+      - alertname: RaftWorkHasFailed
+        eval_time: 75m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: app, kind: cron job, name: report }
+            exp_annotations:
+              summary: The cron job report has given up on work, and keeps 3 failure(s)
+              description: Run `effect-raft work` for the causes. Fix them, then run `effect-raft retry NAME ID`.
+          - exp_labels: { severity: warning, job: app, kind: queue, name: mail }
+            exp_annotations:
+              summary: The queue mail has given up on work, and keeps 1 failure(s)
+              description: Run `effect-raft work` for the causes. Fix them, then run `effect-raft retry NAME ID`.
+      - alertname: RaftWorkHasFailed
+        eval_time: 140m
+        exp_alerts: []
