@@ -56,7 +56,11 @@ const fill = Effect.gen(function*() {
 
 const database = (options: Raft.Options) => Sql.layer({ ...options, file: ":memory:" })
 const sqlNode = (options: Raft.Options) => Layer.provideMerge(SqlQueue.layer(), database(options))
-const storesNode = (options: Raft.Options) => Layer.provideMerge(PersistedQueue.layer, Stores.layer(options))
+const storesNode = (options: Raft.Options) =>
+  PersistedQueue.layer.pipe(
+    Layer.provideMerge(Stores.layerStores()),
+    Layer.provideMerge(Replicated.node(Stores.services, options))
+  )
 
 it.effect("SqlQueue reports its jobs without writing, until its member is partitioned", () =>
   TestCluster.scenario(
