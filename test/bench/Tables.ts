@@ -7,6 +7,7 @@ import { failover } from "./tables/failover.ts"
 import { forwarding } from "./tables/forwarding.ts"
 import { growth } from "./tables/growth.ts"
 import { http } from "./tables/http.ts"
+import { jobs } from "./tables/jobs.ts"
 import { memory } from "./tables/memory.ts"
 import { reads } from "./tables/reads.ts"
 import { recovery } from "./tables/recovery.ts"
@@ -18,7 +19,7 @@ import { stores } from "./tables/stores.ts"
 import { zones } from "./tables/zones.ts"
 
 /** The tables of `docs/performance.md`. */
-const forUsers = [durable, reads, failover, clients, sql, zones, sqlReads, stores, snapshot, recovery, memory]
+const forUsers = [durable, reads, failover, clients, sql, zones, sqlReads, jobs, stores, snapshot, recovery, memory]
 
 /** The tables that locate a cost inside the library. */
 const forContributors = [engine, forwarding, remoteCpu, http, bundleSize, growth, restart]

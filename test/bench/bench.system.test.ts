@@ -7,6 +7,7 @@ import { mkdtemp, readFile, rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
+import * as JobBursts from "./JobBursts.ts"
 import * as LogCheck from "./LogCheck.ts"
 import * as SqlSchema from "./nodes/sqlSchema.ts"
 import * as Report from "./Report.ts"
@@ -84,6 +85,28 @@ describe("SQL verification after a run", () => {
     await verify(work, writes.join(";"))
     await expect(verify(work, writes.slice(0, -1).join(";"))).rejects.toThrow("acknowledged")
     await expect(verify(work, [...writes, ...writes].join(";"))).rejects.toThrow("acknowledged")
+  })
+})
+
+describe("a burst of jobs", () => {
+  const offers = [[1, 0, 1000], [2, 1000, 2000]] as const
+  const starts = [[2, 5000], [1, 1500]] as const
+
+  it("lasts from the first offer to the last start, and a backlog from its commit", () => {
+    assert.include(JobBursts.loadOf("stream", 1, offers, starts), { operations: 2, seconds: 0.005 })
+    assert.include(JobBursts.loadOf("backlog", 1, offers, starts), { operations: 2, seconds: 0.004 })
+  })
+
+  it("times each start from its own commit or offer", () => {
+    assert.include(JobBursts.loadOf("commit-to-start", 1, offers, starts), { p50: 500, p99: 3000 })
+    assert.include(JobBursts.loadOf("offer-to-start", 1, offers, starts), { p50: 1500, p99: 4000 })
+    assert.include(JobBursts.loadOf("commit-to-start", 1, [[1, 0, 1000]], [[1, 900]]), { p50: 0 })
+  })
+
+  it("fails if a job is lost or repeated", () => {
+    for (const wrong of [[starts[0]], [starts[0], starts[0]], [...starts, starts[0]]]) {
+      assert.throws(() => JobBursts.loadOf("stream", 1, offers, wrong), /2 jobs were offered/)
+    }
   })
 })
 
