@@ -1,20 +1,24 @@
 /**
- * An HTTP application on one member, with an ORM, a typed service, locks and jobs. It runs on 0.5.0 and later, and
- * retries no request. Its argument is its `Settings`.
+ * An HTTP application on one member, with an ORM, a typed service, locks, two queues and a cron job. It runs on
+ * 0.6.0 and later, and retries no request. Its argument is its `Settings`.
  */
 import * as Sql from "@effect-raft/sql"
 import * as Kysely from "@effect-raft/sql/Kysely"
+import * as SqlQueue from "@effect-raft/sql/SqlQueue"
 import { FileStorage } from "@effect-raft/storage"
 import * as Stores from "@effect-raft/stores"
 import { TcpTransport } from "@effect-raft/transport"
 import * as NodeHttpServer from "@effect/platform-node/NodeHttpServer"
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
-import { Cause, Effect, Layer, Random, Schedule, Schema } from "effect"
-import { Locks, Logging, Raft, RaftConfig, Replicated } from "effect-raft"
+import { Cause, Clock, Cron, DateTime, type Duration, Effect, Fiber, Layer, Random, Schedule, Schema } from "effect"
+import * as EffectRaft from "effect-raft"
+import { Locks, Logging, Raft, RaftConfig, Replicated, ReplicatedCron } from "effect-raft"
 import { HttpRouter, HttpServerResponse } from "effect/http"
 import { PersistedQueue } from "effect/persistence"
+import { appendFileSync } from "node:fs"
 import { createServer } from "node:http"
 import { join } from "node:path"
+import type { Entry } from "./Runs.ts"
 
 export interface Settings {
   readonly id: string
@@ -26,6 +30,10 @@ export interface Settings {
   /** Whether the command `Charge` is at version 2, which charges 105 instead of 100. */
   readonly isEdited: boolean
   readonly config: { readonly requestTimeout?: number }
+  /** The file that receives the start and the end of each run of background work. */
+  readonly journal: string
+  /** The settings of background work in milliseconds, where they differ from the defaults. */
+  readonly work: { readonly lease?: number; readonly shutdownTimeout?: number }
 }
 
 interface Tables {
@@ -34,7 +42,11 @@ interface Tables {
   mails: { job: string; key: string }
 }
 
-const { config, directory, id, isEdited, listen, port, products }: Settings = JSON.parse(process.argv[2]!)
+type Database = Effect.Success<ReturnType<typeof Kysely.make<Tables>>>
+
+const { config, directory, id, isEdited, journal, listen, port, products, work }: Settings = JSON.parse(
+  process.argv[2]!
+)
 
 const Charges = Schema.Array(Schema.Struct({ key: Schema.String, cents: Schema.Int }))
 
@@ -53,29 +65,81 @@ const billing = isEdited
   ? Billing.toLayer([], { Charge: charge(105), All: (all) => all }, { previous: { Charge: charge(100) } })
   : Billing.toLayer([], { Charge: charge(100), All: (all) => all })
 
-const services = [Sql.service({ file: join(directory, "app.db") }), billing, Locks.layer, ...Stores.services] as const
+const services = [
+  Sql.service({ file: join(directory, "app.db") }),
+  billing,
+  Locks.layer,
+  ...Stores.services,
+  ReplicatedCron.layer
+] as const
 
 const node = PersistedQueue.layer.pipe(
-  Layer.provideMerge(Stores.layerStores()),
+  Layer.provideMerge(Stores.layerStores({ lease: work.lease })),
   Layer.provideMerge(Replicated.node(services, { id, cluster: "shop", endsProcess: true })),
   Layer.provide([FileStorage.layer({ directory: join(directory, "raft") }), TcpTransport.layer({ listen })]),
   Layer.provide(RaftConfig.layer(config))
 )
 
+const record = (key: string, phase: typeof Entry.Type["phase"]) =>
+  Effect.map(Clock.currentTimeMillis, (at) => appendFileSync(journal, `${JSON.stringify({ key, phase, at })}\n`))
+
+/** One run of a job or of the cron job. It may be repeated, so `job` is the idempotency key. */
+const run = Effect.fnUntraced(function*(db: Database, job: string, key: string, duration: Duration.Input) {
+  yield* record(key, "start")
+  yield* Effect.sleep(duration)
+  yield* Effect.tryPromise(() => db.insertInto("mails").orIgnore().values({ job, key }).execute())
+  yield* record(key, "end")
+})
+
+const makeQueue = PersistedQueue.make({ name: "mails", schema: Schema.String })
+
+/** Enough for jobs of two seconds at 300 requests per second. */
+const concurrency = 32
+
+/** Release 0.6.0 has no `QueueWorker`, so its applications write `take` loops. */
+const workersOf = (db: Database, queue: Effect.Success<typeof makeQueue>) => {
+  const execute = (key: string, job: { readonly id: string }) => run(db, job.id, key, "2 seconds")
+  if (Object.hasOwn(EffectRaft, "QueueWorker")) {
+    const { shutdownTimeout } = work
+    return EffectRaft.QueueWorker.make({ queue: Effect.succeed(queue), execute, concurrency, shutdownTimeout })
+  }
+  const loop = queue.take(execute).pipe(
+    Effect.tapError(Effect.logWarning),
+    Effect.retry(Schedule.spaced(100)),
+    Effect.forever
+  )
+  return Layer.effectDiscard(Effect.forkScoped(Effect.replicateEffect(loop, concurrency, { concurrency })))
+}
+
+const cronJobOf = (db: Database) =>
+  ReplicatedCron.make({
+    ...work,
+    name: "digest",
+    cron: Cron.parseUnsafe("*/2 * * * * *"),
+    catchUp: "all",
+    execute: (scheduled) => {
+      const key = `cron-${DateTime.toEpochMillis(scheduled)}`
+      return run(db, key, key, "1 second")
+    }
+  })
+
+/** Starts the background work when the member is ready, and returns the queue of `SqlQueue`. */
+const startWork = Effect.fnUntraced(function*(db: Database, mails: Effect.Success<typeof makeQueue>) {
+  yield* Raft.ready
+  const sqlMails = yield* Effect.provide(makeQueue, yield* Layer.build(SqlQueue.layer({ lockExpiration: work.lease })))
+  yield* Layer.build(Layer.mergeAll(workersOf(db, mails), workersOf(db, sqlMails), cronJobOf(db)))
+  return sqlMails
+})
+
 const makeHandlers = Effect.gen(function*() {
   const [db, charges] = [yield* Kysely.make<Tables>(), yield* Billing]
-  const mails = yield* PersistedQueue.make({ name: "mails", schema: Schema.String })
+  const mails = yield* makeQueue
+  const sqlMails = Fiber.join(yield* Effect.forkScoped(startWork(db, mails)))
   const withProduct = <A>(use: (product: number) => Promise<A>) =>
     Effect.flatMap(Random.nextIntBetween(1, products), (product) => Effect.promise(() => use(product)))
   const insert = (key: string) =>
     Effect.asVoid(withProduct((product) => db.insertInto("orders").values({ key, product }).execute()))
   const keysOf = (table: "orders" | "mails") => Effect.promise(() => db.selectFrom(table).select("key").execute())
-
-  // A job runs at least once, so its ID is the idempotency key.
-  const work = mails.take((key, { id: job }) =>
-    Effect.tryPromise(() => db.insertInto("mails").orIgnore().values({ job, key }).execute())
-  ).pipe(Effect.tapError(Effect.logWarning), Effect.retry(Schedule.spaced(100)), Effect.forever)
-  yield* Effect.forkScoped(Effect.andThen(Raft.ready, work))
 
   return {
     insert,
@@ -95,6 +159,7 @@ const makeHandlers = Effect.gen(function*() {
     command: (key: string) => charges.Charge({ key }),
     lock: (key: string) => Locks.withLock(`stock ${key.at(-1)}`, () => insert(key)),
     job: (key: string) => mails.offer(key),
+    sqlJob: (key: string) => Effect.flatMap(sqlMails, ({ offer }) => offer(key)),
     ready: () => Effect.timeout(Raft.ready, config.requestTimeout ?? "1 second"),
     keys: () =>
       Effect.map(

@@ -2,7 +2,7 @@
 import { Deferred, Effect, Random } from "effect"
 import { execFile, spawn } from "node:child_process"
 import { once } from "node:events"
-import { closeSync, mkdirSync, openSync, renameSync, rmSync } from "node:fs"
+import { closeSync, mkdirSync, openSync, renameSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { temporaryDirectory } from "../../packages/sql/test/temporaryDirectory.ts"
@@ -11,6 +11,7 @@ import { Links } from "../Links.ts"
 import type { Settings } from "./App.ts"
 import * as Balancer from "./Balancer.ts"
 import type { Library } from "./Library.ts"
+import type { Lifetime } from "./Runs.ts"
 
 /** What a member runs. */
 export interface Image {
@@ -23,7 +24,8 @@ export interface Image {
 export interface Options {
   readonly megabytes: number
   readonly config: Settings["config"]
-  /** The directory for the members' logs. */
+  readonly work: Settings["work"]
+  /** The directory for the members' logs and journals. */
   readonly logs: string
 }
 
@@ -78,6 +80,8 @@ const heapLimits = ["--max-old-space-size=256", "--max-semi-space-size=4"]
 /** Starts a process. `crashed` fails if it ends in any other way than by a graceful `stop`. */
 const launch = Effect.fnUntraced(
   function*(image: Image, settings: Settings, logs: string, crashed: Deferred.Deferred<never, string>) {
+    const lifetime: Lifetime = { journal: settings.journal, mayRepeat: !image.library.finishesJobs }
+    writeFileSync(lifetime.journal, "")
     const log = openSync(join(logs, `${settings.id}.log`), "a")
     const child = spawn(image.node, [...heapLimits, image.library.app, JSON.stringify(settings)], {
       stdio: ["pipe", log, log]
@@ -90,7 +94,8 @@ const launch = Effect.fnUntraced(
     })
     const end = (signal: NodeJS.Signals) => Effect.promise(() => (child.kill(signal), exited))
     yield* Effect.addFinalizer(() => end("SIGKILL"))
-    return { pid: child.pid!, stop: end("SIGTERM") }
+    const stop = Effect.andThen(Effect.sync(() => lifetime.stoppedAt = Date.now()), end("SIGTERM"))
+    return { pid: child.pid!, lifetime, stop }
   }
 )
 
@@ -100,7 +105,7 @@ type Member =
 
 /** Starts a cluster on `library`, with data that `importer` has created. */
 export const make = Effect.fnUntraced(
-  function*({ config, logs, megabytes }: Options, importer: Library, library: Library) {
+  function*({ config, logs, megabytes, work }: Options, importer: Library, library: Library) {
     const root = yield* temporaryDirectory
     const initial = yield* Effect.forEach(["n1", "n2", "n3"], (id) => makeHost(root, id))
     const spare = yield* makeHost(root, "n4")
@@ -110,12 +115,16 @@ export const make = Effect.fnUntraced(
     const balancer = Balancer.make()
     const crashed = yield* Deferred.make<never, string>()
     const members = new Map<Host, Member>()
+    const lifetimes: Array<Lifetime> = []
 
     const cli = (...args: ReadonlyArray<string>) =>
       Effect.suspend(() => runCli(image, ...args, "--cluster", "shop", "--nodes", listOf([...members.keys()])))
 
     const start = Effect.fnUntraced(function*(host: Host) {
-      const child = yield* launch(image, { ...host, products, config, isEdited: image.isEdited }, logs, crashed)
+      const journal = join(logs, `${host.id}-${lifetimes.length}.jsonl`)
+      const settings = { ...host, products, config, work, journal, isEdited: image.isEdited }
+      const child = yield* launch(image, settings, logs, crashed)
+      lifetimes.push(child.lifetime)
       const member = { ...child, ...yield* balancer.register(host.id, host.port) }
       members.set(host, member)
       return member
@@ -135,6 +144,7 @@ export const make = Effect.fnUntraced(
       const [host, old] = yield* Effect.orDie(Random.choice(members))
       const added = yield* start(spare)
       yield* old.drain
+      old.lifetime.mayRepeat = true
       yield* cli("replace", host.id, spare.id, spare.raft)
       yield* old.stop
       members.delete(host)
@@ -143,7 +153,18 @@ export const make = Effect.fnUntraced(
 
     const started = yield* Effect.forEach(initial, start)
     const ready = Effect.forEach(started, (member) => member.ready)
-    return { root, products, members, cli, roll, replace, ready, send: balancer.send, crashed: Deferred.await(crashed) }
+    return {
+      root,
+      products,
+      members,
+      lifetimes,
+      cli,
+      roll,
+      replace,
+      ready,
+      send: balancer.send,
+      crashed: Deferred.await(crashed)
+    }
   }
 )
 

@@ -6,14 +6,16 @@ import { join } from "node:path"
 import { manifestOf } from "../../scripts/packages.ts"
 import { installCurrent } from "../compatible/CurrentPackages.ts"
 import { programOf, sources } from "../programs.ts"
-import { latest, results, unpack } from "../released/Release.ts"
+import { latest, releases, results, unpack } from "../released/Release.ts"
 
 export interface Library {
   readonly app: string
   readonly cli: string
+  /** Whether a shutdown lets running jobs finish, as it does after 0.6.0. */
+  readonly finishesJobs: boolean
 }
 
-const installed = Effect.fnUntraced(function*(install: (project: string) => void) {
+const installed = Effect.fnUntraced(function*(finishesJobs: boolean, install: (project: string) => void) {
   mkdirSync(results, { recursive: true })
   const project = mkdtempSync(join(results, "routine-"))
   yield* Effect.addFinalizer(() => Effect.sync(() => rmSync(project, { recursive: true })))
@@ -23,12 +25,13 @@ const installed = Effect.fnUntraced(function*(install: (project: string) => void
   writeFileSync(join(cli, "package.json"), JSON.stringify({ ...manifestOf(cli), version: "0.0.0" }))
   // In a member, Node's type stripper would add to the measured memory.
   writeFileSync(app, stripTypeScriptTypes(readFileSync(sources.routine, "utf8")))
-  return { app, cli: join(cli, "dist/main.js") }
+  return { app, cli: join(cli, "dist/main.js"), finishesJobs }
 })
 
-const ofRelease = (release: string) =>
-  installed((project) =>
-    cpSync(join(unpack(release), "node_modules"), join(project, "node_modules"), { recursive: true })
+const ofRelease = (release: typeof releases[number]) =>
+  installed(
+    releases.indexOf(release) > releases.indexOf("8246e2f"),
+    (project) => cpSync(join(unpack(release), "node_modules"), join(project, "node_modules"), { recursive: true })
   )
 
 /** The latest release. */
@@ -38,7 +41,7 @@ export const released = ofRelease(latest)
 export const beforeLevel2 = ofRelease("159a3f6")
 
 /** This checkout, built and installed as users have it. */
-export const built = installed(installCurrent)
+export const built = installed(true, installCurrent)
 
 /** This checkout as bundles, which start faster. */
-export const bundled = (): Library => ({ app: programOf("routine"), cli: programOf("effect-raft") })
+export const bundled = (): Library => ({ app: programOf("routine"), cli: programOf("effect-raft"), finishesJobs: true })

@@ -1,11 +1,14 @@
-/** Sends requests at a fixed rate during events, and checks every member for lost and doubled writes after each. */
+/**
+ * Sends requests at a fixed rate during events, and checks for lost and doubled writes and repeated jobs after each.
+ */
 import { Effect, Fiber, FiberSet, Schedule, Schema, type Scope } from "effect"
 import { until } from "./Balancer.ts"
 import type { Cluster } from "./Cluster.ts"
 import * as Memory from "./Memory.ts"
 import { faultsOf, type Row, stallsOf } from "./Report.ts"
+import * as Runs from "./Runs.ts"
 
-const kinds = ["read", "insert", "transaction", "command", "lock", "job"] as const
+const kinds = ["read", "insert", "transaction", "command", "lock", "job", "sqlJob"] as const
 
 export interface Options {
   /** Requests per second. */
@@ -35,7 +38,25 @@ const compare = Effect.fnUntraced(function*({ members }: Cluster, acknowledged: 
   return { lost, doubled }
 })
 
-const rowOf = (event: string): Row => ({ event, millis: 0, requests: [], lost: [], doubled: [], peakBytes: 0 })
+const rowOf = (event: string): Row => ({
+  event,
+  millis: 0,
+  requests: [],
+  lost: [],
+  doubled: [],
+  atShutdown: [],
+  repeated: [],
+  peakBytes: 0
+})
+
+const isJob = (key: string) => /^(job|sqlJob|cron)-/.test(key)
+
+/** Adds what the journals show to the row of an event that started at the Unix time `since`. */
+const auditRuns = ({ lifetimes }: Cluster, rows: ReadonlyArray<Row>, row: Row, since: number) => {
+  const runs = Runs.read(lifetimes)
+  row.atShutdown.push(...Runs.atShutdown(runs, since).map(({ key }) => key))
+  row.repeated.push(...Runs.repeated(runs).filter((key) => !rows.some((each) => each.repeated.includes(key))))
+}
 
 /** Runs the events in order, up to the first whose operation fails. */
 export const during = Effect.fnUntraced(function*(cluster: Cluster, events: ReadonlyArray<Event>, options: Options) {
@@ -57,9 +78,9 @@ export const during = Effect.fnUntraced(function*(cluster: Cluster, events: Read
   })
 
   const audit = Effect.fnUntraced(function*(row: Row, isLast: boolean) {
+    if (isLast) { for (const key of Runs.occurrences(Runs.read(cluster.lifetimes), Date.now())) acknowledged.add(key) }
     // A job is acknowledged before it runs, and may wait for the lease of a removed member. It therefore counts as
     // lost only three minutes after the last event. Any other write must be there already.
-    const isJob = (key: string) => key.startsWith("job")
     const { doubled, lost } = yield* compare(cluster, [...acknowledged]).pipe(
       Effect.retry({ schedule: Schedule.spaced(500), times: 10 }),
       Effect.tap(({ lost }) =>
@@ -94,7 +115,7 @@ export const during = Effect.fnUntraced(function*(cluster: Cluster, events: Read
   })
 
   for (const [at, [name, operation]] of events.entries()) {
-    const [row, start] = [rows[position = at]!, performance.now()]
+    const [row, start, since] = [rows[position = at]!, performance.now(), Date.now()]
     yield* Effect.log(name)
     yield* operation.pipe(
       Effect.ensuring(Effect.sync(() => row.millis = performance.now() - start)),
@@ -105,6 +126,7 @@ export const during = Effect.fnUntraced(function*(cluster: Cluster, events: Read
       Effect.timeout(options.limitMillis),
       Effect.catch((error) => Effect.sync(() => row.error = String(error)))
     )
+    auditRuns(cluster, rows, row, since)
     for (const line of [...stallsOf(row), ...faultsOf(row)]) yield* Effect.logWarning(line)
     if (row.error !== undefined) break
   }

@@ -16,6 +16,10 @@ export interface Row {
   /** The keys that were first found missing after this event. */
   readonly lost: Array<string>
   readonly doubled: Array<string>
+  /** The keys of the jobs and cron occurrences that were running at a graceful shutdown of this version. */
+  readonly atShutdown: Array<string>
+  /** The keys of the jobs and cron occurrences that were first found to have run again after this event. */
+  readonly repeated: Array<string>
   /** The highest PSS of one member's process tree. */
   peakBytes: number
   /** Why the operation failed. */
@@ -45,7 +49,8 @@ export const faultsOf = (row: Row): ReadonlyArray<string> =>
     ...[...Map.groupBy(failedIn(row), ({ body }) => body.replace(/\d+/g, "")).values()]
       .map((group) => `failed: ${summaryOf(group)}: ${group[0]?.body}`),
     ...row.lost.length === 0 ? [] : [`lost: ${row.lost.join(" ")}`],
-    ...row.doubled.length === 0 ? [] : [`doubled: ${row.doubled.join(" ")}`]
+    ...row.doubled.length === 0 ? [] : [`doubled: ${row.doubled.join(" ")}`],
+    ...row.repeated.length === 0 ? [] : [`repeated: ${row.repeated.join(" ")}`]
   ].map((line) => `${row.event}: ${line}`)
 
 /** One line for each series of slow requests that were sent less than a second apart. */
@@ -57,8 +62,19 @@ export const stallsOf = ({ event, requests }: Row): ReadonlyArray<string> => {
 
 export const tableOf = (rows: ReadonlyArray<Row>): string =>
   [
-    ["event", "duration", "requests", "failed", "longest request", "lost", "doubled", "peak memory"],
-    ["---", ...Array.from({ length: 7 }, () => "---:")],
+    [
+      "event",
+      "duration",
+      "requests",
+      "failed",
+      "longest request",
+      "lost",
+      "doubled",
+      "jobs at shutdown",
+      "repeated jobs",
+      "peak memory"
+    ],
+    ["---", ...Array.from({ length: 9 }, () => "---:")],
     ...rows.map((row) => [
       row.event,
       `${(row.millis / 1000).toFixed(1)} s`,
@@ -67,6 +83,8 @@ export const tableOf = (rows: ReadonlyArray<Row>): string =>
       longest(row.requests),
       row.lost.length,
       row.doubled.length,
+      row.atShutdown.length,
+      row.repeated.length,
       row.peakBytes === 0 ? "not measured" : `${Math.round(row.peakBytes / 1e6)} MB`
     ])
   ].map((cells) => `| ${cells.join(" | ")} |`).join("\n")

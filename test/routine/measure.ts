@@ -31,7 +31,16 @@ export const measure = (given: Partial<Record<keyof typeof Flags.Type | "json", 
     yield* Console.log(`Seed ${flags.seed}, ${flags.megabytes} MB, ${flags.rate} requests per second. Logs: ${logs}`)
     const commits = [MeasuredCommit.current()]
     const library = yield* Library.built
-    const options = { ...flags, logs, library, config: {}, maxInFlight: 32, pauseMillis: 3000, limitMillis: 1_800_000 }
+    const options = {
+      ...flags,
+      logs,
+      library,
+      config: {},
+      work: {},
+      maxInFlight: 32,
+      pauseMillis: 3000,
+      limitMillis: 1_800_000
+    }
     const { cluster, events } = yield* Routine.prepare(options)
     const idle = Effect.sleep("5 seconds")
     const rows = yield* Load.during(cluster, [["before", idle], ...events, ["after", idle]], options)
