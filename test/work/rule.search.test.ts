@@ -204,6 +204,20 @@ describe.each(Object.entries(kinds))("%s", (_, kind) => {
       })
     })
 
+    test("a new job does not wait behind the long jobs of a dead process", (trial) => {
+      const jobs = Array.from({ length: 24 }, (_, index) => `job ${index}`)
+      return trial.run(
+        { jobs, handler: ({ job }) => job === "new" ? Effect.void : Effect.sleep("4 minutes") },
+        function*() {
+          yield* Effect.sleep(1000)
+          for (const id of ["n1", "n2", "n3"]) yield* trial.cluster.node(id).kill
+          for (const id of ["n1", "n2"]) yield* trial.cluster.start(id)
+          yield* Effect.andThen(Effect.sleep("130 seconds"), trial.onLeader(kind.submit(["new"])))
+          yield* trial.until(() => trial.runsOf("new").length > 0, 6)
+        }
+      )
+    })
+
     test("a job that this version cannot decode waits for a newer one", (trial) => {
       let upgraded: string | undefined
       return trial.run(
@@ -230,6 +244,18 @@ describe.each(Object.entries(kinds))("%s", (_, kind) => {
       }))
   }
 
+  if (!kind.isQueue) {
+    test("a short job waits half a minute at most for a long one that has died with it", (trial) => {
+      const handler = ({ job }: Run, count: number) => job === "short" && count > 1 ? Effect.void : Effect.never
+      return trial.run({ jobs: ["a", "b", "c", "short"], handler }, function*() {
+        yield* Effect.sleep(1000)
+        for (const id of ["n1", "n2", "n3"]) yield* trial.cluster.node(id).kill
+        for (const id of ["n1", "n2"]) yield* trial.cluster.start(id)
+        yield* trial.until(() => trial.runs.length === 8, 45)
+      })
+    })
+  }
+
   if (kind.takesPromises) {
     it.effect("a promise gets a signal that a timeout aborts, and its rejection is an attempt", () =>
       Effect.gen(function*() {
@@ -245,7 +271,7 @@ describe.each(Object.entries(kinds))("%s", (_, kind) => {
         ).pipe(
           Layer.provide([MemoryStorage.layer, MemoryNetwork.layerTransport]),
           Layer.provide([MemoryNetwork.layer(), Logger.layer([]), RunningClock.layer])
-        ) as Layer.Layer<Services>
+        ) as Layer.Layer<Raft.Raft | Services>
         yield* Effect.provide(Effect.andThen(kind.submit(["job"]), Effect.sleep("2 minutes")), node)
         assert.deepStrictEqual(events, ["started", "aborted", "started", "started"])
       }))

@@ -104,27 +104,37 @@ it("infers separate services for `next`, `work` and `done`", () => {
   >()
 })
 
-it.effect("an item that keeps killing its process becomes a dead letter, and later items proceed", () => {
-  const [dying, sent, letters] = [[] as Array<string>, [] as Array<number>, [] as Array<string>]
-  const node = (options: Raft.Options) =>
-    Outbox.make({
-      name: "mails",
-      next: Replicated.watch(Orders, "NextMail"),
-      execute: (order) =>
-        order === 2
-          ? Effect.andThen(Effect.sync(() => dying.push(options.id)), Effect.never)
-          : Effect.sync(() => sent.push(order)),
-      done: (order) => Orders.use((orders) => orders.MailSent({ order })),
-      deadLetter: (order, cause) => Effect.sync(() => letters.push(`${order}: ${Cause.squash(cause)}`))
-    }).pipe(Layer.provideMerge(Replicated.node([Orders.layer, Locks.layer], options)))
-  return TestCluster.scenario(node, (cluster) =>
-    Effect.gen(function*() {
-      yield* cluster.leader.run(Effect.replicateEffect(Orders.use((orders) => orders.Place()), 3))
-      for (let kills = 0; sent.length < 2; yield* Effect.sleep(500)) {
-        if (kills < dying.length) yield* cluster.start(yield* cluster.node(dying[kills++]!).kill)
-        assert.isBelow(kills, 12)
-      }
-      assert.deepStrictEqual(sent, [1, 3])
-      assert.match(letters.join(), /^2: its process died/)
-    }))
-})
+it.effect.each(["becomes a dead letter", "is removed by a command"])(
+  "later items proceed if one that keeps killing its process %s",
+  (remedy) => {
+    const hasDeadLetter = remedy === "becomes a dead letter"
+    const [dying, sent, letters] = [[] as Array<string>, [] as Array<number>, [] as Array<string>]
+    const node = (options: Raft.Options) =>
+      Outbox.make({
+        name: "mails",
+        next: Replicated.watch(Orders, "NextMail"),
+        execute: (order) =>
+          order === 2
+            ? Effect.andThen(Effect.sync(() => dying.push(options.id)), Effect.never)
+            : Effect.sync(() => sent.push(order)),
+        done: (order) => Orders.use((orders) => orders.MailSent({ order })),
+        deadLetter: hasDeadLetter
+          ? (order, cause) => Effect.sync(() => letters.push(`${order}: ${Cause.squash(cause)}`))
+          : undefined
+      }).pipe(Layer.provideMerge(Replicated.node([Orders.layer, Locks.layer], options)))
+    return TestCluster.scenario(node, (cluster) =>
+      Effect.gen(function*() {
+        yield* cluster.leader.run(Effect.replicateEffect(Orders.use((orders) => orders.Place()), 3))
+        for (let kills = 0; sent.length < 2; yield* Effect.sleep(500)) {
+          if (kills < dying.length) yield* cluster.start(yield* cluster.node(dying[kills++]!).kill)
+          assert.isBelow(kills, 12)
+          if (kills < 11 || hasDeadLetter) continue
+          yield* Effect.delay(cluster.leader.run(Orders.use((orders) => orders.MailSent({ order: 2 }))), "30 seconds")
+          yield* Effect.sleep("10 seconds")
+          break
+        }
+        assert.deepStrictEqual(sent, [1, 3])
+        assert.match(letters.join(), hasDeadLetter ? /^2: its process died/ : /^$/)
+      }))
+  }
+)

@@ -44,6 +44,23 @@ it.effect.each([{ concurrency: 0 }, { concurrency: Infinity }, { concurrency: 1.
     )
 )
 
+it.effect("aborts the signal of a handler that returns an effect", () => {
+  const signals: Array<AbortSignal> = []
+  const execute = (_: number, { signal }: QueueWorker.RunContext) => (signals.push(signal), Effect.never)
+  return Effect.gen(function*() {
+    yield* Effect.andThen(offer(1), Effect.sleep(1500))
+    assert.deepStrictEqual(signals.map(({ aborted }) => aborted), [true])
+  }).pipe(withWorker(QueueWorker.make({ queue, timeout: 1000, execute })))
+})
+
+it.effect("fails an attempt whose promise resolves to an effect, which has not run", () => {
+  let calls = 0
+  return Effect.gen(function*() {
+    yield* Effect.andThen(offer(1), Effect.sleep(1500))
+    assert.strictEqual(calls, 2)
+  }).pipe(withWorker(QueueWorker.make({ queue, execute: async () => (calls++, Effect.void) })))
+})
+
 it.effect("gives each run a root span, and counts its outcome and duration", () => {
   const spans: Array<Tracer.Span> = []
   const tracer = Tracer.make({

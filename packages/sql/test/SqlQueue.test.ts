@@ -215,10 +215,26 @@ describe.each([["its own factory", SqlQueue.layer()], ["Effect's factory", withE
     it.effect("a handler that interrupts itself uses up its attempts", () =>
       failsAfter(2, (queue, run) => queue.take(() => Effect.andThen(run, Effect.interrupt))))
 
+    it.effect("a shutdown counts no attempt, although each of its loops takes the released job", () =>
+      Effect.gen(function*() {
+        const loop = Effect.forever(Effect.ignoreCause((yield* jobs).take(() => Effect.never)))
+        const loops = Effect.replicateEffect(Effect.delay(Effect.forkScoped(loop), 10), 8)
+        yield* Effect.scoped(Effect.all([loops, offer(1), offer(2), Effect.sleep(1000)]))
+        assert.deepStrictEqual(yield* Effect.delay(states, 100), [["pending", 0], ["pending", 0]])
+      }).pipe(Effect.provide(Layer.provideMerge(layer, member))))
+
     it.effect("a timeout around `take` counts from the second time on", () =>
       failsAfter(3, (queue, run) => Effect.timeout(queue.take(() => Effect.andThen(run, Effect.never)), "3 seconds")))
   }
 )
+
+it.effect("the main fiber gives its job time when `runMain` interrupts it", () =>
+  Effect.gen(function*() {
+    yield* offer(1)
+    const main = yield* Effect.forkChild(Effect.scoped(Effect.forever((yield* jobs).take(() => Effect.sleep(3000)))))
+    yield* Effect.delay(Fiber.interruptAs(main, main.id), 1000)
+    assert.deepStrictEqual(yield* states, [["completed", 1]])
+  }).pipe(Effect.provide(Layer.provideMerge(SqlQueue.layer(), member))))
 
 it.effect("rejects a delay that SQLite cannot store", () =>
   Effect.gen(function*() {

@@ -29,16 +29,21 @@ export interface Delivery<Item> {
   readonly deaths: number
   readonly gate: Gate
   readonly isOutdated: (attempts: number) => Effect.Effect<boolean>
+  /** Like `isOutdated`, whatever `skipsOutdated` says. */
+  readonly isRemoved: Effect.Effect<boolean>
   readonly onFatal: OnFatal
 }
 
 /** The delay before each further attempt at an item that keeps killing its process, in milliseconds. */
 const deadlyDelay = 600_000
 
+/** How often that wait checks whether a command has removed the item, in milliseconds. */
+const removalInterval = 5000
+
 const reportStuck = (name: string, cause: Cause.Cause<unknown>) =>
   Handler.logError(
     `the outbox ${name} is stuck: its first item has used up its attempts. It is kept and retried, and later items ` +
-      "wait. Fix the cause, remove the item, or set `deadLetter`",
+      "wait. Fix the cause, or set `deadLetter`",
     cause
   )
 
@@ -63,7 +68,7 @@ const scheduleOf = <Item, E, R>({ deadLetter, name, retry }: Outbox<Item, E, R>)
  */
 export const deliver = Effect.fnUntraced(function*<Item, E, R>(
   outbox: Outbox<Item, E, R>,
-  { deaths, gate, isOutdated, item, onFatal, token }: Delivery<Item>
+  { deaths, gate, isOutdated, isRemoved, item, onFatal, token }: Delivery<Item>
 ): Effect.fn.Return<boolean, Fatal, R | Locks.Locks> {
   const { deadLetter, name, timeout, work } = outbox
   const handler = Handler.within(Handler.call((context) => work(item, token, context)), timeout)
@@ -79,9 +84,10 @@ export const deliver = Effect.fnUntraced(function*<Item, E, R>(
     ? undefined
     : Cause.die(`${Handler.leaseExpired}, in each of ${deaths} attempts`)
   if (deadly !== undefined && deadLetter === undefined) {
-    yield* Effect.andThen(reportStuck(name, deadly), Effect.sleep(deadlyDelay))
-    // A command may have removed the item meanwhile.
-    attempts++
+    yield* reportStuck(name, deadly)
+    for (let waited = 0; waited < deadlyDelay; waited += removalInterval) {
+      if (yield* Effect.delay(isRemoved, removalInterval)) return false
+    }
   }
   const exit = deadly !== undefined && deadLetter !== undefined
     ? Exit.failCause(deadly)

@@ -72,6 +72,7 @@ const processOne = <Item, E, R>(
       deaths,
       gate,
       isOutdated,
+      isRemoved: watches.isOutdated(item),
       onFatal: failIfStopped(watches)
     })
     if (isDelivered) yield* retryForever(`removing an item from ${name}`, Effect.suspend(() => done(item)))

@@ -33,7 +33,7 @@ export interface WorkOptions {
  * @since 0.7.0
  */
 export interface RunContext {
-  /** For a handler that returns a promise. It is aborted when the run times out, loses its lease or is shut down. */
+  /** For `fetch` and similar calls. It is aborted when the run times out, loses its lease or is shut down. */
   readonly signal: Effect.Success<typeof Effect.abortSignal>
 }
 
@@ -53,13 +53,26 @@ export const limitsOf = ({ shutdownTimeout = "5 seconds", timeout = Infinity }: 
   throw new RangeError(`timeout is ${limits.timeout} ms, and must be greater than 0`)
 }
 
+/** The subset of the web API that this file uses, available in browsers and Node. */
+declare const AbortController: new () => RunContext & { readonly abort: () => void }
+
 export const call = <E, R>(handler: (context: RunContext) => HandlerResult<E, R>): Effect.Effect<unknown, E, R> =>
-  Effect.callback<unknown, E, R>((resume, signal) => {
-    const result = handler({ signal })
-    if (Effect.isEffect(result)) return resume(result)
-    // An untyped handler may also return a plain value.
-    Promise.resolve(result).then(() => resume(Effect.void), (error: unknown) => resume(Effect.die(error)))
+  Effect.suspend(() => {
+    const controller = new AbortController()
+    const result = handler({ signal: controller.signal })
+    return Effect.onInterrupt(
+      Effect.isEffect(result) ? result : settled(result),
+      () => Effect.sync(() => controller.abort())
+    )
   })
+
+/** An effect is lazy, so one that an `async` function returns would count as done without running. */
+const settled = (promise: PromiseLike<unknown>): Effect.Effect<void> =>
+  // An untyped handler may also return a plain value.
+  Effect.flatMap(Effect.promise(() => Promise.resolve(promise)), (value) =>
+    Effect.isEffect(value)
+      ? Effect.die(new TypeError("the handler's promise has resolved to an effect. Return the effect without `async`"))
+      : Effect.void)
 
 /** A timeout is a defect, so that it does not widen the error type that a retry schedule receives. */
 export const within = <A, E, R>(run: Effect.Effect<A, E, R>, timeout: number): Effect.Effect<A, E, R> =>

@@ -14,6 +14,8 @@ import * as Monotonic from "../../shared/Monotonic.ts"
 /** After this many milliseconds the next suspect may start, so that one long run cannot block the others. */
 const maxTurnMillis = 300_000
 
+const maxWaitMillis = 30_000
+
 export class Isolation {
   private readonly clock: Clock.Clock
   private turn: { readonly until: number; readonly ended: Latch.Latch } | undefined
@@ -47,13 +49,22 @@ export class Isolation {
     }
   }
 
-  /** Waits for a turn, and runs a suspect in it. */
+  /**
+   * Runs a suspect in a turn of its own. A cron job or an outbox cannot leave its work to another process, so it waits
+   * for `maxWaitMillis` at most, and then runs beside the other suspect.
+   */
   during<A, E, R>(suspect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
-    return Effect.acquireUseRelease(
-      Effect.sync(() => this.tryStart()),
-      (end) => end === undefined ? Effect.andThen(this.awaitFree, () => this.during(suspect)) : suspect,
-      (end) => Effect.sync(() => end?.())
-    )
+    return Effect.gen({ self: this }, function*() {
+      const deadline = Monotonic.nowOf(this.clock) + maxWaitMillis
+      for (let left = maxWaitMillis; left > 0 && !this.isFree; left = deadline - Monotonic.nowOf(this.clock)) {
+        yield* Effect.timeoutOption(this.awaitFree, Math.ceil(left))
+      }
+      return yield* Effect.acquireUseRelease(
+        Effect.sync(() => this.tryStart()),
+        () => suspect,
+        (end) => Effect.sync(() => end?.())
+      )
+    })
   }
 }
 

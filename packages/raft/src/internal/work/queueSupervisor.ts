@@ -38,7 +38,7 @@ export const takeOne = <A, E, R, XA, XE, XR>(
     shutdownTimeout,
     Effect.fnUntraced(function*(gate) {
       while (true) {
-        const supervision: Supervision = { hasSucceeded: false }
+        const supervision: Supervision = { hasSucceeded: false, isShutdown: gate.isShutdown }
         const run = (value: A, info: JobInfo) => {
           const { job } = supervision
           const own = Effect.onExit(

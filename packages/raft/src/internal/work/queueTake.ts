@@ -62,6 +62,7 @@ export interface Supervision {
   job?: { readonly work: Work; readonly isLast: boolean; readonly lost: Latch.Latch }
   /** Set when the handler returns. An interruption that arrives just then must not undo the success. */
   hasSucceeded: boolean
+  readonly isShutdown: () => boolean
 }
 
 export const Supervision = Context.Reference<Supervision | undefined>("effect-raft/QueueSupervision", {
@@ -85,15 +86,21 @@ const keepLease = Effect.fnUntraced(function*(claim: Claim, onLost: Effect.Effec
 /** How many interrupted jobs a store remembers. */
 const maxRemembered = 10_000
 
+/**
+ * A closing scope interrupts its loops in turn, and each may take the job that the last has released. In milliseconds.
+ */
+const shutdownSpan = 3000
+
 const interruptedAgain = "its worker was interrupted again without a shutdown, for example by a timeout around `take`"
 
 class Taker<E> {
   private readonly options: Options<E>
   /**
-   * The jobs that were interrupted from outside. The first interruption may be a shutdown, and is free. A store shuts
-   * down only once, so a second one counts. Otherwise a timeout around `take` would repeat a job forever.
+   * When each job was first interrupted from outside. That may be a shutdown, so it is free. If the store is still in
+   * use after `shutdownSpan`, it was none, and later interruptions count. Otherwise a timeout around `take` would
+   * repeat a job forever.
    */
-  private readonly interrupted = new Set<string>()
+  private readonly interrupted = new Map<string, number>()
 
   constructor(options: Options<E>) {
     this.options = options
@@ -133,10 +140,26 @@ class Taker<E> {
       const outcome = supervision?.hasSucceeded === true ? "success" : yield* outcomeOf(exit)
       // The expired lease counts the attempt.
       const isAbandoned = outcome !== "success" && supervision !== undefined && lost.isOpen()
-      yield* recordRun(work, isAbandoned ? "interrupted" : outcome, (yield* Monotonic.now) - start)
-      if (!isAbandoned) yield* settle(claim, options, yield* this.settlementOf(claim, options, outcome, exit))
+      const now = yield* Monotonic.now
+      yield* recordRun(work, isAbandoned ? "interrupted" : outcome, now - start)
+      if (isAbandoned) return
+      const key = JSON.stringify([options.name, claim.id])
+      if (outcome === "success") this.interrupted.delete(key)
+      const isFree = outcome === "interrupted" && (supervision?.isShutdown() === true || this.mayBeShutdown(key, now))
+      yield* settle(
+        claim,
+        options,
+        isFree ? { _tag: "Released" } : yield* this.settlementOf(claim, options, outcome, exit)
+      )
     }))
   })
+
+  private mayBeShutdown(key: string, now: number): boolean {
+    const since = this.interrupted.get(key) ?? now
+    const [oldest = ""] = this.interrupted.set(key, since).keys()
+    if (this.interrupted.size > maxRemembered) this.interrupted.delete(oldest)
+    return now - since < shutdownSpan
+  }
 
   private settlementOf(
     claim: Claim,
@@ -144,17 +167,8 @@ class Taker<E> {
     outcome: Outcome,
     exit: Exit.Exit<unknown, unknown>
   ): Effect.Effect<Settlement> {
-    const key = JSON.stringify([options.name, claim.id])
-    if (outcome === "success" || exit._tag === "Success") {
-      this.interrupted.delete(key)
-      return Effect.succeed({ _tag: "Completed" })
-    }
-    if (outcome === "interrupted") {
-      if (this.interrupted.has(key)) return failedAttempt(claim, options, interruptedAgain)
-      const [oldest = ""] = this.interrupted.add(key)
-      if (this.interrupted.size > maxRemembered) this.interrupted.delete(oldest)
-      return Effect.succeed({ _tag: "Released" })
-    }
+    if (outcome === "success" || exit._tag === "Success") return Effect.succeed({ _tag: "Completed" })
+    if (outcome === "interrupted") return failedAttempt(claim, options, interruptedAgain)
     if (!this.options.isUndecodable(exit.cause)) return failedAttempt(claim, options, Cause.pretty(exit.cause))
     // Effect takes the next job without an error. A newer version may decode this one, so it gets its other attempts.
     const error = Cause.squash(exit.cause)

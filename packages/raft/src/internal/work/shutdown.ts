@@ -1,9 +1,10 @@
 /**
  * The graceful shutdown of background work: no new work starts, and running work gets `shutdownTimeout` to finish.
  *
- * A shutdown arrives as an interruption, but so does a timeout. The enclosing scope tells them apart: a layer or
- * `Effect.scoped` closes it before it interrupts its fibers. An interruption inside an open scope takes effect
- * immediately.
+ * A shutdown arrives as an interruption, but so does a timeout. A layer or `Effect.scoped` closes the enclosing scope
+ * before it interrupts its fibers, and `runMain` interrupts a fiber in that fiber's own name. Any other interruption
+ * inside an open scope takes effect immediately. Without a scope the two cannot be told apart, and the work gets its
+ * time.
  */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -21,6 +22,8 @@ export interface Gate {
   readonly leave: Effect.Effect<void>
   /** Whether the worker as a whole was interrupted, as opposed to one run that has lost its lease. */
   readonly isStopping: () => boolean
+  /** Whether that interruption is known to be a shutdown. */
+  readonly isShutdown: () => boolean
 }
 
 /**
@@ -47,23 +50,30 @@ export const graceful = <A, E, R>(
   Effect.gen(function*() {
     const [clock, scope] = [yield* Clock.Clock, Option.getOrUndefined(yield* Effect.serviceOption(Scope.Scope))]
     const isOutside = Latch.makeUnsafe(true)
-    let isStopping = false
+    const self = yield* Effect.fiberId
+    let [isStopping, isShutdown] = [false, false]
     const enter: Effect.Effect<void> = Effect.suspend(() => {
       if (!isOutside.isOpen()) return Effect.void
       if (isStopping) return Effect.never
       const wait = ((scope && closingSince.get(scope)) ?? -Infinity) + maxClosingMillis - Monotonic.nowOf(clock)
       return wait > 0 ? Effect.delay(enter, wait) : Effect.asVoid(isOutside.close)
     })
-    const drain = Effect.suspend(() => {
+    const drain = (interruptors: ReadonlySet<number>) => {
       isStopping = true
-      if (scope !== undefined && scope.state._tag !== "Closed") return Effect.void
+      isShutdown = scope?.state._tag === "Closed" || interruptors.has(self)
+      if (scope !== undefined && !isShutdown) return Effect.void
       const now = Monotonic.nowOf(clock)
       const since = (scope && closingSince.get(scope)) ?? now
-      if (scope !== undefined) closingSince.set(scope, since)
+      if (scope?.state._tag === "Closed") closingSince.set(scope, since)
       if (isOutside.isOpen()) return Effect.void
       return Effect.raceAllFirst([isOutside.await, Effect.sleep(since + millis - now), whenClockStops(clock)])
-    })
-    const gate: Gate = { enter, leave: Effect.asVoid(isOutside.open), isStopping: () => isStopping }
+    }
+    const gate: Gate = {
+      enter,
+      leave: Effect.asVoid(isOutside.open),
+      isStopping: () => isStopping,
+      isShutdown: () => isShutdown
+    }
     return yield* Effect.uninterruptibleMask((restore) =>
       Effect.flatMap(
         Effect.forkChild(Effect.ensuring(restore(loop(gate)), gate.leave), {
@@ -74,7 +84,7 @@ export const graceful = <A, E, R>(
           Effect.onInterrupt(
             restore(Fiber.join(fiber)),
             // The loop may also have ended by interrupting itself.
-            () => fiber.pollUnsafe() === undefined ? Effect.andThen(drain, Fiber.interrupt(fiber)) : Effect.void
+            (by) => fiber.pollUnsafe() === undefined ? Effect.andThen(drain(by), Fiber.interrupt(fiber)) : Effect.void
           )
       )
     )
