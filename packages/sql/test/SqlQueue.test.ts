@@ -1,3 +1,4 @@
+import { RaftNode } from "@effect-raft/node"
 import * as Sql from "@effect-raft/sql"
 import * as SqlQueue from "@effect-raft/sql/SqlQueue"
 import { RunningClock, TestCluster } from "@effect-raft/testing"
@@ -235,6 +236,15 @@ it.effect("the main fiber gives its job time when `runMain` interrupts it", () =
     yield* Effect.delay(Fiber.interruptAs(main, main.id), 1000)
     assert.deepStrictEqual(yield* states, [["completed", 1]])
   }).pipe(Effect.provide(Layer.provideMerge(SqlQueue.layer(), member))))
+
+it.effect("jobs that succeed together share one write", () =>
+  Effect.gen(function*() {
+    yield* fill(200)
+    const before = yield* lastIndex
+    yield* Effect.replicateEffect(take, 200, { concurrency: 50 })
+    assert.isBelow((yield* lastIndex) - before, 40)
+    assert.deepStrictEqual(yield* states, Array.replicate(["completed", 1], 200))
+  }).pipe(Effect.provide(Layer.provideMerge(SqlQueue.layer(), RaftNode.layerMemory([Sql.service()])))))
 
 it.effect("rejects a delay that SQLite cannot store", () =>
   Effect.gen(function*() {

@@ -29,7 +29,8 @@ export interface TakeOptions {
 
 /** How an attempt has ended. `Released` does not count it. */
 export type Settlement =
-  | { readonly _tag: "Completed" | "Released" }
+  | { readonly _tag: "Completed" }
+  | { readonly _tag: "Released" }
   | { readonly _tag: "Retried"; readonly failure: string; readonly delay: Duration.Duration }
   | { readonly _tag: "Failed"; readonly failure: string }
 

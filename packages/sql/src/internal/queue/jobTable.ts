@@ -101,10 +101,15 @@ export class JobTable {
   }
 
   /** A success counts even if the lock has expired. A worker that has taken over then loses its lock. */
-  complete({ sequence }: Job): Write {
+  complete(jobs: ReadonlyArray<Job>): Write {
+    const [first] = jobs
+    // One statement text for any number of jobs, so that it is prepared once.
+    const condition = jobs.length === 1 && first !== undefined
+      ? this.#sql`sequence = ${first.sequence}`
+      : this.#sql`sequence IN (SELECT value FROM json_each(${`[${jobs.map(({ sequence }) => sequence).join()}]`}))`
     return withNow((now) => this.#sql`UPDATE ${this.#table}
         SET state = 'completed', updated_at = ${textOf(now)}, acquired_by = NULL, acquired_at = NULL
-        WHERE sequence = ${sequence}`)
+        WHERE ${condition}`)
   }
 
   /** Returns a job to the queue without counting the attempt. */

@@ -15,6 +15,7 @@ import { SqlClient, type SqlError } from "effect/sql"
 import * as Stream from "effect/Stream"
 import { Consistency } from "../client/connection.ts"
 import { isNotified } from "../client/reactiveQuery.ts"
+import * as Completions from "./completions.ts"
 import { Dispatcher, retryDelay } from "./dispatcher.ts"
 import { DueWatcher } from "./dueWatcher.ts"
 import { type Job, JobTable, maxTime } from "./jobTable.ts"
@@ -75,10 +76,8 @@ const persist = (job: Job, write: Effect.Effect<unknown, SqlError.SqlError>, dur
     )
   )
 
-const writeOf = (table: JobTable, job: Job, settlement: Work.Settlement) => {
+const writeOf = (table: JobTable, job: Job, settlement: Exclude<Work.Settlement, { _tag: "Completed" }>) => {
   switch (settlement._tag) {
-    case "Completed":
-      return table.complete(job)
     case "Released":
       return table.release(job)
     case "Failed":
@@ -142,6 +141,13 @@ export const make = Effect.fnUntraced(function*(options: Options) {
     })
   })
 
+  const completeTogether = Completions.make(table)
+  // A `take` inside a transaction completes its job in that transaction.
+  const complete = (job: Job) =>
+    Effect.flatMap(
+      Effect.serviceOption(sql.transactionService),
+      (transaction) => transaction._tag === "Some" ? table.complete([job]) : completeTogether(job)
+    )
   const claimOf = (queue: string, job: Job): Work.Claim => ({
     id: job.id,
     attempts: job.attempts,
@@ -150,8 +156,9 @@ export const make = Effect.fnUntraced(function*(options: Options) {
     renewInterval: refreshInterval,
     renew: detached(Effect.orDie(Effect.retry(table.refresh(job), Schedule.spaced(retryDelay)))),
     settle: (settlement) => {
+      if (settlement._tag === "Completed") return persist(job, complete(job), expiration)
       const write = persist(job, writeOf(table, job, settlement), settlement._tag === "Released" ? 0 : expiration)
-      return settlement._tag === "Completed" ? write : Effect.andThen(write, wake(queue))
+      return Effect.andThen(write, wake(queue))
     }
   })
 
