@@ -33,16 +33,17 @@ const makeCluster = () => {
     )
   }
   /** Deploys `taxed` on n1, adds two members, and returns the totals of all three. */
-  const grow = Effect.fnUntraced(function*(patch?: Patch, isEager = false) {
-    const nodes = yield* Effect.forEach(
-      ["n1", "n2", "n3"],
-      (id) => Layer.build(layerOf(taxed, id, id === "n1" ? patch : undefined))
-    )
-    if (!isEager) yield* Effect.provide(Raft.ready, nodes[0]!)
-    for (const id of ["n2", "n3"]) yield* Context.get(nodes[0]!, Raft.Raft).addVoter({ id, address: id })
-    yield* Effect.sleep("5 seconds")
-    return yield* Effect.forEach(nodes, (node) => Effect.provide(total, node))
-  }, Effect.scoped)
+  const grow = (patch?: Patch, isEager = false) =>
+    Effect.gen(function*() {
+      const nodes = yield* Effect.forEach(
+        ["n1", "n2", "n3"],
+        (id) => Layer.build(layerOf(taxed, id, id === "n1" ? patch : undefined))
+      )
+      if (!isEager) yield* Effect.provide(Raft.ready, nodes[0]!)
+      for (const id of ["n2", "n3"]) yield* Context.get(nodes[0]!, Raft.Raft).addVoter({ id, address: id })
+      yield* Effect.sleep("5 seconds")
+      return yield* Effect.forEach(nodes, (node) => Effect.provide(total, node))
+    }).pipe(Effect.scoped)
   return { disk, grow, layerOf }
 }
 

@@ -104,6 +104,22 @@ const cleanupOf = (table: JobTable): Store["cleanup"] => ({ failedTimeToLive = D
     Effect.asVoid
   )
 
+/** A `take` inside a transaction completes its job in that transaction. Other jobs share their writes. */
+const completionOf = (sql: SqlClient.SqlClient, table: JobTable) => {
+  const completeTogether = Completions.make(table)
+  return (job: Job) =>
+    Effect.flatMap(
+      Effect.serviceOption(sql.transactionService),
+      (transaction) => transaction._tag === "Some" ? table.complete([job]) : completeTogether(job)
+    )
+}
+
+/** Background work must not inherit a worker's transaction or stale reads. */
+const detachment = Effect.fnUntraced(function*(sql: SqlClient.SqlClient) {
+  const context = Context.add(Context.omit(sql.transactionService)(yield* Effect.context()), Consistency, {})
+  return <A>(work: Effect.Effect<A>) => Effect.setContext(work, context)
+})
+
 export const make = Effect.fnUntraced(function*(options: Options) {
   const sql = (yield* SqlClient.SqlClient).withoutTransforms()
   const { expiration, pollInterval, refreshInterval, tableName } = settingsOf(options, sql)
@@ -112,10 +128,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
   const table = new JobTable(sql, tableName, expiration)
   yield* QueueMetrics.make(sql, tableName)
 
-  // Background work must not inherit a worker's transaction or stale reads.
-  const context = Context.add(Context.omit(sql.transactionService)(yield* Effect.context()), Consistency, {})
-  const detached = <A>(work: Effect.Effect<A>) => Effect.setContext(work, context)
-
+  const detached = yield* detachment(sql)
   const [watcher, isolation] = [new DueWatcher(table, pollInterval), yield* Work.currentIsolation]
   const watching = yield* RcRef.make({
     acquire: Effect.forkScoped(
@@ -141,13 +154,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
     })
   })
 
-  const completeTogether = Completions.make(table)
-  // A `take` inside a transaction completes its job in that transaction.
-  const complete = (job: Job) =>
-    Effect.flatMap(
-      Effect.serviceOption(sql.transactionService),
-      (transaction) => transaction._tag === "Some" ? table.complete([job]) : completeTogether(job)
-    )
+  const complete = completionOf(sql, table)
   const claimOf = (queue: string, job: Job): Work.Claim => ({
     id: job.id,
     attempts: job.attempts,
