@@ -2,7 +2,7 @@
 import { RunningClock, TestCluster } from "@effect-raft/testing"
 import { assert, describe, it } from "@effect/vitest"
 import { Cause, Clock, Duration, Effect, Fiber, Layer, Logger } from "effect"
-import { MemoryNetwork, MemoryStorage, type Raft } from "effect-raft"
+import { MemoryNetwork, MemoryStorage, Raft } from "effect-raft"
 import { once } from "node:events"
 import * as Seeds from "../../packages/raft/test/Seeds.ts"
 import { type Kind, kinds, type Services, type Worker } from "./Kinds.ts"
@@ -36,7 +36,8 @@ class Trial {
   endsOf = (job = "job") => this.runsOf(job).map(({ end }) => end)
   logged = (level: string, pattern: RegExp) =>
     this.logs.filter((line) => line.level === level && pattern.test(line.text))
-  onLeader = <A>(effect: Effect.Effect<A, unknown, Services>) => Effect.orDie(this.cluster.leader.run(effect))
+  onLeader = <A>(effect: Effect.Effect<A, unknown, Services | Raft.Raft>) =>
+    Effect.orDie(this.cluster.leader.run(effect))
 
   until = (holds: () => unknown, seconds = 600) =>
     Effect.gen({ self: this }, function*() {
@@ -212,7 +213,11 @@ describe.each(Object.entries(kinds))("%s", (_, kind) => {
           yield* Effect.sleep(1000)
           for (const id of ["n1", "n2", "n3"]) yield* trial.cluster.node(id).kill
           for (const id of ["n1", "n2"]) yield* trial.cluster.start(id)
-          yield* Effect.andThen(Effect.sleep("130 seconds"), trial.onLeader(kind.submit(["new"])))
+          const commitIndex = trial.onLeader(Raft.Raft.use(({ status }) => Effect.map(status, (it) => it.commit)))
+          const before = yield* Effect.delay(commitIndex, "130 seconds")
+          // The jobs that wait for their turn cost no writes.
+          assert.isBelow((yield* Effect.delay(commitIndex, "30 seconds")) - before, 10)
+          yield* trial.onLeader(kind.submit(["new"]))
           yield* trial.until(() => trial.runsOf("new").length > 0, 6)
         }
       )

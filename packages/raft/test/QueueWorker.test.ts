@@ -3,7 +3,7 @@ import { RaftNode } from "@effect-raft/node"
 import * as Stores from "@effect-raft/stores"
 import { RunningClock } from "@effect-raft/testing"
 import { assert, it } from "@effect/vitest"
-import { Effect, Latch, Layer, Logger, Metric, Schema, Tracer } from "effect"
+import { Effect, Exit, Latch, Layer, Logger, Metric, Schema, Tracer } from "effect"
 import { QueueWorker } from "effect-raft"
 import { PersistedQueue } from "effect/persistence"
 import { durationOf, runsOf } from "../src/internal/work/workMetrics.ts"
@@ -44,9 +44,12 @@ it.effect.each([{ concurrency: 0 }, { concurrency: Infinity }, { concurrency: 1.
     )
 )
 
-it.effect("aborts the signal of a handler that returns an effect", () => {
+it.effect("aborts the signal of a handler that returns an effect, before that effect has ended", () => {
   const signals: Array<AbortSignal> = []
-  const execute = (_: number, { signal }: QueueWorker.RunContext) => (signals.push(signal), Effect.never)
+  const execute = (
+    _: number,
+    { signal }: QueueWorker.RunContext
+  ) => (signals.push(signal), Effect.uninterruptible(Effect.sleep(4000)))
   return Effect.gen(function*() {
     yield* Effect.andThen(offer(1), Effect.sleep(1500))
     assert.deepStrictEqual(signals.map(({ aborted }) => aborted), [true])
@@ -58,7 +61,15 @@ it.effect("fails an attempt whose promise resolves to an effect, which has not r
   return Effect.gen(function*() {
     yield* Effect.andThen(offer(1), Effect.sleep(1500))
     assert.strictEqual(calls, 2)
-  }).pipe(withWorker(QueueWorker.make({ queue, execute: async () => (calls++, Effect.void) })))
+  }).pipe(withWorker(QueueWorker.make({ queue, execute: async () => (calls++, Effect.log("sent")) })))
+})
+
+it.effect("takes the `Exit` to which a promise resolves as the attempt's result", () => {
+  let calls = 0
+  return Effect.gen(function*() {
+    yield* Effect.andThen(offer(1), Effect.sleep("1 minute"))
+    assert.strictEqual(calls, 2)
+  }).pipe(withWorker(QueueWorker.make({ queue, execute: async () => calls++ === 0 ? Exit.fail("busy") : Exit.void })))
 })
 
 it.effect("gives each run a root span, and counts its outcome and duration", () => {

@@ -2,7 +2,8 @@
 import * as Cause from "effect/Cause"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
-import type * as Exit from "effect/Exit"
+import * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
 import * as Millis from "../../shared/Millis.ts"
 import * as Monotonic from "../../shared/Monotonic.ts"
 import { isRecorded } from "../observability/tracing/callSpans.ts"
@@ -60,19 +61,28 @@ export const call = <E, R>(handler: (context: RunContext) => HandlerResult<E, R>
   Effect.suspend(() => {
     const controller = new AbortController()
     const result = handler({ signal: controller.signal })
-    return Effect.onInterrupt(
-      Effect.isEffect(result) ? result : settled(result),
-      () => Effect.sync(() => controller.abort())
+    // The run has its own fiber, so that the signal also reaches a call in an uninterruptible region.
+    return Effect.acquireUseRelease(
+      Effect.forkChild(Effect.isEffect(result) ? result : settled(result), { startImmediately: true }),
+      Fiber.join,
+      (run, exit) => {
+        if (Exit.hasInterrupts(exit)) controller.abort()
+        return Fiber.interrupt(run)
+      }
     )
   })
 
-/** An effect is lazy, so one that an `async` function returns would count as done without running. */
-const settled = (promise: PromiseLike<unknown>): Effect.Effect<void> =>
+/**
+ * An effect is lazy, so one that an `async` function returns would count as done without running. An `Exit` has run.
+ */
+const settled = (promise: PromiseLike<unknown>): Effect.Effect<unknown> =>
   // An untyped handler may also return a plain value.
-  Effect.flatMap(Effect.promise(() => Promise.resolve(promise)), (value) =>
-    Effect.isEffect(value)
+  Effect.flatMap(Effect.promise(() => Promise.resolve(promise)), (value) => {
+    if (Exit.isExit(value)) return Effect.orDie(value)
+    return Effect.isEffect(value)
       ? Effect.die(new TypeError("the handler's promise has resolved to an effect. Return the effect without `async`"))
-      : Effect.void)
+      : Effect.void
+  })
 
 /** A timeout is a defect, so that it does not widen the error type that a retry schedule receives. */
 export const within = <A, E, R>(run: Effect.Effect<A, E, R>, timeout: number): Effect.Effect<A, E, R> =>

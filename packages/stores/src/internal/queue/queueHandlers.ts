@@ -74,6 +74,14 @@ const firstOf = (state: QueuesState, queue: string): Element | undefined => {
 
 export const isReady = (state: QueuesState, queue: string): boolean => firstOf(state, queue) !== undefined
 
+/** Reads past the elements of dead workers only, of which each has left one. */
+export const hasNew = (state: QueuesState, queue: string): boolean => {
+  for (const [, id] of SortedMap.range(state.line, { from: [queue], to: [`${queue}\u0000`] })) {
+    if ((find(state, queue, id)?.expired ?? []).length === 0) return true
+  }
+  return false
+}
+
 export const enableRefunds = (state: QueuesState): QueuesState =>
   state.expired === undefined ? { ...state, expired: HashMap.empty() } : state
 

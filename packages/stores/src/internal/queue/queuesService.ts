@@ -89,6 +89,7 @@ export class Queues
       Forget: (state, request, _, now) => QueueHandlers.forget(state, request, now),
       Retry: (state, request, _, now) => QueueHandlers.retry(state, request, now),
       IsReady: (state, { queue }) => QueueHandlers.isReady(state, queue),
+      HasNew: (state, { queue }) => QueueHandlers.hasNew(state, queue),
       IsHeld: (state, { ticket }) => byTicket(state, ticket) !== undefined,
       MustAsk: ({ turns = Turns.empty }, { queue, ticket }) => Turns.mustAsk(turns, queue, ticket),
       FirstReady: (state, { queue }, _, now) => firstReady(state, queue, now),

@@ -36,14 +36,11 @@ const resultOf = Effect.fnUntraced(function*(
 })
 
 /**
- * In milliseconds: how long a suspect waits before it starts, and how long a worker pauses after it has returned them
- * all. Suspects expire together, so the process may hold several for a moment. It must return the others before it can
- * die.
+ * In milliseconds: how long a suspect waits before it starts, and how often a worker looks for new elements behind the
+ * suspects. Suspects expire together, so the process may hold several for a moment. It must return the others before it
+ * can die.
  */
-const suspectDelay = { start: 1000, afterRound: 5000 }
-
-/** How many suspects a process returns before it pauses. */
-const maxReturned = 1000
+const suspectDelay = { start: 1000, poll: 5000 }
 
 /** How long an interrupted worker waits for a response, in milliseconds. Its process may be shutting down. */
 const shutdownTimeout = 1000
@@ -68,8 +65,6 @@ export class Workers {
    * at a time, and the others wait here, which takes no log entries.
    */
   private readonly semaphores = new Map<string, Semaphore.Semaphore>()
-  /** The suspects that this process has returned since its last pause. */
-  private readonly returned = new Set<string>()
   /** Tries to enable refunds of unused attempts, and returns whether they are enabled. */
   private readonly enableRefunds: ReturnType<typeof FeatureGate.make>
 
@@ -95,12 +90,10 @@ export class Workers {
         return yield* Effect.as(Effect.onInterrupt(restore(delay), () => release), claim)
       }
       yield* release
-      // New elements wait behind the suspects, so pause only once the whole queue has gone round.
-      const key = JSON.stringify([options.name, claim.id])
-      if (!this.returned.has(key) && this.returned.size < maxReturned) this.returned.add(key)
-      else {
-        yield* restore(Effect.timeoutOption(isolation.awaitFree, suspectDelay.afterRound))
-        this.returned.clear()
+      // Each claim counts an attempt until it is released, so go through the suspects only to reach a new element.
+      const hasNew = Effect.orElseSucceed(this.queues.HasNew({ queue: options.name }), () => false)
+      while (!isolation.isFree && !(yield* restore(hasNew))) {
+        yield* restore(Effect.timeoutOption(isolation.awaitFree, suspectDelay.poll))
       }
     }
   })
