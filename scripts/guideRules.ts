@@ -22,6 +22,7 @@ const taskPages: Readonly<Record<string, number>> = {
   "sql-jobs": 925,
   orms: 525,
   testing: 1150,
+  bundlers: 900,
   "upgrading-services": 2000,
   deploy: 700,
   operating: 900,

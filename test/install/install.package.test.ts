@@ -4,7 +4,7 @@
  * The packages are built from this checkout. The README examples must compile there with `strict`, and print their
  * documented output.
  */
-import { assert, beforeAll, describe, it } from "@effect/vitest"
+import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { execFile } from "node:child_process"
 import { cpSync, existsSync, globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
@@ -15,6 +15,7 @@ import { folders } from "../../scripts/packages.ts"
 import { freePorts } from "../freePorts.ts"
 import { withoutBusyWarnings } from "../printed.ts"
 import { root, tsc } from "../released/Release.ts"
+import { tarballs } from "../stacks/Tarballs.ts"
 import { runAccounts } from "./accounts.ts"
 
 const env = {
@@ -49,9 +50,6 @@ const tools = ["typescript", "@effect/platform-node", "vitest", "@effect/vitest"
 /** Runs the given major version of npm. Fails if npm does. */
 const npm = (version: number, directory: string, command: string, ...args: ReadonlyArray<string>) =>
   run(directory, "npx", "-y", `npm@${version}`, command, "--no-audit", "--no-fund", ...args)
-
-/** Builds and packs the packages. */
-const build = run(root, "node", "scripts/pack.ts")
 
 /** The Effect packages of a project that was created with version 4.1.0. */
 const oldest = ["effect@4.1.0", "@effect/platform-node@4.1.0", "@effect/vitest@4.1.2"]
@@ -102,11 +100,7 @@ const repositoryOfWorkingTree = Effect.gen(function*() {
   return repository
 })
 
-const tarballs = () => globSync(join(root, "dist/*.tgz"))
-
 describe("an empty project", () => {
-  beforeAll(() => Effect.runPromise(build), 300_000)
-
   it.live("installs the packages from git with npm", () =>
     Effect.gen(function*() {
       const repository = yield* repositoryOfWorkingTree
@@ -122,7 +116,7 @@ describe("an empty project", () => {
     () =>
       Effect.gen(function*() {
         const directory = yield* project
-        yield* npm(11, directory, "install", "effect", "@effect/platform-node", ...tarballs())
+        yield* npm(11, directory, "install", "effect", "@effect/platform-node", ...yield* tarballs)
         yield* npm(11, directory, "install", ...tools)
         yield* npm(11, directory, "ls")
         yield* work(directory, [])
@@ -134,7 +128,7 @@ describe("an empty project", () => {
   it.live("runs the latest Drizzle and drizzle-kit, and installs the release candidate", () =>
     Effect.gen(function*() {
       const [directory, [port]] = [yield* project, yield* freePorts(1)]
-      yield* npm(11, directory, "install", "drizzle-orm", "drizzle-kit", ...tarballs())
+      yield* npm(11, directory, "install", "drizzle-orm", "drizzle-kit", ...yield* tarballs)
       const source = readFileSync(join(import.meta.dirname, "drizzleProgram.ts"), "utf8")
       writeFileSync(join(directory, "main.ts"), source.replace("drizzle-orm-stable", "drizzle-orm"))
       const schema = readFileSync(join(root, "packages/sql/test/drizzleKit/schema.ts"), "utf8")
@@ -154,7 +148,7 @@ describe("an empty project", () => {
     () =>
       Effect.gen(function*() {
         const directory = yield* project
-        yield* run(directory, "npx", "-y", "pnpm@12", "add", ...oldest, "@types/node@24", ...tarballs())
+        yield* run(directory, "npx", "-y", "pnpm@12", "add", ...oldest, "@types/node@24", ...yield* tarballs)
         yield* work(directory, older)
         const load = `import("@effect-raft/${newer}").catch(({ message }) => console.log(message))`
         assert.match(yield* run(directory, "node", "-e", load), /needs `effect` 4\.2 or later/)
