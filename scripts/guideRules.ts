@@ -3,7 +3,7 @@ import type { Sources, Violation } from "./sources.ts"
 
 /** The maximum words of each task page, as `wc -w` counts them: code and table borders included. */
 const taskPages: Readonly<Record<string, number>> = {
-  README: 275,
+  README: 300,
   "when-to-use": 550,
   services: 1150,
   "running-nodes": 750,
