@@ -119,7 +119,7 @@ const develop = (cwd: string, address: string) => {
   const serving = () => node.until(`replies in step ${version.step}`, () => repliesOfStep().length >= 3)
   const saved = (index: number) =>
     node.until(`a checkpoint of entry ${index}`, () => {
-      const [baseline] = JSON.parse(readFileSync(join(cwd, "n1/raft/alarms.json"), "utf8")).replay.baselines
+      const [baseline] = JSON.parse(readFileSync(join(cwd, "n1/raft/alarms"), "utf8")).replay.baselines
       return baseline?.checkpoint !== undefined && baseline.index >= index
     })
   const failed = async (act: () => void) => {

@@ -170,7 +170,7 @@ const format = (
   ].join("\n")
 }
 
-const unreadableAlarms = "The stored alarms (alarms.json) are unreadable, and with them the path of any SQL database. "
+const unreadableAlarms = "The stored alarms are unreadable, and with them the path of any SQL database. "
   + "If the node has a database, it was NOT CHECKED: pass its path."
 
 const headline = ({ directory, owner }: Inspection.Report): ReadonlyArray<string> => [

@@ -94,7 +94,7 @@ it.live("the directory of an outvoted node is still suspect after its alarm is c
   Effect.gen(function*() {
     const root = yield* temporary
     yield* diverge(root, "files")
-    const [directory, record] = [join(root, "n2"), join(root, "n2", "alarms.json")]
+    const [directory, record] = [join(root, "n2"), join(root, "n2", "alarms")]
     writeFileSync(record, JSON.stringify({ ...JSON.parse(readFileSync(record, "utf8")), alarms: [] }))
     assert.include((yield* effectRaft("backup", directory, join(root, "n2.backup"))).err, "n2 has diverged")
     assert.include((yield* effectRaft("doctor", directory)).out, "n2 has diverged")

@@ -94,7 +94,7 @@ it.live("doctor reports that it cannot locate the database if the alarm file is 
   Effect.gen(function*() {
     const { path, run } = yield* SqlNodes.make
     yield* fill(path("n1"), ["n1"])
-    writeFileSync(path("n1", "alarms.json"), "z\"alarms\":[]}")
+    writeFileSync(path("n1", "alarms"), "z\"alarms\":[]}")
 
     const { code, out } = yield* run("doctor", path("n1"))
     assert.include(out, "NOT CHECKED")

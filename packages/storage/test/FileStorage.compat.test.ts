@@ -56,8 +56,8 @@ const keepAlarms = (kind: Kind, directory: string, text: string) =>
 
 const damageAlarms = (kind: Kind, directory: string): void => {
   if (kind === "FileStorage") {
-    rmSync(join(directory, "alarms.json"))
-    mkdirSync(join(directory, "alarms.json"))
+    rmSync(join(directory, "alarms"))
+    mkdirSync(join(directory, "alarms"))
     return
   }
   const database = new DatabaseSync(join(directory, "node.db"))

@@ -4,11 +4,11 @@ import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
 import { join, sep } from "node:path"
+import * as AlarmFile from "./alarmFile.ts"
 import * as ArchiveNames from "./archive/archiveNames.ts"
 import { DirectoryLock } from "./disk/directoryLock.ts"
 import { Disk, makeDirectory } from "./disk/disk.ts"
 import * as FileStats from "./disk/fileStats.ts"
-import * as SmallFile from "./disk/smallFile.ts"
 import * as Lifecycle from "./lifecycle.ts"
 import * as NamedFiles from "./namedFiles.ts"
 import { nameOf } from "./snapshots/snapshotNames.ts"
@@ -25,16 +25,6 @@ const ageOfSnapshot = (
   return snapshotAge === undefined ? {} : { snapshotAge }
 }
 
-/** The alarm file. Older versions ignore it. */
-const alarmFile = "alarms.json"
-
-/** Reads the stored alarms. An unreadable file yields an empty string, because the node can run without alarms. */
-export const readAlarms = (directory: string) =>
-  Effect.orElseSucceed(
-    Effect.map(SmallFile.read(join(directory, alarmFile)), (bytes) => bytes?.toString("utf8")),
-    () => ""
-  )
-
 export const make: (
   options: WriteAheadLog.Options
 ) => Effect.Effect<Storage["Service"], never, Scope> = Effect.fnUntraced(function*(options) {
@@ -45,7 +35,7 @@ export const make: (
     yield* makeDirectory(directory)
     yield* lock.acquire(directory)
     const session = yield* WriteAheadLog.open(options, identity)
-    const alarms = yield* readAlarms(directory)
+    const { keep, stored: alarms } = yield* AlarmFile.open(directory)
     const opened: Lifecycle.Session = {
       loaded: {
         ...WriteAheadLog.loaded(session),
@@ -61,8 +51,7 @@ export const make: (
       takeSnapshot: session.snapshots.take,
       readSnapshot: session.snapshots.readSnapshot,
       snapshots: session.snapshots.retained,
-      keepAlarms: (text) =>
-        Effect.provideService(SmallFile.replace(directory, alarmFile, Buffer.from(text)), Disk, disk)
+      keepAlarms: (text) => Effect.provideService(keep(text), Disk, disk)
     }
     return opened
   }, Effect.provideService(Disk, disk))

@@ -89,8 +89,8 @@ export interface Started {
   readonly corruption?: string
 }
 
-// Ignore the signals that Ctrl-C and systemd send to all processes. The node needs its database during shutdown.
-for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => {})
+// Ctrl-C, systemd and nodemon signal all processes. Ignore that, because the node needs its database during shutdown.
+for (const signal of ["SIGINT", "SIGTERM", "SIGHUP", "SIGUSR2"]) process.on(signal, () => {})
 
 const [nodeSqlite, encodedRole = ""] = process.argv.slice(-2)
 

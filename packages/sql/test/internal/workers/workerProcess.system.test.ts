@@ -59,7 +59,7 @@ it.live(
 )
 
 it.live(
-  "workers ignore SIGINT and SIGTERM, are replaced after SIGKILL, and exit with their node",
+  "workers ignore SIGINT, SIGTERM and SIGUSR2, are replaced after SIGKILL, and exit with their node",
   () =>
     Effect.gen(function*() {
       const { member, run, workers } = yield* start
@@ -67,7 +67,7 @@ it.live(
       const pids = Effect.map(workers, (all) => all.map(({ pid }) => pid))
       const before = yield* pids
       assert.lengthOf(before, 2)
-      for (const signal of ["SIGINT", "SIGTERM", "SIGKILL"]) {
+      for (const signal of ["SIGINT", "SIGTERM", "SIGUSR2", "SIGKILL"]) {
         assert.deepStrictEqual(yield* pids, before)
         for (const pid of before) process.kill(pid, signal)
         assert.strictEqual(yield* run(`INSERT INTO t VALUES ('${signal}')`), "[]")

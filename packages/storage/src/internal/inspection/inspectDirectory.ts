@@ -3,8 +3,8 @@ import * as Recovery from "effect-raft/Recovery"
 import type { Identity, StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import { basename } from "node:path"
+import * as AlarmFile from "../alarmFile.ts"
 import * as ArchiveNames from "../archive/archiveNames.ts"
-import { readAlarms } from "../directoryStorage.ts"
 import { Disk } from "../disk/disk.ts"
 import { blockSize } from "../snapshots/snapshotFile.ts"
 import * as SnapshotNames from "../snapshots/snapshotNames.ts"
@@ -36,7 +36,7 @@ const read = Effect.fnUntraced(function*(directory: string) {
   const startupErrors: Array<StorageError> = []
   const collect = collectDamage(startupErrors)
   const sequences = yield* Segment.sequences(directory)
-  const alarms = yield* readAlarms(directory)
+  const { stored: alarms } = yield* AlarmFile.open(directory)
   if (sequences.length === 0) {
     yield* collect(SnapshotNames.assertNone(directory))
     return startupErrors.length === 0 ? undefined : { ...emptyResult, alarms, startupErrors } satisfies InspectionResult

@@ -1,0 +1,35 @@
+import { assert, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { readdirSync, readFileSync, writeFileSync } from "node:fs"
+import { join } from "node:path"
+import * as AlarmFile from "../../src/internal/alarmFile.ts"
+import { temporaryDirectory } from "../temporaryDirectory.ts"
+
+const keep = Effect.fnUntraced(function*(directory: string, record: object) {
+  yield* (yield* AlarmFile.open(directory)).keep(JSON.stringify(record))
+  assert.strictEqual((yield* AlarmFile.open(directory)).stored, JSON.stringify(record))
+})
+
+const legacyIn = (directory: string): unknown => JSON.parse(readFileSync(join(directory, "alarms.json"), "utf8"))
+
+it.effect("writes a .json file only when the alarms change", () =>
+  Effect.gen(function*() {
+    const directory = yield* temporaryDirectory
+    yield* keep(directory, { alarms: [], events: [1] })
+    assert.deepStrictEqual(readdirSync(directory), ["alarms"])
+
+    for (const since of [2, 3]) {
+      yield* keep(directory, { alarms: [{ kind: "replay", since }], events: [since], replay: { term: since } })
+      assert.deepStrictEqual(legacyIn(directory), { alarms: [{ kind: "replay", since: 2 }] })
+    }
+    yield* keep(directory, { alarms: [], events: [4] })
+    assert.deepStrictEqual(legacyIn(directory), { alarms: [] })
+  }))
+
+it.effect("keeps every section in a file that an older release has written", () =>
+  Effect.gen(function*() {
+    const directory = yield* temporaryDirectory
+    writeFileSync(join(directory, "alarms.json"), "{}")
+    yield* keep(directory, { alarms: [], events: [1] })
+    assert.deepStrictEqual(legacyIn(directory), { alarms: [], events: [1] })
+  }))
