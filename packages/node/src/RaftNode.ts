@@ -25,9 +25,11 @@ import { Transport, type TransportError } from "effect-raft/Transport"
 import type * as Config from "effect/Config"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import type { ManagedRuntime } from "effect/ManagedRuntime"
 import type { Scope } from "effect/Scope"
 import * as DataDirectory from "./internal/dataDirectory.ts"
 import * as Settings from "./internal/settings.ts"
+import * as SharedRuntime from "./internal/sharedRuntime.ts"
 import * as SoleMember from "./internal/soleMember.ts"
 import * as Startup from "./internal/startup.ts"
 import * as VolumeIdentity from "./internal/volumeIdentity.ts"
@@ -169,3 +171,20 @@ export const layerSimulated =
       Startup.nodeOf<Selves>(services, options, ":memory:"),
       migrate
     )
+
+/**
+ * Like `ManagedRuntime.make`, for a module that Vite, Next.js or another server evaluates more than once. The process
+ * runs one runtime per `name`. Pass the layer of the whole application, with its workers and cron jobs.
+ *
+ * ```ts
+ * export const runtime = RaftNode.runtime("app", Layer.provideMerge(workers, node))
+ * ```
+ *
+ * Another call with the same name replaces the runtime: pending promises get five seconds to settle, the old layer is
+ * released, and then the new one is built. Runtimes that were returned earlier forward to the new one, but services
+ * that were taken from them do not. If `NODE_ENV` is `production`, the first runtime is reused instead.
+ *
+ * @category constructors
+ * @since 0.7.0
+ */
+export const runtime: <R, E>(name: string, layer: Layer.Layer<R, E>) => ManagedRuntime<R, E> = SharedRuntime.make

@@ -28,9 +28,10 @@ export class AddressInUse extends Schema.TaggedError<AddressInUse>()("AddressInU
   isOwn: Schema.optionalKey(Schema.Boolean)
 }) {
   override get message() {
-    return `${this.address} is in use${
-      this.isOwn === true ? ": this process already has it open, for another node" : ""
-    }`
+    return this.isOwn === true
+      ? `${this.address} is in use: this process already has it open, for another node. Give each node its own ` +
+        "address. If a hot reload left that node running, create the runtime with RaftNode.runtime"
+      : `${this.address} is in use. Stop what listens there, or choose another address (RAFT_TCP_LISTEN)`
   }
 }
 

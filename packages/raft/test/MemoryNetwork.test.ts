@@ -253,7 +253,7 @@ describe("bounds", () => {
 
       const error = yield* Effect.flip(network.join(self("a", "two"), () => {}))
 
-      assert.strictEqual(error.message, "two/a is in use")
+      assert.include(error.message, "two/a is in use. Stop")
     }))
 })
 

@@ -177,5 +177,5 @@ it.live("fails to start if another node is using the file", () =>
       Layer.provide(MemoryNetwork.layer())
     )
     const exit = yield* run(directory, Effect.exit(Effect.provide(Effect.void, Layer.fresh(second))))
-    assert.include(Exit.isFailure(exit) ? Cause.pretty(exit.cause) : "", "app.db is in use")
+    assert.match(Exit.isFailure(exit) ? Cause.pretty(exit.cause) : "", /app\.db is in use.*RaftNode\.runtime/)
   }))

@@ -36,7 +36,8 @@ const messageOf = (listen: string) =>
   Effect.map(Effect.orDie(Effect.flip(startNodeM({ listen }))), (error) => error.message)
 
 describe("an address that is in use", () => {
-  const own = "this process already has it open, for another node"
+  const own = "this process already has it open, for another node. Give each node its own address. " +
+    "If a hot reload left that node running, create the runtime with RaftNode.runtime"
 
   it.live("is reported as used by this process if another of its nodes listens there", () =>
     Effect.gen(function*() {
@@ -63,7 +64,10 @@ describe("an address that is in use", () => {
       const address = server.address()
       const listen = `127.0.0.1:${typeof address === "object" ? address?.port : 0}`
 
-      assert.strictEqual(yield* messageOf(listen), `${listen} is in use`)
+      assert.strictEqual(
+        yield* messageOf(listen),
+        `${listen} is in use. Stop what listens there, or choose another address (RAFT_TCP_LISTEN)`
+      )
     }).pipe(quiet))
 })
 

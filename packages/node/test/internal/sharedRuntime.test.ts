@@ -1,0 +1,74 @@
+import { RaftNode } from "@effect-raft/node"
+import { assert, it } from "@effect/vitest"
+import { Context, Effect, Exit, Latch, Layer, ManagedRuntime } from "effect"
+import { afterEach, vi } from "vitest"
+
+class Version extends Context.Service<Version, number>()("test/Version") {}
+
+const version = Effect.service(Version)
+
+const moduleOf = (name: string) => {
+  const events: Array<string> = []
+  const log = (event: string) => Effect.promise(async () => events.push(await Promise.resolve(event)))
+  const evaluate = (edit: number) =>
+    RaftNode.runtime(
+      name,
+      Layer.effect(Version, Effect.acquireRelease(Effect.as(log(`start ${edit}`), edit), () => log(`stop ${edit}`)))
+    )
+  return { evaluate, events }
+}
+
+afterEach(() => void vi.useRealTimers().unstubAllEnvs())
+
+it("stops each runtime before the next starts, and finishes the calls of concurrent evaluations", async () => {
+  const { evaluate, events } = moduleOf("concurrent")
+  assert.deepStrictEqual(await Promise.all([1, 2, 3].map((edit) => evaluate(edit).runPromise(version))), [1, 2, 3])
+  assert.deepStrictEqual(events, ["start 1", "stop 1", "start 2", "stop 2", "start 3"])
+})
+
+it("starts nothing until the first call, and forwards earlier handles to the latest runtime", async () => {
+  const { evaluate, events } = moduleOf("handles")
+  const first = evaluate(1)
+  evaluate(2)
+  assert.isTrue(ManagedRuntime.isManagedRuntime(first))
+  assert.deepStrictEqual([await first.runPromise(version), first.runSync(version)], [2, 2])
+  await first.dispose()
+  assert.deepStrictEqual(events, ["start 2", "stop 2"])
+})
+
+it("interrupts a call that hangs, and starts the replacement without a call", async () => {
+  vi.useFakeTimers()
+  const { evaluate, events } = moduleOf("hanging")
+  const call = evaluate(1).runPromiseExit(Effect.never)
+  evaluate(2)
+  await vi.advanceTimersByTimeAsync(4900)
+  assert.deepStrictEqual(events, ["start 1"])
+  await vi.advanceTimersByTimeAsync(200)
+  assert.isTrue(Exit.hasInterrupts(await call))
+  assert.deepStrictEqual(events, ["start 1", "stop 1", "start 2"])
+})
+
+it("waits for the old runtime if it is disposed during a replacement", async () => {
+  const { evaluate, events } = moduleOf("disposed")
+  const latch = Latch.makeUnsafe()
+  evaluate(1).runPromise(latch.await)
+  const disposed = evaluate(2).dispose()
+  latch.openUnsafe()
+  await disposed
+  assert.deepStrictEqual(events, ["start 1", "stop 1"])
+})
+
+it("replaces a runtime that failed to start", async () => {
+  const broken = RaftNode.runtime("failed", Layer.effect(Version, Effect.fail("a typo")))
+  assert.deepStrictEqual(await broken.runPromise(version).catch(String), "a typo")
+  assert.strictEqual(await moduleOf("failed").evaluate(2).runPromise(version), 2)
+})
+
+it("reuses the first runtime in production, until it is disposed", async () => {
+  vi.stubEnv("NODE_ENV", "production")
+  const { evaluate } = moduleOf("production")
+  const first = evaluate(1)
+  assert.strictEqual(await evaluate(2).runPromise(version), 1)
+  await first.dispose()
+  assert.strictEqual(await evaluate(3).runPromise(version), 3)
+})
