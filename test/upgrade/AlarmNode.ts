@@ -18,7 +18,7 @@ const fail = () => {
 const program = Effect.gen(function*() {
   const [raft, client] = [yield* Raft.Raft, yield* Buggy]
   if (action === "First" || action === "Second") yield* Effect.exit(client[action]())
-  if (action === "clear") yield* raft.clearAlarms
+  if (action === "clear") yield* Raft.clearAlarms()
   // A replay would raise a lost alarm again, but with another time.
   return ((yield* raft.status).alarms ?? []).map(({ about, since }) => `${about} at ${since}`)
 })
