@@ -65,8 +65,8 @@ Run a node that waits to be added (POST /admin/members):
 
   main.ts serve --join --id n4 --data DIR --http 127.0.0.1:8104 --cluster n4=127.0.0.1:7104 [--name kv]
 
---announce sets the address advertised to clients (default: --http). The transport also reads RAFT_TCP_listen,
-RAFT_TCP_secret and so on from the environment; flags take precedence. --version prints the version.
+--announce sets the address advertised to clients (default: --http). The transport also reads RAFT_TCP_LISTEN,
+RAFT_TCP_SECRET and so on from the environment; flags take precedence. --version prints the version.
 `
 
 type Parsed<A> = Result.Result<A, string>

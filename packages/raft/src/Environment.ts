@@ -20,6 +20,7 @@ import * as Config from "effect/Config"
 import * as ConfigProvider from "effect/ConfigProvider"
 import * as Effect from "effect/Effect"
 import * as Redacted from "effect/Redacted"
+import * as SettingText from "./internal/primitives/settingText.ts"
 
 /**
  * The type of a setting: a parser from its string value to an `A`, with a description for error messages.
@@ -34,7 +35,7 @@ export interface Kind<out A> {
   readonly parse: (text: string) => A | undefined
   /** Returns a specific reason why the string is invalid, if there is one. It is appended to the error message. */
   readonly why?: (text: string) => string | undefined
-  /** If `true`, the string is parsed exactly as given, without trimming or unquoting. Default: `false`. */
+  /** If `true`, the string is parsed exactly as given, and no error shows it. Default: `false`. */
   readonly isSecret?: boolean
 }
 
@@ -197,6 +198,17 @@ const pathOf = (prefix: Path, name: string): Path => [...prefix, ...name.split("
 /** Returns `name` in upper case if the user wrote `given` in upper case. */
 const asWritten = (given: string, name: string): string => given === given.toUpperCase() ? upperCase(name) : name
 
+/** The error for a name that resembles the setting `name`. */
+const misspelt = (given: string, name: string): string => {
+  const advice = given.startsWith("\ufeff") ? "save the env file without a byte order mark, to use" : "use"
+  return `${SettingText.visible(given)} is not a known setting: ${advice} ${asWritten(given, name)}`
+}
+
+/** The error for a name that includes a value. */
+const malformed = (start: string): string =>
+  `a variable that starts with ${start} is not a known setting: write each line of an env file as NAME=value. ` +
+  "The rest is not shown, because it may contain a secret"
+
 /** Fails if the setting at `path` would be ignored. */
 const checkName = Effect.fnUntraced(function*(
   load: Load,
@@ -206,6 +218,11 @@ const checkName = Effect.fnUntraced(function*(
   isShared: boolean
 ) {
   const given = path.join("_")
+  // A line such as `NAME: value` is split at the first `=` in its value.
+  const [, firstWord = ""] = /^\W*(\w+)["']?[:\s]+[^:\s]/.exec(given) ?? []
+  if (names.some((name) => normalize(prefix.join("") + name) === normalize(firstWord))) {
+    return yield* fail(malformed(firstWord))
+  }
   const rest = normalize(path.join("")).slice(normalize(prefix.join("")).length)
   const known = names.find((name) => normalize(name) === rest)
   const found = yield* load(path)
@@ -221,14 +238,17 @@ const checkName = Effect.fnUntraced(function*(
       return yield* Effect.logWarning(`${given} is ignored, because ${name} is also set: remove one of them`)
     }
     if (given === upperCase(name)) return
-    return yield* fail(`${given} is not a known setting: use ${asWritten(given, name)}`)
+    return yield* fail(misspelt(given, name))
   }
   const near = names.find((name) => isMisspelt(rest, name))
-  if (near !== undefined) {
-    return yield* fail(`${given} is not a known setting: use ${asWritten(given, pathOf(prefix, near).join("_"))}`)
-  }
+  if (near !== undefined) return yield* fail(misspelt(given, pathOf(prefix, near).join("_")))
   if (isShared || rest === "" || platformSuffixes.includes(path[prefix.length] ?? "")) return
-  return yield* fail(`${given} is not a known setting: the valid names are ${names.join(", ")}`)
+  if (!SettingText.isPlainName(given)) {
+    const start = names.find((name) => rest.startsWith(normalize(name))) ?? ""
+    return yield* fail(malformed(upperCase(pathOf(prefix, start).join("_"))))
+  }
+  const valid = names.map((name) => asWritten(given, name)).join(", ")
+  return yield* fail(`${given} is not a known setting: the valid names after ${prefix.join("_")}_ are ${valid}`)
 })
 
 /**
@@ -243,21 +263,27 @@ export const clean = (text: string): string => text.trim().replace(/^(["'])(.*)\
 const nested = <A>(name: string, config: Config.Config<A>): Config.Config<A> =>
   name.split("_").reduceRight((inner, segment) => Config.nested(inner, segment), config)
 
-const isSet = (name: string): Config.Config<boolean> =>
-  Config.withDefault(Config.map(nested(name, Config.String()), () => true), false)
+const valueOf = (name: string) => Config.withDefault(nested(name, Config.String()), undefined)
+
+const valuesOf = (name: string) => Config.all({ exact: valueOf(name), upper: valueOf(upperCase(name)) })
 
 /**
- * Returns the spelling that `setting` reads: the upper-case form if only that form is set, and otherwise `name`. Use it
- * in error messages.
+ * Returns the spelling that `setting` reads: the upper-case form if only that form is set, and otherwise `name`.
  *
  * @category constructors
  * @since 0.1.0
  */
 export const spellingOf = (name: string): Config.Config<string> =>
-  Config.map(
-    Config.all([isSet(name), isSet(upperCase(name))]),
-    ([exact, upper]) => upper && !exact ? upperCase(name) : name
-  )
+  Config.map(valuesOf(name), ({ exact, upper }) => upper !== undefined && exact === undefined ? upperCase(name) : name)
+
+/**
+ * Returns a setting's name for a message: the upper-case form, unless only the spelling `name` has its value.
+ *
+ * @category constructors
+ * @since 0.7.0
+ */
+export const displayName = (name: string): Config.Config<string> =>
+  Config.map(valuesOf(name), ({ exact, upper }) => exact === undefined || exact === upper ? upperCase(name) : name)
 
 /**
  * Creates a `Config` that reads one setting by its full name, such as `RAFT_TCP_clientSecret`, or else by the
@@ -265,23 +291,30 @@ export const spellingOf = (name: string): Config.Config<string> =>
  * the kind is secret, the value passes through `clean` before it is parsed.
  *
  * The setting is required; use `Config.withDefault` to make it optional. An invalid value fails with a message that
- * includes the name, the value and what was expected.
+ * includes the name, what was expected, and the value unless it may be a secret.
  *
  * @category constructors
  * @since 0.1.0
  */
 export const setting = <A>(name: string, { expected, isSecret, parse, why }: Kind<A>): Config.Config<A> => {
-  const read = (spelling: string, given: string) => {
+  const read = (shown: string, given: string) => {
+    const reject = (problem: string) => Config.fail(new ConfigProvider.SourceError({ message: `${shown} ${problem}` }))
     const text = isSecret === true ? given : clean(given)
+    const swallowed = isSecret === true ? undefined : SettingText.swallowedSecret(text)
+    if (swallowed !== undefined) {
+      return reject(`contains ${swallowed}: close every quote, and end each setting with a line break (LF or CRLF)`)
+    }
     const value = parse(text)
     if (value !== undefined) return Config.succeed(value)
+    if (isSecret === true || /secret/i.test(name) || SettingText.mayBeSecret(text)) {
+      return reject(`is invalid, and must be ${expected}. Its value is not shown, because it may contain a secret`)
+    }
     const reason = why?.(text)
-    const message = `${spelling} is ${JSON.stringify(text)}, but must be ${expected}${reason ? `: ${reason}` : ""}`
-    return Config.fail(new ConfigProvider.SourceError({ message }))
+    return reject(`is ${JSON.stringify(text)}, but must be ${expected}${reason ? `: ${reason}` : ""}`)
   }
   return Config.flatMap(
-    spellingOf(name),
-    (spelling) => nested<A>(spelling, Config.flatMap(Config.String(), (given) => read(spelling, given)))
+    Config.all([spellingOf(name), displayName(name)]),
+    ([spelling, shown]) => nested<A>(spelling, Config.flatMap(Config.String(), (given) => read(shown, given)))
   )
 }
 

@@ -1,5 +1,5 @@
 /**
- * Parses and formats member lists such as `n1=10.0.0.1:7101,n2=10.0.0.2:7101`, the format of `RAFT_members`.
+ * Parses and formats member lists such as `n1=10.0.0.1:7101,n2=10.0.0.2:7101`, the format of `RAFT_MEMBERS`.
  *
  * @since 0.1.0
  */

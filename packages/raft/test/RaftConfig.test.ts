@@ -73,7 +73,7 @@ describe("the environment", () => {
       [{ RAFT_maxCommandBytes: "8 miles" }, `RAFT_maxCommandBytes is "8 miles", but must be a number of bytes`],
       [{ RAFT_maxElectionTimeout: "500" }, "RAFT_maxElectionTimeout is 500, but must be more than electionTimeout"],
       [{ RAFT_proposalDelay: "1 s" }, "RAFT_proposalDelay is 1000, but must be at most heartbeatInterval (75)"],
-      [{ RAFT_heartbeatInterval: "400" }, "electionTimeout is 500, but must be at least twice heartbeatInterval (400)"]
+      [{ RAFT_heartbeatInterval: "400" }, "RAFT_ELECTION_TIMEOUT is 500, but must be at least twice heartbeatInterval"]
     ] as const
   )(
     "is rejected if a setting is misspelled or invalid: %o",
@@ -150,7 +150,7 @@ describe("the environment", () => {
 
   it.effect.each(
     [
-      [{}, "RAFT_id is missing"],
+      [{}, "RAFT_ID is missing"],
       [{ RAFT_id: "" }, "RAFT_id is empty"],
       [{ RAFT_id: "n1", RAFT_cluster: `""` }, "RAFT_cluster is empty"],
       [{ RAFT_id: "n1", RAFT_attributes: " " }, "RAFT_attributes is empty"],
@@ -216,7 +216,7 @@ describe("the environment of a client", () => {
   it.effect("is rejected with the name of the invalid setting", () =>
     Effect.gen(function*() {
       const errorOf = (env: Record<string, string>) => Effect.map(Effect.flip(optionsIn(env)), ({ message }) => message)
-      assert.include(yield* errorOf({}), "RAFT_members is missing")
+      assert.include(yield* errorOf({}), "RAFT_MEMBERS is missing")
       assert.include(yield* errorOf({ RAFT_members: "a:1" }), "RAFT_members is")
       assert.include(yield* errorOf({ RAFT_members: "n1=a:1", RAFT_requestTimout: "1 s" }), "use RAFT_requestTimeout")
       assert.include(yield* errorOf({ RAFT_members: "n1=a:1", RAFT_requestTimeout: "5" }), "a duration with a unit")

@@ -1,6 +1,7 @@
 /** The settings of a production node. Reading them opens no port. */
 import { assert, it } from "@effect/vitest"
 import { ConfigProvider, Effect } from "effect"
+import { inspect, parseEnv } from "node:util"
 import * as Settings from "../../src/internal/settings.ts"
 
 const read = (env: Record<string, string | undefined>, options: Partial<Settings.Options> = {}) =>
@@ -38,9 +39,45 @@ it.effect.each([
   { env: { RAFT_ID: "b", RAFT_PEERS: "a=127.0.0.1:1" }, error: "must be one of a" },
   { env: { RAFT_MEMBERS: "a=127.0.0.1:1", RAFT_PEERS: "a=127.0.0.1:1" }, error: "remove one" },
   { env: { ...exposed, ...secret, RAFT_ID: undefined }, error: "RAFT_ID is missing" },
+  { env: { "\ufeffRAFT_ID": "n1" }, error: "without a byte order mark" },
+  { env: { "RAFT_ID\u00a0": "n1" }, error: "RAFT_ID<U+00A0> is not" },
+  { env: { "RAFT_MEMBERS: node1": "127.0.0.1:1" }, error: "NAME=value" },
+  { env: { RAFT_TCP_PASSWORD: "1" }, error: "CLIENT_SECRET_FILE" },
   { env: { RAFT_ID: "" }, error: "is empty" },
   { env: { RAFT_DIRECTRY: "data" }, error: "use RAFT_DIRECTORY" }
 ])(
   "rejects $env",
   ({ env, error }) => Effect.map(Effect.flip(read(env)), ({ message }) => assert.include(message, error))
 )
+
+it.effect("accepts members whose IDs start like a setting", () =>
+  Effect.map(
+    read({ RAFT_ID: "raft_1", RAFT_MEMBERS: "raft_1=127.0.0.1:1" }),
+    ({ node }) => assert.strictEqual(node.id, "raft_1")
+  ))
+
+it.effect.each([
+  ["RAFT_TCP_SECRET: @", "NAME=value"],
+  ["RAFT_TCP_SECRET @", "NAME=value"],
+  ["RAFT_TCP_SECRET@", "NAME=value"],
+  ["RAFT_TCP_SECRET_@", "NAME=value"],
+  ["RAFT_TCP_SECERT: @", "NAME=value"],
+  ["  - RAFT_TCP_clientSecret: '@'", "NAME=value"],
+  [`"RAFT_TCP_SECRET": "@",`, "NAME=value"],
+  ["RAFT_ID=n1 RAFT_TCP_SECRET=@", "RAFT_ID contains RAFT_TCP_SECRET"],
+  ["RAFT_CLUSTER=shop\rRAFT_TCP_SECRET=@", "line break"],
+  ["RAFT_ATTRIBUTES=zone=aRAFT_TCP_OTHER_SECRET=@", "line break"],
+  [`RAFT_DIRECTORY="data\nRAFT_TCP_SECRET=@\nRAFT_ID="n1"`, "close every quote"],
+  ["RAFT_MEMBERS=n1=127.0.0.1:1 API_TOKEN=@", "RAFT_MEMBERS is invalid"],
+  ["RAFT_TCP_LISTEN=@", "host:port"],
+  ["RAFT_TCP_IS_SECRET_OPTIONAL=@", "true or false"],
+  ["RAFT_TCP_SECRET_FILE=@", "names no readable file (ENOENT)"],
+  ["RAFT_TCP_TLS_CERTIFICATE=@", "ENOENT"]
+])("explains the env file %j without the secret", ([text = "", cause = ""]) =>
+  Effect.gen(function*() {
+    for (const token of ["q3Zk8Lw1Xv/T5nB+7yRc0mHs9dJe2uAf4gPo6iKt1Ws=", "q3Zk8Lw1Xv_T5nB-7yRc0m=="]) {
+      const error = yield* Effect.flip(read(parseEnv(`${text.replace("@", token)}\n`)))
+      assert.include(error.message, cause)
+      assert.notMatch(error.message + inspect(error), /q3Zk|7yRc/i)
+    }
+  }))

@@ -3,10 +3,10 @@ import * as Environment from "effect-raft/Environment"
 import * as Config from "effect/Config"
 import * as Effect from "effect/Effect"
 import * as Record from "effect/Record"
-import * as Redacted from "effect/Redacted"
 import * as Struct from "effect/Struct"
 import * as Address from "../Address.ts"
 import { defaults, limits, type TcpOptions, TcpOptionsError } from "../TcpOptions.ts"
+import * as SecretSetting from "./secretSetting.ts"
 
 const optionalSetting = <A>(name: string, kind: Environment.Kind<A>) =>
   Config.withDefault(Environment.setting(`RAFT_TCP_${name}`, kind), undefined)
@@ -46,9 +46,6 @@ const address: Environment.Kind<string> = {
 
 const settings = {
   listen: optionalSetting("listen", address),
-  secret: optionalSetting("secret", Environment.secret),
-  otherSecret: optionalSetting("otherSecret", Environment.secret),
-  clientSecret: optionalSetting("clientSecret", Environment.secret),
   isSecretOptional: Config.map(
     optionalSetting("isSecretOptional", Environment.boolean),
     (is = defaults.isSecretOptional) => is
@@ -56,27 +53,22 @@ const settings = {
   ...numbers
 }
 
-const names = [...Object.keys(settings), "tls_certificate", "tls_key", "tls_ca", "tls_isMutual"]
+const secrets = SecretSetting.fields.flatMap((field) => [field, `${field}File`])
 
-/**
- * Warns of quotes or whitespace around a secret. Some env file loaders leave these in, and secrets are used verbatim.
- */
-const warn = (field: string, secret: Redacted.Redacted<string> | undefined) =>
-  secret === undefined || !/^["'\s]|["'\s]$/.test(Redacted.value(secret))
-    ? Effect.void
-    : Effect.logWarning(
-      `RAFT_TCP_${field} starts or ends with whitespace or a quote, which is treated as part of the secret`
-    )
+const names = [...Object.keys(settings), ...secrets, "tls_certificate", "tls_key", "tls_ca", "tls_isMutual"]
 
 /** Reads the options from the settings under `RAFT_TCP`. `listen` is the default address. */
 export const read = Effect.fnUntraced(
   function*(listen: string = defaults.listen): Effect.fn.Return<TcpOptions, Config.ConfigError> {
     yield* Environment.check(["RAFT", "TCP"], [...new Set([...names, yield* caName])])
     const found = yield* Config.all({ ...settings, tls })
-    yield* warn("secret", found.secret)
-    yield* warn("otherSecret", found.otherSecret)
-    yield* warn("clientSecret", found.clientSecret)
-    return { ...found, listen: found.listen ?? listen }
+    return {
+      ...found,
+      listen: found.listen ?? listen,
+      secret: yield* SecretSetting.read("secret"),
+      otherSecret: yield* SecretSetting.read("otherSecret"),
+      clientSecret: yield* SecretSetting.read("clientSecret")
+    }
   }
 )
 
@@ -91,7 +83,9 @@ export const failWithSettingName = (
   const [, file, problem] = field === "tls" ? /^(certificate|key|ca): (.*)$/s.exec(String(value)) ?? [] : []
   const name = file === undefined ? field === "secret" ? secret : field : `tls_${file}`
   return Effect.flatMap(
-    Config.flatMap(caName, (ca) => Environment.spellingOf(`RAFT_TCP_${file === "ca" ? ca : name}`)),
+    SecretSetting.fields.includes(name)
+      ? SecretSetting.nameOf(name)
+      : Config.flatMap(caName, (ca) => Environment.displayName(`RAFT_TCP_${file === "ca" ? ca : name}`)),
     (setting) => new TcpOptionsError({ field, value: problem ?? value, expected, setting })
   )
 }

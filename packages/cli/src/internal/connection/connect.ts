@@ -87,7 +87,7 @@ const messageOf = (error: string | Error | Config.ConfigError): string => {
   return error instanceof Config.ConfigError ? error.cause.message : error.message
 }
 
-const noCluster = "No cluster specified. Pass --nodes HOST:PORT, or set RAFT_members to the value that the nodes use"
+const noCluster = "No cluster specified. Pass --nodes HOST:PORT, or set RAFT_MEMBERS to the value that the nodes use"
 
 const setting = (name: string) => Config.withDefault(Environment.setting(name, Environment.text), undefined)
 
@@ -98,7 +98,7 @@ export const localAddress = (listen: string): string => {
   return endpoint.host.includes(":") ? `[::1]:${endpoint.port}` : `127.0.0.1:${endpoint.port}`
 }
 
-/** The default for `--nodes`. A node that joined later has no `RAFT_members`, so its listen address is used. */
+/** The default for `--nodes`. A node that joined later has no `RAFT_MEMBERS`, so its listen address is used. */
 const defaultNodes = Effect.gen(function*() {
   const members = yield* setting("RAFT_members")
   const listen = yield* setting("RAFT_TCP_listen")

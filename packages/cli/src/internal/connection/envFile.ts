@@ -30,8 +30,9 @@ export const warningOf = (text: string): string | undefined => {
 /** Matches an unquoted member list and the line after it. */
 const memberList = /^[ \t]*(?:export\s+)?(RAFT_members)[ \t]*=[ \t]*(?![ \t"'`])([^\r\n]*)\r?\n([^\r\n]*)/gim
 
-/** Returns an error message if `RAFT_members` continues on a second line. Env file parsers would drop that line. */
+/** Returns an error message if parsers would drop settings: in UTF-16, or on a second line of `RAFT_MEMBERS`. */
 export const errorOf = (text: string): string | undefined => {
+  if (text.includes("\0")) return "it is not UTF-8 text. Save it as UTF-8"
   for (const [, name, value = "", next = ""] of text.matchAll(memberList)) {
     const isOpen = /(^|[,\\])$/.test(value.replace(/\s+#.*$/, "").trim())
     const isSetting = /^\s*(#|$|(export\s+)?(RAFT_\w+|[A-Z][A-Z_]+)\s*=)/.test(next)

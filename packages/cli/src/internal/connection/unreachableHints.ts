@@ -7,8 +7,8 @@ import * as Table from "../terminal/table.ts"
 import type { Cluster } from "./connect.ts"
 
 const hints: { readonly [Reason in Unreachable["reason"]]?: string } = {
-  Secret: "Set RAFT_TCP_clientSecret to the nodes' value, or RAFT_TCP_secret if they have no client secret",
-  Certificate: "Check RAFT_TCP_tls_certificate, RAFT_TCP_tls_key and RAFT_TCP_tls_ca",
+  Secret: "Set RAFT_TCP_CLIENT_SECRET to the nodes' value, or RAFT_TCP_SECRET if they have no client secret",
+  Certificate: "Check RAFT_TCP_TLS_CERTIFICATE, RAFT_TCP_TLS_KEY and RAFT_TCP_TLS_CA",
   Version: "Upgrade the node or this CLI, whichever is older",
   Cluster: "Set the cluster name with --cluster",
   Name: "Specify the node ID, as in --nodes n1=HOST:PORT"

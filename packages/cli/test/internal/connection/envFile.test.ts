@@ -48,3 +48,7 @@ it("a member list that continues on a second line is an error", () => {
     assert.isUndefined(EnvFile.errorOf(`RAFT_members=${value}`), value)
   }
 })
+
+it("rejects a file in UTF-16", () => {
+  assert.include(EnvFile.errorOf(Buffer.from("RAFT_CLUSTER=shop", "utf16le").toString()), "Save it as UTF-8")
+})

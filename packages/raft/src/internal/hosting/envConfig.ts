@@ -1,11 +1,14 @@
 /** Reads node and client options from environment variables or another `ConfigProvider`. */
+import * as Cause from "effect/Cause"
 import * as Config from "effect/Config"
 import * as ConfigProvider from "effect/ConfigProvider"
 import * as Effect from "effect/Effect"
+import * as References from "effect/References"
 import * as Result from "effect/Result"
 import * as Environment from "../../Environment.ts"
 import * as MemberList from "../../MemberList.ts"
 import * as RaftConfig from "../../RaftConfig.ts"
+import * as FailureLog from "../primitives/failureLog.ts"
 import * as WrappedMembers from "./wrappedMembers.ts"
 
 export const members: Environment.Kind<ReadonlyArray<MemberList.Named>> = {
@@ -46,6 +49,16 @@ const names = [...Object.keys(settings), ...Object.keys(RaftConfig.defaults)]
 export const reject = (message: string) =>
   Effect.fail(new Config.ConfigError(new ConfigProvider.SourceError({ message })))
 
+/** Logs a `ConfigError` on one line. `runMain` would print its message twice, with a stack trace. */
+export const logInvalid = (error: unknown): Effect.Effect<void> =>
+  error instanceof Config.ConfigError
+    ? Effect.provideService(
+      FailureLog.once(error.cause.message, Cause.fail(error), false),
+      References.LogToStderr,
+      true
+    )
+    : Effect.void
+
 /** Reads a remote client's options from `RAFT_*`. Node settings under the same prefix are allowed. */
 export const readClient = Effect.gen(function*() {
   yield* Environment.check(["RAFT"], names, true)
@@ -53,7 +66,7 @@ export const readClient = Effect.gen(function*() {
   const requestTimeout = optional("requestTimeout", Environment.time(RaftConfig.defaults.requestTimeout))
   const options = yield* Config.all({ cluster, members, requestTimeout })
   if (options.members === undefined) {
-    return yield* reject("RAFT_members is missing: set it to one or more members of the cluster")
+    return yield* reject("RAFT_MEMBERS is missing: set it to one or more members of the cluster")
   }
   yield* WrappedMembers.check(options.members)
   return { ...options, members: options.members }
@@ -70,5 +83,5 @@ export const readGiven = Effect.gen(function*() {
 export const read = Effect.gen(function*() {
   const { id, members, ...others } = yield* readGiven
   if (id !== undefined) return { ...others, id, bootstrap: members && { members } }
-  return yield* reject("RAFT_id is missing: set it to the id of this node")
+  return yield* reject("RAFT_ID is missing: set it to the id of this node")
 })

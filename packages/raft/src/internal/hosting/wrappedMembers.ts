@@ -1,7 +1,7 @@
 /**
  * Detects a member list that was wrapped onto a second line of a settings file.
  *
- * The process receives only the first line as `RAFT_members`. The second line, such as `n3=host:7101`, becomes a
+ * The process receives only the first line as `RAFT_MEMBERS`. The second line, such as `n3=host:7101`, becomes a
  * variable of its own or is dropped. A node that bootstrapped with the shorter list would form another cluster.
  */
 import * as Config from "effect/Config"
@@ -33,13 +33,13 @@ export const check = Effect.fnUntraced(function*(members: ReadonlyArray<Named>) 
       !hasSeparator || members.some((member) => member.id === id) || !members.some((member) => isSimilar(id, member.id))
     ) continue
     if (!continuation.test((yield* load([key]))?.value ?? "")) continue
-    const message = `RAFT_members continues on a second line, which would be ignored: ${id} is a separate variable. ` +
+    const message = `RAFT_MEMBERS continues on a second line, which would be ignored: ${id} is a separate variable. ` +
       "Put the whole list on one line"
     return yield* Effect.fail(new Config.ConfigError(new ConfigProvider.SourceError({ message })))
   }
   if (!endsWithSeparator) return
   const ids = members.map(({ id }) => id).join(", ")
   yield* Effect.logWarning(
-    `RAFT_members ends with a separator after ${ids}. If it has a second line, that line is ignored`
+    `RAFT_MEMBERS ends with a separator after ${ids}. If it has a second line, that line is ignored`
   )
 })

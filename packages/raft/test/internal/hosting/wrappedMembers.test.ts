@@ -20,7 +20,7 @@ describe.each(Object.entries(providers))("a member list read by %s", (_, provide
     Effect.gen(function*() {
       for (const read of [Effect.asVoid(EnvConfig.read), Effect.asVoid(EnvConfig.readClient)]) {
         const { message } = yield* Effect.flip(read.pipe(from("RAFT_members=n1=a:7101,\n  n2=b:7101,n3=c:7101")))
-        assert.match(message, /RAFT_members continues on a second line.*n2/)
+        assert.match(message, /RAFT_MEMBERS continues on a second line.*n2/)
       }
     }))
 
@@ -30,6 +30,6 @@ describe.each(Object.entries(providers))("a member list read by %s", (_, provide
       const text = "RAFT_members=n1=a:7101,n2=b:7101,\nproxy=c:3128"
       const { bootstrap } = yield* EnvConfig.read.pipe(from(text), Effect.provide(layer))
       assert.strictEqual(bootstrap?.members.length, 2)
-      assert.match(lines.join(), /RAFT_members ends with a separator after n1, n2/)
+      assert.match(lines.join(), /RAFT_MEMBERS ends with a separator after n1, n2/)
     }))
 })

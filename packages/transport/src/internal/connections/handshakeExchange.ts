@@ -23,6 +23,7 @@ import { Buffer } from "node:buffer"
 import { createHmac, randomBytes, timingSafeEqual, type X509Certificate } from "node:crypto"
 import { headerBytes, Kind, seal } from "../../Frame.ts"
 import * as Handshake from "../../Handshake.ts"
+import { withoutFileMarks } from "../secretSetting.ts"
 import { isFor, namesIn } from "../tls/certificateValidation.ts"
 import { WireError } from "../wire/wireError.ts"
 
@@ -185,11 +186,12 @@ export class Introduction {
 
 /**
  * Returns the secret with and without a trailing newline and a byte order mark, which editors and `echo` may add to a
- * secret's file. A node authenticates with its secret unmodified, and its peers accept any variant.
+ * secret's file. A shell's `$(cat FILE)` leaves the CR of a CRLF. A node authenticates with its secret unmodified, and
+ * its peers accept any variant.
  */
 const fileVariants = (secret: Redacted.Redacted<string>): ReadonlyArray<string> => {
-  const text = Redacted.value(secret).replace(/^\ufeff/, "").replace(/[\r\n]+$/, "")
-  const variants = ["", "\ufeff"].flatMap((mark) => ["", "\n", "\r\n"].map((end) => `${mark}${text}${end}`))
+  const text = withoutFileMarks(Redacted.value(secret))
+  const variants = ["", "\ufeff"].flatMap((mark) => ["", "\n", "\r\n", "\r"].map((end) => `${mark}${text}${end}`))
   return [...new Set([Redacted.value(secret), ...variants])]
 }
 

@@ -11,7 +11,7 @@
 import * as Redacted from "effect/Redacted"
 import * as Result from "effect/Result"
 import { Buffer } from "node:buffer"
-import { readFileSync } from "node:fs"
+import { existsSync, readFileSync } from "node:fs"
 import { createSecureContext, type SecureContext } from "node:tls"
 import * as CertificateValidation from "./certificateValidation.ts"
 import { certificatesIn, keyIn } from "./pem.ts"
@@ -184,9 +184,14 @@ const contentIn = (text: string): Buffer | undefined => {
   return text.startsWith(base64PemPrefix) ? Buffer.from(text, "base64") : undefined
 }
 
+const readFile = (path: string): Buffer => {
+  if (!/^[\w\s+/=-]{16,}$/.test(path) || existsSync(path)) return readFileSync(path)
+  throw new Error("ENOENT: no such file. The path is not shown, because it may be a secret or a key in Base64")
+}
+
 const read = (source: Options["certificate"] | Options["key"]): Buffer => {
   if (source === "") throw new Error("no path is set, but TLS needs a certificate, its key and a CA")
-  if (typeof source === "string") return contentIn(source) ?? readFileSync(source)
+  if (typeof source === "string") return contentIn(source) ?? readFile(source)
   return Buffer.from(Redacted.isRedacted(source) ? Redacted.value(source) : source)
 }
 
